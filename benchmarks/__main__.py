@@ -70,7 +70,7 @@ def main() -> int:
         try:
             for row in ROWS[name](plan):
                 rows.append(row)
-                show(row)
+                print_row(row)
         except (MissingError, subprocess.SubprocessError, OSError) as error:
             print(f"{name:<44} not measured: {error}", file=sys.stderr)
     if options.json:
@@ -81,7 +81,7 @@ def main() -> int:
     return 0
 
 
-def show(row: Row) -> None:
+def print_row(row: Row) -> None:
     assert row.measured is not None
     sign = ">=" if row.sense == "at least" else "<="
     places = 0 if row.measured >= 1000 else 2

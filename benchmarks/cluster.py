@@ -19,16 +19,16 @@ from tempfile import TemporaryDirectory
 import redis
 
 from benchmarks import servers
-from benchmarks.rows import Plan, Row, in_turn, redis_benchmark
+from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 from redislab.cluster.slots import key_slot
 
 MASTERS = 3
 SLOTS = 1000
-KEYS_A_SLOT = 100
+KEYS_PER_SLOT = 100
 WAIT_S = 60.0
 # With --cluster, redis-benchmark notices that it has finished only at the next quarter second. A
 # round of the usual length takes about one second, so it would be off by up to 25%.
-LONGER = 5
+REQUESTS_FACTOR = 5
 
 
 def cluster_rows(plan: Plan) -> Iterator[Row]:
@@ -47,22 +47,22 @@ def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
             options = ("--cluster-enabled", "yes", "--dir", str(Path(folder)))
             port, _ = stack.enter_context(start(*options))  # type: ignore[arg-type,attr-defined]
             ports.append(port)
-        places = [f"{servers.HOST}:{port}" for port in ports]
-        _manage("create", *places, "--cluster-yes")
-        ends = time.monotonic() + WAIT_S
-        while not all(_serves(port) for port in ports):
-            if time.monotonic() > ends:
+        addresses = [f"{servers.HOST}:{port}" for port in ports]
+        _cli_cluster("create", *addresses, "--cluster-yes")
+        deadline = time.monotonic() + WAIT_S
+        while not all(_is_cluster_ok(port) for port in ports):
+            if time.monotonic() > deadline:
                 raise TimeoutError("the cluster did not come up")
             time.sleep(0.1)
         yield ports
 
 
-def _manage(*words: str) -> None:
-    argv = [servers.program("redis-cli"), "--cluster", *words]
+def _cli_cluster(*words: str) -> None:
+    argv = [servers.find_program("redis-cli"), "--cluster", *words]
     subprocess.run(argv, check=True, capture_output=True, timeout=600)
 
 
-def _serves(port: int) -> bool:
+def _is_cluster_ok(port: int) -> bool:
     with redis.Redis(port=port) as client:
         return bool(client.cluster("info")["cluster_state"] == "ok")
 
@@ -83,18 +83,18 @@ def load_rows(plan: Plan) -> Iterator[Row]:
         )
         our_one, _ = stack.enter_context(servers.ours())
         real_one, _ = stack.enter_context(servers.real())
-        requests = plan.requests * LONGER
+        requests = plan.requests * REQUESTS_FACTOR
         for test in ("set", "get"):
 
-            def share(mine: int, theirs: int, *options: str, test: str = test) -> float:
+            def throughput_ratio(mine: int, theirs: int, *options: str, test: str = test) -> float:
                 rate = partial(redis_benchmark, test=test, requests=requests, options=options)
                 return rate(mine) / rate(theirs)
 
             rounds = [
                 (
-                    share(ours, real, "--cluster"),
-                    share(our_one, real_one),
-                    share(our_one, real_one, "--threads", str(MASTERS)),
+                    throughput_ratio(ours, real, "--cluster"),
+                    throughput_ratio(our_one, real_one),
+                    throughput_ratio(our_one, real_one, "--threads", str(MASTERS)),
                 )
                 for _ in range(plan.rounds)
             ]
@@ -105,8 +105,8 @@ def load_rows(plan: Plan) -> Iterator[Row]:
                 f" {of_cluster:.2f} of a real cluster, {of_one:.2f} of a real server"
                 f" ({threaded:.2f} with {MASTERS} threads)"
             )
-            what = f"{test} over three masters, against one"
-            yield Row(what, median(ratios), 0.9, "at least", detail=detail)
+            label = f"{test} over three masters, against one"
+            yield Row(label, median(ratios), 0.9, "at least", detail=detail)
 
 
 def reshard_row(plan: Plan) -> Row:
@@ -116,10 +116,10 @@ def reshard_row(plan: Plan) -> Row:
         moves = []
         for ports in (ours, real):
             _fill(ports[0], slots)
-            moves.append(_mover(ports, slots))
-        mine, theirs = in_turn(plan, *moves)
-    what = f"{slots} slots with {slots * KEYS_A_SLOT} keys moved"
-    return Row(what, mine / theirs, 3.0, "at most", detail=f"{mine:.1f} s / {theirs:.1f} s")
+            moves.append(_make_reshard_timer(ports, slots))
+        mine, theirs = interleaved_medians(plan, *moves)
+    label = f"{slots} slots with {slots * KEYS_PER_SLOT} keys moved"
+    return Row(label, mine / theirs, 3.0, "at most", detail=f"{mine:.1f} s / {theirs:.1f} s")
 
 
 def _fill(port: int, slots: int) -> None:
@@ -134,25 +134,25 @@ def _fill(port: int, slots: int) -> None:
     with redis.Redis(port=port) as client:
         for tag in tags.values():
             pipe = client.pipeline(transaction=False)
-            for number in range(KEYS_A_SLOT):
+            for number in range(KEYS_PER_SLOT):
                 pipe.set(f"{{{tag}}}:{number}", f"value:{number}")
             pipe.execute()
 
 
-def _mover(ports: list[int], slots: int) -> Callable[[], float]:
+def _make_reshard_timer(ports: list[int], slots: int) -> Callable[[], float]:
     """Return a function that times moving the slots between two masters, reversing each call."""
     names = []
     for port in ports[:2]:
         with redis.Redis(port=port) as client:
             names.append(client.execute_command("CLUSTER MYID").decode())
-    ways = cycle([names, names[::-1]])
+    directions = cycle([names, names[::-1]])
 
     def move() -> float:
-        source, target = next(ways)
-        ends = ("--cluster-from", source, "--cluster-to", target)
+        source, target = next(directions)
+        endpoints = ("--cluster-from", source, "--cluster-to", target)
         began = time.perf_counter()
         amount = ("--cluster-slots", str(slots), "--cluster-yes")
-        _manage("reshard", f"{servers.HOST}:{ports[0]}", *ends, *amount)
+        _cli_cluster("reshard", f"{servers.HOST}:{ports[0]}", *endpoints, *amount)
         return time.perf_counter() - began
 
     return move

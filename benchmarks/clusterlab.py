@@ -19,7 +19,7 @@ from random import Random
 from statistics import median
 
 from benchmarks.rows import Plan, Row
-from benchmarks.servers import program
+from benchmarks.servers import find_program
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
 from redislab.labs.clusterwriter import ClusterWriter
@@ -28,8 +28,8 @@ ROUNDS = 10
 TIMEOUT_MS = 2000
 WRITES_PER_SECOND = 50.0
 WAIT_S = 120.0
-LOOK_S = 0.1
-WARM = """
+POLL_S = 0.1
+WARM_UP = """
 import time
 from redislab.labs.cluster import ClusterLab
 with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measured
@@ -37,12 +37,12 @@ with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measure
     lab.run_for(1)
 began = time.process_time()
 """
-SIM_LAB = f"""{WARM}
+SIM_LAB = f"""{WARM_UP}
 with ClusterLab(seed={{seed}}) as lab:
     print(time.process_time() - began)
     assert lab.snapshot().settled
 """
-SIM_FAILOVER = f"""{WARM}
+SIM_FAILOVER = f"""{WARM_UP}
 with ClusterLab(seed={{seed}}) as lab:
     old = lab.masters[0]
     writer = lab.writer(rate=10)
@@ -53,7 +53,7 @@ with ClusterLab(seed={{seed}}) as lab:
         assert lab.now < 600
     print(time.process_time() - began)
 """
-SIM_REST = f"""{WARM}
+SIM_IDLE = f"""{WARM_UP}
 with ClusterLab(seed={{seed}}, masters=15) as lab:
     began = time.process_time()
     lab.run_for(60)
@@ -64,23 +64,23 @@ with ClusterLab(seed={{seed}}, masters=15) as lab:
 def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     """Measure cluster labs in `sim`, and failover downtime against real nodes."""
     seeds = range(plan.rounds)
-    made = median(_printed(SIM_LAB, seed) for seed in seeds)
-    yield Row("6 nodes in sim, start to convergence", made, 0.5, "at most", "s cpu")
-    over = median(_printed(SIM_FAILOVER, seed) for seed in seeds)
-    yield Row("failover in sim, 15 s node timeout", over, 0.3, "at most", "s cpu")
-    rest = _printed(SIM_REST, 0)
-    yield Row("30 idle nodes in sim", rest, 10.0, "at least", "s/s cpu")
+    startup = median(_run_script(SIM_LAB, seed) for seed in seeds)
+    yield Row("6 nodes in sim, start to convergence", startup, 0.5, "at most", "s cpu")
+    failover = median(_run_script(SIM_FAILOVER, seed) for seed in seeds)
+    yield Row("failover in sim, 15 s node timeout", failover, 0.3, "at most", "s cpu")
+    idle_speed = _run_script(SIM_IDLE, 0)
+    yield Row("30 idle nodes in sim", idle_speed, 10.0, "at least", "s/s cpu")
     # Last, so that the other rows are measured even if redis-server is missing.
     yield from failover_rows(plan)
 
 
 @dataclass
-class _Town:
+class _FailoverTestbed:
     """A lab with a writing client, and the downtime of each round in seconds."""
 
     lab: ClusterLab
     writer: ClusterWriter
-    gaps: list[float] = field(default_factory=list)
+    downtimes: list[float] = field(default_factory=list)
 
     def fail_over(self, pause: float) -> None:
         """Run one round: wait for a healthy cluster, kill a master, time the failover, restart it.
@@ -91,18 +91,18 @@ class _Town:
         lab, writer = self.lab, self.writer
         lab.wait_until(lambda now: now.settled, WAIT_S, every=0.5)
         old = lab.masters[0]
-        served = {slot for slot, name in writer.table.items() if name == old.name}
+        served = {slot for slot, name in writer.slot_map.items() if name == old.name}
         lab.run_for(pause)
         first, killed = len(writer.writes), lab.now
         lab.kill(old)
-        while not (good := self._good(first, served)):
+        while not (good := self._ack_times(first, served)):
             if lab.now > killed + WAIT_S:
                 raise TimeoutError(f"no replica has replaced {old.name}")
-            lab.run_for(LOOK_S)
-        self.gaps.append(good[0] - killed)
+            lab.run_for(POLL_S)
+        self.downtimes.append(good[0] - killed)
         lab.restart(old)
 
-    def _good(self, first: int, served: set[int]) -> list[float]:
+    def _ack_times(self, first: int, served: set[int]) -> list[float]:
         """Return the acknowledgment times of writes to the `served` slots, from index `first`."""
         return [
             write.ended
@@ -115,27 +115,27 @@ class _Town:
 
 def failover_rows(plan: Plan) -> Iterator[Row]:
     """Measure the time from killing a master to the next acknowledged write, against real nodes."""
-    program("redis-server")
+    find_program("redis-server")
     rounds = max(ROUNDS, plan.rounds)
     with ExitStack() as stack:
-        towns = []
+        testbeds = []
         for world in ("live", "redis"):
             lab = stack.enter_context(ClusterLab(world=world, node_timeout_ms=TIMEOUT_MS))
-            towns.append(_Town(lab, lab.writer(rate=WRITES_PER_SECOND)))
+            testbeds.append(_FailoverTestbed(lab, lab.writer(rate=WRITES_PER_SECOND)))
         random = Random(1)
         for number in range(rounds):
             # Nodes ping each other twice per timeout, and a master may die at any moment in
             # between.
             pause = random.uniform(1.0, 2.0)
-            for town in towns if number % 2 == 0 else reversed(towns):
-                town.fail_over(pause)
-    mine, real = (median(town.gaps) for town in towns)
+            for testbed in testbeds if number % 2 == 0 else reversed(testbeds):
+                testbed.fail_over(pause)
+    mine, real = (median(testbed.downtimes) for testbed in testbeds)
     detail = f"{mine:.2f} s / {real:.2f} s, {rounds} rounds"
-    what = "cluster, kill to the first good write"
-    yield Row(what, mine / real, 1.1, "at most", detail=detail)
+    label = "cluster, kill to the first good write"
+    yield Row(label, mine / real, 1.1, "at most", detail=detail)
 
 
-def _printed(code: str, seed: int) -> float:
+def _run_script(code: str, seed: int) -> float:
     """Run Python code in a new process and return the number that it prints."""
     argv = [sys.executable, "-c", code.format(seed=seed)]
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=600)

@@ -29,7 +29,7 @@ POLICIES = (
     *("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "noeviction"),
 )
 SIZES = (20, 100, 100, 300, 1000, 5000)
-ROOM_BYTES = 2_500_000
+CACHE_BYTES = 2_500_000
 SECONDS = 20.0
 BATCH = 50
 FILL_KEYS = 300_000
@@ -46,7 +46,7 @@ class Cache:
     def __post_init__(self) -> None:
         self.sizes: list[int] = []
 
-    def limit(self, policy: str, room: float) -> None:
+    def set_memory_limit(self, policy: str, room: float) -> None:
         used = self.client.info("memory")["used_memory"]
         self.client.config_set("maxmemory-policy", policy, "maxmemory", int(used + room))
 
@@ -61,7 +61,7 @@ class Cache:
         self.sizes.append(pipe.dbsize().execute(raise_on_error=False)[-1])
 
     @property
-    def percent(self) -> float:
+    def hit_percent(self) -> float:
         return 100 * self.hits / self.reads
 
     @property
@@ -83,17 +83,17 @@ def hit_rate_rows(trace: Sequence[int]) -> Iterator[Row]:
     batches = [keys[at : at + BATCH] for at in range(0, len(keys), BATCH)]
     real, moments = _run_real(batches)
     for policy, theirs in real.items():
-        room = float(ROOM_BYTES)
+        room = float(CACHE_BYTES)
         for _ in range(3):
             ours = _run_ours(policy, room, batches, moments)
             if abs(ours.resident / theirs.resident - 1) < 0.01:
                 break
             room *= theirs.resident / ours.resident
         detail = (
-            f"ours {ours.percent:.1f}% with {ours.resident:.0f} keys, "
-            f"Redis {theirs.percent:.1f}% with {theirs.resident:.0f}"
+            f"ours {ours.hit_percent:.1f}% with {ours.resident:.0f} keys, "
+            f"Redis {theirs.hit_percent:.1f}% with {theirs.resident:.0f}"
         )
-        gap = abs(ours.percent - theirs.percent)
+        gap = abs(ours.hit_percent - theirs.hit_percent)
         yield Row(f"hit rate with {policy}, off by", gap, 1, "at most", "points", detail)
 
 
@@ -109,7 +109,7 @@ def _run_real(batches: list[list[bytes]]) -> tuple[dict[str, Cache], list[float]
         for policy in POLICIES:
             port, _ = stack.enter_context(servers.real("--latency-tracking", "no"))
             caches[policy] = Cache(stack.enter_context(redis.Redis(servers.HOST, port)))
-            caches[policy].limit(policy, ROOM_BYTES)
+            caches[policy].set_memory_limit(policy, CACHE_BYTES)
         began, moments = time.monotonic(), []
         for number, batch in enumerate(batches):
             time.sleep(max(began + SECONDS * number / len(batches) - time.monotonic(), 0))
@@ -122,7 +122,7 @@ def _run_real(batches: list[list[bytes]]) -> tuple[dict[str, Cache], list[float]
 def _run_ours(policy: str, room: float, batches: list[list[bytes]], moments: list[float]) -> Cache:
     with SingleLab(world="sim") as lab:
         cache = Cache(lab.client())
-        cache.limit(policy, room)
+        cache.set_memory_limit(policy, room)
         began = lab.now
         for batch, moment in zip(batches, moments, strict=True):
             lab.run_for(max(began + moment - lab.now, 0))
@@ -141,6 +141,6 @@ def _fill_seconds(limit: str) -> float:
         before = cpu_seconds()
         words = f"-p {port} -t set -n {FILL_KEYS} -r 100000000 -d 100 -P 100 -c 4 -q".split()
         subprocess.run(
-            [servers.program("redis-benchmark"), *words], check=True, capture_output=True
+            [servers.find_program("redis-benchmark"), *words], check=True, capture_output=True
         )
         return cpu_seconds() - before

@@ -24,7 +24,7 @@ from pathlib import Path
 
 from benchmarks.rows import Plan, Row
 from redislab.sheets import Sheet, notebooks
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, Number, Program
 from redislab.sheets.seeds import seed_of
 
@@ -53,7 +53,7 @@ Points = Mapping[str, float | None]
 
 @dataclass(frozen=True)
 class Outcome:
-    planted: Points
+    expected: Points
     found: Points
     seconds: float
     output: str
@@ -61,9 +61,9 @@ class Outcome:
     @property
     def mismatches(self) -> list[str]:
         return [
-            f"{student}: expected {planted}, found {found}"
-            for student in sorted({*self.planted, *self.found})
-            if (planted := self.planted.get(student, "no row"))
+            f"{student}: expected {expected}, found {found}"
+            for student in sorted({*self.expected, *self.found})
+            if (expected := self.expected.get(student, "no row"))
             != (found := self.found.get(student, "no row"))
         ]
 
@@ -79,7 +79,7 @@ def grading_rows(plan: Plan) -> Iterator[Row]:
 
 def run(folder: Path, students: int, sheet: str) -> Outcome:
     """Generate a class in `folder`, grade it with the real command, and read the gradebook."""
-    planted = plant(folder, students, sheet)
+    expected = generate_class(folder, students, sheet)
     command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
     command += ["--students", "roster.csv", "--out", "grades.csv", "--gradebook", "import.csv"]
     start = time.perf_counter()
@@ -88,16 +88,16 @@ def run(folder: Path, students: int, sheet: str) -> Outcome:
     with (folder / "import.csv").open(encoding="utf-8-sig", newline="") as file:
         cells = {row["ID number"]: row[_column(sheet)] for row in csv.DictReader(file)}
     found = {student: None if cell in {"", "-"} else float(cell) for student, cell in cells.items()}
-    return Outcome(planted, found, seconds, done.stdout.decode(errors="replace"))
+    return Outcome(expected, found, seconds, done.stdout.decode(errors="replace"))
 
 
-def plant(folder: Path, students: int, sheet_name: str) -> Points:
+def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
     """Write course.key, roster.csv and download.zip, and return the grades that they deserve."""
     rng = random.Random(students)
     heading = ["First name", "Last name", "ID number", "Institution", "Department", "Email address"]
     roster = [[*heading, _column(sheet_name), "Last downloaded from this course"]]
     download: dict[str, bytes] = {}
-    planted: dict[str, float | None] = {}
+    expected: dict[str, float | None] = {}
     copied = b""
     for number in range(students):
         student = f"{26_001 + number:07}"
@@ -108,13 +108,13 @@ def plant(folder: Path, students: int, sheet_name: str) -> Points:
         role = ROLES[number % GROUP] if number % GROUP < len(ROLES) else "one notebook"
         sheet = Sheet(sheet_name, student=student, seed=seed_of(KEY, sheet_name, student))
         if role == "nothing":
-            planted[student] = 0
+            expected[student] = 0
         elif role == "copier":
-            download[f"{prefix}sheet.ipynb"], planted[student] = copied, None
+            download[f"{prefix}sheet.ipynb"], expected[student] = copied, None
         elif role == "damaged":
-            download[f"{prefix}sheet.ipynb"], planted[student] = copied[:500], None
+            download[f"{prefix}sheet.ipynb"], expected[student] = copied[:500], None
         else:
-            data, planted[student] = _notebook(sheet, rng, 1 if role == "all right" else 0.7)
+            data, expected[student] = _notebook(sheet, rng, 1 if role == "all right" else 0.7)
             if role == "all right":
                 copied = data
             elif role == "two versions":
@@ -131,18 +131,18 @@ def plant(folder: Path, students: int, sheet_name: str) -> Points:
     with (folder / "roster.csv").open("w", encoding="utf-8", newline="") as file:
         csv.writer(file).writerows(roster)
     (folder / "download.zip").write_bytes(_zipped(download))
-    return planted
+    return expected
 
 
 def _column(sheet: str) -> str:
-    return f"Assignment: {entry(sheet).label} (Real)"
+    return f"Assignment: {find_sheet(sheet).label} (Real)"
 
 
 def _notebook(sheet: Sheet, rng: random.Random, chance: float) -> tuple[bytes, float]:
     """Return a notebook in which each answer is right with this chance, and its points."""
-    made = notebooks.for_student(sheet.entry, sheet)
+    notebook = notebooks.for_student(sheet.entry, sheet)
     points = 0
-    for cell in made["cells"]:
+    for cell in notebook["cells"]:
         if not (name := notebooks.question_of(cell)):
             continue
         question = sheet.question(name)
@@ -150,15 +150,15 @@ def _notebook(sheet: Sheet, rng: random.Random, chance: float) -> tuple[bytes, f
             answer = sheet.solved(name).answer
             points += question.points
             if isinstance(question.form, Program):
-                notebooks.put(cell, f"import time\n\nimport redis\n{answer}")
+                notebooks.set_text(cell, f"import time\n\nimport redis\n{answer}")
                 continue
         else:
-            answer = _wrong(sheet, name) if rng.random() < 0.7 else None
-        notebooks.put(cell, f"{name} = {answer!r}")
-    return notebooks.dumps(made).encode(), points
+            answer = _wrong_answer(sheet, name) if rng.random() < 0.7 else None
+        notebooks.set_text(cell, f"{name} = {answer!r}")
+    return notebooks.dumps(notebook).encode(), points
 
 
-def _wrong(sheet: Sheet, name: str) -> object:
+def _wrong_answer(sheet: Sheet, name: str) -> object:
     """Return an answer that is worth nothing, without asking the grader."""
     question, right = sheet.question(name), sheet.solved(name).answer
     if question.trial is not None:
@@ -187,7 +187,7 @@ def main() -> int:
         folder.mkdir(parents=True, exist_ok=True)
         if any(folder.iterdir()):
             parser.error(f"{folder} is not empty")
-        outcome = run(folder, options.students, entry(options.sheet).name)
+        outcome = run(folder, options.students, find_sheet(options.sheet).name)
     print(outcome.output, *outcome.mismatches, sep="\n")
     print(
         f"{options.students} students graded in {outcome.seconds:.1f} s;"

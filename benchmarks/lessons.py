@@ -36,36 +36,38 @@ from collections.abc import Iterator
 from pathlib import Path
 from statistics import median
 
-from benchmarks.page import PRESS, browser_session, built_labs, served_site, wait_for
+from benchmarks.page import TIME_CLICK_JS, browser_session, built_labs, served_site, wait_for
 from benchmarks.rows import Plan, Row
 from benchmarks.servers import MissingError
 from book.tools.lessons import lessons
 
 SECONDS_MAX = 60
 
-MARK_LAST = """
+MARK_LAST_CELL_JS = """
 const last = [...document.querySelectorAll('.cell:not(.lab-answer) .lab-cell-bar')].at(-1);
 if (!last) return false;
 last.querySelector('button').id = 'last';
 last.scrollIntoView({behavior: 'instant'});
 return true;
 """
-IS_DONE = "document.querySelector('#last').textContent === 'Run'"
+IS_DONE_JS = "document.querySelector('#last').textContent === 'Run'"
 
 
 def lesson_rows(plan: Plan) -> Iterator[Row]:
     built_labs()
     with served_site() as origin:
         for lesson in lessons(Path.cwd()):
-            seconds = median(_run(f"{origin}{lesson.name}.html") for _ in range(plan.rounds))
+            seconds = median(
+                _time_lesson(f"{origin}{lesson.name}.html") for _ in range(plan.rounds)
+            )
             yield Row(f"lesson {lesson.path.stem}", seconds, SECONDS_MAX, "at most", "s")
 
 
-def _run(address: str) -> float:
+def _time_lesson(address: str) -> float:
     with browser_session() as browser:
         browser.get(address)
-        wait_for(browser, MARK_LAST)
-        milliseconds = float(browser.execute_async_script(PRESS, "#last", IS_DONE))
+        wait_for(browser, MARK_LAST_CELL_JS)
+        milliseconds = float(browser.execute_async_script(TIME_CLICK_JS, "#last", IS_DONE_JS))
         if browser.execute_script("return document.querySelector('.lab-error')"):
             raise MissingError(f"a cell of {address} failed")
         return milliseconds / 1000

@@ -25,14 +25,14 @@ from book.tools.serve import address, open_server
 
 ROUNDS = 10
 SITE = Path(os.environ.get("REDISLAB_SITE", "_build/html"))
-FIRST, LESSON = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
+WELCOME_PAGE, LESSON_PAGE = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
 MB = 1_000_000
 WAIT_SECONDS = 120
 FLAGS = ("--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-sync")
 ADDITIONS = 5_000_000
 
 # Clicks a button, and returns the milliseconds until the page is drawn with a condition true.
-PRESS = """
+TIME_CLICK_JS = """
 const [button, test, done] = arguments;
 const began = performance.now();
 const look = new Function("return " + test);
@@ -46,40 +46,40 @@ watcher.observe(document.body, {
 });
 document.querySelector(button).click();
 """
-FROM_THE_BEGINNING = """
+REWIND_JS = """
 const slider = document.querySelector("[data-alive] .rl-slider");
 slider.value = 0;
 slider.dispatchEvent(new Event("input"));
 """
-LIVE = "document.querySelector('.lab-living .rl-stage svg')"
-CONTROL = """[...document.querySelectorAll('.lab-controls button')]
+LIVE_FRAME_JS = "document.querySelector('.lab-living .rl-stage svg')"
+FIND_CONTROL_JS = """[...document.querySelectorAll('.lab-controls button')]
   .find((one) => one.textContent === '{}')"""
-CLOCK = """Number(document.querySelector('.lab-living .rl-clock')
+READ_CLOCK_JS = """Number(document.querySelector('.lab-living .rl-clock')
   .textContent.split('/')[1].split(' ')[1])"""
 
 
 def page_rows(plan: Plan) -> Iterator[Row]:
     """Measure cold and warm starts, click latency, simulation speed, and download sizes."""
-    about = built_labs()
+    manifest = built_labs()
     rounds = 3 if plan.quick else ROUNDS
     loop = (
         f"{ADDITIONS // MB} million additions here: {median(additions() for _ in range(5)):.2f} s"
     )
     found = [_visit() for _ in range(rounds)]
 
-    def middle(name: str) -> float:
+    def median_of(name: str) -> float:
         return median(each[name] for each in found)
 
-    yield Row("page, first visit: click to live frame", middle("first"), 4, "at most", "s", loop)
-    yield Row("page, the worker's processor time", middle("cpu"), 2, "at most", "s", loop)
+    yield Row("page, first visit: click to live frame", median_of("first"), 4, "at most", "s", loop)
+    yield Row("page, the worker's processor time", median_of("cpu"), 2, "at most", "s", loop)
     yield Row(
-        "page, second visit: click to live frame", middle("second"), 2.5, "at most", "s", loop
+        "page, second visit: click to live frame", median_of("second"), 2.5, "at most", "s", loop
     )
-    yield Row("page, click on kill to the drawing", middle("kill"), 150, "at most", "ms", loop)
-    yield Row("page, virtual seconds per second", middle("speed"), 5, "at least", "s", loop)
+    yield Row("page, click on kill to the drawing", median_of("kill"), 150, "at most", "ms", loop)
+    yield Row("page, virtual seconds per second", median_of("speed"), 5, "at least", "s", loop)
 
     def size(*names: str) -> float:
-        return sum(about["sizes"][about["files"][name]] for name in names) / MB
+        return sum(manifest["sizes"][manifest["files"][name]] for name in names) / MB
 
     common = ("loader", "script", "wasm")
     yield Row("page, loaded for the first lab", size(*common, "memory"), 16, "at most", "MB")
@@ -94,41 +94,43 @@ def built_labs() -> Any:
     """Return the content of alive.json. Raises MissingError if the site has no labs."""
     if not (SITE / "alive" / "alive.json").exists():
         raise MissingError("the website is not built: make site")
-    about = json.loads((SITE / "alive" / "alive.json").read_text())
-    if not about:
+    manifest = json.loads((SITE / "alive" / "alive.json").read_text())
+    if not manifest:
         raise MissingError("the website was built without labs: node and npm are missing")
-    return about
+    return manifest
 
 
 def additions() -> float:
     """Time a plain Python loop, as a baseline for comparing machines."""
     began, total = time.perf_counter(), 0
-    for one in range(ADDITIONS):
-        total += one
+    for number in range(ADDITIONS):
+        total += number
     return time.perf_counter() - began
 
 
 def _visit() -> dict[str, float]:
     """Time a first and a second visit, then the simulation and a kill in a lesson's lab."""
     with served_site() as origin, browser_session() as browser:
-        browser.get(origin + FIRST)
+        browser.get(origin + WELCOME_PAGE)
         wait_for(browser, "return document.querySelector('.lab-alive button')")
-        found = {"first": _press(browser, ".lab-alive button", LIVE) / 1000}
+        found = {"first": _time_click(browser, ".lab-alive button", LIVE_FRAME_JS) / 1000}
         found["cpu"] = _worker_seconds(browser)
         # Wait until the service worker has cached everything that was loaded.
         wait_for(browser, "return window.redislabKept")
-        browser.get(origin + FIRST)
+        browser.get(origin + WELCOME_PAGE)
         wait_for(browser, "return document.querySelector('.lab-alive button')")
-        found["second"] = _press(browser, ".lab-alive button", LIVE) / 1000
-        browser.get(origin + LESSON)
+        found["second"] = _time_click(browser, ".lab-alive button", LIVE_FRAME_JS) / 1000
+        browser.get(origin + LESSON_PAGE)
         wait_for(browser, "return document.querySelector('.lab-alive button')")
-        browser.execute_script(FROM_THE_BEGINNING)
-        _press(browser, ".lab-alive button", LIVE)
-        before = browser.execute_script(f"return {CLOCK}")
-        took = _press(browser, _marked(browser, "run 10 s"), f"{CLOCK} >= {before + 9.9}")
+        browser.execute_script(REWIND_JS)
+        _time_click(browser, ".lab-alive button", LIVE_FRAME_JS)
+        before = browser.execute_script(f"return {READ_CLOCK_JS}")
+        took = _time_click(
+            browser, _control_selector(browser, "run 10 s"), f"{READ_CLOCK_JS} >= {before + 9.9}"
+        )
         found["speed"] = 10 / (took / 1000)
         killed = "document.querySelector('.lab-living .rl-stage').textContent.includes('killed')"
-        found["kill"] = _press(browser, _marked(browser, "kill -9"), killed)
+        found["kill"] = _time_click(browser, _control_selector(browser, "kill -9"), killed)
         return found
 
 
@@ -164,16 +166,18 @@ def browser_session() -> Iterator[Any]:
 def wait_for(browser: Any, script: str) -> None:
     from selenium.webdriver.support.ui import WebDriverWait
 
-    WebDriverWait(browser, WAIT_SECONDS, 0.05).until(lambda one: one.execute_script(script), script)
+    WebDriverWait(browser, WAIT_SECONDS, 0.05).until(
+        lambda driver: driver.execute_script(script), script
+    )
 
 
-def _press(browser: Any, button: str, test: str) -> float:
-    return float(browser.execute_async_script(PRESS, button, test))
+def _time_click(browser: Any, button: str, test: str) -> float:
+    return float(browser.execute_async_script(TIME_CLICK_JS, button, test))
 
 
-def _marked(browser: Any, label: str) -> str:
+def _control_selector(browser: Any, label: str) -> str:
     """Tag the control with this label, and return a CSS selector for it."""
-    browser.execute_script(f"{CONTROL.format(label)}.dataset.pressed = arguments[0]", label)
+    browser.execute_script(f"{FIND_CONTROL_JS.format(label)}.dataset.pressed = arguments[0]", label)
     return f"[data-pressed='{label}']"
 
 

@@ -18,7 +18,7 @@ from typing import Self
 import redis
 
 from benchmarks import servers
-from benchmarks.rows import Plan, Row, in_turn, redis_benchmark
+from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 
 KEYS = 500_000
 EVERYSEC = ("--appendonly", "yes", "--appendfsync", "everysec")
@@ -56,12 +56,12 @@ def everysec_row(plan: Plan) -> Row:
         real_logged, _ = stack.enter_context(
             servers.real("--dir", folders[1], *EVERYSEC, *NO_REWRITE)
         )
-        mine = in_turn(
+        mine = interleaved_medians(
             plan,
             lambda: redis_benchmark(logged, "set", requests),
             lambda: redis_benchmark(plain, "set", requests),
         )
-        theirs = in_turn(
+        theirs = interleaved_medians(
             plan,
             lambda: redis_benchmark(real_logged, "set", requests),
             lambda: redis_benchmark(real_plain, "set", requests),
@@ -79,14 +79,14 @@ def stall_rows(plan: Plan) -> Iterator[Row]:
         client = stack.enter_context(redis.Redis(port=port, socket_timeout=120))
         fill(client, keys)
         time.sleep(2)
-        with Probe(port) as probe:
+        with LatencyProbe(port) as probe:
             time.sleep(2)
         idle = probe.longest_ms
         for command, field in (
             ("BGSAVE", "rdb_bgsave_in_progress"),
             ("BGREWRITEAOF", "aof_rewrite_in_progress"),
         ):
-            measured = [stall(client, port, command, field) for _ in range(rounds)]
+            measured = [measure_stall(client, port, command, field) for _ in range(rounds)]
             stalls = [longest for longest, _ in measured]
             took = median(seconds for _, seconds in measured)
             yield Row(
@@ -120,9 +120,9 @@ def fill(client: redis.Redis, keys: int) -> None:
     pipe.execute()
 
 
-def stall(client: redis.Redis, port: int, command: str, field: str) -> tuple[float, float]:
+def measure_stall(client: redis.Redis, port: int, command: str, field: str) -> tuple[float, float]:
     """Return the longest PING during a save (in ms), and the save's duration in seconds."""
-    with Probe(port) as probe:
+    with LatencyProbe(port) as probe:
         began = time.perf_counter()
         client.execute_command(command)
         while client.info("persistence")[field]:
@@ -131,7 +131,7 @@ def stall(client: redis.Redis, port: int, command: str, field: str) -> tuple[flo
     return probe.longest_ms, took
 
 
-class Probe:
+class LatencyProbe:
     """Sends PINGs from a separate process for the duration of a `with` block."""
 
     def __init__(self, port: int) -> None:

@@ -19,7 +19,7 @@ from pathlib import Path
 from statistics import median
 
 from benchmarks.rows import Plan, Row, redis_benchmark
-from benchmarks.servers import HOST, MissingError, program, real
+from benchmarks.servers import HOST, MissingError, find_program, real
 from redislab.worlds.ports import free_port
 
 SERVERS = 3
@@ -27,7 +27,7 @@ KEYSPACE = 100_000
 PIPELINE = 16
 START_TIMEOUT_S = 20.0
 PINGS = 20_000
-UNCOUNTED = 1000
+WARM_UP_REQUESTS = 1000
 CONFIG = """\
 alpha:
   listen: {host}:{port}
@@ -71,8 +71,8 @@ def throughput_row(plan: Plan, testbed: Testbed, test: str, pipeline: int, floor
 
     pairs = [(measure(testbed.ours), measure(testbed.theirs)) for _ in range(plan.rounds)]
     mine, theirs = (median(side) for side in zip(*pairs, strict=True))
-    what = f"proxy, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
-    return Row(what, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")
+    label = f"proxy, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
+    return Row(label, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")
 
 
 def latency_row(plan: Plan, testbed: Testbed) -> Row:
@@ -89,15 +89,15 @@ def latency_row(plan: Plan, testbed: Testbed) -> Row:
 
 def _p99_us(port: int) -> float:
     requests = [b"*2\r\n$3\r\nGET\r\n$8\r\nkey:%04d\r\n" % (n % 1000) for n in range(PINGS)]
-    taken = []
+    latencies = []
     with socket.create_connection((HOST, port)) as client:
         client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for request in requests:
             began = time.perf_counter_ns()
             client.sendall(request)
             client.recv(4096)
-            taken.append(time.perf_counter_ns() - began)
-    counted = sorted(taken[UNCOUNTED:])
+            latencies.append(time.perf_counter_ns() - began)
+    counted = sorted(latencies[WARM_UP_REQUESTS:])
     return counted[len(counted) * 99 // 100] / 1000
 
 
@@ -108,7 +108,8 @@ def _testbed() -> Iterator[Testbed]:
         servers = [stack.enter_context(real())[0] for _ in range(SERVERS)]
         ours = (sys.executable, "-m", "redislab", "proxy")
         ports = [
-            stack.enter_context(_proxy(argv, servers)) for argv in (ours, (program("nutcracker"),))
+            stack.enter_context(_proxy(argv, servers))
+            for argv in (ours, (find_program("nutcracker"),))
         ]
         yield Testbed(*ports, servers[0])
 

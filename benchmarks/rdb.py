@@ -22,10 +22,10 @@ from random import Random
 from statistics import median
 
 from benchmarks import servers
-from benchmarks.rows import Plan, Row, in_turn
+from benchmarks.rows import Plan, Row, interleaved_medians
 
 FILE_BYTES = 100_000_000
-BYTES_A_KEY = 210  # in the file, for the mix of keys below
+BYTES_PER_KEY = 210  # in the file, for the mix of keys below
 SNAPSHOT_KEYS = 500_000
 WORDS = (
     b"lorem ipsum dolor sit amet consectetur adipiscing elit sed do eiusmod tempor incididunt ut "
@@ -36,7 +36,7 @@ WORDS = (
 WITH_C = "import lzf\n"
 WITHOUT_C = "import sys; sys.modules['lzf'] = None"
 
-OURS = """
+OUR_LOADER_CODE = """
 import sys, time
 from random import Random
 from redislab.engine.keyspace import Engine
@@ -52,7 +52,7 @@ loader.finish()
 print(size / 1e6 / (time.perf_counter() - begin))
 """
 
-PROTOCOL = """
+RDBTOOLS_PROTOCOL_CODE = """
 import os, sys, time
 from rdbtools import ProtocolCallback, RdbParser
 with open(os.devnull, "wb") as sink:
@@ -61,7 +61,7 @@ with open(os.devnull, "wb") as sink:
     print(os.path.getsize(sys.argv[1]) / 1e6 / (time.perf_counter() - begin))
 """
 
-PARSER = """
+RDBTOOLS_PARSER_CODE = """
 import os, sys, time
 from rdbtools import RdbCallback, RdbParser
 
@@ -88,7 +88,7 @@ RdbParser(Keep()).parse(sys.argv[1])
 print(os.path.getsize(sys.argv[1]) / 1e6 / (time.perf_counter() - begin))
 """
 
-SNAPSHOT = """
+SNAPSHOT_CODE = """
 import sys, time
 from random import Random
 from redislab.engine.keyspace import Engine
@@ -123,24 +123,38 @@ def rdb_rows(plan: Plan) -> Iterator[Row]:
         path = Path(folder) / "mixed.rdb"
         make_file(path, FILE_BYTES // 10 if plan.quick else FILE_BYTES)
         size_mb = path.stat().st_size / 1e6
-        for what, ours, theirs, least in (
-            ("protocol", WITH_C + OURS, WITHOUT_C + PROTOCOL, 3.0),
-            ("parser into dicts", WITH_C + OURS, WITHOUT_C + PARSER, 3.0),
-            ("parser into dicts, both without C", WITHOUT_C + OURS, WITHOUT_C + PARSER, 1.5),
-            ("parser into dicts, both with LZF in C", WITH_C + OURS, WITH_C + PARSER, 1.5),
+        for label, ours, theirs, floor in (
+            ("protocol", WITH_C + OUR_LOADER_CODE, WITHOUT_C + RDBTOOLS_PROTOCOL_CODE, 3.0),
+            ("parser into dicts", WITH_C + OUR_LOADER_CODE, WITHOUT_C + RDBTOOLS_PARSER_CODE, 3.0),
+            (
+                "parser into dicts, both without C",
+                WITHOUT_C + OUR_LOADER_CODE,
+                WITHOUT_C + RDBTOOLS_PARSER_CODE,
+                1.5,
+            ),
+            (
+                "parser into dicts, both with LZF in C",
+                WITH_C + OUR_LOADER_CODE,
+                WITH_C + RDBTOOLS_PARSER_CODE,
+                1.5,
+            ),
         ):
-            mine, other = in_turn(plan, _rate(ours, path), _rate(theirs, path))
+            mine, other = interleaved_medians(
+                plan, _load_rate(ours, path), _load_rate(theirs, path)
+            )
             detail = f"{mine:.1f} / {other:.1f} MB/s"
-            title = f"loading {size_mb:.0f} MB RDB, rdbtools' {what}"
-            yield Row(title, mine / other, least, "at least", detail=detail)
+            title = f"loading {size_mb:.0f} MB RDB, rdbtools' {label}"
+            yield Row(title, mine / other, floor, "at least", detail=detail)
     keys = SNAPSHOT_KEYS // 10 if plan.quick else SNAPSHOT_KEYS
-    for what, which, every in (
+    for label, which, every in (
         ("start of a snapshot", "begin", 5),
         ("start of a snapshot, all keys expire", "begin", 1),
         ("longest chunk of a snapshot", "chunks", 5),
     ):
-        ms = median(_printed(SNAPSHOT, str(keys), which, str(every)) for _ in range(plan.rounds))
-        yield Row(f"{what}, {keys} keys", ms, 20.0, "at most", "ms")
+        ms = median(
+            _run_script(SNAPSHOT_CODE, str(keys), which, str(every)) for _ in range(plan.rounds)
+        )
+        yield Row(f"{label}, {keys} keys", ms, 20.0, "at most", "ms")
 
 
 def make_file(path: Path, size: int) -> None:
@@ -150,7 +164,7 @@ def make_file(path: Path, size: int) -> None:
     random = Random(1)
     with servers.real() as (port, _), redis.Redis(port=port) as client:
         pipe = client.pipeline(transaction=False)
-        for number in range(size // BYTES_A_KEY):
+        for number in range(size // BYTES_PER_KEY):
             _add_key(pipe, b"key:%08d" % number, number, random)
             if number % 1000 == 0:
                 pipe.execute()
@@ -189,11 +203,11 @@ def _add_key(pipe: object, key: bytes, number: int, random: Random) -> None:
             call("ZADD", key, *words)
 
 
-def _rate(code: str, path: Path) -> Callable[[], float]:
-    return lambda: _printed(code, str(path))
+def _load_rate(code: str, path: Path) -> Callable[[], float]:
+    return lambda: _run_script(code, str(path))
 
 
-def _printed(code: str, *arguments: str) -> float:
+def _run_script(code: str, *arguments: str) -> float:
     argv = [sys.executable, "-W", "ignore", "-c", code, *arguments]
     done = subprocess.run(argv, capture_output=True, text=True, timeout=300, check=False)
     if "No module named 'rdbtools'" in done.stderr:

@@ -20,12 +20,12 @@ from statistics import median
 import redis
 
 from benchmarks import servers
-from benchmarks.rows import Plan, Row, in_turn, redis_benchmark
+from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 
 KEYS = 100_000
-AT_ONCE = ("--repl-diskless-sync-delay", "0")
+NO_SYNC_DELAY = ("--repl-diskless-sync-delay", "0")
 WAIT_S = 120.0
-SEEDED_HOUR = """
+IDLE_HOUR_CODE = """
 import time
 from redislab.labs.replication import ReplicationLab
 with ReplicationLab("sim", replicas=3) as lab:
@@ -38,7 +38,7 @@ with ReplicationLab("sim", replicas=3) as lab:
 
 def replication_rows(plan: Plan) -> Iterator[Row]:
     """Measure SET with and without a replica, a full resync, and an idle simulated hour."""
-    yield attached_row(plan)
+    yield replica_overhead_row(plan)
     yield resynchronization_row(plan)
     yield idle_row(plan)
 
@@ -64,7 +64,7 @@ class _Master:
         self.costs.append((_cpu_seconds(self.pid) - before) / requests * 1e6)
 
 
-def attached_row(plan: Plan) -> Row:
+def replica_overhead_row(plan: Plan) -> Row:
     """Compare our master and the real one by their SET throughput with a replica versus without.
 
     Four masters run throughout: ours and the real one, each with and without a replica. Each round
@@ -80,9 +80,9 @@ def attached_row(plan: Plan) -> Row:
     with ExitStack() as stack:
         masters = []
         for start in (servers.ours, servers.real):
-            pair = [_Master(*stack.enter_context(start(*AT_ONCE))) for _ in range(2)]
+            pair = [_Master(*stack.enter_context(start(*NO_SYNC_DELAY))) for _ in range(2)]
             replica, _ = stack.enter_context(servers.real())
-            _follow(replica, pair[0].port)
+            _attach_replica(replica, pair[0].port)
             masters += pair
         for master in masters:
             redis_benchmark(master.port, "set", plan.requests // 10)
@@ -95,8 +95,8 @@ def attached_row(plan: Plan) -> Row:
         rates = f"{median(attached.rates):.0f} / {median(alone.rates):.0f}"
         costs = f"{median(attached.costs):.1f} / {median(alone.costs):.1f} us of CPU"
         details.append(f"{name} {ratios[-1]:.2f} ({rates}, {costs})")
-    what = "SET with a replica against without"
-    return Row(what, abs(ratios[1] - ratios[0]), 0.15, "at most", "apart", ", ".join(details))
+    label = "SET with a replica against without"
+    return Row(label, abs(ratios[1] - ratios[0]), 0.15, "at most", "apart", ", ".join(details))
 
 
 def _cpu_seconds(pid: int) -> float:
@@ -110,21 +110,21 @@ def resynchronization_row(plan: Plan) -> Row:
     with ExitStack() as stack:
         ports = []
         for start in (servers.ours, servers.real):
-            port, _ = stack.enter_context(start(*AT_ONCE))
+            port, _ = stack.enter_context(start(*NO_SYNC_DELAY))
             fill(port, keys)
             ports.append(port)
         replica, _ = stack.enter_context(servers.real())
-        mine, real = in_turn(
+        mine, real = interleaved_medians(
             plan,
             lambda: _resynchronize(replica, ports[0], keys),
             lambda: _resynchronize(replica, ports[1], keys),
         )
-    what = f"full resynchronization, {keys} keys"
-    return Row(what, mine / real, 6.0, "at most", detail=f"{mine:.2f} s / {real:.2f} s")
+    label = f"full resynchronization, {keys} keys"
+    return Row(label, mine / real, 6.0, "at most", detail=f"{mine:.2f} s / {real:.2f} s")
 
 
 def idle_row(plan: Plan) -> Row:
-    argv = [sys.executable, "-c", SEEDED_HOUR]
+    argv = [sys.executable, "-c", IDLE_HOUR_CODE]
     seconds = median(
         float(subprocess.run(argv, check=True, capture_output=True, text=True, timeout=120).stdout)
         for _ in range(plan.rounds)
@@ -161,13 +161,13 @@ def _write_key(pipe: redis.client.Pipeline, number: int, random: Random) -> None
             pipe.set(key, "".join(words), px=10**9 if number % 10 == 5 else None)
 
 
-def _follow(replica: int, master: int) -> None:
+def _attach_replica(replica: int, master: int) -> None:
     """Point a replica at a master, and wait until the initial sync has finished."""
     with redis.Redis(port=replica) as client:
         client.replicaof(servers.HOST, master)
-        ends = time.monotonic() + WAIT_S
+        deadline = time.monotonic() + WAIT_S
         while client.info("replication").get("master_link_status") != "up":
-            if time.monotonic() > ends:
+            if time.monotonic() > deadline:
                 raise TimeoutError("the replica did not finish syncing")
             time.sleep(0.002)
 
@@ -178,7 +178,7 @@ def _resynchronize(replica: int, master: int, keys: int) -> float:
         client.replicaof("NO", "ONE")
         client.flushall()
         began = time.perf_counter()
-        _follow(replica, master)
+        _attach_replica(replica, master)
         seconds = time.perf_counter() - began
         if client.dbsize() != keys:
             raise ValueError(f"the replica has {client.dbsize()} keys of {keys}")

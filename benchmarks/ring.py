@@ -21,8 +21,8 @@ from random import Random
 from statistics import median
 from typing import TYPE_CHECKING
 
-from benchmarks.rows import Plan, Row, in_turn
-from benchmarks.servers import MissingError, program
+from benchmarks.rows import Plan, Row, interleaved_medians
+from benchmarks.servers import MissingError, find_program
 from redislab.ring import Placement, Ring, Server
 from redislab.ring.vectors import has_numpy
 
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from uhashring import HashRing
 
 NODES = [f"10.0.0.{number}:6379" for number in range(100)]
-ZIPF_NAMES = 100_000
-ZIPF_KEYS = 200_000
+ZIPF_DISTINCT_KEYS = 100_000
+ZIPF_LOOKUPS = 200_000
 FRESH_KEYS = 20_000
 BULK_KEYS = 1_000_000
 
@@ -53,32 +53,32 @@ def uhashring_rows(plan: Plan) -> Iterator[Row]:
     theirs = HashRing(NODES), HashRing(NODES, hash_fn="ketama")
     ours = Ring(NODES)
     zipf, known, fresh = _zipf_keys(), [f"key:{n}" for n in range(1000)] * 100, _fresh_keys()
-    yield _ratio(
+    yield _ratio_row(
         "owner(key), keys by Zipf's law",
         plan,
         lambda: _rate(Ring(NODES).owner, zipf),
         lambda: _best_rate(theirs, zipf),
     )
-    yield _ratio(
+    yield _ratio_row(
         "owner(key), known keys",
         plan,
         lambda: _rate(ours.owner, known),
         lambda: _best_rate(theirs, known),
     )
-    yield _ratio(
+    yield _ratio_row(
         "owner(key), each key once",
         plan,
         lambda: _rate(ours.owner, next(fresh)),
         lambda: _best_rate(theirs, next(fresh)),
         floor=0.9,
     )
-    yield _ratio(
+    yield _ratio_row(
         "building a ring of 100 servers",
         plan,
-        lambda: 1 / _seconds(lambda: Ring(NODES)),
+        lambda: 1 / _cpu_seconds(lambda: Ring(NODES)),
         lambda: max(
-            1 / _seconds(lambda: HashRing(NODES)),
-            1 / _seconds(lambda: HashRing(NODES, hash_fn="ketama")),
+            1 / _cpu_seconds(lambda: HashRing(NODES)),
+            1 / _cpu_seconds(lambda: HashRing(NODES, hash_fn="ketama")),
         ),
     )
 
@@ -90,43 +90,43 @@ def bulk_row(plan: Plan) -> Row:
     placement = Placement([Server("10.0.0.1", 7000 + number) for number in range(100)])
     keys = [b"key:%d" % number for number in range(BULK_KEYS)]
     placement.indexes_of(keys[:1])
-    taken = [_seconds(lambda: placement.indexes_of(keys)) for _ in range(plan.rounds)]
-    rate = BULK_KEYS / median(taken)
+    durations = [_cpu_seconds(lambda: placement.indexes_of(keys)) for _ in range(plan.rounds)]
+    rate = BULK_KEYS / median(durations)
     return Row("ring, keys placed in bulk, fnv1a_64", rate, 5e6, "at least", "/s")
 
 
 def placement_row() -> Row:
     """Measure the share of placements equal to nutcracker's, for all hashes, ketama and modula."""
-    program("nutcracker")
-    from tests.ring.placements import SETS, differences
+    find_program("nutcracker")
+    from tests.ring.placements import SERVER_SETS, find_differences
 
-    asked = different = 0
-    for name in SETS:
+    total = different = 0
+    for name in SERVER_SETS:
         with tempfile.TemporaryDirectory(prefix="redislab-bench-") as folder:
-            of_set, found = differences(name, Path(folder))
-        asked += of_set
+            checked, found = find_differences(name, Path(folder))
+        total += checked
         different += len(found)
-    share = 100 * (1 - different / asked)
-    detail = f"{asked - different} of {asked}"
+    share = 100 * (1 - different / total)
+    detail = f"{total - different} of {total}"
     return Row("ring, placements equal to nutcracker's", share, 100.0, "at least", "%", detail)
 
 
-def _ratio(
-    what: str,
+def _ratio_row(
+    label: str,
     plan: Plan,
     ours: Callable[[], float],
     theirs: Callable[[], float],
     floor: float = 3.0,
 ) -> Row:
-    mine, other = in_turn(plan, ours, theirs)
+    mine, other = interleaved_medians(plan, ours, theirs)
     detail = f"{mine:.0f} / {other:.0f}"
-    return Row(f"ring, {what}", mine / other, floor, "at least", detail=detail)
+    return Row(f"ring, {label}", mine / other, floor, "at least", detail=detail)
 
 
 def _zipf_keys() -> list[str]:
     """Return keys drawn from a Zipf distribution."""
-    weights = list(accumulate(1 / number for number in range(1, ZIPF_NAMES + 1)))
-    numbers = Random(1).choices(range(ZIPF_NAMES), cum_weights=weights, k=ZIPF_KEYS)
+    weights = list(accumulate(1 / number for number in range(1, ZIPF_DISTINCT_KEYS + 1)))
+    numbers = Random(1).choices(range(ZIPF_DISTINCT_KEYS), cum_weights=weights, k=ZIPF_LOOKUPS)
     return [f"key:{number}" for number in numbers]
 
 
@@ -143,14 +143,14 @@ def _best_rate(rings: Sequence[HashRing], keys: Sequence[str]) -> float:
 def _rate(owner: Callable[[str], object], keys: Sequence[str]) -> float:
     """Return the lookups per second."""
 
-    def ask() -> None:
+    def look_up_all() -> None:
         for key in keys:
             owner(key)
 
-    return len(keys) / _seconds(ask)
+    return len(keys) / _cpu_seconds(look_up_all)
 
 
-def _seconds(action: Callable[[], object]) -> float:
+def _cpu_seconds(action: Callable[[], object]) -> float:
     """Return the CPU time that an action takes."""
     begin = time.process_time()
     action()

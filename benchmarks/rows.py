@@ -20,14 +20,14 @@ from typing import Literal
 
 from benchmarks import servers
 
-SUITE = (
+ALL_TESTS = (
     *("ping_inline", "ping_mbulk", "set", "get", "incr", "lpush", "rpush", "lpop", "rpop"),
     *("sadd", "hset", "spop", "zadd", "zpopmin"),
     *("lrange_100", "lrange_300", "lrange_500", "lrange_600", "mset"),
 )
-QUICK = {"ping_mbulk", "set", "get", "incr", "lpush", "lrange_100"}
-CORE = {"ping_inline", "ping_mbulk", "set", "get", "incr"}
-PIPELINE_CORE = {"set", "get", "incr"}
+QUICK_TESTS = {"ping_mbulk", "set", "get", "incr", "lpush", "lrange_100"}
+CORE_TESTS = {"ping_inline", "ping_mbulk", "set", "get", "incr"}
+PIPELINE_CORE_TESTS = {"set", "get", "incr"}
 MEMORY_KEYS = 1_000_000
 START_CODE = """
 import time
@@ -94,10 +94,10 @@ class Plan:
     @property
     def tests(self) -> list[str]:
         """The redis-benchmark tests to run."""
-        return [test for test in SUITE if not self.quick or test in QUICK]
+        return [test for test in ALL_TESTS if not self.quick or test in QUICK_TESTS]
 
 
-def in_turn(
+def interleaved_medians(
     plan: Plan, first: Callable[[], float], second: Callable[[], float]
 ) -> tuple[float, float]:
     """Return the medians of two measurements taken in alternation (A B A B)."""
@@ -109,7 +109,7 @@ def redis_benchmark(
     port: int, test: str, requests: int, pipeline: int = 1, options: tuple[str, ...] = ()
 ) -> float:
     """Run the real redis-benchmark and return the requests per second."""
-    argv = [servers.program("redis-benchmark"), "-p", str(port), "-t", test, "--csv", *options]
+    argv = [servers.find_program("redis-benchmark"), "-p", str(port), "-t", test, "--csv", *options]
     return _rps([*argv, "-n", str(requests), "-P", str(pipeline)])
 
 
@@ -129,7 +129,7 @@ def _rps(argv: list[str]) -> float:
 def server_rows(plan: Plan, pipeline: int) -> Iterator[Row]:
     """Compare our server with the real one under the real redis-benchmark."""
     requests = plan.requests * (4 if pipeline > 1 else 1)
-    core, high, low = (PIPELINE_CORE, 0.5, 0.3) if pipeline > 1 else (CORE, 0.9, 0.7)
+    core, high, low = (PIPELINE_CORE_TESTS, 0.5, 0.3) if pipeline > 1 else (CORE_TESTS, 0.9, 0.7)
     with servers.ours() as (our_port, _), servers.real() as (real_port, _):
         for test in plan.tests:
             count = requests // 5 if test.startswith(("lrange", "mset")) else requests
@@ -140,10 +140,10 @@ def server_rows(plan: Plan, pipeline: int) -> Iterator[Row]:
             def real(test: str = test, count: int = count) -> float:
                 return redis_benchmark(real_port, test, count, pipeline)
 
-            mine, theirs = in_turn(plan, ours, real)
-            what = f"server, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
+            mine, theirs = interleaved_medians(plan, ours, real)
+            label = f"server, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
             floor = high if test in core else low
-            yield Row(what, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")
+            yield Row(label, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")
 
 
 def pipelined_rows(plan: Plan) -> Iterator[Row]:
@@ -167,7 +167,7 @@ def fakeredis_rows(plan: Plan) -> Iterator[Row]:
             def fake(test: str = test) -> float:
                 return redis_benchmark(fake_port, test, max(1000, plan.requests // 10))
 
-            mine, theirs = in_turn(plan, ours, fake)
+            mine, theirs = interleaved_medians(plan, ours, fake)
             detail = f"{mine:.0f} / {theirs:.0f}"
             yield Row(f"against fakeredis, {test}", mine / theirs, 6.0, "at least", detail=detail)
 
@@ -185,16 +185,16 @@ def generator_rows(plan: Plan) -> Iterator[Row]:
                 def real(test: str = test, count: int = count, size: int = pipeline) -> float:
                     return redis_benchmark(port, test, count, size)
 
-                mine, theirs = in_turn(plan, ours, real)
+                mine, theirs = interleaved_medians(plan, ours, real)
                 detail = f"{mine:.0f} / {theirs:.0f}"
-                what = f"generator, {test}, -P {pipeline}"
-                yield Row(what, mine / theirs, 0.9, "at least", detail=detail)
+                label = f"generator, {test}, -P {pipeline}"
+                yield Row(label, mine / theirs, 0.9, "at least", detail=detail)
 
 
 def sim_rows(plan: Plan) -> Iterator[Row]:
     """Measure the commands per second of redis-py's asyncio client in the `sim` world."""
     code = SIM_CODE.format(count=max(2000, plan.requests // 5))
-    rate = median(_printed(code) for _ in range(plan.rounds))
+    rate = median(_run_script(code) for _ in range(plan.rounds))
     yield Row("redis-py asyncio in sim", rate, 10_000.0, "at least", "commands/s")
 
 
@@ -202,7 +202,7 @@ def start_rows(plan: Plan) -> Iterator[Row]:
     """Measure the time from creating a lab to its first reply, in a warmed-up process."""
     for world, limit in (("live", 50.0), ("sim", 5.0)):
         code = START_CODE.format(world=world)
-        ms = median(_printed(code) * 1000 for _ in range(plan.rounds))
+        ms = median(_run_script(code) * 1000 for _ in range(plan.rounds))
         yield Row(f"start of a {world} node", ms, limit, "at most", "ms")
 
 
@@ -212,21 +212,21 @@ def memory_rows(plan: Plan) -> Iterator[Row]:
     grown = []
     for make in (servers.ours, servers.real):
         with make() as (port, pid):
-            before = _resident(pid)
+            before = _resident_bytes(pid)
             _fill(port, keys)
-            grown.append(_resident(pid) - before)
+            grown.append(_resident_bytes(pid) - before)
     detail = f"{grown[0] / keys:.0f} / {grown[1] / keys:.0f} bytes per key"
-    what = f"memory of {keys} 10-byte string keys"
-    yield Row(what, grown[0] / grown[1], 3.0, "at most", detail=detail)
+    label = f"memory of {keys} 10-byte string keys"
+    yield Row(label, grown[0] / grown[1], 3.0, "at most", detail=detail)
 
 
-def _printed(code: str) -> float:
+def _run_script(code: str) -> float:
     argv = [sys.executable, "-c", code]
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=120)
     return float(done.stdout.split()[-1])
 
 
-def _resident(pid: int) -> int:
+def _resident_bytes(pid: int) -> int:
     """Resident memory of a process, in bytes, once it has settled."""
     time.sleep(0.5)
     statm = Path(f"/proc/{pid}/statm").read_text(encoding="ascii")

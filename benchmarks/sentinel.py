@@ -18,14 +18,14 @@ from random import Random
 from statistics import median
 
 from benchmarks.rows import Plan, Row
-from benchmarks.servers import program
+from benchmarks.servers import find_program
 from redislab.labs.sentinel import SentinelLab
-from redislab.labs.writer import Writer
+from redislab.labs.writer import SentinelWriter
 
 ROUNDS = 20
 WRITES_PER_SECOND = 50.0
 WAIT_S = 120.0
-LOOK_S = 0.1
+POLL_S = 0.1
 SCHEDULE_MINUTES = 10
 SIM_FAILOVER = """
 import time
@@ -61,7 +61,7 @@ def sentinel_rows(plan: Plan) -> Iterator[Row]:
 
 
 @dataclass
-class _Town:
+class _FailoverTestbed:
     """A lab with a writing client, and its results for each round.
 
     Attributes:
@@ -70,7 +70,7 @@ class _Town:
     """
 
     lab: SentinelLab
-    writer: Writer
+    writer: SentinelWriter
     switches: list[float] = field(default_factory=list)
     writes: list[float] = field(default_factory=list)
 
@@ -89,7 +89,7 @@ class _Town:
         while True:
             switches = [
                 event.time
-                for event in lab.told()
+                for event in lab.log_events()
                 if event.kind == "+switch-master" and event.time > killed
             ]
             writes = [
@@ -101,7 +101,7 @@ class _Town:
                 break
             if lab.now > killed + WAIT_S:
                 raise TimeoutError("the Sentinels did not promote a new master")
-            lab.run_for(LOOK_S)
+            lab.run_for(POLL_S)
         self.switches.append(min(switches) - killed)
         self.writes.append(min(writes) - killed)
         lab.restart(old)
@@ -113,10 +113,10 @@ def failover_rows(plan: Plan) -> Iterator[Row]:
     The default of five rounds becomes 20 here; any other number is used as given.
     """
     for name in ("redis-server", "redis-sentinel"):
-        program(name)
+        find_program(name)
     rounds = ROUNDS if plan.rounds == Plan().rounds else plan.rounds
     with ExitStack() as stack:
-        towns = []
+        testbeds = []
         for world in ("live", "redis"):
             lab = stack.enter_context(
                 SentinelLab(
@@ -127,27 +127,27 @@ def failover_rows(plan: Plan) -> Iterator[Row]:
                     failover_timeout_ms=10_000,
                 )
             )
-            towns.append(_Town(lab, lab.writer(rate=WRITES_PER_SECOND)))
+            testbeds.append(_FailoverTestbed(lab, lab.writer(rate=WRITES_PER_SECOND)))
         random = Random(1)
         for number in range(rounds):
             # A Sentinel sends a PING every second: the master may die at any moment between two.
             pause = random.uniform(1.0, 2.0)
-            for town in towns if number % 2 == 0 else reversed(towns):
-                town.fail_over(pause)
-    mine, real = towns
-    for what, ours, theirs in (
+            for testbed in testbeds if number % 2 == 0 else reversed(testbeds):
+                testbed.fail_over(pause)
+    mine, real = testbeds
+    for label, ours, theirs in (
         ("kill to +switch-master", mine.switches, real.switches),
         ("kill to the first good write", mine.writes, real.writes),
     ):
-        usual = median(theirs)
-        detail = f"{median(ours):.2f} s / {usual:.2f} s, {rounds} rounds"
-        yield Row(what, median(ours) / usual, 1.1, "at most", detail=detail)
+        real_median = median(theirs)
+        detail = f"{median(ours):.2f} s / {real_median:.2f} s, {rounds} rounds"
+        yield Row(label, median(ours) / real_median, 1.1, "at most", detail=detail)
         worst = f"ours {max(ours):.2f} s, real {max(theirs):.2f} s"
-        yield Row(f"{what}, the worst", max(ours) / usual, 1.5, "at most", detail=worst)
+        yield Row(f"{label}, the worst", max(ours) / real_median, 1.5, "at most", detail=worst)
 
 
 def sim_failover_row(plan: Plan) -> Row:
-    seconds = median(_printed(SIM_FAILOVER.format(seed=seed)) for seed in range(plan.rounds))
+    seconds = median(_run_script(SIM_FAILOVER.format(seed=seed)) for seed in range(plan.rounds))
     return Row("a failover in sim, 30 s down-after", seconds, 0.5, "at most", "s")
 
 
@@ -160,17 +160,17 @@ def chaos_row(plan: Plan) -> Row:
         [*argv, "--minutes", str(SCHEDULE_MINUTES)], check=True, capture_output=True, timeout=1200
     )
     seconds = time.perf_counter() - began
-    what = f"fault schedules of {SCHEDULE_MINUTES} minutes in sim"
+    label = f"fault schedules of {SCHEDULE_MINUTES} minutes in sim"
     detail = f"{count} in {seconds:.1f} s"
-    return Row(what, count / seconds * 60, 12.0, "at least", "/min", detail)
+    return Row(label, count / seconds * 60, 12.0, "at least", "/min", detail)
 
 
 def idle_row(plan: Plan) -> Row:
-    seconds = median(_printed(SIM_HOUR) for _ in range(1 if plan.quick else min(plan.rounds, 3)))
+    seconds = median(_run_script(SIM_HOUR) for _ in range(1 if plan.quick else min(plan.rounds, 3)))
     return Row("an idle hour in sim, 3 Sentinels, 2 replicas", seconds, 20.0, "at most", "s")
 
 
-def _printed(code: str) -> float:
+def _run_script(code: str) -> float:
     """Run Python code in a new process and return the number that it prints."""
     argv = [sys.executable, "-c", code]
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=300)

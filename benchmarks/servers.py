@@ -16,7 +16,7 @@ from redislab.worlds.ports import free_port
 HOST = "127.0.0.1"
 START_TIMEOUT_S = 20.0
 
-FAKEREDIS = """
+FAKEREDIS_CODE = """
 import sys
 from fakeredis import TcpFakeServer
 server = TcpFakeServer(("127.0.0.1", int(sys.argv[1])), server_type="redis")
@@ -29,7 +29,7 @@ class MissingError(Exception):
     """A program or resource that a benchmark needs is missing; the message names it."""
 
 
-def program(name: str) -> str:
+def find_program(name: str) -> str:
     """Return the path of an installed program."""
     path = shutil.which(name)
     if path is None:
@@ -41,7 +41,7 @@ def program(name: str) -> str:
 def real(*options: str) -> Iterator[tuple[int, int]]:
     """Run a real redis-server, by default without persistence, and yield its port and PID."""
     port = free_port()
-    argv = [program("redis-server"), "--port", str(port), "--save", "", *options]
+    argv = [find_program("redis-server"), "--port", str(port), "--save", "", *options]
     with _started(argv, port) as pid:
         yield port, pid
 
@@ -59,16 +59,16 @@ def ours(*options: str) -> Iterator[tuple[int, int]]:
 def fake() -> Iterator[tuple[int, int]]:
     """Run the TCP server of fakeredis, and yield its port and PID."""
     port = free_port()
-    with _started([sys.executable, "-c", FAKEREDIS, str(port)], port) as pid:
+    with _started([sys.executable, "-c", FAKEREDIS_CODE, str(port)], port) as pid:
         yield port, pid
 
 
 @contextlib.contextmanager
 def _started(argv: list[str], port: int) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="redislab-bench-") as folder:
-        where = folder if "redislab" not in argv else None
+        cwd = folder if "redislab" not in argv else None
         quiet = subprocess.DEVNULL
-        process = subprocess.Popen(argv, cwd=where, stdout=quiet, stderr=quiet)
+        process = subprocess.Popen(argv, cwd=cwd, stdout=quiet, stderr=quiet)
         try:
             _await_port(process, port)
             yield process.pid

@@ -36,7 +36,7 @@ __all__ = [
     "load_ipython_extension",
 ]
 
-_HOMES = {
+_MODULES = {
     "ClusterLab": "redislab.labs.cluster",
     "ReplicationLab": "redislab.labs.replication",
     "RingLab": "redislab.labs.ring",
@@ -50,10 +50,10 @@ _HOMES = {
 
 def __getattr__(name: str) -> Any:
     """Import a public name on first use; raise AttributeError for any other name."""
-    home = _HOMES.get(name)
-    if home is None:
+    module = _MODULES.get(name)
+    if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(home), name)
+    return getattr(import_module(module), name)
 
 
 def __dir__() -> list[str]:

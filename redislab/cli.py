@@ -15,7 +15,7 @@ from importlib import import_module
 from typing import Any
 
 from redislab import __version__
-from redislab.wire.plaintext import named, odd_quotes
+from redislab.wire.plaintext import find_smart_quotes, with_code_point
 
 # For each subcommand: the module with its `main(argv)`, and a one-line description.
 COMMANDS = {
@@ -46,53 +46,55 @@ def main(argv: list[str] | None = None) -> int:
     Returns:
         The exit code; 2 for an unknown command.
     """
-    words = sys.argv[1:] if argv is None else argv
-    if words[:1] == ["help"] and words[1:2] and words[1] in COMMANDS:
-        words = [words[1], "--help"]
-    if not words or words[0] in {"-h", "--help", "help"}:
+    args = sys.argv[1:] if argv is None else argv
+    if args[:1] == ["help"] and args[1:2] and args[1] in COMMANDS:
+        args = [args[1], "--help"]
+    if not args or args[0] in {"-h", "--help", "help"}:
         print(_usage(), end="")
         return 0
-    if words[0] in {"-v", "-V", "--version", "version"}:
+    if args[0] in {"-v", "-V", "--version", "version"}:
         print(f"redislab {__version__}")
         return 0
-    name = words[0].lower()
-    if name == "server" and "--sentinel" in words:
+    name = args[0].lower()
+    if name == "server" and "--sentinel" in args:
         name = "sentinel"  # like `redis-server sentinel.conf --sentinel`
     chosen = COMMANDS.get(name)
     if chosen is None:
-        close = "".join(f" Did you mean '{each}'?" for each in get_close_matches(name, COMMANDS, 1))
-        told = f"redislab: there is no command '{name}'.{close}"
-        print(f"{told}\n\n{_usage()}", end="", file=sys.stderr)
+        suggestion = "".join(
+            f" Did you mean '{each}'?" for each in get_close_matches(name, COMMANDS, 1)
+        )
+        message = f"redislab: there is no command '{name}'.{suggestion}"
+        print(f"{message}\n\n{_usage()}", end="", file=sys.stderr)
         return 2
-    for hint in odd_words(words[1:]):
+    for hint in typographic_hints(args[1:]):
         print(f"redislab: {hint}", file=sys.stderr)
-    run: Callable[[list[str]], int] = _load(chosen[0]).main
-    code = run(words[1:])
+    run: Callable[[list[str]], int] = _import_command(chosen[0]).main
+    code = run(args[1:])
     if code and name in {"server", "sentinel"}:
-        for hint in other_options(words[1:]):
+        for hint in option_syntax_hints(args[1:]):
             print(f"redislab: {hint}", file=sys.stderr)
     return code
 
 
-def odd_words(words: list[str]) -> Iterator[str]:
+def typographic_hints(args: list[str]) -> Iterator[str]:
     """Yield hints about Unicode dashes and quotes that were used instead of ASCII ones.
 
     They come from web pages and word processors, and shells pass them through unchanged.
     """
-    for word in words:
+    for word in args:
         dashes = re.match("[\u2010-\u2015\u2212]+-*(?=[A-Za-z])", word)
         if dashes is not None:
             plain = word[dashes.end() :]
             hyphens = "-" if len(plain) == 1 else "--"
-            yield f"{word} begins with {named(word[0])}, which is no hyphen: write {hyphens}{plain}"
-        quotes = odd_quotes(word.encode("utf-8", "surrogateescape"))
+            yield f"{word} begins with {with_code_point(word[0])}, which is no hyphen: write {hyphens}{plain}"
+        quotes = find_smart_quotes(word.encode("utf-8", "surrogateescape"))
         if quotes is not None:
             yield f"{quotes.reason}, and is taken as it is: write '{quotes.value}'"
 
 
-def other_options(words: list[str]) -> Iterator[str]:
+def option_syntax_hints(args: list[str]) -> Iterator[str]:
     """Yield hints with the correct syntax for commonly miswritten server options."""
-    for before, word, after in zip(["", *words], words, [*words[1:], ""], strict=False):
+    for before, word, after in zip(["", *args], args, [*args[1:], ""], strict=False):
         name, equals, value = word.partition("=")
         if before.startswith("--"):
             continue  # the value of the previous option
@@ -108,7 +110,7 @@ def other_options(words: list[str]) -> Iterator[str]:
             yield f"a value stands behind a space: {name} {value}"
 
 
-def _load(name: str) -> Any:
+def _import_command(name: str) -> Any:
     """Import a subcommand's module with as little startup time as possible.
 
     Importing creates no garbage, so the collector is paused. numpy is blocked unless it is already

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 from IPython.core.error import UsageError
 from IPython.core.magic import Magics, line_cell_magic, magics_class
 
-from redislab.labs.typed import NoLabError, find_lab, one_command, session
+from redislab.labs.typed import NoLabError, find_lab, run_command, run_session
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell
@@ -44,13 +44,13 @@ class RedisMagics(Magics):
         """
         try:
             lab = find_lab(self.shell.user_ns if self.shell else {})
-        except NoLabError as nothing:
-            raise UsageError(str(nothing)) from None
+        except NoLabError as error:
+            raise UsageError(str(error)) from None
         if cell is not None:
-            for answer in session(lab, line.strip(), cell):
+            for answer in run_session(lab, line.strip(), cell):
                 sys.stdout.write(answer)
         elif line.strip():
-            sys.stdout.write(f"{one_command(lab, line)}\n")
+            sys.stdout.write(f"{run_command(lab, line)}\n")
         else:
             raise UsageError(USAGE)
 

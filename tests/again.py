@@ -41,17 +41,17 @@ def pytest_configure(config: pytest.Config) -> None:
     if hasattr(config, "workerinput"):
         return
     if file := config.getoption("--tell-outcomes"):
-        config.pluginmanager.register(Teller(Path(file)))
+        config.pluginmanager.register(OutcomeWriter(Path(file)))
     elif config.getoption("--again"):
-        config.pluginmanager.register(Again(config))
+        config.pluginmanager.register(RerunPlugin(config))
 
 
-def plain(nodeid: str) -> str:
+def strip_xdist_group(nodeid: str) -> str:
     """Return a runnable node ID, without the `@group` suffix that xdist appends."""
     return nodeid.rpartition("@")[0] if nodeid.rfind("@") > nodeid.rfind("]") else nodeid
 
 
-class Teller:
+class OutcomeWriter:
     """Plugin for the rerun subprocess that appends each test's outcome to a file immediately."""
 
     def __init__(self, file: Path) -> None:
@@ -60,38 +60,38 @@ class Teller:
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self.outcome = (PASSED, "")
-        self.tell(nodeid, "failed", "the test process crashed")
+        self.write_outcome(nodeid, "failed", "the test process crashed")
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed and self.outcome[0] == PASSED:
-            self.outcome = (report.outcome, reason(report))
+            self.outcome = (report.outcome, failure_summary(report))
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
-        self.tell(nodeid, *self.outcome)
+        self.write_outcome(nodeid, *self.outcome)
 
-    def tell(self, nodeid: str, outcome: str, why: str) -> None:
+    def write_outcome(self, nodeid: str, outcome: str, detail: str) -> None:
         with self.file.open("a", encoding="utf-8") as lines:
-            lines.write(json.dumps([nodeid, outcome, why]) + "\n")
+            lines.write(json.dumps([nodeid, outcome, detail]) + "\n")
 
 
-class Again:
+class RerunPlugin:
     """Plugin for the controller process that tracks failed and lost tests, and reruns them."""
 
     def __init__(self, config: pytest.Config) -> None:
         self.config = config
-        self.due: dict[str, None] = {}
-        self.heard: set[str] = set()
-        self.second: dict[str, tuple[str, str]] = {}
-        self.given_up = ""
+        self.collected: dict[str, None] = {}
+        self.reported: set[str] = set()
+        self.rerun_outcomes: dict[str, tuple[str, str]] = {}
+        self.no_rerun_reason = ""
 
     def pytest_xdist_node_collection_finished(self, ids: Sequence[str]) -> None:
-        self.due.update(dict.fromkeys(map(plain, ids)))
+        self.collected.update(dict.fromkeys(map(strip_xdist_group, ids)))
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
-        self.due.update(dict.fromkeys(item.nodeid for item in session.items))
+        self.collected.update(dict.fromkeys(item.nodeid for item in session.items))
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self.heard.add(plain(report.nodeid))
+        self.reported.add(strip_xdist_group(report.nodeid))
 
     @pytest.hookimpl(trylast=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
@@ -101,9 +101,13 @@ class Again:
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
         assert terminal is not None
         failed = self.failures(terminal.stats)
-        lost = [] if session.shouldfail else [name for name in self.due if name not in self.heard]
+        lost = (
+            []
+            if session.shouldfail
+            else [name for name in self.collected if name not in self.reported]
+        )
         for name in lost:
-            report = no_outcome(name)
+            report = lost_test_report(name)
             terminal.stats.setdefault("failed", []).append(report)
             failed[name] = [report]
         if not failed:
@@ -111,18 +115,18 @@ class Again:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED
         files = {name.partition("::")[0] for name in failed}
         if len(files) > FILES_MAX:
-            self.given_up = (
+            self.no_rerun_reason = (
                 f"Tests failed in {len(files)} files, too many to be flaky. None were rerun."
             )
             return
         terminal.write_line("")
         terminal.write_line(f"Rerunning {len(failed)} failed test(s) alone")
-        self.second = run_alone(list(failed), self.config)
-        for name, (outcome, _) in self.second.items():
+        self.rerun_outcomes = rerun_serially(list(failed), self.config)
+        for name, (outcome, _) in self.rerun_outcomes.items():
             if outcome == PASSED:
-                forgive(terminal.stats, failed[name])
-        whole = not any(terminal.stats.get(kind) for kind in ("failed", "error"))
-        if whole and not session.shouldfail:
+                mark_passed_on_rerun(terminal.stats, failed[name])
+        all_passed = not any(terminal.stats.get(kind) for kind in ("failed", "error"))
+        if all_passed and not session.shouldfail:
             session.exitstatus = pytest.ExitCode.OK
 
     def failures(self, stats: dict[str, list[pytest.TestReport]]) -> dict[str, list]:
@@ -132,7 +136,7 @@ class Again:
             for report in stats.get(kind, []):
                 # A collection error is not a test, and a rerun would not fix it.
                 if isinstance(report, pytest.TestReport):
-                    found.setdefault(plain(report.nodeid), []).append(report)
+                    found.setdefault(strip_xdist_group(report.nodeid), []).append(report)
         return found
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -140,44 +144,46 @@ class Again:
         """List each rerun test with both outcomes at the very end of the summary."""
         yield
         write = terminalreporter.write_line
-        if self.given_up:
-            write(self.given_up)
-        if not self.second:
+        if self.no_rerun_reason:
+            write(self.no_rerun_reason)
+        if not self.rerun_outcomes:
             return
         first = self.failures(terminalreporter.stats)
         for report in terminalreporter.stats.get("rerun", []):
-            first.setdefault(plain(report.nodeid), []).append(report)
-            terminalreporter.write_sep("_", f"{plain(report.nodeid)}, first run")
+            first.setdefault(strip_xdist_group(report.nodeid), []).append(report)
+            terminalreporter.write_sep("_", f"{strip_xdist_group(report.nodeid)}, first run")
             write(report.longreprtext)
             for title, text in report.sections:
                 write(f"-- {title}\n{text.rstrip()}")
         terminalreporter.write_sep("=", "failed tests that were rerun alone")
-        for name, (outcome, why) in self.second.items():
+        for name, (outcome, detail) in self.rerun_outcomes.items():
             write(name)
-            write(f"    first run: failed ({reason(first[name][0])})")
-            write(f"    rerun:     {outcome}" + (f" ({why})" if why else ""))
+            write(f"    first run: failed ({failure_summary(first[name][0])})")
+            write(f"    rerun:     {outcome}" + (f" ({detail})" if detail else ""))
 
 
-def forgive(stats: dict[str, list[pytest.TestReport]], failed: list[pytest.TestReport]) -> None:
+def mark_passed_on_rerun(
+    stats: dict[str, list[pytest.TestReport]], failed: list[pytest.TestReport]
+) -> None:
     """Count a test that passed alone as passed, and its earlier failure as a rerun."""
     for report in failed:
         for kind in ("failed", "error"):
             if report in stats.get(kind, []):
                 stats[kind].remove(report)
     stats.setdefault("rerun", []).append(failed[0])
-    name = plain(failed[0].nodeid)
+    name = strip_xdist_group(failed[0].nodeid)
     if not any(report.nodeid == name for report in stats.get(PASSED, [])):
-        again = pytest.TestReport(name, failed[0].location, {}, PASSED, None, "call")
-        stats.setdefault(PASSED, []).append(again)
+        passed_report = pytest.TestReport(name, failed[0].location, {}, PASSED, None, "call")
+        stats.setdefault(PASSED, []).append(passed_report)
 
 
-def no_outcome(name: str) -> pytest.TestReport:
-    where = name.partition("::")[0]
-    words = "no outcome: the worker process died"
-    return pytest.TestReport(name, (where, None, name), {}, "failed", words, "call")
+def lost_test_report(name: str) -> pytest.TestReport:
+    path = name.partition("::")[0]
+    message = "no outcome: the worker process died"
+    return pytest.TestReport(name, (path, None, name), {}, "failed", message, "call")
 
 
-def reason(report: pytest.TestReport) -> str:
+def failure_summary(report: pytest.TestReport) -> str:
     """Return the one-line reason for a failure, as in pytest's short summary."""
     if not report.longrepr or report.passed:
         return ""
@@ -186,34 +192,38 @@ def reason(report: pytest.TestReport) -> str:
     return lines[0][:200] if lines else ""
 
 
-def run_alone(names: list[str], config: pytest.Config) -> dict[str, tuple[str, str]]:
+def rerun_serially(names: list[str], config: pytest.Config) -> dict[str, tuple[str, str]]:
     """Run tests serially, with one process per file; return each test's outcome and reason.
 
     A test that crashes its process fails, and the rest of its file runs in a new process.
     """
-    end = time.monotonic() + SECONDS_MAX
+    deadline = time.monotonic() + SECONDS_MAX
     outcomes: dict[str, tuple[str, str]] = {}
     while left := [name for name in names if name not in outcomes]:
         file = left[0].partition("::")[0]
-        together = [name for name in left if name.partition("::")[0] == file]
-        told = run_together(together, config, end) if time.monotonic() < end else {}
-        outcomes |= told or dict.fromkeys(together, ("failed", "the test was not rerun"))
+        same_file = [name for name in left if name.partition("::")[0] == file]
+        results = (
+            run_in_subprocess(same_file, config, deadline) if time.monotonic() < deadline else {}
+        )
+        outcomes |= results or dict.fromkeys(same_file, ("failed", "the test was not rerun"))
     return outcomes
 
 
-def run_together(names: list[str], config: pytest.Config, end: float) -> dict[str, tuple[str, str]]:
+def run_in_subprocess(
+    names: list[str], config: pytest.Config, deadline: float
+) -> dict[str, tuple[str, str]]:
     """Run tests in one process until `deadline` at most; return the outcomes of those that ran."""
     with tempfile.TemporaryDirectory(prefix="redislab-again-") as folder:
-        told = Path(folder) / "outcomes"
-        told.touch()
-        words = [sys.executable, "-m", "pytest", "-q", "-n0", f"--tell-outcomes={told}"]
-        words += [f"-p{plugin}" for plugin in config.getoption("plugins")]
+        outcomes_file = Path(folder) / "outcomes"
+        outcomes_file.touch()
+        command = [sys.executable, "-m", "pytest", "-q", "-n0", f"--tell-outcomes={outcomes_file}"]
+        command += [f"-p{plugin}" for plugin in config.getoption("plugins")]
         with (Path(folder) / "log").open("wb") as log:
             process = subprocess.Popen(
-                [*words, *names], cwd=config.rootpath, stdout=log, stderr=log
+                [*command, *names], cwd=config.rootpath, stdout=log, stderr=log
             )
             try:
-                process.wait(max(0.0, end - time.monotonic()))
+                process.wait(max(0.0, deadline - time.monotonic()))
             except subprocess.TimeoutExpired:
                 # Interrupt like Ctrl-C, so that the tests stop the processes they started.
                 process.send_signal(signal.SIGINT)
@@ -221,5 +231,5 @@ def run_together(names: list[str], config: pytest.Config, end: float) -> dict[st
                     process.wait(60)
                 process.kill()
                 process.wait()
-        lines = told.read_text(encoding="utf-8").splitlines()
-    return {name: (outcome, why) for name, outcome, why in map(json.loads, lines)}
+        lines = outcomes_file.read_text(encoding="utf-8").splitlines()
+    return {name: (outcome, detail) for name, outcome, detail in map(json.loads, lines)}

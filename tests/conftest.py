@@ -19,9 +19,9 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
-BROWSERS = {"browser", "chromium"}
+BROWSER_FIXTURES = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
 pytest_plugins = ["tests.rerun", "tests.timing", "tests.rotation"]
@@ -46,9 +46,9 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
     """Use the scheduler in `xdist_scheduler.py` for `--dist loadgroup`."""
-    from tests.sharing import Sharing
+    from tests.sharing import CrashTolerantScheduling
 
-    return Sharing(config, log) if config.getoption("dist") == "loadgroup" else None
+    return CrashTolerantScheduling(config, log) if config.getoption("dist") == "loadgroup" else None
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -57,18 +57,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         mark = item.get_closest_marker("timeout")
         seconds = mark.args[0] if mark else config.getoption("timeout") or config.getini("timeout")
-        item.add_marker(pytest.mark.timeout(float(seconds or 0) * PATIENCE), append=False)
+        item.add_marker(pytest.mark.timeout(float(seconds or 0) * TIMEOUT_SCALE), append=False)
     if not hasattr(config, "workerinput"):
         return
     for item in items:
         # Slow tests stay ungrouped, because each one costs more than its module's setup.
-        if is_long(item) or group(item) is not None:
+        if is_slow(item) or xdist_group_of(item) is not None:
             continue
-        if BROWSERS.intersection(item.fixturenames):
+        if BROWSER_FIXTURES.intersection(item.fixturenames):
             item.add_marker(pytest.mark.xdist_group("browser"))
-        elif shares_its_module(item):
+        elif uses_module_fixture(item):
             item.add_marker(pytest.mark.xdist_group(f"{item.path.parent.name}/{item.path.stem}"))
-    items.sort(key=rank)
+    items.sort(key=sort_key)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -81,37 +81,37 @@ def pytest_collection_finish(session: pytest.Session) -> Iterator[None]:
     """
     ids = [(item, item._id) for item in session.items]
     if hasattr(session.config, "workerinput"):
-        for item, plain in ids:
-            if group(item) is not None:
-                item._id = type(plain).parse(f"{plain}@{group(item)}")
+        for item, original_id in ids:
+            if xdist_group_of(item) is not None:
+                item._id = type(original_id).parse(f"{original_id}@{xdist_group_of(item)}")
     yield
-    for item, plain in ids:
-        item._id = plain
+    for item, original_id in ids:
+        item._id = original_id
     # Modules and tests live until exit, and each scan of them takes the collector half a second.
     gc.collect()
     gc.freeze()
 
 
-def group(item: pytest.Item) -> str | None:
+def xdist_group_of(item: pytest.Item) -> str | None:
     mark = item.get_closest_marker("xdist_group")
     return mark.args[0] if mark else None
 
 
-def rank(item: pytest.Item) -> tuple[int, int]:
+def sort_key(item: pytest.Item) -> tuple[int, int]:
     """Return a sort key: slow tests first, then groups (which also take long), then the rest.
 
     The second element is a hash that shuffles the tests. It is the same in every worker and for all
     tests of a group.
     """
-    place = 0 if is_long(item) else 2 if group(item) is None else 1
-    return place, zlib.crc32((group(item) or item.nodeid).encode())
+    priority = 0 if is_slow(item) else 2 if xdist_group_of(item) is None else 1
+    return priority, zlib.crc32((xdist_group_of(item) or item.nodeid).encode())
 
 
-def is_long(item: pytest.Item) -> bool:
+def is_slow(item: pytest.Item) -> bool:
     return item.get_closest_marker("slow") is not None
 
 
-def shares_its_module(item: pytest.Item) -> bool:
+def uses_module_fixture(item: pytest.Item) -> bool:
     """Return whether the test uses a module-scoped fixture."""
     known = item._fixtureinfo.name2fixturedefs.values()
     return any(definitions[-1].scope == "module" for definitions in known)

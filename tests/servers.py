@@ -21,7 +21,7 @@ import pytest
 
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
 HOST = "127.0.0.1"
 # A lab's worlds, as pytest parameters.
@@ -64,14 +64,14 @@ def started(argv: list[str], port: int) -> Iterator[Address]:
         finally:
             process.terminate()
             try:
-                process.wait(10 * PATIENCE)
+                process.wait(10 * TIMEOUT_SCALE)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
 
 
 def _await_port(process: subprocess.Popen[bytes], port: int, log: Path) -> None:
-    deadline = time.monotonic() + START_TIMEOUT_S * PATIENCE
+    deadline = time.monotonic() + START_TIMEOUT_S * TIMEOUT_SCALE
     while time.monotonic() < deadline:
         if process.poll() is not None:
             break
@@ -106,7 +106,9 @@ class Wire:
     """A minimal RESP connection that sends requests verbatim and returns typed replies."""
 
     def __init__(self, address: Address, protocol: int = 2, timeout_s: float = 10.0) -> None:
-        self.socket = socket.create_connection((address.host, address.port), timeout_s * PATIENCE)
+        self.socket = socket.create_connection(
+            (address.host, address.port), timeout_s * TIMEOUT_SCALE
+        )
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._parser = ReplyParser()
         self._replies: list[Reply] = []

@@ -13,25 +13,25 @@ from xdist.scheduler import LoadGroupScheduling
 from xdist.workermanage import WorkerController
 
 
-class Sharing(LoadGroupScheduling):
+class CrashTolerantScheduling(LoadGroupScheduling):
     """Sends all tests of a group to one worker, and reassigns them if that worker dies."""
 
     def remove_node(self, node: WorkerController) -> str | None:
         """Reassign a worker's pending tests; return the test that crashed it, if any."""
         units = self.assigned_work.pop(node)
-        left = [
+        pending = [
             (scope, name)
             for scope, unit in units.items()
             for name, done in unit.items()
             if not done
         ]
-        if not left:
+        if not pending:
             return None
-        for scope, name in left[1:]:
+        for scope, name in pending[1:]:
             self.workqueue.setdefault(scope, {})[name] = False
         for other in self.nodes:
             self._reschedule(other)
-        return left[0][1]
+        return pending[0][1]
 
     def _reschedule(self, node: WorkerController) -> None:
         # A replacement worker gets work only after it has collected the tests.

@@ -16,56 +16,56 @@ from pathlib import Path
 import psutil
 import pytest
 
-SHOWN = 25
-FOUND = "test collection"
-SHARED = "session overhead and teardown"
+TOP_COUNT = 25
+COLLECTION_LABEL = "test collection"
+SESSION_LABEL = "session overhead and teardown"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "write each test's CPU time to FILE, and print the most expensive tests"
-    parser.getgroup("times").addoption("--times", metavar="FILE", help=words)
+    help_text = "write each test's CPU time to FILE, and print the most expensive tests"
+    parser.getgroup("times").addoption("--times", metavar="FILE", help=help_text)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     if file := config.getoption("--times"):
-        config.pluginmanager.register(Times(config, Path(file)))
+        config.pluginmanager.register(TimingPlugin(config, Path(file)))
 
 
-def processor_seconds() -> float:
+def process_cpu_seconds() -> float:
     """Return the CPU time of this process and of the children that it has waited for."""
     return sum(os.times()[:4])
 
 
-def machine_seconds() -> float:
+def system_cpu_seconds() -> float:
     """Return the total busy time of all CPUs, across all processes."""
     times = psutil.cpu_times()
     return times.user + times.system + getattr(times, "nice", 0.0)
 
 
-class Times:
+class TimingPlugin:
     """Measures tests in the workers, and aggregates the results in the controller."""
 
     def __init__(self, config: pytest.Config, file: Path) -> None:
         self.config = config
         self.file = file
         self.costs: dict[str, tuple[float, float]] = {}
-        self.began = time.monotonic()
-        self.begun = (0.0, 0.0)
-        self.machine_began = machine_seconds()
+        self.session_start = time.monotonic()
+        self.test_start = (0.0, 0.0)
+        self.system_cpu_start = system_cpu_seconds()
 
     def pytest_collection_finish(self) -> None:
-        self.costs[FOUND] = processor_seconds(), time.monotonic() - self.began
+        self.costs[COLLECTION_LABEL] = process_cpu_seconds(), time.monotonic() - self.session_start
 
     def pytest_runtest_logstart(self) -> None:
-        self.begun = processor_seconds(), time.monotonic()
+        self.test_start = process_cpu_seconds(), time.monotonic()
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Iterator[None]:
         """Attach the test's CPU and wall-clock time to its teardown report."""
         report = yield
         if call.when == "teardown":
-            used, began = self.begun
-            report.cost = (processor_seconds() - used, time.monotonic() - began)
+            used, began = self.test_start
+            report.cost = (process_cpu_seconds() - used, time.monotonic() - began)
         return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
@@ -76,8 +76,11 @@ class Times:
     def pytest_sessionfinish(self) -> None:
         if not hasattr(self.config, "workeroutput"):
             return
-        told = sum(used for used, _ in self.costs.values())
-        rest = {SHARED: (processor_seconds() - told, 0.0), FOUND: self.costs[FOUND]}
+        accounted = sum(used for used, _ in self.costs.values())
+        rest = {
+            SESSION_LABEL: (process_cpu_seconds() - accounted, 0.0),
+            COLLECTION_LABEL: self.costs[COLLECTION_LABEL],
+        }
         self.config.workeroutput["times"] = rest
 
     @pytest.hookimpl(optionalhook=True)
@@ -99,11 +102,11 @@ class Times:
         terminalreporter.write_sep("=", f"{files.total() / 60:.1f} minutes of CPU time")
         # Browser renderers and the servers of a killed suite are never waited for, so no test is
         # charged for them.
-        others = machine_seconds() - self.machine_began - files.total()
+        others = system_cpu_seconds() - self.system_cpu_start - files.total()
         write(f"{others:8.1f} s  other processes: browsers, daemons, and unrelated programs")
-        for name, used in files.most_common(SHOWN):
+        for name, used in files.most_common(TOP_COUNT):
             write(f"{used:8.1f} s  {name}")
         terminalreporter.write_sep("-", "tests")
-        for name, (used, wall) in ranked[:SHOWN]:
+        for name, (used, wall) in ranked[:TOP_COUNT]:
             write(f"{used:8.1f} s  {name}  ({wall:.1f} s wall clock)")
         write(f"All timings are in {self.file}")

@@ -1,6 +1,6 @@
 """Pytest plugin that rotates slow tests: each commit's `make test` runs a different subset.
 
-`@pytest.mark.turns(5)` runs a test on every fifth commit; a function's parameter sets run on
+`@pytest.mark.tick_order(5)` runs a test on every fifth commit; a function's parameter sets run on
 consecutive commits. `--turn 542` runs the marked tests that are due at commit 542, plus all
 unmarked tests; `--turn commit` uses this repository's commit count. Without the option, everything
 runs.
@@ -21,39 +21,39 @@ from typing import TypeVar
 import pytest
 
 T = TypeVar("T")
-VARIABLE = "TESTS_TURN"
+TURN_ENV_VAR = "TESTS_TURN"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "run only the `turns` tests that are due at commit N (a number, or 'commit')"
-    parser.getgroup("turns").addoption("--turn", metavar="N", help=words)
+    help_text = "run only the `turns` tests that are due at commit N (a number, or 'commit')"
+    parser.getgroup("turns").addoption("--turn", metavar="N", help=help_text)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     turn = config.getoption("--turn")
     if turn == "commit":
         # Resolve the number here, so that all xdist workers get the same one.
-        turn = config.option.turn = str(number_of_commit(config))
+        turn = config.option.turn = str(commit_number(config))
     if turn is not None:
-        os.environ[VARIABLE] = str(int(turn))
-        config.pluginmanager.register(Turns(config, int(turn)))
+        os.environ[TURN_ENV_VAR] = str(int(turn))
+        config.pluginmanager.register(RotationPlugin(config, int(turn)))
 
 
-def due(cases: Sequence[T], every: int = 8) -> Sequence[T]:
+def rotating_subset(cases: Sequence[T], every: int = 8) -> Sequence[T]:
     """Return every `every`th case, with an offset that rotates; all cases without `--turn`."""
-    turn = os.environ.get(VARIABLE)
+    turn = os.environ.get(TURN_ENV_VAR)
     return cases if turn is None else cases[int(turn) % every :: every]
 
 
-def number_of_commit(config: pytest.Config) -> int:
+def commit_number(config: pytest.Config) -> int:
     """Return the number of commits, or a substitute if Git cannot count them.
 
     A shallow clone uses a prefix of the commit hash. Without Git, the number changes daily.
     """
 
-    def git(*words: str) -> str:
+    def git(*arguments: str) -> str:
         done = subprocess.run(
-            ["git", *words], cwd=config.rootpath, capture_output=True, text=True, check=False
+            ["git", *arguments], cwd=config.rootpath, capture_output=True, text=True, check=False
         )
         return done.stdout.strip()
 
@@ -65,7 +65,7 @@ def number_of_commit(config: pytest.Config) -> int:
         return int(time.time() // 86400)
 
 
-class Turns:
+class RotationPlugin:
     """Selects the due tests during collection, and reports the selection in the summary."""
 
     def __init__(self, config: pytest.Config, turn: int) -> None:
@@ -76,9 +76,9 @@ class Turns:
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """Drop the marked tests that are not due at this commit."""
-        items[:] = [item for item, due in zip(items, self.choose(items), strict=True) if due]
+        items[:] = [item for item, due in zip(items, self.due_flags(items), strict=True) if due]
 
-    def choose(self, items: list[pytest.Item]) -> Iterator[bool]:
+    def due_flags(self, items: list[pytest.Item]) -> Iterator[bool]:
         seen: Counter[str] = Counter()
         for item in items:
             mark = item.get_closest_marker("turns")

@@ -21,7 +21,7 @@ from zipfile import ZipFile
 
 from book.alive.failures import NeedsMachineError
 
-BUNDLE = "/redislab.zip"
+BUNDLE_PATH = "/redislab.zip"
 
 
 def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -> None:
@@ -32,30 +32,30 @@ def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -
         charts: The "address" of the chart library's archive, and its top-level "modules".
         report: Callback that shows the reader what the cell is waiting for.
     """
-    with ZipFile(BUNDLE) as bundle:
+    with ZipFile(BUNDLE_PATH) as bundle:
         bundle.extractall(
             "/", [name for name in bundle.namelist() if name.startswith("notebooks/")]
         )
     Path("/", folder).mkdir(parents=True, exist_ok=True)
     os.chdir(Path("/", folder))
-    sys.meta_path.insert(0, _OnDemand(charts["address"], charts["modules"], report))
+    sys.meta_path.insert(0, _OnDemandInstaller(charts["address"], charts["modules"], report))
     # Pyodide always reports one CPU, but lessons want the CPU count of the reader's machine.
     os.cpu_count = lambda: int(importlib.import_module("js").navigator.hardwareConcurrency)
-    builtins.input = _no_input
+    builtins.input = _reject_input
     # Emscripten would open a WebSocket to whatever address the code names.
     for method in ("connect", "connect_ex", "bind", "sendto"):
-        setattr(socket.socket, method, _refuse)
+        setattr(socket.socket, method, _reject_socket_call)
 
 
-def _no_input(_prompt: object = "", /) -> NoReturn:
+def _reject_input(_prompt: object = "", /) -> NoReturn:
     raise EOFError("a cell on this page cannot ask for input; put the value into the code")
 
 
-def _refuse(*_: object) -> NoReturn:
+def _reject_socket_call(*_: object) -> NoReturn:
     raise NeedsMachineError("a browser has no sockets")
 
 
-class _OnDemand(MetaPathFinder):
+class _OnDemandInstaller(MetaPathFinder):
     """Import hook that installs an archive when one of its modules is first imported."""
 
     def __init__(

@@ -27,39 +27,39 @@ from collections.abc import Callable, Coroutine
 from itertools import chain, count
 from typing import TYPE_CHECKING, Any, Literal
 
-from book.alive.failures import explain, needs_machine
+from book.alive.failures import format_error, needs_machine
 from book.alive.output import Output, Stream
-from book.alive.syntax import plain
+from book.alive.syntax import to_python
 
 if TYPE_CHECKING:
     from redislab.views.display import View
 
-Say = Callable[..., None]
-Share = Callable[[str, "View"], dict[str, Any]]
+SendMessage = Callable[..., None]
+RegisterView = Callable[[str, "View"], dict[str, Any]]
 Outcome = Literal["ok", "failed", "needs-machine"]
 
-SIMULATED = 'Your browser has no ports or programs of its own, so here the world is "sim".'
-_WAITS = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+SIM_WORLD_NOTE = 'Your browser has no ports or programs of its own, so here the world is "sim".'
+_TOP_LEVEL_AWAIT = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 
 
 class Cells:
     """Runs the cells of one page in a shared namespace, `names`.
 
     Args:
-        say: Sends a message, given as keyword arguments, to the page.
-        share: Registers a view under a name that the page can send commands to, and returns the
+        send: Sends a message, given as keyword arguments, to the page.
+        register_view: Registers a view under a name that the page can send commands to, and returns the
             view's opening message.
     """
 
-    def __init__(self, say: Say, share: Share) -> None:
+    def __init__(self, send: SendMessage, register_view: RegisterView) -> None:
         self.names: dict[str, Any] = {}
-        self._say = say
-        self._share = share
+        self._send = send
+        self._register_view = register_view
         self._views: dict[int, list[View]] = {}  # what each cell's last successful run displayed
         self._new_views: list[View] = []
         self._view_numbers = count(1)
         self._cell = 0
-        self._output = Output(self._put)
+        self._output = Output(self._send_output)
         self.restart()
 
     def restart(self) -> None:
@@ -75,7 +75,7 @@ class Cells:
             parameters: Whether this is the lesson's parameters cell. If so, `world` is forced to
                 "sim" afterward.
         """
-        self._cell, self._new_views, self._output = cell, [], Output(self._put)
+        self._cell, self._new_views, self._output = cell, [], Output(self._send_output)
         file = f"<cell {cell}>"
         linecache.cache[file] = len(source), None, source.splitlines(keepends=True), file
         try:
@@ -88,12 +88,12 @@ class Cells:
         except BaseException as failure:  # sys.exit() and task cancellation end only the cell, too
             if needs_machine(failure):
                 return "needs-machine"
-            self._put("error", **explain(failure, file))
+            self._send_output("error", **format_error(failure, file))
             return "failed"
         else:
             if parameters and self.names.get("world", "sim") != "sim":
                 self.names["world"] = "sim"
-                self._put("note", text=SIMULATED)
+                self._send_output("note", text=SIM_WORLD_NOTE)
             self._replace_views()
             return "ok"
         finally:
@@ -111,37 +111,39 @@ class Cells:
 
     async def _run(self, source: str, file: str) -> None:
         if source.lstrip().startswith("%%redis"):
-            from redislab.labs.typed import find_lab, session
+            from redislab.labs.typed import find_lab, run_session
 
             head, _, commands = source.lstrip().partition("\n")
-            for answer in session(find_lab(self.names), head[len("%%redis") :].strip(), commands):
+            for answer in run_session(
+                find_lab(self.names), head[len("%%redis") :].strip(), commands
+            ):
                 sys.stdout.write(answer)
             return
-        tree = ast.parse(plain(source), file)
+        tree = ast.parse(to_python(source), file)
         last = tree.body[-1] if tree.body else None
-        shown = None
+        last_expression = None
         if isinstance(last, ast.Expr) and not source.rstrip().endswith(";"):
-            shown = ast.Expression(last.value)
+            last_expression = ast.Expression(last.value)
             tree.body.pop()
-        await self._execute(compile(tree, file, "exec", _WAITS))
-        if shown is not None:
-            value = await self._execute(compile(shown, file, "eval", _WAITS))
+        await self._execute(compile(tree, file, "exec", _TOP_LEVEL_AWAIT))
+        if last_expression is not None:
+            value = await self._execute(compile(last_expression, file, "eval", _TOP_LEVEL_AWAIT))
             if value is not None:
                 self.names["_"] = value
                 self.display(value)
 
     async def _execute(self, code: Any) -> Any:
-        self.names["_redis"] = self._type
+        self.names["_redis"] = self._run_redis_magic
         value = eval(code, self.names)  # noqa: S307 - a reader's own code, in the reader's browser
         if code.co_flags & inspect.CO_COROUTINE and isinstance(value, Coroutine):
             value = await value
         return value
 
-    def _type(self, command: str) -> None:
+    def _run_redis_magic(self, command: str) -> None:
         """Run the line magic `%redis ...` and print the reply."""
-        from redislab.labs.typed import find_lab, one_command
+        from redislab.labs.typed import find_lab, run_command
 
-        print(one_command(find_lab(self.names), command))
+        print(run_command(find_lab(self.names), command))
 
     # -- rich output -------------------------------------------------------------------------------
 
@@ -163,22 +165,22 @@ class Cells:
             if output.begin_block():
                 name = f"cell-view-{next(self._view_numbers)}"
                 self._new_views.append(value)
-                output.put("view", name=name, opening=self._share(name, value))
+                output.put("view", name=name, opening=self._register_view(name, value))
         elif hasattr(value, "to_plotly_json") and hasattr(value, "layout"):
             if output.begin_block():
                 output.put("chart", figure=value.to_json())
-        elif html := _html(value):
+        elif html := _html_repr(value):
             if output.begin_block():
                 output.put("html", html=html)
         else:
-            text = repr(value) if _has_own_words(value) else pprint.pformat(value, sort_dicts=False)
+            text = repr(value) if _prefers_repr(value) else pprint.pformat(value, sort_dicts=False)
             output.write("stdout", f"{text}\n")
 
-    def _put(self, kind: str, **more: Any) -> None:
-        self._say(type="output", cell=self._cell, kind=kind, **more)
+    def _send_output(self, kind: str, **fields: Any) -> None:
+        self._send(type="output", cell=self._cell, kind=kind, **fields)
 
 
-def _html(value: Any) -> str | None:
+def _html_repr(value: Any) -> str | None:
     """Return an object's HTML representation for notebooks, or None if it has none."""
     if isinstance(value, type):
         return None
@@ -191,5 +193,5 @@ def _html(value: Any) -> str | None:
     return None if found is None else str(found)
 
 
-def _has_own_words(value: Any) -> bool:
+def _prefers_repr(value: Any) -> bool:
     return not isinstance(value, list | dict | tuple | set | frozenset)

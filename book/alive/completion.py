@@ -9,7 +9,7 @@ from typing import Any, get_type_hints
 
 _WORD = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
 _CALL = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
-NAMES_MAX = 200
+COMPLETIONS_MAX = 200
 
 
 def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str, str]]]:
@@ -20,26 +20,26 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
     """
     found = _WORD.search(before)
     word = found[0] if found else ""
-    path, _, begun = word.rpartition(".")
-    start = len(before) - len(begun)
+    path, _, prefix = word.rpartition(".")
+    start = len(before) - len(prefix)
     try:
         if path:
-            thing = _look(namespace, path)
-            names = {name: inspect.getattr_static(thing, name, None) for name in dir(thing)}
+            target = _resolve(namespace, path)
+            names = {name: inspect.getattr_static(target, name, None) for name in dir(target)}
         else:
-            names = _arguments(namespace, before[:start]) | namespace | vars(builtins)
+            names = _keyword_arguments(namespace, before[:start]) | namespace | vars(builtins)
     except (AttributeError, KeyError, TypeError, ValueError):
         return start, []
-    hidden = begun.startswith("_")
-    fitting = [
-        {"label": name, "info": _first_line(value), "type": _kind(value)}
+    include_private = prefix.startswith("_")
+    candidates = [
+        {"label": name, "info": _doc_summary(value), "type": _completion_type(value)}
         for name, value in names.items()
-        if name.startswith(begun) and (hidden or not name.startswith("_"))
+        if name.startswith(prefix) and (include_private or not name.startswith("_"))
     ]
-    return start, fitting[:NAMES_MAX]
+    return start, candidates[:COMPLETIONS_MAX]
 
 
-def _look(namespace: dict[str, Any], path: str) -> Any:
+def _resolve(namespace: dict[str, Any], path: str) -> Any:
     """Return the object that a dotted name refers to.
 
     A property resolves to its annotated return type, because evaluating it may take time in a lab.
@@ -55,29 +55,29 @@ def _look(namespace: dict[str, Any], path: str) -> Any:
     return value
 
 
-def _arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]:
+def _keyword_arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]:
     """Return the keyword argument names of the call that is being typed."""
     call = _CALL.search(before)
     if call is None:
         return {}
     try:
-        parameters = inspect.signature(_look(namespace, call[1])).parameters.values()
+        parameters = inspect.signature(_resolve(namespace, call[1])).parameters.values()
     except (AttributeError, KeyError, TypeError, ValueError):
         return {}
     kinds = (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    return {f"{one.name}=": _Argument for one in parameters if one.kind in kinds}
+    return {f"{parameter.name}=": _Argument for parameter in parameters if parameter.kind in kinds}
 
 
 class _Argument:
     """an argument of this call"""  # noqa: D415 - shown beside its name
 
 
-def _first_line(value: Any) -> str:
-    about = inspect.getdoc(value) if callable(value) or isinstance(value, property) else ""
-    return (about or "").partition("\n")[0]
+def _doc_summary(value: Any) -> str:
+    doc = inspect.getdoc(value) if callable(value) or isinstance(value, property) else ""
+    return (doc or "").partition("\n")[0]
 
 
-def _kind(value: Any) -> str:
+def _completion_type(value: Any) -> str:
     if isinstance(value, type):
         return "class" if value is not _Argument else "property"
     if isinstance(value, property):

@@ -27,11 +27,11 @@ def needs_machine(failure: BaseException) -> bool:
     return any(
         isinstance(cause, NeedsMachineError | ProgramMissingError)
         or (isinstance(cause, RuntimeError | OSError) and _UNAVAILABLE.search(str(cause)))
-        for cause in _causes(failure)
+        for cause in _exception_chain(failure)
     )
 
 
-def explain(failure: BaseException, file: str) -> dict[str, str]:
+def format_error(failure: BaseException, file: str) -> dict[str, str]:
     """Return the exception as "title", and the lines of cells that led to it as "text".
 
     `file` is the file name under which the running cell was compiled.
@@ -41,21 +41,21 @@ def explain(failure: BaseException, file: str) -> dict[str, str]:
         text = "".join(traceback.format_exception_only(failure)[:-1])
         return {"title": f"{name}: {failure.msg}"[:TITLE_MAX], "text": text[:TITLE_MAX]}
     frames = traceback.extract_tb(failure.__traceback__)
-    own = [frame for frame in frames if frame.filename.startswith("<cell ")]
+    cell_frames = [frame for frame in frames if frame.filename.startswith("<cell ")]
     lines = [
         f"line {frame.lineno}" + ("" if frame.filename == file else f" of {frame.filename[1:-1]}")
         + f":  {frame.line}"
-        for frame in own
+        for frame in cell_frames
     ]  # fmt: skip
     if len(lines) > FRAMES_MAX:
         half = FRAMES_MAX // 2
         lines[half:-half] = [f"... {len(lines) - FRAMES_MAX} more calls ..."]
-    if frames and frames[-1] not in own:
+    if frames and frames[-1] not in cell_frames:
         lines.append(f"raised by {frames[-1].name}()")
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_MAX], "text": "\n".join(lines)}
 
 
-def _causes(failure: BaseException) -> Iterator[BaseException]:
+def _exception_chain(failure: BaseException) -> Iterator[BaseException]:
     seen = set()
     cause: BaseException | None = failure
     while cause is not None and id(cause) not in seen:

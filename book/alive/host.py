@@ -29,13 +29,13 @@ if TYPE_CHECKING:
     from redislab.views.display import View
 
 Message = dict[str, Any]
-Answer = Awaitable[None] | None
-Wanted = tuple[str, str, float]  # recording kind, scenario as JSON, time in seconds
+HandlerResult = Awaitable[None] | None
+ViewKey = tuple[str, str, float]  # recording kind, scenario as JSON, time in seconds
 
-REQUESTS: dict[str, Callable[[Message], Answer]] = {}
-REHEARSED = frozenset({"hello", "press", "set", "step", "pick"})
+REQUESTS: dict[str, Callable[[Message], HandlerResult]] = {}
+WARM_COMMANDS = frozenset({"hello", "press", "set", "step", "pick"})
 """Commands for the first lab whose imports `prepare` has already loaded."""
-REHEARSAL_SECONDS = 4.0
+WARM_UP_STEP_SECONDS = 4.0
 """The time by which `prepare` advances the lab after each command: enough for a failover."""
 
 
@@ -43,22 +43,24 @@ def post(_text: str) -> None:
     """Send a JSON message to the page. `worker.mjs` replaces this stub with its own function."""
 
 
-def request(name: str) -> Callable[[Callable[[Message], Answer]], Callable[[Message], Answer]]:
+def request(
+    name: str,
+) -> Callable[[Callable[[Message], HandlerResult]], Callable[[Message], HandlerResult]]:
     """Return a decorator that registers a function as the handler for the named request."""
 
-    def keep(answer: Callable[[Message], Answer]) -> Callable[[Message], Answer]:
-        REQUESTS[name] = answer
-        return answer
+    def register(handler: Callable[[Message], HandlerResult]) -> Callable[[Message], HandlerResult]:
+        REQUESTS[name] = handler
+        return handler
 
-    return keep
+    return register
 
 
-def say(**message: Any) -> None:
+def send(**message: Any) -> None:
     """Send a message to the page."""
     post(json.dumps(message, separators=(",", ":")))
 
 
-def hear(text: str) -> Answer:
+def hear(text: str) -> HandlerResult:
     """Dispatch a JSON request from the page: {"do": request name, "view": target view, ...}.
 
     Called by `worker.mjs`. Returns None if the request is complete, or a coroutine to await if its
@@ -66,23 +68,23 @@ def hear(text: str) -> Answer:
     """
     message = json.loads(text)
     try:
-        answer = REQUESTS[message["do"]](message)
+        result = REQUESTS[message["do"]](message)
     except Exception as failure:
-        return _fail(message, failure)
-    return None if answer is None else _finish(message, answer)
+        return _report_failure(message, failure)
+    return None if result is None else _await_handler(message, result)
 
 
-async def _finish(message: Message, answer: Awaitable[None]) -> None:
+async def _await_handler(message: Message, result: Awaitable[None]) -> None:
     try:
-        await answer
+        await result
     except Exception as failure:
-        _fail(message, failure)
+        _report_failure(message, failure)
 
 
-def _fail(message: Message, failure: Exception) -> None:
+def _report_failure(message: Message, failure: Exception) -> None:
     from redislab.views.errors import describe
 
-    say(
+    send(
         type="failed",
         view=message.get("view"),
         number=message.get("number"),
@@ -97,7 +99,7 @@ def is_at_hand(text: str) -> bool:
     """
     message = json.loads(text)
     if message["do"] == "tell":
-        return message["message"].get("type") in REHEARSED
+        return message["message"].get("type") in WARM_COMMANDS
     return message["do"] == "close" or message.get("kind") == "failover"
 
 
@@ -106,7 +108,7 @@ def is_at_hand(text: str) -> bool:
 _channels: dict[str, Channel] = {}
 # Views that are built in advance, keyed by the fields of the "open" request. They are created
 # before the memory snapshot that Python starts from is saved.
-_ready: dict[Wanted, View] = {}
+_prebuilt_views: dict[ViewKey, View] = {}
 
 
 @request("open")
@@ -115,27 +117,29 @@ def open_view(message: Message) -> None:
 
     "scenario" and "recording" are JSON text, and "time" is in seconds.
     """
-    from redislab.views.alive import take_over
+    from redislab.views.alive import resume_recording
 
     name = message["view"]
-    view = _ready.pop(_key(message), None) or take_over(message["recording"], message["time"])
-    say(type="view", view=name, message=share(name, view))
+    view = _prebuilt_views.pop(_view_key(message), None) or resume_recording(
+        message["recording"], message["time"]
+    )
+    send(type="view", view=name, message=register_view(name, view))
 
 
-def share(name: str, view: View) -> Message:
+def register_view(name: str, view: View) -> Message:
     """Register a view under a name that the page can address, and return its opening message."""
     from redislab.views.channel import Channel
 
-    _channels[name] = Channel(view, lambda told: say(type="view", view=name, message=told))
+    _channels[name] = Channel(view, lambda message: send(type="view", view=name, message=message))
     return _channels[name].opening()
 
 
-def _key(message: Message) -> Wanted:
+def _view_key(message: Message) -> ViewKey:
     return message.get("kind", ""), message.get("scenario", ""), round(message.get("time", 0.0), 6)
 
 
 @request("tell")
-def tell_view(message: Message) -> None:
+def send_to_view(message: Message) -> None:
     """Pass a reader's command to a view: {"view", "message": the input of `Channel.take`}."""
     _channels[message["view"]].take(message["message"])
 
@@ -155,22 +159,24 @@ def prepare(kind: str, scenario: str, time: float) -> None:
     modules those actions need are imported.
     """
     import redislab.views.errors  # noqa: F401 - `_report_failure` needs it
-    from redislab.views.alive import revive
+    from redislab.views.alive import resume_scenario
     from redislab.views.channel import Channel
 
-    tried = revive(kind, scenario, time)
-    channel = Channel(tried, lambda _: None)
+    warm_up_view = resume_scenario(kind, scenario, time)
+    channel = Channel(warm_up_view, lambda _: None)
     channel.opening()
     channel.take({"type": "hello"})
-    buttons = [control for row in tried.panel.rows for control in row if control.kind == "button"]
+    buttons = [
+        control for row in warm_up_view.panel.rows for control in row if control.kind == "button"
+    ]
     presses = [{"type": "press", "control": control.name} for control in buttons]
-    picks = [{"type": "pick", "target": name} for name in tried.watch.lab.nodes]
+    picks = [{"type": "pick", "target": name} for name in warm_up_view.watch.lab.nodes]
     for command in (*presses, *picks, *presses):
         channel.take(command)
-        tried.pass_time(REHEARSAL_SECONDS)
-    tried.close()
-    tried.watch.lab.close()
-    _ready[kind, scenario, round(time, 6)] = revive(kind, scenario, time)
+        warm_up_view.pass_time(WARM_UP_STEP_SECONDS)
+    warm_up_view.close()
+    warm_up_view.watch.lab.close()
+    _prebuilt_views[kind, scenario, round(time, 6)] = resume_scenario(kind, scenario, time)
 
 
 # -- cells ---------------------------------------------------------------------------------------
@@ -184,7 +190,7 @@ def notebook() -> Cells:
     if _notebook is None:
         from book.alive.cells import Cells
 
-        _notebook = Cells(lambda **message: say(view="cells", **message), share)
+        _notebook = Cells(lambda **message: send(view="cells", **message), register_view)
     return _notebook
 
 
@@ -194,7 +200,7 @@ def set_up_cells(message: Message) -> None:
     from book.alive.browser import set_up
 
     def report(text: str) -> None:
-        say(type="status", view="cells", text=text)
+        send(type="status", view="cells", text=text)
 
     set_up(message["folder"], message["charts"], report)
 
@@ -211,7 +217,7 @@ async def run_cell(message: Message) -> None:
     outcome = await notebook().run(
         message["cell"], message["source"], parameters=message.get("parameters", False)
     )
-    say(type="done", view="cells", cell=message["cell"], outcome=outcome)
+    send(type="done", view="cells", cell=message["cell"], outcome=outcome)
 
 
 @request("complete")
@@ -220,26 +226,26 @@ def complete_name(message: Message) -> None:
     from book.alive.completion import complete
 
     start, names = complete(notebook().names, message["before"])
-    say(type="names", view="cells", number=message["number"], start=start, names=names)
+    send(type="names", view="cells", number=message["number"], start=start, names=names)
 
 
 @request("needs")
-def name_needs(message: Message) -> None:
+def list_required_cells(message: Message) -> None:
     """Reply with the cells that an answer depends on: {"source", "before", "number"}.
 
     "before" holds the source code of the cells above the answer.
     """
-    from book.alive.syntax import needed
+    from book.alive.syntax import required_cells
 
-    found = needed(message["source"], message["before"])
-    say(type="needs", view="cells", number=message["number"], cells=found)
+    found = required_cells(message["source"], message["before"])
+    send(type="needs", view="cells", number=message["number"], cells=found)
 
 
 # -- exercise sheets -----------------------------------------------------------------------------
 
 
 def _reply(message: Message, **fields: Any) -> None:
-    say(type="reply", view="cells", number=message["number"], **fields)
+    send(type="reply", view="cells", number=message["number"], **fields)
 
 
 @request("open sheet")
@@ -258,11 +264,11 @@ def prepare_sheet_cell(message: Message) -> None:
     "answer" names the variable that the cell has to set. Its old value is dropped, so that a check
     cannot pass on an answer that is no longer in the notebook.
     """
-    from book.alive.syntax import defining
+    from book.alive.syntax import defining_cells
 
     names = notebook().names
     names.pop(message["answer"], None)
-    cells = defining(message["source"], message["before"], names.keys())
+    cells = defining_cells(message["source"], message["before"], names.keys())
     _reply(message, cells=cells, setup="sheet" not in names)
 
 

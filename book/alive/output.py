@@ -37,15 +37,15 @@ class Output:
         if not text or (stream != self._stream and not self.begin_block()) or self._is_full:
             return
         self._stream = stream
-        fitting = text[: CHARACTERS_MAX - self._characters]
-        fitting = "".join(_lines(fitting)[: LINES_MAX - self._lines])
-        self._characters += len(fitting)
-        self._lines += fitting.count("\n")
-        self._pending += fitting
-        if len(fitting) < len(text):
+        accepted = text[: CHARACTERS_MAX - self._characters]
+        accepted = "".join(_split_lines(accepted)[: LINES_MAX - self._lines])
+        self._characters += len(accepted)
+        self._lines += accepted.count("\n")
+        self._pending += accepted
+        if len(accepted) < len(text):
             by_lines = self._lines == LINES_MAX
-            self._cut(f"{LINES_MAX:,} lines" if by_lines else f"{CHARACTERS_MAX:,} characters")
-        elif "\n" in fitting:
+            self._truncate(f"{LINES_MAX:,} lines" if by_lines else f"{CHARACTERS_MAX:,} characters")
+        elif "\n" in accepted:
             self.flush()
 
     def flush(self) -> None:
@@ -60,18 +60,18 @@ class Output:
         self._stream = None
         self._blocks += 1
         if self._blocks > BLOCKS_MAX and not self._is_full:
-            self._cut(f"{BLOCKS_MAX} outputs")
+            self._truncate(f"{BLOCKS_MAX} outputs")
         return not self._is_full
 
     def put(self, kind: str, **fields: Any) -> None:
         """Send the content of the block that `begin_block` just started."""
         self._markup += sum(len(value) for value in fields.values() if isinstance(value, str))
         if self._markup > MARKUP_MAX:
-            self._cut(f"{MARKUP_MAX // 1_000_000} MB")
+            self._truncate(f"{MARKUP_MAX // 1_000_000} MB")
         else:
             self._send(kind, **fields)
 
-    def _cut(self, limit: str) -> None:
+    def _truncate(self, limit: str) -> None:
         self.flush()
         self._is_full = True
         self._send(
@@ -96,6 +96,6 @@ class Stream(io.TextIOBase):
         self._output.flush()
 
 
-def _lines(text: str) -> list[str]:
+def _split_lines(text: str) -> list[str]:
     """Split after each line feed only, unlike `str.splitlines`, which has more separators."""
     return io.StringIO(text, newline="\n").readlines()

@@ -33,12 +33,12 @@ def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Noteboo
         path.write_text(notebooks.dumps(template), encoding="utf-8")
         notebooks.folder = lambda: path.parent
         try:
-            made = notebooks.for_student(sheet.entry, sheet)
+            notebook = notebooks.for_student(sheet.entry, sheet)
         finally:
             notebooks.folder = original
     notice: dict[str, Any] = {"cell_type": "markdown", "id": "practice", "metadata": {}}
-    made["cells"].insert(1, notice | {"source": [NOTICE]})
-    return made
+    notebook["cells"].insert(1, notice | {"source": [NOTICE]})
+    return notebook
 
 
 def solution(name: str, edition: int | None, seed: str, question: str) -> str:

@@ -22,91 +22,104 @@ from pathlib import Path
 from zipfile import ZIP_STORED, ZipFile, ZipInfo
 
 from book.tools import bundle
-from book.tools.editor import lay_out
+from book.tools.editor import publish_modules
 from book.tools.inserts import first_lab
 from book.tools.node import install
 
 FOLDER = "alive"
 """The website folder that holds the runtime's files."""
 
-LIST = "alive.json"
+INDEX_FILE = "alive.json"
 """The file that lists the runtime's other files for the pages."""
 
-ALWAYS = ("_pyodide", "pyodide", "encodings", "asyncio", "importlib")
+STARTUP_PACKAGES = ("_pyodide", "pyodide", "encodings", "asyncio", "importlib")
 """Packages that are always preloaded in full, since startup imports can differ by browser."""
 
 NODE_SECONDS_MAX = 600
 
 
-class AliveError(Exception):
+class RuntimeBuildError(Exception):
     """The browser runtime cannot be built; the one-line message gives the reason."""
 
 
-def make(root: Path) -> Path:
+def build_runtime(root: Path) -> Path:
     """Return the folder with the runtime's files, rebuilding it if an input has changed.
 
     Raises RuntimeBuildError if the build fails.
     """
-    ours, built = root / "book" / "alive", root / "_build" / "alive"
-    first = json.dumps(first_lab(root / "_build"))
+    source_dir, build_dir = root / "book" / "alive", root / "_build" / "alive"
+    first_lab_json = json.dumps(first_lab(root / "_build"))
     source = _zip(bundle.own_files(root))
-    texts = [file.read_bytes() for file in sorted(ours.iterdir()) if file.is_file()]
+    texts = [file.read_bytes() for file in sorted(source_dir.iterdir()) if file.is_file()]
     templates = bundle.sheet_templates()
-    folder = built / f"site-{_digest(source, first.encode(), templates, *texts, *_recipe())}"
-    if (folder / LIST).exists():
+    folder = (
+        build_dir
+        / f"site-{_digest(source, first_lab_json.encode(), templates, *texts, *_toolchain_inputs())}"
+    )
+    if (folder / INDEX_FILE).exists():
         return folder
-    built.mkdir(parents=True, exist_ok=True)
+    build_dir.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):
-        shutil.copyfile(ours / name, built / name)
-    if problem := install(built):
-        raise AliveError(problem)
-    python = _python(ours, built)
-    with_labs, memory = built / "redislab.zip", built / "memory.bin"
-    (built / "source.zip").write_bytes(source)
-    (built / "first.json").write_text(first, encoding="utf-8")
-    pyodide, library = built / "node_modules" / "pyodide", python / "library.zip"
-    _node(ours / "bytecode.mjs", pyodide, library, built / "source.zip", with_labs)
-    _node(ours / "snapshot.mjs", pyodide, library, with_labs, built / "first.json", memory)
-    return _once(folder, lambda fresh: _lay_out(ours, built, python, fresh))
+        shutil.copyfile(source_dir / name, build_dir / name)
+    if problem := install(build_dir):
+        raise RuntimeBuildError(problem)
+    python = _build_python(source_dir, build_dir)
+    with_labs, memory = build_dir / "redislab.zip", build_dir / "memory.bin"
+    (build_dir / "source.zip").write_bytes(source)
+    (build_dir / "first.json").write_text(first_lab_json, encoding="utf-8")
+    pyodide, library = build_dir / "node_modules" / "pyodide", python / "library.zip"
+    _run_node(source_dir / "bytecode.mjs", pyodide, library, build_dir / "source.zip", with_labs)
+    _run_node(
+        source_dir / "snapshot.mjs", pyodide, library, with_labs, build_dir / "first.json", memory
+    )
+    return _build_once(
+        folder, lambda staging: _write_site_files(source_dir, build_dir, python, staging)
+    )
 
 
-def _python(ours: Path, built: Path) -> Path:
+def _build_python(source_dir: Path, build_dir: Path) -> Path:
     """Return a cached folder with the parts that do not change when only redislab changes.
 
     `library.zip` holds the standard library and the third-party packages as bytecode. The folder
     also holds the compressed files for the website: that library, Pyodide's WebAssembly and script,
     and the chart library.
     """
-    pyodide = built / "node_modules" / "pyodide"
-    about = [(ours / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
+    pyodide = build_dir / "node_modules" / "pyodide"
+    inputs = [(source_dir / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
 
-    def fill(fresh: Path) -> None:
+    def fill(staging: Path) -> None:
         libraries = bundle.installed_files(bundle.library_distributions())
-        (built / "source.zip").write_bytes(_zip(libraries))
+        (build_dir / "source.zip").write_bytes(_zip(libraries))
         library = pyodide / "python_stdlib.zip"
-        _node(ours / "bytecode.mjs", pyodide, library, library, built / "own.zip")
-        _node(ours / "bytecode.mjs", pyodide, library, built / "source.zip", built / "more.zip")
-        (fresh / "library.zip").write_bytes(
-            _zip(_contents(built / "own.zip") | _contents(built / "more.zip"))
+        _run_node(source_dir / "bytecode.mjs", pyodide, library, library, build_dir / "own.zip")
+        _run_node(
+            source_dir / "bytecode.mjs",
+            pyodide,
+            library,
+            build_dir / "source.zip",
+            build_dir / "more.zip",
         )
-        _pack(fresh / "library.zip", fresh / "library.bin")
-        _pack(pyodide / "pyodide.asm.mjs", fresh / "script.bin")
-        _pack(pyodide / "pyodide.asm.wasm", fresh / "wasm.bin")
+        (staging / "library.zip").write_bytes(
+            _zip(_read_zip(build_dir / "own.zip") | _read_zip(build_dir / "more.zip"))
+        )
+        _gzip_file(staging / "library.zip", staging / "library.bin")
+        _gzip_file(pyodide / "pyodide.asm.mjs", staging / "script.bin")
+        _gzip_file(pyodide / "pyodide.asm.wasm", staging / "wasm.bin")
         charts = bundle.installed_files(bundle.chart_distributions())
-        (fresh / "charts.bin").write_bytes(_packed(_zip(charts)))
+        (staging / "charts.bin").write_bytes(_gzip(_zip(charts)))
         modules = {name.partition("/")[0].removesuffix(".py") for name in charts}
         importable = sorted(filter(str.isidentifier, modules))
-        (fresh / "charts.json").write_text(json.dumps(importable), encoding="utf-8")
+        (staging / "charts.json").write_text(json.dumps(importable), encoding="utf-8")
 
-    return _once(built / f"python-{_digest(*about, *_recipe())}", fill)
+    return _build_once(build_dir / f"python-{_digest(*inputs, *_toolchain_inputs())}", fill)
 
 
-def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
+def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: Path) -> None:
     """Write the website's files under content-hashed names, and the index that lists them."""
     sizes: dict[str, int] = {}
 
-    def put(stem: str, content: bytes, ending: str = "bin") -> str:
-        name = f"{stem}.{hashlib.sha256(content).hexdigest()[:12]}.{ending}"
+    def write_hashed(stem: str, content: bytes, extension: str = "bin") -> str:
+        name = f"{stem}.{hashlib.sha256(content).hexdigest()[:12]}.{extension}"
         (folder / name).write_bytes(content)
         sizes[name] = len(content)
         return name
@@ -115,22 +128,31 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
     # type.
     # Files are compressed here, because not every server compresses responses. They end in .bin so
     # that no server marks them as compressed, which would make the browser decompress them.
-    files = {name: put(name, (python / f"{name}.bin").read_bytes()) for name in _PYTHONS}
-    pyodide = built / "node_modules" / "pyodide"
-    files["loader"] = put("loader", (pyodide / "pyodide.mjs").read_bytes(), "js")
-    files["redislab"] = put("redislab", _packed((built / "redislab.zip").read_bytes()))
-    files["memory"] = put("memory", _packed((built / "memory.bin").read_bytes()))
+    files = {
+        name: write_hashed(name, (python / f"{name}.bin").read_bytes()) for name in _PYTHON_PARTS
+    }
+    pyodide = build_dir / "node_modules" / "pyodide"
+    files["loader"] = write_hashed("loader", (pyodide / "pyodide.mjs").read_bytes(), "js")
+    files["redislab"] = write_hashed("redislab", _gzip((build_dir / "redislab.zip").read_bytes()))
+    files["memory"] = write_hashed("memory", _gzip((build_dir / "memory.bin").read_bytes()))
     # The modules that the first lab imports. On a slow connection, Python starts from only these.
-    modules = set(json.loads((built / "memory.json").read_text(encoding="utf-8")))
-    for name, whole in (("library", python / "library.zip"), ("redislab", built / "redislab.zip")):
-        some = {file: data for file, data in _contents(whole).items() if _is_for(file, modules)}
-        files[f"first-{name}"] = put(f"first-{name}", _packed(_zip(some)))
+    modules = set(json.loads((build_dir / "memory.json").read_text(encoding="utf-8")))
+    for name, archive in (
+        ("library", python / "library.zip"),
+        ("redislab", build_dir / "redislab.zip"),
+    ):
+        subset = {
+            file: data
+            for file, data in _read_zip(archive).items()
+            if _is_needed_at_startup(file, modules)
+        }
+        files[f"first-{name}"] = write_hashed(f"first-{name}", _gzip(_zip(subset)))
     lock = json.loads((pyodide / "pyodide-lock.json").read_text(encoding="utf-8"))
-    about = {
-        "page": put("page", (ours / "page.mjs").read_bytes(), "js"),
-        "worker": put("worker", (ours / "worker.mjs").read_bytes(), "js"),
-        "sheetStyle": put("sheet", (ours / "sheet.css").read_bytes(), "css"),
-        "sheetTemplates": put("sheet-templates", bundle.sheet_templates(), "json"),
+    index = {
+        "page": write_hashed("page", (source_dir / "page.mjs").read_bytes(), "js"),
+        "worker": write_hashed("worker", (source_dir / "worker.mjs").read_bytes(), "js"),
+        "sheetStyle": write_hashed("sheet", (source_dir / "sheet.css").read_bytes(), "css"),
+        "sheetTemplates": write_hashed("sheet-templates", bundle.sheet_templates(), "json"),
         "files": files,
         "sizes": sizes,
         "versions": {name: metadata.version(name) for name in bundle.library_distributions()},
@@ -138,19 +160,21 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
         # A Pyodide lock file that lists no packages, since we bundle our own.
         "lock": {"info": lock["info"], "packages": {}},
     }
-    about |= lay_out(ours, pyodide.parent, put)
-    (folder / LIST).write_text(json.dumps(about), encoding="utf-8")
+    index |= publish_modules(source_dir, pyodide.parent, write_hashed)
+    (folder / INDEX_FILE).write_text(json.dumps(index), encoding="utf-8")
 
 
-_PYTHONS = ("script", "wasm", "library", "charts")
+_PYTHON_PARTS = ("script", "wasm", "library", "charts")
 
 
-def _is_for(file: str, modules: set[str]) -> bool:
+def _is_needed_at_startup(file: str, modules: set[str]) -> bool:
     name = file.removesuffix(".pyc").removesuffix("/__init__").replace("/", ".")
-    return name in modules or name.partition(".")[0] in ALWAYS or file.endswith("METADATA")
+    return (
+        name in modules or name.partition(".")[0] in STARTUP_PACKAGES or file.endswith("METADATA")
+    )
 
 
-def _recipe() -> list[bytes]:
+def _toolchain_inputs() -> list[bytes]:
     """Return the inputs other than our sources that affect the output: tools and versions."""
     tools = [Path(__file__).with_name(f"{name}.py") for name in ("alive", "bundle", "editor")]
     versions = [f"{name}=={metadata.version(name)}" for name in bundle.distributions()]
@@ -164,50 +188,50 @@ def _digest(*parts: bytes) -> str:
     return digest.hexdigest()[:16]
 
 
-def _once(folder: Path, fill: Callable[[Path], None]) -> Path:
+def _build_once(folder: Path, fill: Callable[[Path], None]) -> Path:
     """Create and fill a folder unless it exists, deleting its older versions first."""
     if not folder.exists():
         kind = folder.name.partition("-")[0]
         for old in folder.parent.glob(f"{kind}-*"):
             shutil.rmtree(old)
-        fresh = folder.with_name(f"{kind}-unfinished")
-        fresh.mkdir()
-        fill(fresh)
-        fresh.rename(folder)
+        staging = folder.with_name(f"{kind}-unfinished")
+        staging.mkdir()
+        fill(staging)
+        staging.rename(folder)
     return folder
 
 
 def _zip(files: Mapping[str, bytes]) -> bytes:
     """Return a reproducible, uncompressed ZIP archive. It is later compressed as a whole."""
-    packed = io.BytesIO()
-    with ZipFile(packed, "w", ZIP_STORED) as target:
+    buffer = io.BytesIO()
+    with ZipFile(buffer, "w", ZIP_STORED) as target:
         for name, content in sorted(files.items()):
             target.writestr(ZipInfo(name), content)
-    return packed.getvalue()
+    return buffer.getvalue()
 
 
-def _contents(archive: Path) -> dict[str, bytes]:
+def _read_zip(archive: Path) -> dict[str, bytes]:
     with ZipFile(archive) as files:
         return {name: files.read(name) for name in files.namelist()}
 
 
-def _packed(content: bytes) -> bytes:
+def _gzip(content: bytes) -> bytes:
     return gzip.compress(content, 6, mtime=0)
 
 
-def _pack(source: Path, target: Path) -> None:
-    target.write_bytes(_packed(source.read_bytes()))
+def _gzip_file(source: Path, target: Path) -> None:
+    target.write_bytes(_gzip(source.read_bytes()))
 
 
-def _node(script: Path, *arguments: object) -> None:
+def _run_node(script: Path, *arguments: object) -> None:
     """Run one of our scripts with Node.js. Raises RuntimeBuildError if it fails."""
-    words = ["node", str(script), *map(str, arguments)]
+    command = ["node", str(script), *map(str, arguments)]
     try:
         done = subprocess.run(
-            words, capture_output=True, text=True, check=False, timeout=NODE_SECONDS_MAX
+            command, capture_output=True, text=True, check=False, timeout=NODE_SECONDS_MAX
         )
     except subprocess.TimeoutExpired:
-        raise AliveError(f"{script.name} timed out after {NODE_SECONDS_MAX} s") from None
+        raise RuntimeBuildError(f"{script.name} timed out after {NODE_SECONDS_MAX} s") from None
     if done.returncode:
-        said = (done.stderr.strip() or "no error output").splitlines()
-        raise AliveError(f"{script.name}: {said[-1]:.200}")
+        stderr_lines = (done.stderr.strip() or "no error output").splitlines()
+        raise RuntimeBuildError(f"{script.name}: {stderr_lines[-1]:.200}")

@@ -20,17 +20,19 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from book.tools.crew import Crew
+from book.tools.crew import LessonRunner
 from book.tools.execute import Run
-from book.tools.lessons import WORLDS, Lesson, LessonError, lessons, worlds_here
-from book.tools.node import NodeError, prepare_lessons, programs, provide
+from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
+from book.tools.node import NodeError, prepare_lessons, program_folders, provide
 from book.tools.pages import PagesError
 from book.tools.schedule import Job
-from book.tools.serve import Building, address, open_server
+from book.tools.serve import BuildProgress, address, open_server
 from book.tools.site import Site
-from book.tools.terminal import Terminal, duration
+from book.tools.terminal import Terminal, format_duration
 
-NO_LABS = "The labs could not be built. Recordings play, but no lab or cell runs on the website."
+NO_LABS_MESSAGE = (
+    "The labs could not be built. Recordings play, but no lab or cell runs on the website."
+)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -60,70 +62,70 @@ def main(arguments: Sequence[str] | None = None) -> int:
         try:
             return _build(options, terminal)
         except (PagesError, LessonError) as problem:
-            terminal.say()
+            terminal.write_line()
             print(problem, file=sys.stderr)
             return 1
         except KeyboardInterrupt:
-            terminal.say()
+            terminal.write_line()
             print("Stopped. Finished runs are cached for the next build.", file=sys.stderr)
             return 130
         finally:
             tempfile.tempdir = None
-            _end_what_runs()
+            _kill_children()
 
 
 def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     started = time.monotonic()
     root = options.root.resolve()
-    found = lessons(root)
-    worlds = {lesson.name: _shown_world(lesson, options.world) for lesson in found}
-    wanted = [(lesson, worlds[lesson.name]) for lesson in found]
+    all_lessons = lessons(root)
+    worlds = {lesson.name: _shown_world(lesson, options.world) for lesson in all_lessons}
+    targets = [(lesson, worlds[lesson.name]) for lesson in all_lessons]
     if options.every_world:
-        others = [(lesson, other) for lesson in found for other in worlds_here(lesson)]
-        wanted += [pair for pair in others if pair not in wanted]
+        others = [(lesson, other) for lesson in all_lessons for other in available_worlds(lesson)]
+        targets += [pair for pair in others if pair not in targets]
     node_problem = _prepare_node(root, terminal)
-    site = Site(root, found, worlds)
-    stage = ServedSite(site, worlds, options.port, terminal) if options.serve else None
-    crew = Crew(root, options.jobs, terminal, quick=options.quick, stage=stage)
-    runs = crew.run(wanted)
-    if not stage:
-        terminal.now("Building the pages")
-    problems = site.update(crew.runs)
+    site = Site(root, all_lessons, worlds)
+    served_site = ServedSite(site, worlds, options.port, terminal) if options.serve else None
+    runner = LessonRunner(root, options.jobs, terminal, quick=options.quick, preview=served_site)
+    runs = runner.run(targets)
+    if not served_site:
+        terminal.set_status("Building the pages")
+    problems = site.update(runner.runs)
     site.close()
     # Build the labs last, so that they cannot disturb lessons that measure performance.
-    terminal.now("Building the browser labs")
+    terminal.set_status("Building the browser labs")
     labs_problem = site.add_labs()
     problems = [run.error for run in runs if run.error] + problems
-    took = duration(time.monotonic() - started)
+    took = format_duration(time.monotonic() - started)
     state = "was built without labs" if labs_problem else "is complete"
-    terminal.say(f"The website {state} after {took}: {site.html}")
+    terminal.write_line(f"The website {state} after {took}: {site.html}")
     if problems:
-        terminal.say("\nThe build had problems:\n")
+        terminal.write_line("\nThe build had problems:\n")
         print("\n\n".join(problems), file=sys.stderr, flush=True)
-    if stage:
-        stage.finish()
-        terminal.say(f"\nThe book is at {stage.address}\nCtrl-C stops it.")
+    if served_site:
+        served_site.finish()
+        terminal.write_line(f"\nThe book is at {served_site.address}\nCtrl-C stops it.")
     if labs_problem:
         # Last, so that it cannot scroll away. Without Node.js, the labs' own error is a symptom.
-        print(f"\n{NO_LABS}\n{node_problem or labs_problem}", file=sys.stderr, flush=True)
-    if stage:
+        print(f"\n{NO_LABS_MESSAGE}\n{node_problem or labs_problem}", file=sys.stderr, flush=True)
+    if served_site:
         try:
             threading.Event().wait()
         except KeyboardInterrupt:
-            terminal.say("\nStopped.")
+            terminal.write_line("\nStopped.")
     return 1 if problems or labs_problem else 0
 
 
 def _prepare_node(root: Path, terminal: Terminal) -> str:
     """Put Node.js on the PATH of the kernels and the labs' build; return why that failed, or ""."""
-    if not (root / "book" / "alive").exists() and not any(programs(root)):
+    if not (root / "book" / "alive").exists() and not any(program_folders(root)):
         return ""
     try:
-        provide(report=terminal.say)
+        provide(report=terminal.write_line)
     except NodeError as problem:
-        terminal.say(str(problem))
+        terminal.write_line(str(problem))
         return str(problem)
-    prepare_lessons(root, terminal.say)
+    prepare_lessons(root, terminal.write_line)
     return ""
 
 
@@ -139,7 +141,7 @@ class ServedSite:
         self._worlds = worlds
         self._port = port
         self._terminal = terminal
-        self._building = Building()
+        self._building = BuildProgress()
         self._shown: set[str] = set()
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> None:
@@ -151,17 +153,26 @@ class ServedSite:
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self.address = address(server)
             self.ready = True
-            self._terminal.say(f"\nThe book is at {self.address}\n")
+            self._terminal.write_line(f"\nThe book is at {self.address}\n")
 
-    def tell(self, running: Mapping[Job, float], waiting: Sequence[Job], seconds: float) -> None:
+    def report_progress(
+        self, running: Mapping[Job, float], waiting: Sequence[Job], seconds: float
+    ) -> None:
         """Publish which lessons have no page yet, and the estimated time left."""
-        left = {name: 0.0 for name in self._worlds if name not in self._shown}
-        left |= {job.lesson.name: one for job, one in running.items() if job.lesson.name in left}
-        waits = {job.lesson.name for job in waiting}
+        pending = {name: 0.0 for name in self._worlds if name not in self._shown}
+        pending |= {
+            job.lesson.name: remaining
+            for job, remaining in running.items()
+            if job.lesson.name in pending
+        }
+        waiting_names = {job.lesson.name for job in waiting}
         self._building.news = {
             "lessons": {
-                name: {"state": "waiting" if name in waits else "running", "seconds": one}
-                for name, one in left.items()
+                name: {
+                    "state": "waiting" if name in waiting_names else "running",
+                    "seconds": remaining,
+                }
+                for name, remaining in pending.items()
             },
             "total": len(self._worlds),
             "seconds": seconds,
@@ -173,7 +184,7 @@ class ServedSite:
 
     def finish(self) -> None:
         """Report to the pages that all lessons are ready."""
-        self.tell({}, [], 0)
+        self.report_progress({}, [], 0)
         self._building.finished = True
 
 
@@ -181,7 +192,7 @@ def _shown_world(lesson: Lesson, world: str | None) -> str:
     return world if world in lesson.worlds else lesson.world
 
 
-def _end_what_runs() -> None:
+def _kill_children() -> None:
     """Kill the kernels and all other child processes. Labs exit with their kernels."""
     import psutil
 

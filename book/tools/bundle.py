@@ -20,11 +20,11 @@ import redislab
 from redislab.sheets import notebooks
 from redislab.sheets.catalog import SHEETS
 
-CHARTS = "plotly"
+CHART_LIBRARY = "plotly"
 LESSON_FILES = "notebooks"
 """The bundle's folder for the data files that sit next to the lessons."""
 
-PYODIDE = {
+PYODIDE_MARKERS = {
     "python_version": "3.14",
     "python_full_version": "3.14.0",
     "sys_platform": "emscripten",
@@ -37,9 +37,19 @@ PYODIDE = {
 
 # Native code and bytecode are for this machine's Python. Front-end assets, sample data sets and
 # type stubs are large, and Python in a page has no use for them.
-_UNUSABLE = (".so", ".pyd", ".dylib", ".pyc", ".pyi", ".js", ".map", ".csv.gz", ".geojson.gz")
-_GENERATED = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
-_FOR_GRADERS = re.compile(r"(?ms)^[ \t]*### BEGIN (SOLUTION|HIDDEN TESTS)\n.*?### END \1\n?")
+_EXCLUDED_SUFFIXES = (
+    ".so",
+    ".pyd",
+    ".dylib",
+    ".pyc",
+    ".pyi",
+    ".js",
+    ".map",
+    ".csv.gz",
+    ".geojson.gz",
+)
+_GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
+_GRADER_ONLY_BLOCK = re.compile(r"(?ms)^[ \t]*### BEGIN (SOLUTION|HIDDEN TESTS)\n.*?### END \1\n?")
 
 
 def distributions() -> list[str]:
@@ -49,13 +59,13 @@ def distributions() -> list[str]:
 
 def library_distributions() -> list[str]:
     """Return the names of redislab's direct and transitive dependencies."""
-    return _closure(_requirements("redislab"))
+    return _with_dependencies(_requirements("redislab"))
 
 
 def chart_distributions() -> list[str]:
     """Return the chart library and those of its dependencies that redislab does not share."""
     present = library_distributions()
-    return [name for name in _closure([CHARTS]) if name not in present]
+    return [name for name in _with_dependencies([CHART_LIBRARY]) if name not in present]
 
 
 def installed_files(names: Iterable[str]) -> dict[str, bytes]:
@@ -65,7 +75,7 @@ def installed_files(names: Iterable[str]) -> dict[str, bytes]:
         for file in metadata.files(name) or ():
             is_metadata = file.parts[0].endswith(".dist-info")
             # Scripts and Jupyter extensions are installed outside site-packages.
-            if file.parts[0] == ".." or file.name.endswith(_UNUSABLE) or is_metadata:
+            if file.parts[0] == ".." or file.name.endswith(_EXCLUDED_SUFFIXES) or is_metadata:
                 continue
             found[file.as_posix()] = file.read_binary()
         found |= metadata_file(name)
@@ -85,8 +95,8 @@ def own_files(root: Path) -> dict[str, bytes]:
     paths = {path.relative_to(package.parent): path for path in _walk(package)}
     paths |= {path.relative_to(root): path for path in (root / "book" / "alive").glob("*.py")}
     for chapter in (root / LESSON_FILES).glob("[0-9]*"):
-        beside = (path for path in _walk(chapter) if path.suffix != ".ipynb")
-        paths |= {path.relative_to(root): path for path in beside}
+        data_files = (path for path in _walk(chapter) if path.suffix != ".ipynb")
+        paths |= {path.relative_to(root): path for path in data_files}
     # A ZIP file without directory entries cannot hold namespace packages.
     packages = {"book/__init__.py": b"", "book/alive/__init__.py": b""}
     return packages | {name.as_posix(): path.read_bytes() for name, path in paths.items()}
@@ -101,7 +111,7 @@ def sheet_templates() -> bytes:
     for entry in SHEETS.values():
         source = notebooks.source(entry)
         for cell in source["cells"]:
-            text = _FOR_GRADERS.sub("", notebooks.text_of(cell))
+            text = _GRADER_ONLY_BLOCK.sub("", notebooks.text_of(cell))
             # Python in a page has no `_config.yml` to look the address up in.
             cell["source"] = text.replace("REPOSITORY_ADDRESS", notebooks.repository())
         title = f"{entry.label}: {entry.title}"
@@ -111,7 +121,7 @@ def sheet_templates() -> bytes:
 
 def _walk(folder: Path) -> Iterator[Path]:
     for path in folder.iterdir():
-        if path.name in _GENERATED:
+        if path.name in _GENERATED_FOLDERS:
             continue
         if path.is_dir():
             yield from _walk(path)
@@ -121,10 +131,14 @@ def _walk(folder: Path) -> Iterator[Path]:
 
 def _requirements(name: str) -> list[str]:
     required = map(Requirement, metadata.requires(name) or ())
-    return [one.name for one in required if one.marker is None or one.marker.evaluate(PYODIDE)]
+    return [
+        requirement.name
+        for requirement in required
+        if requirement.marker is None or requirement.marker.evaluate(PYODIDE_MARKERS)
+    ]
 
 
-def _closure(names: Iterable[str]) -> list[str]:
+def _with_dependencies(names: Iterable[str]) -> list[str]:
     found: set[str] = set()
     pending = list(names)
     while pending:

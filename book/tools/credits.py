@@ -143,7 +143,7 @@ class Catalog:
                 version=entry.get("version", ""),
                 license=entry["license"],
                 url=entry["url"],
-                text=self._text([], entry["texts"]),
+                text=self._license_text([], entry["texts"]),
             )
             for entry in self.known[kind]
         ]
@@ -164,8 +164,10 @@ class Catalog:
         """Return the credit for an npm package. Its license text exists only after a labs build."""
         locked = self._locked[f"node_modules/{name}"]
         files = (self._node_modules / name).glob("*")
-        own = sorted(path for path in files if path.is_file() and _LICENSE_FILE.match(path.name))
-        text = self._text(own, self.known["texts"].get(name, []))
+        packaged = sorted(
+            path for path in files if path.is_file() and _LICENSE_FILE.match(path.name)
+        )
+        text = self._license_text(packaged, self.known["texts"].get(name, []))
         if not text and not (self._node_modules / name).exists():
             text = _NOT_BUILT.format(name=name)
         url = f"https://www.npmjs.com/package/{name}"
@@ -174,7 +176,7 @@ class Catalog:
     def distribution(self, name: str) -> Credit:
         """Return the credit for an installed Python distribution."""
         found = metadata.distribution(name)
-        own = [
+        packaged = [
             Path(str(file.locate()))
             for file in sorted(found.files or (), key=lambda file: ("AUTHORS" in file.name, file))
             if file.parts[0].endswith(".dist-info") and _LICENSE_FILE.match(file.name)
@@ -185,9 +187,9 @@ class Catalog:
         labeled = {label.lower(): url.strip() for label, _, url in pairs}
         urls = [labeled[label] for label in _URL_LABELS if label in labeled]
         urls += fields.get_all("Home-page") or [f"https://pypi.org/project/{name}/"]
-        text = self._text(own, self.known["texts"].get(name, []))
+        text = self._license_text(packaged, self.known["texts"].get(name, []))
         return Credit(name, found.version, declared[0] or "see the text", urls[0], text)
 
-    def _text(self, own: Iterable[Path], committed: Iterable[str]) -> str:
-        paths = [*own, *(self._folder / name for name in committed)]
+    def _license_text(self, packaged: Iterable[Path], committed: Iterable[str]) -> str:
+        paths = [*packaged, *(self._folder / name for name in committed)]
         return _SEPARATOR.join(path.read_text(encoding="utf-8") for path in paths)

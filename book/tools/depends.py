@@ -20,10 +20,10 @@ from pathlib import Path
 
 from book.tools.node import installed_files
 
-RECORDER = Path(__file__).parent / "recorder"
+RECORDER_FOLDER = Path(__file__).parent / "recorder"
 MISSING = "missing"
 
-NO_PART = (".venv/", "_build/", "redislab/views/static/")
+IGNORED_PREFIXES = (".venv/", "_build/", "redislab/views/static/")
 """Project paths that never count as dependencies.
 
 Packages are tracked by version, `_build` is output, and pages load the views' scripts from the site
@@ -31,12 +31,12 @@ rather than from a run.
 """
 
 
-ORDINARY = {"uname"}
+IGNORED_PROGRAMS = {"uname"}
 """Programs that the standard library runs to get information about the machine."""
 
 
 @dataclass(frozen=True)
-class Needs:
+class Dependencies:
     """The files, packages and programs that a run used, with a fingerprint of each.
 
     Attributes:
@@ -53,100 +53,110 @@ class Needs:
 
     def changes(self, root: Path) -> list[str]:
         """Return the names of the dependencies that have changed; empty if the run is valid."""
-        then, now = self, needs(root, self.files, self.packages, self.programs)
+        recorded, current = self, fingerprint(root, self.files, self.packages, self.programs)
         changed = [
             name
             for before, after in (
-                (then.files, now.files),
-                (then.packages, now.packages),
-                (then.programs, now.programs),
+                (recorded.files, current.files),
+                (recorded.packages, current.packages),
+                (recorded.programs, current.programs),
             )
             for name in before
             if before[name] != after.get(name)
         ]
-        return changed + ([now.surroundings] if then.surroundings != now.surroundings else [])
+        return changed + (
+            [current.surroundings] if recorded.surroundings != current.surroundings else []
+        )
 
 
-def recording(root: Path, notes: Path) -> dict[str, str]:
+def recorder_environment(root: Path, log_folder: Path) -> dict[str, str]:
     """Return the environment variables that make a kernel log its dependencies to a folder."""
-    behind = os.environ.get("PYTHONPATH")
+    python_path = os.environ.get("PYTHONPATH")
     return {
-        "PYTHONPATH": os.pathsep.join([str(RECORDER), *([behind] if behind else [])]),
+        "PYTHONPATH": os.pathsep.join(
+            [str(RECORDER_FOLDER), *([python_path] if python_path else [])]
+        ),
         "LESSON_ROOT": str(root),
-        "LESSON_NOTES": str(notes),
+        "LESSON_NOTES": str(log_folder),
     }
 
 
-def noted(root: Path, notes: Path, started: float) -> Needs:
+def read_dependencies(root: Path, log_folder: Path, started: float) -> Dependencies:
     """Read the dependency logs of a run that began at `started` (a `time.time` value).
 
     A file that was modified during the run is recorded as missing, because it is unknown which
     version the run saw.
     """
-    told: dict[str, set[str]] = {"read": set(), "wrote": set(), "import": set(), "program": set()}
-    for file in notes.iterdir():
+    logged: dict[str, set[str]] = {"read": set(), "wrote": set(), "import": set(), "program": set()}
+    for file in log_folder.iterdir():
         for line in file.read_text(encoding="utf-8", errors="surrogateescape").splitlines():
-            word, _, value = line.partition(" ")
-            told[word].add(value)
-    files = {_source(path) for path in told["read"] - told["wrote"]}
+            kind, _, value = line.partition(" ")
+            logged[kind].add(value)
+    files = {_source_path(path) for path in logged["read"] - logged["wrote"]}
     inside = sorted(
         Path(path).relative_to(root).as_posix() for path in files if Path(path).is_relative_to(root)
     )
-    mine = [path for path in inside if not path.startswith(NO_PART)]
-    for script in [path for path in mine if path.endswith((".cjs", ".mjs"))]:
-        mine += [path.relative_to(root).as_posix() for path in installed_files(root / script)]
-    packages = told["import"] - set(sys.stdlib_module_names)
+    project_files = [path for path in inside if not path.startswith(IGNORED_PREFIXES)]
+    for script in [path for path in project_files if path.endswith((".cjs", ".mjs"))]:
+        project_files += [
+            path.relative_to(root).as_posix() for path in installed_files(root / script)
+        ]
+    packages = logged["import"] - set(sys.stdlib_module_names)
     python = Path(sys.executable).resolve()
-    programs = [name for name in told["program"] - ORDINARY if _found(name) != python]
-    found = needs(root, mine, sorted(packages), sorted(programs))
-    files_then = {
+    programs = [
+        name for name in logged["program"] - IGNORED_PROGRAMS if _resolve_program(name) != python
+    ]
+    current = fingerprint(root, project_files, sorted(packages), sorted(programs))
+    file_digests = {
         path: MISSING if _changed_since(root / path, started) else digest
-        for path, digest in found.files.items()
+        for path, digest in current.files.items()
     }
-    return Needs(files_then, found.packages, found.programs, found.surroundings)
+    return Dependencies(file_digests, current.packages, current.programs, current.surroundings)
 
 
-def needs(
+def fingerprint(
     root: Path, files: Iterable[str], packages: Iterable[str], programs: Iterable[str]
-) -> Needs:
+) -> Dependencies:
     """Return the current fingerprints of these files, packages and programs."""
-    mine = sorted(name for name in os.environ if name.startswith("REDISLAB_"))
-    settings = [f"{name}={os.environ[name]}" for name in mine]
-    return Needs(
+    variables = sorted(name for name in os.environ if name.startswith("REDISLAB_"))
+    settings = [f"{name}={os.environ[name]}" for name in variables]
+    return Dependencies(
         files={path: _digest(root / path) for path in files},
-        packages={name: _package(name) for name in packages},
-        programs={name: _program(name) for name in programs},
+        packages={name: _package_fingerprint(name) for name in packages},
+        programs={name: _program_fingerprint(name) for name in programs},
         surroundings=" ".join([f"Python {platform.python_version()}", sys.platform, *settings]),
     )
 
 
-def _source(path: str) -> str:
+def _source_path(path: str) -> str:
     """Return the source path for a .pyc file, and any other path unchanged."""
     return source_from_cache(path) if path.endswith(".pyc") else path
 
 
 def _digest(path: Path) -> str:
     try:
-        return _digest_of(path, path.stat().st_mtime_ns)
+        return _cached_digest(path, path.stat().st_mtime_ns)
     except OSError:
         return MISSING
 
 
 @cache
-def _digest_of(path: Path, changed: int) -> str:
+def _cached_digest(path: Path, mtime_ns: int) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()[:32]
 
 
-def _changed_since(path: Path, moment: float) -> bool:
-    return path.exists() and path.stat().st_mtime > moment
+def _changed_since(path: Path, timestamp: float) -> bool:
+    return path.exists() and path.stat().st_mtime > timestamp
 
 
 @cache
-def _package(name: str) -> str:
+def _package_fingerprint(name: str) -> str:
     """Return the distributions that provide a module, with their versions."""
-    homes = sorted(set(_homes().get(name, [])))
-    if homes:
-        return " ".join(f"{home}=={metadata.version(home)}" for home in homes)
+    distributions = sorted(set(_distributions_by_module().get(name, [])))
+    if distributions:
+        return " ".join(
+            f"{distribution}=={metadata.version(distribution)}" for distribution in distributions
+        )
     try:
         return MISSING if find_spec(name) is None else "present"
     except (ImportError, ValueError):
@@ -154,18 +164,18 @@ def _package(name: str) -> str:
 
 
 @lru_cache(maxsize=1)
-def _homes() -> Mapping[str, list[str]]:
+def _distributions_by_module() -> Mapping[str, list[str]]:
     return metadata.packages_distributions()
 
 
-def _found(program: str) -> Path | None:
+def _resolve_program(program: str) -> Path | None:
     path = shutil.which(program)
     return Path(path).resolve() if path else None
 
 
-def _program(name: str) -> str:
-    path = _found(name)
+def _program_fingerprint(name: str) -> str:
+    path = _resolve_program(name)
     if path is None:
         return MISSING
-    about = path.stat()
-    return f"{path} {about.st_size} {about.st_mtime_ns}"
+    stat = path.stat()
+    return f"{path} {stat.st_size} {stat.st_mtime_ns}"

@@ -10,43 +10,43 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-Put = Callable[[str, bytes, str], str]
+WriteFile = Callable[[str, bytes, str], str]
 
 _IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]""")
 
 
-def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
+def publish_modules(source_dir: Path, node_modules: Path, write_file: WriteFile) -> dict[str, str]:
     """Write the modules, and return the published names of `cells`, `editor` and `sheet`.
 
     `write_file` takes a file's stem, content and extension, and returns its published name.
     """
-    laid: dict[str, str] = {}
+    published: dict[str, str] = {}
 
-    def module(name: str) -> str:
+    def publish(name: str) -> str:
         """Publish one of our files or a package's module, along with its imports."""
-        if name not in laid:
+        if name not in published:
             if name.startswith("./"):
-                file, stem = ours / name, Path(name).stem
+                file, stem = source_dir / name, Path(name).stem
             else:
                 file = _main_file(node_modules / name)
                 stem = name.replace("@", "").replace("/", "-")
-            text = _with_files(file.read_text(encoding="utf-8"), module)
-            laid[name] = put(stem, text.encode(), "js")
-        return laid[name]
+            text = _rewrite_imports(file.read_text(encoding="utf-8"), publish)
+            published[name] = write_file(stem, text.encode(), "js")
+        return published[name]
 
-    return {name: module(f"./{name}.mjs") for name in ("cells", "editor", "sheet")}
+    return {name: publish(f"./{name}.mjs") for name in ("cells", "editor", "sheet")}
 
 
-def _with_files(text: str, module: Callable[[str], str]) -> str:
+def _rewrite_imports(text: str, publish: Callable[[str], str]) -> str:
     """Rewrite a module's imports to the published names of the imported files."""
-    return _IMPORT.sub(lambda found: f'{found[1]}"./{module(found[2])}"', text)
+    return _IMPORT.sub(lambda found: f'{found[1]}"./{publish(found[2])}"', text)
 
 
 def _main_file(package: Path) -> Path:
     """Return the file that `import` resolves an npm package to."""
-    about = json.loads((package / "package.json").read_text(encoding="utf-8"))
-    exports = about.get("exports")
+    manifest = json.loads((package / "package.json").read_text(encoding="utf-8"))
+    exports = manifest.get("exports")
     exports = exports.get(".", exports) if isinstance(exports, dict) else exports
     entry = exports.get("import") if isinstance(exports, dict) else exports
     entry = entry.get("default") if isinstance(entry, dict) else entry
-    return package / str(entry or about.get("module") or about["main"])
+    return package / str(entry or manifest.get("module") or manifest["main"])

@@ -47,12 +47,14 @@ class LessonEngine(Engine):  # type: ignore[misc]
         try:
             client.execute(cwd=str(folder), env=dict(variables))
         except CellTimeoutError:
-            words = f"the cell timed out after {execution_timeout} s"
-            _blame(nb_man.nb, "TimeoutError", words)
+            message = f"the cell timed out after {execution_timeout} s"
+            _record_cell_error(nb_man.nb, "TimeoutError", message)
         except DeadKernelError:
-            _blame(nb_man.nb, "DeadKernelError", "the notebook's process ended while the cell ran")
+            _record_cell_error(
+                nb_man.nb, "DeadKernelError", "the notebook's process ended while the cell ran"
+            )
         except RuntimeError as problem:
-            _blame(nb_man.nb, "RuntimeError", str(problem))  # the kernel did not start
+            _record_cell_error(nb_man.nb, "RuntimeError", str(problem))  # the kernel did not start
         finally:
             # Jupyter creates an event loop for each thread and never closes it.
             if threading.current_thread() is not threading.main_thread():
@@ -64,11 +66,11 @@ papermill_engines.register(NAME, LessonEngine)
 logging.getLogger("papermill").addHandler(logging.NullHandler())
 
 
-def _blame(notebook: Any, name: str, words: str) -> None:
+def _record_cell_error(notebook: Any, name: str, message: str) -> None:
     """Add an error output to the last cell that started, or to the first if none did."""
     code = [cell for cell in notebook.cells if cell.cell_type == "code"]
-    begun = [cell for cell in code if cell.metadata.get("papermill", {}).get("start_time")]
-    cell = begun[-1] if begun else code[0]
-    error = new_output("error", ename=name, evalue=words, traceback=[])  # type: ignore[no-untyped-call]
+    started = [cell for cell in code if cell.metadata.get("papermill", {}).get("start_time")]
+    cell = started[-1] if started else code[0]
+    error = new_output("error", ename=name, evalue=message, traceback=[])  # type: ignore[no-untyped-call]
     # Replace the error that a hanging cell got when it was interrupted.
-    cell.outputs = [one for one in cell.outputs if one.output_type != "error"] + [error]
+    cell.outputs = [output for output in cell.outputs if output.output_type != "error"] + [error]

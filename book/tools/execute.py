@@ -19,7 +19,7 @@ from typing import Any
 
 import nbformat
 
-from book.tools.depends import Needs, noted, recording
+from book.tools.depends import Dependencies, read_dependencies, recorder_environment
 from book.tools.lessons import Lesson
 from redislab.worlds.programs import server_here
 
@@ -29,7 +29,7 @@ CELL_SECONDS_MAX = 300
 KERNEL_SECONDS_MAX = 120
 """The timeout for starting a kernel, generous enough for a busy machine."""
 
-FORMAT = 2
+CACHE_FORMAT = 2
 """The version of cached runs. Increase it to invalidate them when notebook execution changes."""
 
 
@@ -52,12 +52,12 @@ class Run:
     title: str
     world: str
     code: str
-    needs: Needs
+    needs: Dependencies
     seconds: float
     finished: str
     error: str | None = None
     brief: bool = False
-    format: int = FORMAT
+    format: int = CACHE_FORMAT
 
 
 def executed_path(root: Path, name: str, world: str) -> Path:
@@ -70,11 +70,13 @@ def execute(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> R
 
     With `brief`, the lesson's measurements are shortened, for runs whose figures don't matter.
     """
-    run, _ = kept(root, lesson, world, brief=brief)
-    return run or run_now(root, lesson, world, lesson.brief_in(world) if brief else {})
+    run, _ = cached_run(root, lesson, world, brief=brief)
+    return run or run_notebook(root, lesson, world, lesson.brief_parameters(world) if brief else {})
 
 
-def kept(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> tuple[Run | None, str]:
+def cached_run(
+    root: Path, lesson: Lesson, world: str, *, brief: bool = False
+) -> tuple[Run | None, str]:
     """Return (run, "") if a successful cached run is still valid, or else (None, reason).
 
     A full run also satisfies a request for a brief one. The reason is worded to follow a number of
@@ -85,7 +87,9 @@ def kept(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> tupl
         return None, NEVER_RUN
     if run.error:
         return None, "failed last time"
-    if run.code not in {_code(lesson, world, each) for each in ({}, lesson.brief_in(world))}:
+    if run.code not in {
+        _code_digest(lesson, world, each) for each in ({}, lesson.brief_parameters(world))
+    }:
         return None, "with changed code"
     if run.brief and not brief:
         return None, "with only a shortened run"
@@ -100,31 +104,33 @@ def last_run(root: Path, name: str, world: str) -> Run | None:
     """Return a notebook's last run in a world, or None if it is missing or in another format."""
     target = executed_path(root, name, world)
     try:
-        plain = json.loads(target.with_suffix(".json").read_text(encoding="utf-8"))
-        run = Run(**{**plain, "needs": Needs(**plain["needs"])})
+        fields = json.loads(target.with_suffix(".json").read_text(encoding="utf-8"))
+        run = Run(**{**fields, "needs": Dependencies(**fields["needs"])})
     except (OSError, ValueError, TypeError, KeyError):
         return None
-    return run if run.format == FORMAT and target.exists() else None
+    return run if run.format == CACHE_FORMAT and target.exists() else None
 
 
-def run_now(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> Run:
+def run_notebook(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> Run:
     """Run a notebook unconditionally, and cache the run."""
     target = executed_path(root, lesson.name, world)
     record = target.with_suffix(".json")
     target.parent.mkdir(parents=True, exist_ok=True)
     record.unlink(missing_ok=True)
-    code = _code(lesson, world, parameters)
+    code = _code_digest(lesson, world, parameters)
     started = time.time()
-    with tempfile.TemporaryDirectory(prefix="redislab-notes-", ignore_cleanup_errors=True) as notes:
-        error = _papermill(root, lesson, world, parameters, Path(notes))
+    with tempfile.TemporaryDirectory(
+        prefix="redislab-notes-", ignore_cleanup_errors=True
+    ) as log_folder:
+        error = _run_papermill(root, lesson, world, parameters, Path(log_folder))
         seconds = time.time() - started
-        needs = noted(root, Path(notes), started)
+        dependencies = read_dependencies(root, Path(log_folder), started)
     run = Run(
         name=lesson.name,
         title=lesson.title,
         world=world,
         code=code,
-        needs=needs,
+        needs=dependencies,
         seconds=round(seconds, 1),
         finished=datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         error=error,
@@ -134,12 +140,12 @@ def run_now(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any
     return run
 
 
-def _code(lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> str:
+def _code_digest(lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> str:
     """Return a digest of the notebook's code, the world and the parameter values."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     sources = [cell.source for cell in notebook.cells if cell.cell_type == "code"]
-    whole = json.dumps([sources, world, dict(parameters)], sort_keys=True)
-    return hashlib.sha256(whole.encode()).hexdigest()[:32]
+    serialized = json.dumps([sources, world, dict(parameters)], sort_keys=True)
+    return hashlib.sha256(serialized.encode()).hexdigest()[:32]
 
 
 def redis_version() -> str:
@@ -147,8 +153,8 @@ def redis_version() -> str:
     return str(server_here() or "not installed")
 
 
-def _papermill(
-    root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any], notes: Path
+def _run_papermill(
+    root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any], log_folder: Path
 ) -> str | None:
     """Run the notebook. Return None on success, or a description of the error and its cell."""
     import papermill
@@ -157,13 +163,13 @@ def _papermill(
 
     target = executed_path(root, lesson.name, world)
     # The default world needs no parameter, so the page does not show a cell that sets one.
-    chosen = {} if world == lesson.world else {"world": world}
-    chosen.update(parameters)
+    overrides = {} if world == lesson.world else {"world": world}
+    overrides.update(parameters)
     try:
         papermill.execute_notebook(
             lesson.path,
             target,
-            parameters=chosen,
+            parameters=overrides,
             kernel_name="python3",
             engine_name=engine.NAME,
             progress_bar=False,
@@ -172,7 +178,11 @@ def _papermill(
             start_timeout=KERNEL_SECONDS_MAX,
             execution_timeout=CELL_SECONDS_MAX,
             folder=lesson.path.parent,
-            variables={**os.environ, **_kernel_settings(root), **recording(root, notes)},
+            variables={
+                **os.environ,
+                **_kernel_environment(root),
+                **recorder_environment(root, log_folder),
+            },
         )
     except papermill.PapermillExecutionError as problem:
         cell = _first_lines(problem.source, 6)
@@ -180,11 +190,11 @@ def _papermill(
             f"{lesson.name}.ipynb in world {world}, cell {problem.cell_index + 1} "
             f"raised {problem.ename}: {problem.evalue}\n{cell}"
         )
-    _check_ran(target)
+    _check_all_cells_ran(target)
     return None
 
 
-def _kernel_settings(root: Path) -> dict[str, str]:
+def _kernel_environment(root: Path) -> dict[str, str]:
     """Return the environment variables that a kernel gets in addition to this process's."""
     # Use a separate IPython profile, so that the user's startup files don't affect the book. It
     # also silences the kernel's warnings about unencrypted loopback traffic and about the interrupt
@@ -202,7 +212,7 @@ def _kernel_settings(root: Path) -> dict[str, str]:
     }
 
 
-def _check_ran(target: Path) -> None:
+def _check_all_cells_ran(target: Path) -> None:
     notebook = nbformat.read(target, as_version=4)  # type: ignore[no-untyped-call]
     missed = [
         cell for cell in notebook.cells if cell.cell_type == "code" and cell.execution_count is None

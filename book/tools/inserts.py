@@ -33,11 +33,11 @@ from redislab.views.static import recording_html
 from redislab.views.timed import PLAY
 
 _INSERT = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
-_TAKES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")
+_PREREQUISITES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")
 _LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 
 
-def filled(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
+def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
     """Return the text of a page with all insert directives expanded.
 
     `folder` is the project's `_build`, where the recording is cached for the next build. Raises
@@ -45,11 +45,11 @@ def filled(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str
     """
 
     def insert(found: re.Match[str]) -> str:
-        maker = _MAKERS.get(found[1])
-        if maker is None:
-            known = ", ".join(_MAKERS)
+        generate = _GENERATORS.get(found[1])
+        if generate is None:
+            known = ", ".join(_GENERATORS)
             raise LessonError(f"{page}.md asks for the insert {found[1]!r}; there are {known}")
-        return maker(lessons, folder)
+        return generate(lessons, folder)
 
     return _INSERT.sub(insert, text)
 
@@ -59,19 +59,19 @@ def first_lab(folder: Path) -> dict[str, object]:
 
     `folder` is the project's `_build`.
     """
-    recording = _first_run(folder)
-    opens = recording.meta.get("open", 0)
-    assert isinstance(opens, int)
-    scenario, time = recording.meta.get("scenario", ""), recording.frames[opens].time
+    recording = _failover_recording(folder)
+    opening_frame = recording.meta.get("open", 0)
+    assert isinstance(opening_frame, int)
+    scenario, time = recording.meta.get("scenario", ""), recording.frames[opening_frame].time
     return {"kind": recording.kind, "scenario": scenario, "time": time}
 
 
-def _clone(_lessons: Sequence[Lesson], folder: Path) -> str:
+def _clone_commands(_lessons: Sequence[Lesson], folder: Path) -> str:
     config = yaml.safe_load((folder.parent / "_config.yml").read_text(encoding="utf-8"))
     return f"```console\n$ git clone {config['repository']['url']} redislab\n$ cd redislab\n```"
 
 
-def _failover(_lessons: Sequence[Lesson], folder: Path) -> str:
+def _failover_demo(_lessons: Sequence[Lesson], folder: Path) -> str:
     first = {
         "label": KILL.capitalize(),
         "time": first_lab(folder)["time"],
@@ -79,22 +79,22 @@ def _failover(_lessons: Sequence[Lesson], folder: Path) -> str:
     }
     return (
         f'```{{raw}} html\n<div data-first="{html.escape(json.dumps(first))}">\n'
-        f"{recording_html(_first_run(folder), inline=False)}\n</div>\n```"
+        f"{recording_html(_failover_recording(folder), inline=False)}\n</div>\n```"
     )
 
 
-def _first_run(folder: Path) -> Recording:
+def _failover_recording(folder: Path) -> Recording:
     """Return the first page's recording, which is cached until the package changes."""
-    kept = folder / f"failover-{_package()}.json"
-    if not kept.exists():
+    cache_file = folder / f"failover-{_package_digest()}.json"
+    if not cache_file.exists():
         folder.mkdir(parents=True, exist_ok=True)
         for old in folder.glob("failover-*"):
             old.unlink()
-        kept.write_text(record_failover().to_json(), encoding="utf-8")
-    return Recording.from_json(kept.read_text(encoding="utf-8"))
+        cache_file.write_text(record_failover().to_json(), encoding="utf-8")
+    return Recording.from_json(cache_file.read_text(encoding="utf-8"))
 
 
-def _package() -> str:
+def _package_digest() -> str:
     """Return a digest of the package's sources and the Python, redis-py and fakeredis versions."""
     source = Path(redislab.__file__).parent
     digest = hashlib.sha256(sys.version.encode())
@@ -105,35 +105,35 @@ def _package() -> str:
     return digest.hexdigest()[:16]
 
 
-def _lessons(lessons: Sequence[Lesson], _folder: Path) -> str:
+def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
     rows = ["| lesson | minutes | you need |", "| --- | --: | --- |"]
     for folder, chapter in groupby(lessons, lambda lesson: lesson.path.parent.name):
         for number, lesson in enumerate(chapter, start=1):
             title = f"{int(folder[:2])}.{number} {lesson.title}"
             minutes = "" if lesson.minutes is None else str(lesson.minutes)
-            rows.append(f"| [{title}](/{lesson.name}) | {minutes} | {_needs(lesson)} |")
+            rows.append(f"| [{title}](/{lesson.name}) | {minutes} | {_prerequisites(lesson)} |")
     return "\n".join(rows)
 
 
-def _needs(lesson: Lesson) -> str:
+def _prerequisites(lesson: Lesson) -> str:
     """Return the prerequisites that a lesson states, or "" if it states none."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     for cell in notebook.cells:
-        found = _TAKES.search(_LINK.sub(r"\1", cell.source))
+        found = _PREREQUISITES.search(_LINK.sub(r"\1", cell.source))
         if cell.cell_type == "markdown" and found:
             return found[1]
     return ""
 
 
-def _sheets(_all: Sequence[Lesson], _folder: Path) -> str:
+def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:
     from redislab.sheets.notebooks import examples
 
     return examples()
 
 
-_MAKERS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
-    "clone": _clone,
-    "failover": _failover,
-    "lessons": _lessons,
-    "sheets": _sheets,
+_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
+    "clone": _clone_commands,
+    "failover": _failover_demo,
+    "lessons": _lessons_table,
+    "sheets": _sheet_examples,
 }

@@ -26,7 +26,7 @@ OPTIONAL_EXTRAS = {
 """The optional extras, each with the consequence of a missing package."""
 
 YAML = "PyYAML"
-ADVICE = (
+FAILURE_ADVICE = (
     "The packages could not be installed. Check the network. If pip found no wheel for this Python,"
     " use Python 3.11 to 3.14: make clean && make book PYTHON=/path/to/python3.14"
 )
@@ -50,7 +50,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if sys.prefix == sys.base_prefix:
         parser.error("run this with the Python of a virtual environment, such as .venv/bin/python")
 
-    done = _pip(*_editable(extras))
+    done = _pip(*_editable_arguments(extras))
     if not done.returncode:
         return 0
     optional = {
@@ -63,11 +63,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if missing:
         done = _pip(
             *(["--no-binary", YAML] if YAML in missing else []),
-            *_editable([extra for extra in extras if extra not in OPTIONAL_EXTRAS]),
+            *_editable_arguments([extra for extra in extras if extra not in OPTIONAL_EXTRAS]),
             *(requirement for requirement in optional if requirement not in missing),
         )
     if done.returncode:
-        print(f"{done.stdout.strip()}\n\n{ADVICE}", file=sys.stderr)
+        print(f"{done.stdout.strip()}\n\n{FAILURE_ADVICE}", file=sys.stderr)
         return 1
     for requirement in missing:
         name = re.split(r"[^\w.-]", requirement)[0]
@@ -80,7 +80,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return 0
 
 
-def _editable(extras: Sequence[str]) -> list[str]:
+def _editable_arguments(extras: Sequence[str]) -> list[str]:
     return ["--editable", f".[{','.join(extras)}]" if extras else "."]
 
 

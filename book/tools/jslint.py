@@ -24,9 +24,9 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from book.tools.node import LINT, ROOT, NodeError, install, provide
+from book.tools.node import LINT_REQUIREMENT, ROOT, NodeError, install, provide
 
-TOOLS = ROOT / "lint"
+LINT_FOLDER = ROOT / "lint"
 SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
 ENVIRONMENTS = {
     "browser": {"lib": ["es2023", "dom", "dom.iterable", "dom.asynciterable"], "types": []},
@@ -45,7 +45,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--root", type=Path, default=ROOT, help="the folder to check")
     root = parser.parse_args(arguments).root.resolve()
     try:
-        provide(LINT)
+        provide(LINT_REQUIREMENT)
         packages = _install_packages()
     except NodeError as problem:
         print(f"JavaScript cannot be checked. {problem}", file=sys.stderr)
@@ -56,8 +56,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         groups.setdefault(environment(name, text), []).append(name)
     findings = [
         finding
-        for where, names in groups.items()
-        for finding in (_eslint(root, where, names), _tsc(root, where, names, packages))
+        for environment_name, names in groups.items()
+        for finding in (
+            _eslint(root, environment_name, names),
+            _tsc(root, environment_name, names, packages),
+        )
         if finding
     ]
     if findings:
@@ -67,7 +70,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def exempt_files() -> set[str]:
     """Return the files that `lint/exempt.txt` exempts because they predate the checks."""
-    lines = (TOOLS / "exempt.txt").read_text(encoding="utf-8").splitlines()
+    lines = (LINT_FOLDER / "exempt.txt").read_text(encoding="utf-8").splitlines()
     return {line for line in lines if line and not line.startswith("#")}
 
 
@@ -101,27 +104,27 @@ def _install_packages() -> Path:
     packages.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):
         shutil.copyfile(ROOT / "book" / "alive" / name, packages / name)
-    if problem := install(TOOLS) or install(packages):
+    if problem := install(LINT_FOLDER) or install(packages):
         raise NodeError(problem)
     return packages / "node_modules"
 
 
-def _eslint(root: Path, where: str, names: Sequence[str]) -> str:
+def _eslint(root: Path, environment_name: str, names: Sequence[str]) -> str:
     scripts = [name for name in names if not name.endswith(".d.ts")]
     if not scripts:
         return ""
-    options = ["--config", str(TOOLS / "eslint.config.mjs"), "--max-warnings", "0"]
-    return _run(root, "eslint/bin/eslint.js", *options, *scripts, LINT_ENVIRONMENT=where)
+    options = ["--config", str(LINT_FOLDER / "eslint.config.mjs"), "--max-warnings", "0"]
+    return _run(root, "eslint/bin/eslint.js", *options, *scripts, LINT_ENVIRONMENT=environment_name)
 
 
-def _tsc(root: Path, where: str, names: Sequence[str], packages: Path) -> str:
+def _tsc(root: Path, environment_name: str, names: Sequence[str], packages: Path) -> str:
     options = {
         **dict.fromkeys(("allowJs", "checkJs", "noEmit", "strict", "skipLibCheck"), True),
-        **ENVIRONMENTS[where],
+        **ENVIRONMENTS[environment_name],
         "target": "es2023",
         "module": "preserve",
         "moduleDetection": "force",
-        "typeRoots": [str(TOOLS / "node_modules" / "@types")],
+        "typeRoots": [str(LINT_FOLDER / "node_modules" / "@types")],
         "paths": {"*": [str(packages / "*")]},
     }
     with tempfile.TemporaryDirectory() as folder:
@@ -137,7 +140,7 @@ def _tsc(root: Path, where: str, names: Sequence[str], packages: Path) -> str:
 
 def _run(root: Path, program: str, *arguments: str, **variables: str) -> str:
     """Run one of the checkers, and return its output if it fails."""
-    command = ["node", str(TOOLS / "node_modules" / program), *arguments]
+    command = ["node", str(LINT_FOLDER / "node_modules" / program), *arguments]
     done = subprocess.run(
         command, cwd=root, env=os.environ | variables, capture_output=True, text=True, check=False
     )

@@ -27,13 +27,13 @@ import yaml
 from redislab.worlds.programs import server_here
 
 WORLDS = ("sim", "live", "redis")
-LENGTHS = ("seconds", "requests", "trials")
+MEASUREMENT_PARAMETERS = ("seconds", "requests", "trials")
 """The parameters that set the length and the number of a lesson's measurements."""
 
-BRIEF_SHARE = 0.3
+BRIEF_FACTOR = 0.3
 """The factor by which a brief run scales the measurement parameters."""
 
-SEEDS = 10
+SEED_COUNT = 10
 """The number of different seeds that brief runs choose from."""
 
 
@@ -65,7 +65,7 @@ class Lesson:
     minutes: int | None = None
     cells: int = 1
 
-    def brief_in(self, world: str) -> dict[str, float]:
+    def brief_parameters(self, world: str) -> dict[str, float]:
         """Return the parameters of a brief run in a world.
 
         In its default world, the lesson keeps its own seed. In other worlds it gets one of ten
@@ -74,7 +74,7 @@ class Lesson:
         """
         if world == self.world:
             return self.brief
-        return {**self.brief, "seed": 1 + zlib.crc32(f"{self.name} {world}".encode()) % SEEDS}
+        return {**self.brief, "seed": 1 + zlib.crc32(f"{self.name} {world}".encode()) % SEED_COUNT}
 
 
 def pages(root: Path) -> list[str]:
@@ -93,27 +93,27 @@ def lessons(root: Path) -> list[Lesson]:
         notebook = root / f"{page}.ipynb"
         if notebook.exists():
             found.append(read_lesson(root, page))
-        elif not (root / f"{page}.md").exists() and page not in GENERATED:
+        elif not (root / f"{page}.md").exists() and page not in GENERATED_PAGES:
             raise LessonError(f"_toc.yml lists {page}, which has no .md or .ipynb file")
     return found
 
 
-GENERATED = ("book/credits", "book/status")
+GENERATED_PAGES = ("book/credits", "book/status")
 """Pages that the build writes itself."""
 
 
 def read_lesson(root: Path, name: str) -> Lesson:
     """Read one lesson's metadata from its notebook. Raises LessonError if it is invalid."""
     path = root / f"{name}.ipynb"
-    return _described(path, name, path.read_text(encoding="utf-8"))
+    return _parse_lesson(path, name, path.read_text(encoding="utf-8"))
 
 
 @cache
-def _described(path: Path, name: str, text: str) -> Lesson:
+def _parse_lesson(path: Path, name: str, text: str) -> Lesson:
     """Parse a notebook's text into a `Lesson`. Cached, because lessons are read many times."""
     notebook = nbformat.reads(text, as_version=4)  # type: ignore[no-untyped-call]
-    about = notebook.metadata.get("redislab", {})
-    worlds = tuple(about.get("worlds", WORLDS))
+    metadata = notebook.metadata.get("redislab", {})
+    worlds = tuple(metadata.get("worlds", WORLDS))
     unknown = [world for world in worlds if world not in WORLDS]
     if unknown:
         raise LessonError(f"{name}.ipynb: unknown world {unknown[0]!r} in its metadata")
@@ -129,9 +129,9 @@ def _described(path: Path, name: str, text: str) -> Lesson:
         title=_title(notebook, name),
         world=str(world),
         worlds=worlds,
-        alone=bool(about.get("alone", False)),
-        brief={key: _brief(settings[key]) for key in LENGTHS if key in settings},
-        minutes=about.get("minutes"),
+        alone=bool(metadata.get("alone", False)),
+        brief={key: _shorten(settings[key]) for key in MEASUREMENT_PARAMETERS if key in settings},
+        minutes=metadata.get("minutes"),
         cells=sum(cell.cell_type == "code" for cell in notebook.cells),
     )
 
@@ -154,7 +154,7 @@ def parameters(notebook: Any, name: str) -> dict[str, Any]:
     return values
 
 
-def worlds_here(lesson: Lesson) -> list[str]:
+def available_worlds(lesson: Lesson) -> list[str]:
     """Return the lesson's worlds that can run with the programs installed on this machine."""
     return [world for world in lesson.worlds if world != "redis" or server_here() is not None]
 
@@ -171,9 +171,9 @@ def _walk(node: Any) -> Iterator[str]:
             yield from _walk(entry)
 
 
-def _brief(length: float) -> float:
+def _shorten(length: float) -> float:
     """Scale a duration or a count down for a brief run. An integer stays a positive integer."""
-    shorter = length * BRIEF_SHARE
+    shorter = length * BRIEF_FACTOR
     return max(1, round(shorter)) if isinstance(length, int) else round(shorter, 2)
 
 

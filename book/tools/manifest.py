@@ -34,7 +34,7 @@ def manifest(site: Path) -> bytes:
     """Return the content of `book.json` for the site in this folder."""
     names = sorted(path.relative_to(site).as_posix() for path in site.rglob("*") if path.is_file())
     needed = [name for name in names if name != NAME and not _UNUSED.search(name)]
-    entries = {name: _describe(site, name) for name in needed}
+    entries = {name: _size_and_checksum(site, name) for name in needed}
     contents = {name: {"bytes": size, "sha256": digest} for name, (size, digest) in entries.items()}
     listing = {
         "version": _checksum(json.dumps(contents).encode()),
@@ -45,7 +45,7 @@ def manifest(site: Path) -> bytes:
     return json.dumps(listing, separators=(",", ":")).encode()
 
 
-def _describe(site: Path, name: str) -> tuple[int, str | None]:
+def _size_and_checksum(site: Path, name: str) -> tuple[int, str | None]:
     """Return a file's size and checksum."""
     content = (site / name).read_bytes()
     if name == _SEARCH_INDEX:

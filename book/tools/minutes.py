@@ -29,22 +29,22 @@ import nbformat
 
 from book.tools.lessons import Lesson, lessons
 
-WORDS_A_MINUTE = 175
+WORDS_PER_MINUTE = 175
 CHOICE_MINUTES = 0.5
 NUMBER_MINUTES = 1.0
 OUTPUT_MINUTES = 1 / 3
-STEP = 5
+ROUNDING_MINUTES = 5
 """Reading times are rounded up to a multiple of this many minutes."""
 
 _EXERCISES = "## Exercises\n"
 _LINK = re.compile(r"\]\([^)]*\)")
 _WORD = re.compile(r"[^\W_]+(?:['.,-][^\W_]+)*")
-_SAID = re.compile(r"(?<=\*About )\d+ minutes(?:, plus exercises)?(?=\.)")
-_KNOWN = re.compile(r'(?<="minutes": )\d+')
+_MINUTES_IN_TEXT = re.compile(r"(?<=\*About )\d+ minutes(?:, plus exercises)?(?=\.)")
+_MINUTES_IN_METADATA = re.compile(r'(?<="minutes": )\d+')
 
 
 @dataclass(frozen=True)
-class Reading:
+class ReadingEffort:
     """Counts of a page's words, multiple-choice and numeric predictions, and outputs."""
 
     words: int
@@ -56,7 +56,7 @@ class Reading:
     def minutes(self) -> float:
         """The estimated reading time in minutes."""
         return (
-            self.words / WORDS_A_MINUTE
+            self.words / WORDS_PER_MINUTE
             + self.choices * CHOICE_MINUTES
             + self.numbers * NUMBER_MINUTES
             + self.outputs * OUTPUT_MINUTES
@@ -65,39 +65,45 @@ class Reading:
     @property
     def rounded(self) -> int:
         """The reading time in minutes, rounded up as a lesson states it."""
-        return ceil(self.minutes / STEP) * STEP
+        return ceil(self.minutes / ROUNDING_MINUTES) * ROUNDING_MINUTES
 
 
-def reading_of(notebook: Any) -> Reading:
+def reading_effort(notebook: Any) -> ReadingEffort:
     """Count the words, predictions and outputs that come before the exercises."""
     words = choices = numbers = outputs = 0
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
             text, exercises, _ = cell.source.partition(_EXERCISES)
-            words += _count(_LINK.sub("]", text))
+            words += _count_words(_LINK.sub("]", text))
             if exercises:
                 break
             continue
-        calls, shows = _shown_by(cell.source)
-        asked = [call for call in calls if _name(call) == "predict"]
-        with_choices = sum(any(each.arg == "choices" for each in call.keywords) for call in asked)
+        calls, shows = _analyze_cell(cell.source)
+        predictions = [call for call in calls if _called_name(call) == "predict"]
+        with_choices = sum(
+            any(each.arg == "choices" for each in call.keywords) for call in predictions
+        )
         choices += with_choices
-        numbers += len(asked) - with_choices
-        told = [call for call in calls if _name(call) == "check"]
-        if asked or told:
-            words += sum(_count(text) for call in asked + told for text in _texts(call))
+        numbers += len(predictions) - with_choices
+        checks = [call for call in calls if _called_name(call) == "check"]
+        if predictions or checks:
+            words += sum(
+                _count_words(text)
+                for call in predictions + checks
+                for text in _string_literals(call)
+            )
         else:
             outputs += shows
         if "hide-input" not in cell.metadata.get("tags", []):
-            words += _count(cell.source)
-    return Reading(words, choices, numbers, outputs)
+            words += _count_words(cell.source)
+    return ReadingEffort(words, choices, numbers, outputs)
 
 
-def _count(text: str) -> int:
+def _count_words(text: str) -> int:
     return len(_WORD.findall(text))
 
 
-def _shown_by(source: str) -> tuple[list[ast.Call], bool]:
+def _analyze_cell(source: str) -> tuple[list[ast.Call], bool]:
     """Return the calls in a code cell, and whether the cell produces output."""
     lines = ["" if line.startswith(("%", "!")) else line for line in source.splitlines()]
     if source.startswith("%%"):  # a cell magic, not Python
@@ -106,27 +112,27 @@ def _shown_by(source: str) -> tuple[list[ast.Call], bool]:
     calls = [node for part in body for node in ast.walk(part) if isinstance(node, ast.Call)]
     last = body[-1] if body else None
     silent = isinstance(last, ast.Expr) and (
-        isinstance(last.value, ast.Call) and _name(last.value) in {"close", "stop", "heal"}
+        isinstance(last.value, ast.Call) and _called_name(last.value) in {"close", "stop", "heal"}
     )
-    prints = any(_name(call) in {"print", "display"} for call in calls)
+    prints = any(_called_name(call) in {"print", "display"} for call in calls)
     return calls, prints or (isinstance(last, ast.Expr) and not silent)
 
 
-def _name(call: ast.Call) -> str:
+def _called_name(call: ast.Call) -> str:
     """Return the last part of the called name, such as `close` for `lab.close()`."""
     return getattr(call.func, "attr", getattr(call.func, "id", ""))
 
 
-def _texts(call: ast.Call) -> list[str]:
+def _string_literals(call: ast.Call) -> list[str]:
     found = (node.value for node in ast.walk(call) if isinstance(node, ast.Constant))
     return [value for value in found if isinstance(value, str)]
 
 
-def correct(lesson: Lesson, minutes: int) -> None:
+def write_minutes(lesson: Lesson, minutes: int) -> None:
     """Write the reading time into a lesson's metadata and its first lines."""
     text = lesson.path.read_text(encoding="utf-8")
-    text = _SAID.sub(f"{minutes} minutes, plus exercises", text, count=1)
-    text = _KNOWN.sub(str(minutes), text, count=1)
+    text = _MINUTES_IN_TEXT.sub(f"{minutes} minutes, plus exercises", text, count=1)
+    text = _MINUTES_IN_METADATA.sub(str(minutes), text, count=1)
     lesson.path.write_text(text, encoding="utf-8")
 
 
@@ -140,13 +146,13 @@ def main(arguments: Sequence[str] | None = None) -> None:
     print("page  minutes  words  choices  numbers  outputs  lesson")
     for lesson in lessons(Path(__file__).parents[2]):
         notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
-        one = reading_of(notebook)
+        effort = reading_effort(notebook)
         print(
-            f"{lesson.minutes or '':4}  {one.minutes:7.1f}  {one.words:5}  {one.choices:7}"
-            f"  {one.numbers:7}  {one.outputs:7}  {lesson.name.removeprefix('notebooks/')}"
+            f"{lesson.minutes or '':4}  {effort.minutes:7.1f}  {effort.words:5}  {effort.choices:7}"
+            f"  {effort.numbers:7}  {effort.outputs:7}  {lesson.name.removeprefix('notebooks/')}"
         )
         if write:
-            correct(lesson, one.rounded)
+            write_minutes(lesson, effort.rounded)
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ _PAGE = """\
 """
 
 
-def moved_pages(root: Path) -> dict[str, str]:
+def redirect_pages(root: Path) -> dict[str, str]:
     """Return the HTML of each redirect page, by its path on the website.
 
     Raises LessonError if an old name is still a page, or if a target is not.
@@ -41,8 +41,8 @@ def moved_pages(root: Path) -> dict[str, str]:
             raise LessonError(f"book/moved.yml says that {old} has moved, but _toc.yml lists it")
         if page not in known:
             raise LessonError(f"book/moved.yml redirects to {page}, which _toc.yml does not list")
-        way = os.path.relpath(f"{page}.html", Path(old).parent).replace(os.sep, "/")
+        relative_url = os.path.relpath(f"{page}.html", Path(old).parent).replace(os.sep, "/")
         found[f"{old}.html"] = _PAGE.format(
-            page=way, section=hash_ + section, address=way + hash_ + section
+            page=relative_url, section=hash_ + section, address=relative_url + hash_ + section
         )
     return found

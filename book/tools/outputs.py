@@ -15,17 +15,17 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from book.tools.notices import explain_failure
+from book.tools.notices import add_failure_notice
 from redislab.views.static import for_site
 
-WIDGET = "application/vnd.jupyter.widget-view+json"
-PLOTLY = "application/vnd.plotly.v1+json"
+WIDGET_MIME_TYPE = "application/vnd.jupyter.widget-view+json"
+PLOTLY_MIME_TYPE = "application/vnd.plotly.v1+json"
 CHART_HEIGHT = 420
 
-PAPERMILL_MARK = "papermill-error-cell-tag"
+PAPERMILL_ERROR_TAG = "papermill-error-cell-tag"
 """The tag of the Markdown cells that papermill adds to a failed notebook."""
 
-_LOADS_FROM_ELSEWHERE = re.compile(
+_EXTERNAL_RESOURCE = re.compile(
     r"""(?:src|href)\s*=\s*["']?(?:https?:)?//[^"'\s>]+["']?[^>]*>|import\s*\(?["']https?://""",
     re.IGNORECASE,
 )
@@ -48,24 +48,26 @@ def with_outputs(notebook: Any, executed: Any) -> Any:
     If the code has been edited since the run, return the executed notebook instead.
     """
     cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
-    ran = [cell for cell in executed.cells if cell.cell_type == "code"]
-    set_by_papermill = [cell for cell in ran if "injected-parameters" in _tags(cell)]
-    if set_by_papermill:
-        at = next(at for at, cell in enumerate(notebook.cells) if "parameters" in _tags(cell))
-        notebook.cells.insert(at + 1, set_by_papermill[0])
-        cells.insert(ran.index(set_by_papermill[0]), set_by_papermill[0])
-    if [cell.source for cell in cells] != [cell.source for cell in ran]:
-        executed.cells = [cell for cell in executed.cells if PAPERMILL_MARK not in _tags(cell)]
+    executed_cells = [cell for cell in executed.cells if cell.cell_type == "code"]
+    injected = [cell for cell in executed_cells if "injected-parameters" in _tags(cell)]
+    if injected:
+        index = next(
+            index for index, cell in enumerate(notebook.cells) if "parameters" in _tags(cell)
+        )
+        notebook.cells.insert(index + 1, injected[0])
+        cells.insert(executed_cells.index(injected[0]), injected[0])
+    if [cell.source for cell in cells] != [cell.source for cell in executed_cells]:
+        executed.cells = [cell for cell in executed.cells if PAPERMILL_ERROR_TAG not in _tags(cell)]
         return executed
-    for cell, done in zip(cells, ran, strict=True):
-        cell.outputs, cell.execution_count = done.outputs, done.execution_count
+    for cell, executed_cell in zip(cells, executed_cells, strict=True):
+        cell.outputs, cell.execution_count = executed_cell.outputs, executed_cell.execution_count
     notebook.metadata["language_info"] = executed.metadata.get("language_info", {})
     return notebook
 
 
 def make_static(notebook: Any, name: str) -> None:
     """Make a notebook's outputs static, in place. Raises OutputError if one cannot be converted."""
-    explain_failure(notebook)
+    add_failure_notice(notebook)
     for_site(notebook)
     notebook.metadata.pop("papermill", None)
     for number, cell in enumerate(notebook.cells, start=1):
@@ -74,7 +76,7 @@ def make_static(notebook: Any, name: str) -> None:
         if cell.cell_type != "code":
             continue
         where = f"{name}.ipynb, cell {number}"
-        kept = []
+        outputs = []
         for output in cell.outputs:
             if output.output_type in {"display_data", "execute_result"}:
                 try:
@@ -83,8 +85,8 @@ def make_static(notebook: Any, name: str) -> None:
                     problem.cell = cell
                     raise
                 output.metadata = {}
-            kept.append(output)
-        cell.outputs = kept
+            outputs.append(output)
+        cell.outputs = outputs
     tag_predictions([cell for cell in notebook.cells if cell.cell_type == "code"])
 
 
@@ -94,17 +96,19 @@ def tag_predictions(cells: Sequence[Any]) -> None:
     `cells` are the code cells in order, and are modified in place. A cell gets `waits` if it has
     output and lies between a question and its check. A question without a check causes no tags.
     """
-    told = [list(_recordings(cell)) for cell in cells]
-    for at, recordings in enumerate(told):
+    cell_recordings = [list(_recordings(cell)) for cell in cells]
+    for index, recordings in enumerate(cell_recordings):
         for kind, question in recordings:
             checked = ("check", question)
-            last = next((i for i in range(at + 1, len(cells)) if checked in told[i]), None)
+            last = next(
+                (i for i in range(index + 1, len(cells)) if checked in cell_recordings[i]), None
+            )
             if kind != "predict" or last is None:
                 continue
-            _tag(cells[at], "asks")
-            for between in cells[at + 1 : last]:
+            _add_tag(cells[index], "asks")
+            for between in cells[index + 1 : last]:
                 if between.outputs:
-                    _tag(between, "waits")
+                    _add_tag(between, "waits")
 
 
 def _recordings(cell: Any) -> Iterator[tuple[str, str]]:
@@ -112,15 +116,15 @@ def _recordings(cell: Any) -> Iterator[tuple[str, str]]:
     for output in cell.outputs:
         page = "".join(output.get("data", {}).get("text/html", ""))
         for found in _RECORDING.findall(page):
-            plain = json.loads(found)
-            yield plain["kind"], str(plain["meta"].get("question", ""))
+            recording = json.loads(found)
+            yield recording["kind"], str(recording["meta"].get("question", ""))
 
 
 def _tags(cell: Any) -> list[str]:
     return list(cell.metadata.get("tags", []))
 
 
-def _tag(cell: Any, tag: str) -> None:
+def _add_tag(cell: Any, tag: str) -> None:
     tags = cell.metadata.setdefault("tags", [])
     if tag not in tags:
         tags.append(tag)
@@ -147,14 +151,14 @@ def chart_html(figure: dict[str, Any], where: str = "chart") -> str:
 
 
 def _static_data(data: dict[str, Any], where: str) -> dict[str, Any]:
-    if PLOTLY in data:
-        return {"text/html": chart_html(data[PLOTLY], where)}
-    if WIDGET in data:
+    if PLOTLY_MIME_TYPE in data:
+        return {"text/html": chart_html(data[PLOTLY_MIME_TYPE], where)}
+    if WIDGET_MIME_TYPE in data:
         shown = str(data.get("text/plain", "a widget"))[:80]
         raise OutputError(f"{where}: {shown} has no HTML to show on a page without a kernel")
     page = data.get("text/html")
     if page is not None:
-        found = _LOADS_FROM_ELSEWHERE.search(_LINK.sub("", "".join(page)))
+        found = _EXTERNAL_RESOURCE.search(_LINK.sub("", "".join(page)))
         if found:
             raise OutputError(f"{where}: its HTML loads {found.group(0)[:80]}")
     return dict(data)

@@ -21,14 +21,14 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
 
-_COLORS = re.compile(r"\x1b\[[0-9;]*m")
+_ANSI_COLORS = re.compile(r"\x1b\[[0-9;]*m")
 
 
 class PagesError(Exception):
     """Sphinx failed to build the pages; the message includes the end of its log."""
 
 
-class PageMaker:
+class SphinxProcess:
     """A handle to the Sphinx subprocess, which runs until `close` is called."""
 
     def __init__(self, source: Path, pages: Path, doctrees: Path, log: Path) -> None:
@@ -56,20 +56,20 @@ class PageMaker:
         try:
             self._process.stdin.write("make\n")
             self._process.stdin.flush()
-            answer = self._process.stdout.readline()
+            reply = self._process.stdout.readline()
         except OSError:
-            answer = ""
-        if not answer:
-            said = self._log.read_text(encoding="utf-8", errors="replace").strip().splitlines()
-            words = "\n".join(said[-12:]) or "The log is empty."
-            where = f"The full log is in {self._log}"
-            raise PagesError(f"Jupyter Book failed to build the pages:\n\n{words}\n\n{where}")
-        return [str(warning) for warning in json.loads(answer)]
+            reply = ""
+        if not reply:
+            log_lines = self._log.read_text(encoding="utf-8", errors="replace").strip().splitlines()
+            log_tail = "\n".join(log_lines[-12:]) or "The log is empty."
+            log_hint = f"The full log is in {self._log}"
+            raise PagesError(f"Jupyter Book failed to build the pages:\n\n{log_tail}\n\n{log_hint}")
+        return [str(warning) for warning in json.loads(reply)]
 
 
 def main(source: Path, pages: Path, doctrees: Path) -> None:
     """Run one Sphinx pass for each line of standard input."""
-    answers = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
+    replies = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
     # Redirect whatever extensions print to the log, so that it cannot corrupt the replies.
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
 
@@ -104,25 +104,25 @@ def main(source: Path, pages: Path, doctrees: Path) -> None:
         scripts, styles = sphinx.registry.js_files, sphinx.registry.css_files
         own_scripts, own_styles = list(scripts), list(styles)
         builder: Any = sphinx.builder
-        for _ in iter(_asked().get, None):
+        for _ in iter(_stdin_queue().get, None):
             # Reset state that would leak into the pages of the next pass. Extensions add per-page
             # scripts to the global list, and myst-nb writes its styles after the pages, so only
             # pages from later passes would include their checksum.
             scripts[:], styles[:] = own_scripts, own_styles
             builder.init_js_files()
             builder.init_css_files()
-            for late in (pages / "_static").glob("mystnb.*.css"):
-                late.unlink()
+            for stylesheet in (pages / "_static").glob("mystnb.*.css"):
+                stylesheet.unlink()
             sphinx.build()
-            told = _COLORS.sub("", warnings.getvalue()).strip().splitlines()
-            print("\n".join(told), file=sys.stderr, flush=True)
-            answers.write(json.dumps(told) + "\n")
-            answers.flush()
+            warning_lines = _ANSI_COLORS.sub("", warnings.getvalue()).strip().splitlines()
+            print("\n".join(warning_lines), file=sys.stderr, flush=True)
+            replies.write(json.dumps(warning_lines) + "\n")
+            replies.flush()
             warnings.seek(0)
             warnings.truncate()
 
 
-def _asked() -> SimpleQueue[str]:
+def _stdin_queue() -> SimpleQueue[str]:
     """Return a queue of the lines of standard input. The process exits at end of input."""
     lines: SimpleQueue[str] = SimpleQueue()
 

@@ -27,7 +27,7 @@ class Job:
 
 
 def next_jobs(
-    waiting: Sequence[Job], running: Sequence[Job], at_a_time: int, opened: Sequence[str] = ()
+    waiting: Sequence[Job], running: Sequence[Job], max_parallel: int, opened: Sequence[str] = ()
 ) -> list[Job]:
     """Return the jobs to start now.
 
@@ -38,17 +38,17 @@ def next_jobs(
     if any(job.alone for job in running):
         return []
 
-    def place(job: Job) -> tuple[int, bool]:
+    def priority(job: Job) -> tuple[int, bool]:
         name = job.lesson.name
         return (-opened.index(name) - 1 if name in opened else 0), job.alone
 
     chosen: list[Job] = []
-    for job in sorted(waiting, key=place):
+    for job in sorted(waiting, key=priority):
         busy = len(running) + len(chosen)
         if job.alone:
             # An exclusive job waits for the running jobs and keeps new ones from starting.
             return chosen if busy else [job]
-        if busy >= at_a_time:
+        if busy >= max_parallel:
             return chosen
         chosen.append(job)
     return chosen
@@ -65,13 +65,15 @@ class Durations:
     def read(cls, file: Path) -> "Durations":
         """Load the durations from a file, or start empty if it is missing or invalid."""
         try:
-            plain = json.loads(file.read_text(encoding="utf-8"))
-            known = {name: (float(one), int(cells)) for name, (one, cells) in plain.items()}
+            stored = json.loads(file.read_text(encoding="utf-8"))
+            known = {
+                name: (float(duration), int(cells)) for name, (duration, cells) in stored.items()
+            }
         except (OSError, ValueError, TypeError, AttributeError):
             known = {}
         return cls(file, known)
 
-    def note(self, job: Job, seconds: float) -> None:
+    def record(self, job: Job, seconds: float) -> None:
         """Record how long a job took, and save the file."""
         self.known[_key(job)] = (seconds, job.lesson.cells)
         self.file.parent.mkdir(parents=True, exist_ok=True)
@@ -81,23 +83,23 @@ class Durations:
         """Estimate a job's seconds from its last run, or else from the average time per cell."""
         if _key(job) in self.known:
             return self.known[_key(job)][0]
-        seconds = sum(one for one, _ in self.known.values())
+        seconds = sum(duration for duration, _ in self.known.values())
         cells = sum(count for _, count in self.known.values())
         return job.lesson.cells * (seconds / cells if cells else CELL_SECONDS)
 
 
 def seconds_left(
-    waiting: Iterable[Job], running: Mapping[Job, float], at_a_time: int, durations: Durations
+    waiting: Iterable[Job], running: Mapping[Job, float], max_parallel: int, durations: Durations
 ) -> float:
     """Estimate the remaining seconds. `running` maps each running job to its elapsed seconds."""
-    side_by_side = alone = 0.0
-    for job, gone in [*((job, 0.0) for job in waiting), *running.items()]:
-        left = max(durations.expected(job) - gone, 1.0)
+    parallel = alone = 0.0
+    for job, elapsed in [*((job, 0.0) for job in waiting), *running.items()]:
+        left = max(durations.expected(job) - elapsed, 1.0)
         if job.alone:
             alone += left
         else:
-            side_by_side += left
-    return alone + side_by_side / at_a_time
+            parallel += left
+    return alone + parallel / max_parallel
 
 
 def _key(job: Job) -> str:

@@ -26,17 +26,17 @@ from urllib.parse import parse_qs, urlsplit
 
 HOST = "127.0.0.1"
 
-BUILDING = "/building.json"
-_SCRIPTS = {"/building.js": "text/javascript", "/building.css": "text/css"}
-_TAGS = b"""\
+PROGRESS_PATH = "/building.json"
+_PROGRESS_ASSETS = {"/building.js": "text/javascript", "/building.css": "text/css"}
+_PROGRESS_TAGS = b"""\
 <link rel="stylesheet" href="/building.css">
 <script type="module" src="/building.js"></script>
 """
-_ASK_AGAIN = b'<noscript><meta http-equiv="refresh" content="10"></noscript>\n'
+_NOSCRIPT_REFRESH = b'<noscript><meta http-equiv="refresh" content="10"></noscript>\n'
 """A tag that reloads a pending lesson's page in browsers without JavaScript."""
 
 
-class Building:
+class BuildProgress:
     """The progress of the build, for pages that are opened while it runs.
 
     Attributes:
@@ -52,12 +52,12 @@ class Building:
         self.finished = False
         self.opened: list[str] = []
 
-    def answer(self, at: str) -> bytes:
+    def poll(self, page: str) -> bytes:
         """Return the progress as JSON, and record that a reader has this page open."""
         lessons = self.news["lessons"]
         assert isinstance(lessons, dict)
-        if at in lessons:
-            self.opened = [*(name for name in self.opened if name != at), at]
+        if page in lessons:
+            self.opened = [*(name for name in self.opened if name != page), page]
         return json.dumps({**self.news, "finished": self.finished}).encode()
 
 
@@ -65,7 +65,7 @@ class QuietHandler(SimpleHTTPRequestHandler):
     """Serves files that browsers must revalidate, and logs only failed requests."""
 
     def __init__(
-        self, *arguments: object, building: Building | None = None, directory: str
+        self, *arguments: object, building: BuildProgress | None = None, directory: str
     ) -> None:
         self.building = building
         super().__init__(*arguments, directory=directory)  # type: ignore[arg-type]
@@ -75,22 +75,22 @@ class QuietHandler(SimpleHTTPRequestHandler):
         if self.building is None:
             return super().send_head()
         address = urlsplit(self.path)
-        if address.path == BUILDING:
-            at = parse_qs(address.query).get("at", [""])[0]
-            return self._send("application/json", self.building.answer(at))
-        if address.path in _SCRIPTS:
+        if address.path == PROGRESS_PATH:
+            page_name = parse_qs(address.query).get("at", [""])[0]
+            return self._send("application/json", self.building.poll(page_name))
+        if address.path in _PROGRESS_ASSETS:
             file = Path(__file__).parent / address.path[1:]
-            return self._send(_SCRIPTS[address.path], file.read_bytes())
+            return self._send(_PROGRESS_ASSETS[address.path], file.read_bytes())
         page = Path(self.translate_path(self.path))
         if self.building.finished or page.suffix != ".html" or not page.is_file():
             return super().send_head()
         content = page.read_bytes()
-        tags = _TAGS + (_ASK_AGAIN if b"lab-waiting" in content else b"")
+        tags = _PROGRESS_TAGS + (_NOSCRIPT_REFRESH if b"lab-waiting" in content else b"")
         return self._send("text/html", content.replace(b"</head>", tags + b"</head>", 1))
 
-    def _send(self, kind: str, content: bytes) -> io.BytesIO:
+    def _send(self, content_type: str, content: bytes) -> io.BytesIO:
         self.send_response(HTTPStatus.OK)
-        self.send_header("Content-Type", f"{kind}; charset=utf-8")
+        self.send_header("Content-Type", f"{content_type}; charset=utf-8")
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         return io.BytesIO(content)
@@ -109,7 +109,9 @@ class QuietHandler(SimpleHTTPRequestHandler):
         print(f"  {path}: {args[0] if args else format}", file=sys.stderr)
 
 
-def open_server(folder: Path, port: int, building: Building | None = None) -> ThreadingHTTPServer:
+def open_server(
+    folder: Path, port: int, building: BuildProgress | None = None
+) -> ThreadingHTTPServer:
     """Return a listening server for `folder`, on `port` or, if that is taken, on a free port."""
     handler = partial(QuietHandler, directory=str(folder), building=building)
     try:

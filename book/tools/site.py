@@ -22,20 +22,20 @@ from book.tools.credits import FOLDER as LICENSES
 from book.tools.credits import PAGE as CREDITS
 from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
-from book.tools.inserts import filled
+from book.tools.inserts import expand_inserts
 from book.tools.lessons import Lesson, pages
-from book.tools.moved import moved_pages
-from book.tools.notices import announce, error_output
+from book.tools.moved import redirect_pages
+from book.tools.notices import add_not_run_notice, error_output
 from book.tools.outputs import OutputError, make_static, with_outputs
-from book.tools.pages import PageMaker
+from book.tools.pages import SphinxProcess
 from book.tools.status import status_page
 from redislab.views.static import STATIC_PATH
 
-STATUS = "book/status"
-BOOK = manifest.NAME
+STATUS_PAGE = "book/status"
+MANIFEST_FILE = manifest.NAME
 """The list of the book's files, for readers who save it for offline use."""
 
-FRONT = """\
+INDEX_PAGE = """\
 <!doctype html>
 <html lang="en">
 <head>
@@ -61,16 +61,16 @@ class Site:
         self._source = root / "_build" / "source"
         self._pages = root / "_build" / "pages"
         self._doctrees = root / "_build" / "doctrees"
-        self._state = root / "_build" / "site.txt"
-        self._maker: PageMaker | None = None
-        self._complaints: list[str] = []
+        self._state_file = root / "_build" / "site.txt"
+        self._sphinx: SphinxProcess | None = None
+        self._warnings: list[str] = []
         # Cache of each lesson's page, with the run and the modification time it was built from.
-        self._made: dict[str, tuple[object, tuple[str, list[str]]]] = {}
+        self._page_cache: dict[str, tuple[object, tuple[str, list[str]]]] = {}
 
     def close(self) -> None:
         """Stop the Sphinx subprocess."""
-        if self._maker:
-            self._maker.close()
+        if self._sphinx:
+            self._sphinx.close()
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
         """Update the website from these runs, and return the problems found in its pages.
@@ -78,23 +78,27 @@ class Site:
         A lesson that has not run gets a notice. Raises PagesError if Sphinx fails.
         """
         problems = self._assemble(runs)
-        frame, state = self._frame(), self._digest()
-        known = self._state.read_text(encoding="utf-8").split() if self._state.exists() else []
-        if known == [frame, state] and (self.html / "index.html").exists():
+        config_digest, source_digest = self._config_digest(), self._source_digest()
+        saved_digests = (
+            self._state_file.read_text(encoding="utf-8").split()
+            if self._state_file.exists()
+            else []
+        )
+        if saved_digests == [config_digest, source_digest] and (self.html / "index.html").exists():
             return problems
-        if self._maker is None:
-            if known[:1] != [frame]:
+        if self._sphinx is None:
+            if saved_digests[:1] != [config_digest]:
                 for folder in (self._pages, self._doctrees):
                     shutil.rmtree(folder, ignore_errors=True)
             log = self._root / "_build" / "jupyter-book.log"
-            self._maker = PageMaker(self._source, self._pages, self._doctrees, log)
+            self._sphinx = SphinxProcess(self._source, self._pages, self._doctrees, log)
         # Save the state only after a clean build, since Sphinx warns only when it rebuilds a page.
-        self._state.unlink(missing_ok=True)
-        self._complaints += self._maker.make()
+        self._state_file.unlink(missing_ok=True)
+        self._warnings += self._sphinx.make()
         self._publish()
-        if not self._complaints:
-            self._state.write_text(f"{frame} {state}", encoding="utf-8")
-        return problems + list(dict.fromkeys(self._complaints))
+        if not self._warnings:
+            self._state_file.write_text(f"{config_digest} {source_digest}", encoding="utf-8")
+        return problems + list(dict.fromkeys(self._warnings))
 
     def add_labs(self) -> str:
         """Build and publish the browser runtime for labs. Return an error message, or ""."""
@@ -102,15 +106,15 @@ class Site:
             return ""
         labs = self.html / alive.FOLDER
         try:
-            made = alive.make(self._root)
-        except alive.AliveError as problem:
-            _fill(labs, {alive.LIST: b"{}"})
-            self._finish()
+            runtime = alive.build_runtime(self._root)
+        except alive.RuntimeBuildError as problem:
+            _sync_folder(labs, {alive.INDEX_FILE: b"{}"})
+            self._write_licenses_and_manifest()
             return str(problem)
         # Write the index last, so that the files it lists already exist.
-        names = sorted(_files(made), key=lambda name: name == alive.LIST)
-        _fill(labs, {name: (made / name).read_bytes() for name in names})
-        self._finish()
+        names = sorted(_files(runtime), key=lambda name: name == alive.INDEX_FILE)
+        _sync_folder(labs, {name: (runtime / name).read_bytes() for name in names})
+        self._write_licenses_and_manifest()
         return ""
 
     def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
@@ -122,7 +126,7 @@ class Site:
         # Jupyter Book adds every script under _static to every page, which is right only for
         # book/static. Scripts that pages load on demand go under _extra.
         files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
-        for folder, place in (
+        for folder, destination in (
             (root / "book" / "extensions", "book/extensions"),
             (root / "book" / "images", "book/images"),
             (root / "book" / "static", "_static"),
@@ -131,7 +135,7 @@ class Site:
             (root / "notebooks/06-choosing/stack", "notebooks/06-choosing/stack"),
         ):
             for file in _files(folder):
-                files[f"{place}/{file}"] = (folder / file).read_bytes()
+                files[f"{destination}/{file}"] = (folder / file).read_bytes()
         rules = "redislab/choosing/rules.toml"  # lesson 6.1 links to it, which makes it a download
         if (root / rules).exists():
             files[rules] = (root / rules).read_bytes()
@@ -139,65 +143,77 @@ class Site:
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():
             files["_extra/offline.js"] = offline.read_bytes()
-        for name, moved in moved_pages(root).items():
-            files[f"_extra/{name}"] = moved.encode()
+        for name, redirect in redirect_pages(root).items():
+            files[f"_extra/{name}"] = redirect.encode()
         lessons = {lesson.name: lesson for lesson in self._lessons}
         for page in pages(root):
             if page in lessons:
-                text, wrong = self._lesson(lessons[page], runs.get((page, self._worlds[page])))
+                text, lesson_problems = self._cached_lesson_page(
+                    lessons[page], runs.get((page, self._worlds[page]))
+                )
                 files[f"{page}.ipynb"] = text.encode()
-                problems += wrong
+                problems += lesson_problems
             elif page == CREDITS:
                 files[f"{page}.md"] = credits_page(root).encode()
-            elif page != STATUS:
+            elif page != STATUS_PAGE:
                 text = (root / f"{page}.md").read_text(encoding="utf-8")
-                files[f"{page}.md"] = filled(text, page, self._lessons, root / "_build").encode()
+                files[f"{page}.md"] = expand_inserts(
+                    text, page, self._lessons, root / "_build"
+                ).encode()
         status = status_page(self._lessons, list(runs.values()))
-        files[f"{STATUS}.md"] = status.encode()
-        _fill(self._source, files)
+        files[f"{STATUS_PAGE}.md"] = status.encode()
+        _sync_folder(self._source, files)
         return problems
 
-    def _lesson(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
+    def _cached_lesson_page(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
         """Return the notebook for a lesson's page, and a message for each unsupported output."""
-        made_of = (run, lesson.path.stat().st_mtime_ns)
-        known = self._made.get(lesson.name)
-        if known is None or known[0] != made_of:
-            known = self._made[lesson.name] = made_of, _lesson_page(self._root, lesson, run)
-        return known[1]
+        cache_key = (run, lesson.path.stat().st_mtime_ns)
+        cached = self._page_cache.get(lesson.name)
+        if cached is None or cached[0] != cache_key:
+            cached = self._page_cache[lesson.name] = (
+                cache_key,
+                _lesson_page(self._root, lesson, run),
+            )
+        return cached[1]
 
     def _publish(self) -> None:
         """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
         extras = {".nojekyll": b"", **_index_pages(self._root)}
-        made = [name for name in _files(self._pages) if name not in extras]
-        for name in made:
+        built = [name for name in _files(self._pages) if name not in extras]
+        for name in built:
             page, target = self._pages / name, self.html / name
-            about = page.stat()
+            new_stat = page.stat()
             if target.exists():
-                there = target.stat()
-                if (there.st_size, there.st_mtime_ns) == (about.st_size, about.st_mtime_ns):
+                old_stat = target.stat()
+                if (old_stat.st_size, old_stat.st_mtime_ns) == (
+                    new_stat.st_size,
+                    new_stat.st_mtime_ns,
+                ):
                     continue
             target.parent.mkdir(parents=True, exist_ok=True)
-            fresh = target.with_name(f".{target.name}.new")
-            shutil.copy2(page, fresh)
-            fresh.replace(target)
+            temporary = target.with_name(f".{target.name}.new")
+            shutil.copy2(page, temporary)
+            temporary.replace(target)
         for name, content in extras.items():
-            _replace(self.html / name, content)
+            _write_atomically(self.html / name, content)
         labs = self.html / alive.FOLDER
-        if not (labs / alive.LIST).exists():
-            _fill(labs, {alive.LIST: b"{}"})  # an empty index until the labs are built
-        for name in set(_files(self.html)) - {*made, *extras, BOOK}:
+        if not (labs / alive.INDEX_FILE).exists():
+            _sync_folder(labs, {alive.INDEX_FILE: b"{}"})  # an empty index until the labs are built
+        for name in set(_files(self.html)) - {*built, *extras, MANIFEST_FILE}:
             if not name.startswith((f"{alive.FOLDER}/", f"{LICENSES}/")):
                 (self.html / name).unlink()
-        self._finish()
+        self._write_licenses_and_manifest()
 
-    def _finish(self) -> None:
+    def _write_licenses_and_manifest(self) -> None:
         """Write the files that depend on both pages and labs: licenses, then the manifest."""
         texts = license_files(self._root) if CREDITS in pages(self._root) else {}
-        _fill(self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts})
-        _replace(self.html / BOOK, manifest.manifest(self.html))
+        _sync_folder(
+            self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts}
+        )
+        _write_atomically(self.html / MANIFEST_FILE, manifest.manifest(self.html))
 
-    def _frame(self) -> str:
+    def _config_digest(self) -> str:
         """Return a digest of the inputs that affect all pages and force a full rebuild."""
         root, digest = self._root, hashlib.sha256()
         for path in (
@@ -212,7 +228,7 @@ class Site:
         digest.update(" ".join([sys.version, *sorted(installed)]).encode())
         return digest.hexdigest()[:32]
 
-    def _digest(self) -> str:
+    def _source_digest(self) -> str:
         """Return a digest of all assembled source files."""
         digest = hashlib.sha256()
         for name in _files(self._source):
@@ -225,7 +241,7 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     problems: list[str] = []
     if run is None:
-        announce(notebook)
+        add_not_run_notice(notebook)
     else:
         executed = executed_path(root, lesson.name, run.world)
         notebook = with_outputs(notebook, nbformat.read(executed, as_version=4))  # type: ignore[no-untyped-call]
@@ -246,18 +262,18 @@ def _index_pages(root: Path) -> dict[str, bytes]:
         for folder in PurePosixPath(page).parents:
             targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
             links = {key: posixpath.relpath(path, folder) for key, path in targets.items()}
-            found.setdefault(str(folder / "index.html"), FRONT.format(**links).encode())
+            found.setdefault(str(folder / "index.html"), INDEX_PAGE.format(**links).encode())
     return found
 
 
-def _replace(path: Path, content: bytes) -> None:
+def _write_atomically(path: Path, content: bytes) -> None:
     """Write a file atomically, unless it has this content already."""
     if path.exists() and path.read_bytes() == content:
         return
     path.parent.mkdir(parents=True, exist_ok=True)
-    fresh = path.with_name(f".{path.name}.new")
-    fresh.write_bytes(content)
-    fresh.replace(path)
+    temporary = path.with_name(f".{path.name}.new")
+    temporary.write_bytes(content)
+    temporary.replace(path)
 
 
 def _files(folder: Path) -> list[str]:
@@ -267,7 +283,7 @@ def _files(folder: Path) -> list[str]:
     return [name for name in names if "__pycache__" not in name]
 
 
-def _fill(folder: Path, files: Mapping[str, bytes]) -> None:
+def _sync_folder(folder: Path, files: Mapping[str, bytes]) -> None:
     """Make a folder contain exactly these files, writing only those that differ."""
     for name in set(_files(folder)) - set(files):
         (folder / name).unlink()

@@ -11,7 +11,7 @@ from importlib import metadata
 from book.tools.execute import Run, redis_version
 from book.tools.lessons import Lesson
 
-SHOWN = (
+LISTED_PACKAGES = (
     ("redislab", "this book's package"),
     ("redis", "redis-py, the client"),
     ("fakeredis", "supplies the stream data type"),
@@ -36,15 +36,15 @@ INTRODUCTION = """\
 This page lists the runs that made the figures and tables of the lessons. A lesson runs again when
 its code changes, or something that it uses: the package, a library, or the real server."""
 
-UNDER_RUNS = """\
+RUNS_NOTE = """\
 A dash stands for a world in which the lesson did not run for this build. `make notebooks` runs
 every lesson in every world that it allows."""
 
-BRIEF = """\
+QUICK_BUILD_WARNING = """\
 `make test` built these pages. The lessons measured only for a short time, while other lessons
 ran, so do not trust their figures. `make book` measures again."""
 
-UNDER_MACHINE = """\
+MACHINE_NOTE = """\
 The figures in the lessons come from this machine. Yours will give others."""
 
 
@@ -56,16 +56,16 @@ def status_page(lessons: Iterable[Lesson], runs: Sequence[Run]) -> str:
             "",
             INTRODUCTION,
             "",
-            *([BRIEF, ""] if any(run.brief for run in runs) else []),
+            *([QUICK_BUILD_WARNING, ""] if any(run.brief for run in runs) else []),
             "## Runs",
             "",
             *_runs_table(lessons, runs),
             "",
-            UNDER_RUNS,
+            RUNS_NOTE,
             "",
             "## The machine",
             "",
-            UNDER_MACHINE,
+            MACHINE_NOTE,
             "",
             "| what | here |",
             "| --- | --- |",
@@ -79,7 +79,7 @@ def status_page(lessons: Iterable[Lesson], runs: Sequence[Run]) -> str:
             "",
             "| package | version | what for |",
             "| --- | --- | --- |",
-            *(f"| {name} | {_version(name)} | {why} |" for name, why in SHOWN),
+            *(f"| {name} | {_version(name)} | {purpose} |" for name, purpose in LISTED_PACKAGES),
             "",
         ]
     )
@@ -92,7 +92,9 @@ def _runs_table(lessons: Iterable[Lesson], runs: Sequence[Run]) -> list[str]:
         "| --- | --- | --: | --: | --: | --- |",
     ]
     for lesson in lessons:
-        times = [_seconds(known.get((lesson.name, world))) for world in ("sim", "live", "redis")]
+        times = [
+            _format_run_time(known.get((lesson.name, world))) for world in ("sim", "live", "redis")
+        ]
         shown = next((run for run in runs if run.name == lesson.name), None)
         finished = shown.finished if shown else NOT_RUN
         lines.append(
@@ -102,7 +104,7 @@ def _runs_table(lessons: Iterable[Lesson], runs: Sequence[Run]) -> list[str]:
     return lines
 
 
-def _seconds(run: Run | None) -> str:
+def _format_run_time(run: Run | None) -> str:
     if run is None:
         return NOT_RUN
     return "failed" if run.error else f"{run.seconds:.1f} s"

@@ -14,28 +14,28 @@ class Terminal:
 
     def __init__(self, stream: TextIO | None = None) -> None:
         self._stream = stream or sys.stdout
-        self._watched = self._stream.isatty()
-        self._now = ""
+        self._is_tty = self._stream.isatty()
+        self._status = ""
         self._lock = threading.Lock()
 
-    def say(self, text: str = "") -> None:
+    def write_line(self, text: str = "") -> None:
         """Write permanent output, clearing the status line first."""
         with self._lock:
-            self._show("")
+            self._draw_status("")
             self._write(f"{text}\n")
 
-    def now(self, text: str) -> None:
+    def set_status(self, text: str) -> None:
         """Replace the status line. Does nothing unless the stream is a TTY."""
-        if self._watched:
+        if self._is_tty:
             width = shutil.get_terminal_size().columns - 1
             with self._lock:
-                self._show(text if len(text) <= width else f"{text[: width - 3]}...")
+                self._draw_status(text if len(text) <= width else f"{text[: width - 3]}...")
 
-    def _show(self, text: str) -> None:
-        if text != self._now:
+    def _draw_status(self, text: str) -> None:
+        if text != self._status:
             # Return to the start of the line, and pad with spaces to erase a longer status.
-            self._write(f"\r{text.ljust(len(self._now))}" + ("" if text else "\r"))
-            self._now = text
+            self._write(f"\r{text.ljust(len(self._status))}" + ("" if text else "\r"))
+            self._status = text
 
     def _write(self, text: str) -> None:
         # Replace characters that the stream cannot encode with "?" instead of raising an error.
@@ -44,13 +44,13 @@ class Terminal:
         self._stream.flush()
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format a duration in minutes and seconds."""
     minutes, rest = divmod(round(seconds), 60)
     return f"{minutes} min {rest} s" if minutes else f"{rest} s"
 
 
-def roughly(seconds: float) -> str:
+def format_estimate(seconds: float) -> str:
     """Format an estimated duration, rounded to five seconds or to whole minutes."""
     if seconds < 55:
         return f"{max(5, 5 * round(seconds / 5))} s"

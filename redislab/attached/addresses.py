@@ -79,16 +79,18 @@ class Access:
 
     def with_login(self, username: str | None, password: str | None) -> Access:
         """Return a copy with different credentials."""
-        return replace(self, username=_text(username), password=_text(password))
+        return replace(
+            self, username=_validate_credential(username), password=_validate_credential(password)
+        )
 
 
-def written(address: Address) -> str:
+def format_address(address: Address) -> str:
     """Format an address as host:port."""
     host, port = address
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def read_addresses(
+def parse_addresses(
     texts: Iterable[str], tls: Mapping[str, Any], **credentials: str | None
 ) -> tuple[list[Address], Access]:
     """Parse the arguments of `attach`.
@@ -117,8 +119,8 @@ def read_addresses(
         if secured and not is_secure:
             raise AddressError("TLS needs an address that begins with rediss://")
         if not _NUMBER.fullmatch(db := options.get("db", "0")):
-            raise _unreadable("the database is not a number")
-        access = Access(tls=_tls(secured) if is_secure else None, db=int(db))
+            raise _parse_error("the database is not a number")
+        access = Access(tls=_parse_tls(secured) if is_secure else None, db=int(db))
         accesses.append(access.with_login(options.get("username"), options.get("password")))
     if not found:
         raise AddressError("attach to what? Give an address, such as redis://127.0.0.1:6379")
@@ -140,51 +142,51 @@ def _parse(text: object) -> tuple[bool, list[Address], dict[str, str]]:
         instead = f", not with {scheme}://" if scheme in _OTHER_SCHEMES else ""
         raise AddressError(f"an address begins with redis:// or rediss://{instead}")
     rest, _, query = rest.partition("?")
-    options = _query(query)
-    login, has_login, place = rest.rpartition("@")
+    options = _parse_query(query)
+    login, has_login, location = rest.rpartition("@")
     if has_login:
-        options |= _login(login)
-    hosts, _, path = place.partition("/")
+        options |= _parse_login(login)
+    hosts, _, path = location.partition("/")
     if path.strip("/"):
         options.setdefault("db", path.strip("/"))
     if "=" in hosts:
-        raise _unreadable("options such as password= or ssl= cannot follow the host after a comma")
-    found = [_host(each.strip()) for each in hosts.split(",") if each.strip()]
+        raise _parse_error("options such as password= or ssl= cannot follow the host after a comma")
+    found = [_parse_host(each.strip()) for each in hosts.split(",") if each.strip()]
     if not found and rest:
-        raise _unreadable("it has no host")
+        raise _parse_error("it has no host")
     return scheme == "rediss", found, options
 
 
-def _login(text: str) -> dict[str, str]:
+def _parse_login(text: str) -> dict[str, str]:
     user, _, password = text.partition(":")
     if (
         _NOT_A_USER.search(user)
         or _NOT_A_PASSWORD.search(text)
         or (user and _AFTER_A_HOST.match(password))
     ):
-        raise _unreadable("it is unclear where the password ends and the host begins")
+        raise _parse_error("it is unclear where the password ends and the host begins")
     found = {"username": unquote(user), "password": unquote(password)}
     return {name: value for name, value in found.items() if value}
 
 
-def _query(text: str) -> dict[str, str]:
+def _parse_query(text: str) -> dict[str, str]:
     options: dict[str, str] = {}
     for pair in filter(None, text.split("&")):
         name, has_value, value = pair.partition("=")
         if not has_value or name not in _OPTIONS:
-            raise _unreadable("what follows the ? is not a known option")
+            raise _parse_error("what follows the ? is not a known option")
         if value:
             options.setdefault(name, unquote_plus(value))
     return options
 
 
-def _host(text: str) -> Address:
+def _parse_host(text: str) -> Address:
     found = _HOST.fullmatch(text)
     if found is None or (found["v6"] and not _is_ipv6(found["v6"])):
-        raise _unreadable("a host or its port is malformed")
+        raise _parse_error("a host or its port is malformed")
     port = int(found["port"] or DEFAULT_PORT)
     if not 0 < port < 2**16:
-        raise _unreadable("a port is out of range")
+        raise _parse_error("a port is out of range")
     return found["v6"] or found["name"].lower() or "127.0.0.1", port
 
 
@@ -196,14 +198,14 @@ def _is_ipv6(text: str) -> bool:
     return True
 
 
-def _unreadable(why: str) -> AddressError:
+def _parse_error(reason: str) -> AddressError:
     return AddressError(
-        f"cannot read the address: {why}. The form is redis://user:password@host:6379/0, or"
+        f"cannot read the address: {reason}. The form is redis://user:password@host:6379/0, or"
         f" rediss://... for TLS. {_ESCAPE}"
     )
 
 
-def _text(value: object) -> str | None:
+def _validate_credential(value: object) -> str | None:
     """Validate a user name or password early, because a later encoding error would quote it."""
     if isinstance(value, bytes):
         value = value.decode(errors="surrogateescape")
@@ -214,12 +216,12 @@ def _text(value: object) -> str | None:
     return value or None
 
 
-def _tls(options: Mapping[str, Any]) -> Tls:
+def _parse_tls(options: Mapping[str, Any]) -> Tls:
     """Translate redis-py's options, given as values or as text from a URL."""
-    wanted = options.get("ssl_cert_reqs", "required")
-    if isinstance(wanted, int) and wanted in list(ssl.VerifyMode):
-        wanted = ssl.VerifyMode(wanted).name
-    verifies = _VERIFY.get(str(wanted).lower().removeprefix("cert_"))
+    cert_reqs = options.get("ssl_cert_reqs", "required")
+    if isinstance(cert_reqs, int) and cert_reqs in list(ssl.VerifyMode):
+        cert_reqs = ssl.VerifyMode(cert_reqs).name
+    verifies = _VERIFY.get(str(cert_reqs).lower().removeprefix("cert_"))
     if verifies is None:
         raise AddressError("ssl_cert_reqs is 'required', 'optional' or 'none'")
     versions = {key: int(each) for each in ssl.TLSVersion for key in (each.name, str(int(each)))}
@@ -228,15 +230,17 @@ def _tls(options: Mapping[str, Any]) -> Tls:
         raise AddressError("ssl_min_version is an ssl.TLSVersion, such as TLSv1_3")
     password = options.get("ssl_password")
     texts: dict[str, Any] = {
-        ours: str(options[name]) for name, ours in _TLS_TEXTS.items() if options.get(name)
+        field_name: str(options[name])
+        for name, field_name in _TLS_TEXTS.items()
+        if options.get(name)
     }
     # The load generator runs in another directory, and OpenSSL reads `cacertdir` only on demand.
-    texts |= {name: str(Path(it).absolute()) for name, it in texts.items() if name != "ciphers"}
+    texts |= {name: str(Path(path).absolute()) for name, path in texts.items() if name != "ciphers"}
     return Tls(
         **texts,
         insecure=not verifies,
         check_hostname=str(options.get("ssl_check_hostname")).lower() not in _FALSE,
         # Without a password, OpenSSL would prompt on the terminal.
-        key_password=_text(password() if callable(password) else password) or "",
+        key_password=_validate_credential(password() if callable(password) else password) or "",
         min_version=versions.get(str(version)),
     )

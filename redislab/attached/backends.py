@@ -19,23 +19,28 @@ from redis.retry import Retry
 
 from redislab.attached.connections import UNKNOWN_HOST
 from redislab.attached.directory import Node
-from redislab.attached.finding import NOT_FOLLOWED, SentinelFinder, sights_by_id
+from redislab.attached.finding import NOT_FOLLOWED, SentinelFinder, node_views_by_id
 from redislab.attached.watcher import Watcher
 from redislab.cluster.slots import ALL
-from redislab.labs.base import ASK_SECONDS, Named
+from redislab.labs.base import QUERY_TIMEOUT_SECONDS, NodeRef
 from redislab.labs.cluster import CLIENT_TIMEOUT_SECONDS, ClusterLab
-from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight
+from redislab.labs.clusterstate import ClusterSnapshot, Member, NodeView
 from redislab.labs.clusterwriter import ClusterWriter
 from redislab.labs.network import NetworkLab
 from redislab.labs.refusals import refusal
-from redislab.labs.replication import Follower, ReplicationLab, ReplicationSnapshot, follower
+from redislab.labs.replication import (
+    ReplicaStatus,
+    ReplicationLab,
+    ReplicationSnapshot,
+    replica_status,
+)
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.sentinel import SentinelLab
-from redislab.labs.sentinelstate import Opinion, SentinelSnapshot, opinion
+from redislab.labs.sentinelstate import SentinelSnapshot, SentinelStatus, parse_sentinel_status
 from redislab.labs.single import SingleLab
 from redislab.labs.slotclient import SlotClient
 from redislab.labs.snapshot import NodeSnapshot
-from redislab.labs.writer import Reign, Writer
+from redislab.labs.writer import MasterTerm, SentinelWriter
 from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, World
 
 KEYS_EXPIRE_SECONDS = 3600
@@ -52,10 +57,10 @@ class Backend(RecordedLab):
         self.watcher = watcher
         self.members = watcher.world.members
         self._make_world = cast("Callable[..., World]", lambda *_, **__: watcher.world)
-        self._write_down({})
+        self._init_recording({})
         NetworkLab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
 
-    def name_of(self, node: Named | None) -> str:
+    def name_of(self, node: NodeRef | None) -> str:
         """Return a node's name. None selects a reachable master, or else the first node."""
         if node is not None:
             return self.find(node).name
@@ -63,7 +68,7 @@ class Backend(RecordedLab):
         masters = [name for name in self.nodes if self.watcher.member(name).role == "master"]
         return next(iter([name for name in masters if name in usable] or masters or self.nodes))
 
-    def _one(self, node: Named | None) -> str:
+    def _node_name(self, node: NodeRef | None) -> str:
         return self.name_of(node)
 
     def observer(self, name: str) -> Any:
@@ -73,8 +78,8 @@ class Backend(RecordedLab):
                 name,
                 OBSERVER,
                 db=0,
-                socket_timeout=ASK_SECONDS,
-                socket_connect_timeout=ASK_SECONDS,
+                socket_timeout=QUERY_TIMEOUT_SECONDS,
+                socket_connect_timeout=QUERY_TIMEOUT_SECONDS,
                 retry=Retry(NoBackoff(), 0),
                 decode_responses=True,
             )
@@ -83,7 +88,7 @@ class Backend(RecordedLab):
     def _observer(self, name: str) -> redis.Redis:
         return cast("redis.Redis", self.observer(name))
 
-    def _unasked(self, name: str) -> str:
+    def _unpolled_state(self, name: str) -> str:
         """Return the state of a node that the lab does not poll, or "" for any other node.
 
         Such a node is not considered down, unless its peers report a problem with it.
@@ -95,9 +100,11 @@ class Backend(RecordedLab):
 
     def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
         node = super()._snapshot_of(handle)
-        return node if node.up else replace(node, state=self._unasked(node.name) or node.state)
+        return (
+            node if node.up else replace(node, state=self._unpolled_state(node.name) or node.state)
+        )
 
-    def _followers(self, nodes: Sequence[NodeSnapshot]) -> tuple[Follower, ...]:
+    def _followers(self, nodes: Sequence[NodeSnapshot]) -> tuple[ReplicaStatus, ...]:
         by_name = {each.name: each for each in nodes}
         by_address = {
             address: by_name[node.name]
@@ -112,11 +119,11 @@ class Backend(RecordedLab):
                 if upstream not in by_address and isinstance(follows, Node):
                     # A replica and the Sentinels may use different names for one master.
                     master = by_name.get(follows.name)
-                    if master is not None and _share_a_stream(each, master):
+                    if master is not None and _same_replication_id(each, master):
                         by_address[upstream] = master
                 # Its master lists it under its listening port, not the port of a tunnel.
                 own = replace(each, port=int(each.info.get("tcp_port") or each.port))
-                found.append(follower(own, by_address))
+                found.append(replica_status(own, by_address))
         return tuple(found)
 
 
@@ -168,7 +175,7 @@ class SentinelsBackend(Backend, SentinelLab):
         self._writers = []
         self._first = self.nodes[self.name_of(None)]
 
-    def name_in(self, detail: str) -> str:
+    def event_server(self, detail: str) -> str:
         """Return the server named in a Sentinel event, such as "slave name 127.0.0.1 6380 ..."."""
         _, _, host, port, *_ = detail.split(" ")
         return self.members.name_at((host, int(port)))
@@ -176,20 +183,24 @@ class SentinelsBackend(Backend, SentinelLab):
     def snapshot(self) -> SentinelSnapshot:
         """Query the servers and Sentinels. A node that does not respond is not `up`."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
-        return SentinelSnapshot(self.now, nodes, self._followers(nodes), self._opinions())
+        return SentinelSnapshot(self.now, nodes, self._followers(nodes), self._sentinel_statuses())
 
-    def _new_writer(self, name: str, **options: Any) -> Writer:
+    def _new_writer(self, name: str, **options: Any) -> SentinelWriter:
         return _SentinelWriter(self, name, **options)
 
-    def _opinion(self, handle: NodeHandle) -> Opinion:
-        found = super()._opinion(handle)
-        return found if found.up else replace(found, state=self._unasked(found.name) or found.state)
+    def _sentinel_status(self, handle: NodeHandle) -> SentinelStatus:
+        found = super()._sentinel_status(handle)
+        return (
+            found
+            if found.up
+            else replace(found, state=self._unpolled_state(found.name) or found.state)
+        )
 
-    def _ask_opinion(self, client: Any, known: Opinion) -> Opinion:
+    def _query_sentinel(self, client: Any, known: SentinelStatus) -> SentinelStatus:
         """Query a Sentinel. Its vote comes from events, because querying it would request one."""
         master, info = client.sentinel_master(self.service), client.info("sentinel")
         leader, epoch = self.watcher.votes.get(known.name, ("*", 0))
-        return opinion(
+        return parse_sentinel_status(
             replace(known, id=self.members.named(known.name).id),
             master,
             (0, leader, epoch),
@@ -206,15 +217,15 @@ class ClusterBackend(Backend, ClusterLab):
         Backend.__init__(self, watcher)
         self._ids, self._writers = {}, []
 
-    def id_of(self, node: Named) -> str:
+    def id_of(self, node: NodeRef) -> str:
         """Return a node's ID, 40 hexadecimal digits."""
         return self.members.named(self.find(node).name).id
 
-    def client(self, node: Named | None = None, **options: Any) -> Any:
+    def client(self, node: NodeRef | None = None, **options: Any) -> Any:
         """Return a blocking redis-py `RedisCluster`, or a client for `node` only."""
         return super().client(node, **(_with_hosts(options) if node is None else options))
 
-    def async_client(self, node: Named | None = None, **options: Any) -> Any:
+    def async_client(self, node: NodeRef | None = None, **options: Any) -> Any:
         """Return an asyncio redis-py `RedisCluster`, or a client for `node` only."""
         return super().async_client(node, **(_with_hosts(options) if node is None else options))
 
@@ -223,15 +234,15 @@ class ClusterBackend(Backend, ClusterLab):
         timeouts = ("socket_timeout", "socket_connect_timeout")
         options = dict.fromkeys(timeouts, CLIENT_TIMEOUT_SECONDS) | options
 
-        def connect(where: Address) -> redis.asyncio.Redis:
-            self.members.route(where)  # raises for an address that must not be used
-            return self._world.async_client(self.members.name_at(where), at, **options)
+        def connect(address: Address) -> redis.asyncio.Redis:
+            self.members.route(address)  # raises for an address that must not be used
+            return self._world.async_client(self.members.name_at(address), at, **options)
 
         return SlotClient(connect, [self._seed_address(name) for name in self._seeds()])
 
-    def glance(self) -> ClusterSnapshot:
+    def brief_snapshot(self) -> ClusterSnapshot:
         """Return a snapshot for a view, using peers' reports for nodes that are not polled."""
-        now: ClusterSnapshot = super().glance()
+        now: ClusterSnapshot = super().brief_snapshot()
 
         def completed(member: Member) -> Member:
             name = member.node.name
@@ -242,11 +253,11 @@ class ClusterBackend(Backend, ClusterLab):
 
         return replace(now, members=tuple(map(completed, now.members)))
 
-    def reigns(self, slot: int) -> list[Reign]:
+    def master_history(self, slot: int) -> list[MasterTerm]:
         """Return the observed history of a slot's masters, accurate to about a second."""
         names = {str(node.endpoint): node.name for node in self.members.nodes}
-        found: list[Reign] = []
-        owner, until, then = self.ask().owner(slot), float("inf"), ""
+        found: list[MasterTerm] = []
+        owner, until, successor = self.topology().owner(slot), float("inf"), ""
         while owner:
             promoted = [
                 event
@@ -254,8 +265,8 @@ class ClusterBackend(Backend, ClusterLab):
                 if event.node == owner and event.kind == "promoted" and event.time < until
             ]
             since = promoted[-1].time if promoted else 0.0
-            found.append(Reign(since, owner, until, then))
-            until, then = since, owner
+            found.append(MasterTerm(since, owner, until, successor))
+            until, successor = since, owner
             owner = names.get(promoted[-1].detail.rpartition(" ")[2], "") if promoted else ""
         return found[::-1]
 
@@ -265,7 +276,9 @@ class ClusterBackend(Backend, ClusterLab):
     def _seeds(self) -> list[str]:
         """Return the seed nodes from which a client may fetch the slot map, healthy ones first."""
         usable = [name for name in self.nodes if not self.members.named(name).problem]
-        return sorted(usable or self.nodes, key=lambda it: bool(self.watcher.member(it).trouble))
+        return sorted(
+            usable or self.nodes, key=lambda name: bool(self.watcher.member(name).trouble)
+        )
 
     def _seed_address(self, name: str) -> Address:
         """Return the address under which a client looks up a node in the directory."""
@@ -276,15 +289,15 @@ class ClusterBackend(Backend, ClusterLab):
             self.members.aliases[host, port] = node
         return host, port
 
-    def _entrance(self, first: Named | None) -> NodeHandle:
+    def _seed_node(self, first: NodeRef | None) -> NodeHandle:
         name = self.find(first or self._seeds()[0]).name
         return NodeHandle(name, *self._seed_address(name))
 
-    def _sights(self, name: str) -> dict[str, Sight]:
+    def _node_views(self, name: str) -> dict[str, NodeView]:
         names = {node.id: node.name for node in self.members.nodes if node.name}
         for _ in range(2):  # the first connection may be from before a restart
             try:
-                return sights_by_id(self.tell(name, "NODES"), names)
+                return node_views_by_id(self.cluster_command(name, "NODES"), names)
             except redis.ConnectionError:
                 continue
             except redis.RedisError:
@@ -293,30 +306,30 @@ class ClusterBackend(Backend, ClusterLab):
 
     def _is_ok(self, name: str) -> bool | None:
         try:
-            return "cluster_state:ok" in str(self.tell(name, "INFO"))
+            return "cluster_state:ok" in str(self.cluster_command(name, "INFO"))
         except redis.ResponseError:  # CLUSTER INFO is forbidden
-            served = sum(each.count for each in self._sights(name).values() if not each.failed)
+            served = sum(each.count for each in self._node_views(name).values() if not each.failed)
             return served == ALL.bit_length()
         except redis.RedisError:
             return None
 
 
-class _SentinelWriter(Writer):
-    def _node_at(self, where: Address) -> str:
-        return cast("Backend", self._lab).members.name_at(where)
+class _SentinelWriter(SentinelWriter):
+    def _node_at(self, address: Address) -> str:
+        return cast("Backend", self._lab).members.name_at(address)
 
 
 class _ClusterWriter(ClusterWriter):
-    def _node_at(self, where: Address) -> str:
-        return cast("Backend", self._lab).members.name_at(where)
+    def _node_at(self, address: Address) -> str:
+        return cast("Backend", self._lab).members.name_at(address)
 
 
 def _with_hosts(options: dict[str, Any]) -> dict[str, Any]:
     """Let redis-py read a slot map without hosts, as with the endpoint type `unknown-endpoint`."""
-    return {"address_remap": lambda where: (where[0] or UNKNOWN_HOST, where[1]), **options}
+    return {"address_remap": lambda address: (address[0] or UNKNOWN_HOST, address[1]), **options}
 
 
-def _share_a_stream(one: NodeSnapshot, other: NodeSnapshot) -> bool:
+def _same_replication_id(one: NodeSnapshot, other: NodeSnapshot) -> bool:
     infos: tuple[Mapping[str, Any], ...] = one.info, other.info
     first, second = (info.get("master_replid") for info in infos)
     return bool(first) and first == second

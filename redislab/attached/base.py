@@ -23,18 +23,24 @@ from redislab.attached import rules
 from redislab.attached.backends import (
     Backend,
 )
-from redislab.attached.connections import CONNECT_SECONDS, NodeTalk
+from redislab.attached.connections import CONNECT_SECONDS, NodeCliSession
 from redislab.attached.directory import Node
 from redislab.attached.finding import ReplicationFinder
-from redislab.attached.offering import Call, Offered
+from redislab.attached.offering import Delegated, DelegatedMethod
 from redislab.attached.recognizing import UnverifiedError
 from redislab.attached.rules import DrillsOffError
-from redislab.attached.world import OutsideWorld, refuse
-from redislab.labs.base import Lab, Named
+from redislab.attached.world import ExternalWorld, refuse
+from redislab.labs.base import Lab, NodeRef
 from redislab.labs.byhand import FixedWriter
 from redislab.labs.events import EventTable
 from redislab.labs.numbered import NumberedWriter
-from redislab.labs.talk import REPLY_TIMEOUT_S, SILENCE_S, Talk, exchange_over, talk_to
+from redislab.labs.talk import (
+    REPLY_TIMEOUT_S,
+    SILENCE_S,
+    CliConnection,
+    cli_connection,
+    exchange_over,
+)
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
 
@@ -45,18 +51,18 @@ _TESTS = ("PING", "GET", "SET")
 _TAGS_MAX = 5000  # the most hash tags to try when looking for one that a node serves
 
 
-class Place:
+class WorldFacade:
     """The read-only part of its world that an attached lab exposes."""
 
-    def __init__(self, world: OutsideWorld) -> None:
+    def __init__(self, world: ExternalWorld) -> None:
         self._backend = world
 
-    name = Offered[str]()
-    now = Offered[float]()
-    nodes = Offered[dict[str, NodeHandle]]()
-    state = Call[str]()
-    direct = Call[tuple[str, int]]()
-    server_of = Call[Server | None]()
+    name = Delegated[str]()
+    now = Delegated[float]()
+    nodes = Delegated[dict[str, NodeHandle]]()
+    state = DelegatedMethod[str]()
+    direct = DelegatedMethod[tuple[str, int]]()
+    server_of = DelegatedMethod[Server | None]()
 
 
 class AttachedLab:
@@ -77,43 +83,43 @@ class AttachedLab:
 
     # -- watching ----------------------------------------------------------------------------------
 
-    nodes = Offered[dict[str, NodeHandle]]()
-    find = Call[NodeHandle]()
-    server = Offered[Server]()
-    world = Offered[str]()
-    snapshot = Call[Any]()
-    glance = Call[Any]()
-    events = Offered[EventTable]()
-    journal = Offered[Journal]()
-    log = Call[str]()
-    keys_prefix = Offered[str](settable=True)
-    keys_expire_s = Offered[int](settable=True)
+    nodes = Delegated[dict[str, NodeHandle]]()
+    find = DelegatedMethod[NodeHandle]()
+    server = Delegated[Server]()
+    world = Delegated[str]()
+    snapshot = DelegatedMethod[Any]()
+    brief_snapshot = DelegatedMethod[Any]()
+    events = Delegated[EventTable]()
+    journal = Delegated[Journal]()
+    log = DelegatedMethod[str]()
+    keys_prefix = Delegated[str](settable=True)
+    keys_expire_s = Delegated[int](settable=True)
 
-    now = Offered[float]()
-    run = Call[Any]()
-    run_for = Call[None]()
-    run_silently = Call[None]()
-    run_until = Call[None]()
-    wait_until = Call[Any]()
-    after = Call[None]()
-    close = Call[None]()
-    closed = Offered[bool]()
+    now = Delegated[float]()
+    run = DelegatedMethod[Any]()
+    run_for = DelegatedMethod[None]()
+    run_without_polling = DelegatedMethod[None]()
+    run_until = DelegatedMethod[None]()
+    wait_until = DelegatedMethod[Any]()
+    after = DelegatedMethod[None]()
+    close = DelegatedMethod[None]()
+    closed = Delegated[bool]()
 
     # Bookkeeping that views and helpers expect of a lab. None of it reaches a server.
-    actions = Offered[tuple[Any, ...]]()
-    adopt = Call[None]()
-    beside = Offered[dict[str, Any]]()
-    cuts = Offered[tuple[Any, ...]]()
-    delays = Offered[tuple[Any, ...]]()
-    doing = Call[Any]()
-    done = Call[Any]()
-    horizon = Offered[float]()
-    kind = Offered[Any]()
-    looking = Call[Any]()
-    read_scenario = Call[Any]()
-    relayed = Offered[bool]()
-    seed = Offered[int]()
-    settle_at = Call[None]()
+    actions = Delegated[tuple[Any, ...]]()
+    adopt = DelegatedMethod[None]()
+    attachments = Delegated[dict[str, Any]]()
+    cuts = Delegated[tuple[Any, ...]]()
+    delays = Delegated[tuple[Any, ...]]()
+    _record_before = DelegatedMethod[Any]()
+    _record_after = DelegatedMethod[Any]()
+    horizon = Delegated[float]()
+    kind = Delegated[Any]()
+    _record_poll = DelegatedMethod[Any]()
+    read_scenario = DelegatedMethod[Any]()
+    relayed = Delegated[bool]()
+    seed = Delegated[int]()
+    _register_host = DelegatedMethod[None]()
 
     def __enter__(self) -> Self:
         self._backend.__enter__()
@@ -143,9 +149,9 @@ class AttachedLab:
         return dict(self._watcher.unreachable)
 
     @property
-    def place(self) -> Place:
+    def backend(self) -> WorldFacade:
         """The names, addresses and states of the nodes."""
-        return Place(self._world)
+        return WorldFacade(self._world)
 
     @property
     def changed(self) -> int:
@@ -167,7 +173,7 @@ class AttachedLab:
         Args:
             seconds: The duration for which to count reads and writes. Sample at peak load.
         """
-        from redislab.attached.counting import needs_of
+        from redislab.attached.counting import measure_usage
 
         nodes = [node for node in self._watcher.topology if not node.is_sentinel]
         before = {node.name: self._statistics(node) for node in nodes}
@@ -176,7 +182,7 @@ class AttachedLab:
         after = {node.name: self._statistics(node) for node in nodes}
         if silent := [str(n.endpoint) for n in nodes if not (before[n.name] and after[n.name])]:
             warnings.warn(f"the numbers leave out {', '.join(silent)}: no answer", stacklevel=2)
-        return needs_of(before, after, self.now - began)
+        return measure_usage(before, after, self.now - began)
 
     def _statistics(self, node: Node) -> Mapping[str, Any]:
         try:
@@ -189,7 +195,7 @@ class AttachedLab:
     def measure(
         self,
         test: str | Sequence[str | bytes] = "GET",
-        node: Named | None = None,
+        node: NodeRef | None = None,
         **options: Any,
     ) -> Result:
         """Benchmark a server with one client for one second.
@@ -219,19 +225,21 @@ class AttachedLab:
         options = {"clients": 1, "duration_s": 1.0, "reconnect": False, **options}
         if heavy := rules.heavy_option(options):
             shown = f"={options[heavy]}" if isinstance(options[heavy], int | float) else ""
-            self._drill(f"a load with {heavy}{shown}")
+            self._require_drills(f"a load with {heavy}{shown}")
         if node is None and _may_write(test):
             node = self._writable()
         target = self._node(node)
-        words = self._words(test, target.name, int(options.pop("payload", 3)))
-        where = self._world.connector.load_settings(self._world.access_of(target), target)
-        settings = benchmark.settings_for(words, **(where | options))
+        words = self._benchmark_command(test, target.name, int(options.pop("payload", 3)))
+        connection_options = self._world.connector.load_settings(
+            self._world.access_of(target), target
+        )
+        settings = benchmark.settings_for(words, **(connection_options | options))
         self._verify(target, benchmark.ConnectError)
         result = benchmark.run(settings)
         tls = result.settings.tls and replace(result.settings.tls, key_password=None)
         return replace(result, settings=replace(result.settings, password=None, tls=tls))
 
-    def _writable(self) -> Named | None:
+    def _writable(self) -> NodeRef | None:
         """Return the node for a load that writes. None is the default node."""
         return None
 
@@ -242,8 +250,10 @@ class AttachedLab:
             redis.ConnectionError: If a different server answers. If none does, `error` is raised.
         """
         node.route()
-        kind = self._world.connector.blocking(self._world.access_of(node), lambda _: node)
-        connection = kind(
+        connection_class = self._world.connector.blocking(
+            self._world.access_of(node), lambda _: node
+        )
+        connection = connection_class(
             host=node.endpoint.host,
             port=node.endpoint.port,
             protocol=2,
@@ -259,13 +269,15 @@ class AttachedLab:
         finally:
             connection.disconnect()  # type: ignore[no-untyped-call]
 
-    def _words(self, test: str | Sequence[str | bytes], node: str, payload: int) -> list[Any]:
+    def _benchmark_command(
+        self, test: str | Sequence[str | bytes], node: str, payload: int
+    ) -> list[Any]:
         if not isinstance(test, str):
             words = list(test)
             if not words:
                 raise ValueError("a command has at least one word")
             if not rules.is_plain_read(command := rules.command_word(words[0])):
-                self._drill(f"a load of {command}")
+                self._require_drills(f"a load of {command}")
             return words
         word = test.upper()
         if word not in _TESTS:
@@ -292,7 +304,7 @@ class AttachedLab:
     def _check_rate(self, rate: float) -> None:
         check_rate(rate, "writes")
         if rate > rules.WRITE_RATE_MAX:
-            self._drill(f"a writer with rate={rate:g}")
+            self._require_drills(f"a writer with rate={rate:g}")
 
     def _fixed_writer(self, node: NodeHandle, rate: float) -> FixedWriter:
         name = self._key_at(node.name, f"write-{len(self._started) + 1}")
@@ -302,10 +314,10 @@ class AttachedLab:
 
     # -- the caller's own commands, which are sent as they are -------------------------------------
 
-    client = Call[Any]()
-    async_client = Call[Any]()
+    client = DelegatedMethod[Any]()
+    async_client = DelegatedMethod[Any]()
 
-    def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
+    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return redis-cli's output. It is authenticated, but not checked.
 
         Args:
@@ -315,7 +327,7 @@ class AttachedLab:
         """
         talk = self._talk(node, password, timeout_s=None)
         try:
-            return cast("str", self.run(talk.answer(command)))
+            return cast("str", self.run(talk.run_line(command)))
         finally:
             if not self.closed:
                 self.run(talk.close())
@@ -323,7 +335,7 @@ class AttachedLab:
     def exchange(
         self,
         data: bytes,
-        node: Named | None = None,
+        node: NodeRef | None = None,
         *,
         wait_s: float = 1.0,
         silence_s: float = SILENCE_S,
@@ -339,19 +351,21 @@ class AttachedLab:
 
         return cast("bytes", self.run(send()))
 
-    def _talk(self, node: Named | None, password: str | None, *, timeout_s: float | None) -> Talk:
+    def _talk(
+        self, node: NodeRef | None, password: str | None, *, timeout_s: float | None
+    ) -> CliConnection:
         target = self._node(node)
         access = self._world.access_of(target)
-        return NodeTalk(
+        return NodeCliSession(
             target, access, self._world.connector, password=password, timeout_s=timeout_s
         )
 
-    def _node(self, node: Named | None) -> Node:
+    def _node(self, node: NodeRef | None) -> Node:
         return self._world.members.named(self._backend.name_of(node))
 
     # -- drills ------------------------------------------------------------------------------------
 
-    def pause_writes(self, seconds: float = 5.0, node: Named | None = None) -> None:
+    def pause_writes(self, seconds: float = 5.0, node: NodeRef | None = None) -> None:
         """Pause writes with `CLIENT PAUSE ... WRITE`; reads continue.
 
         Args:
@@ -365,22 +379,22 @@ class AttachedLab:
         if not 0 < seconds <= rules.PAUSE_SECONDS_MAX:
             raise ValueError(f"writes wait for {rules.PAUSE_SECONDS_MAX:g} seconds at most")
         name = self._backend.name_of(node)
-        self._drill(f"CLIENT PAUSE at {name}")
+        self._require_drills(f"CLIENT PAUSE at {name}")
         milliseconds = round(seconds * 1000)
         self._backend.observer(name).execute_command("CLIENT", "PAUSE", milliseconds, "WRITE")
         self._world.journal.event(name, "pause", f"writes wait for up to {seconds:g} s")
 
-    def resume_writes(self, node: Named | None = None) -> None:
+    def resume_writes(self, node: NodeRef | None = None) -> None:
         """Send `CLIENT UNPAUSE`. This needs drills, since the pause may be an operator's."""
         name = self._backend.name_of(node)
-        self._drill(f"CLIENT UNPAUSE at {name}")
+        self._require_drills(f"CLIENT UNPAUSE at {name}")
         self._backend.observer(name).execute_command("CLIENT", "UNPAUSE")
         self._world.journal.event(name, "resume", "writes go on")
 
-    def _drill(self, what: str) -> None:
+    def _require_drills(self, action: str) -> None:
         if not self.drills:
             raise DrillsOffError(
-                f"{what} is something that users may notice. If you mean it, attach with"
+                f"{action} is something that users may notice. If you mean it, attach with"
                 " drills=True"
             )
 
@@ -388,7 +402,7 @@ class AttachedLab:
 
     kill = power_off = restart = pause = resume = drift = jump = refuse
     cut = partition = delay = drop = heal = files = put_files = disk = refuse
-    fork = from_scenario = say_again = refuse
+    fork = from_scenario = _replay_bytes = refuse
 
     def failover(self, *_nodes: Any, **_options: Any) -> None:
         """Raise WorldError: only Sentinels and clusters can be asked for a failover."""
@@ -416,6 +430,6 @@ def _may_write(test: str | Sequence[str | bytes]) -> bool:
 Lab.register(AttachedLab)
 
 
-@talk_to.register
-def _talk_to_attached(lab: AttachedLab, node: NodeHandle) -> Talk:
+@cli_connection.register
+def _talk_to_attached(lab: AttachedLab, node: NodeHandle) -> CliConnection:
     return lab._talk(node, None, timeout_s=REPLY_TIMEOUT_S)

@@ -23,10 +23,10 @@ from redis.exceptions import AskError
 
 from redislab.attached.addresses import Access, AddressError
 from redislab.attached.directory import Endpoint, Node, ip_addresses
-from redislab.attached.recognizing import UnverifiedError, refused_check, verification
+from redislab.attached.recognizing import UnverifiedError, verification, verification_error
 from redislab.benchmark.connection import tls_context
 from redislab.benchmark.settings import Tls
-from redislab.labs.talk import Talk
+from redislab.labs.talk import CliConnection
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.background import OWNER
 from redislab.worlds.base import Address, NodeHandle
@@ -66,18 +66,22 @@ class Connector:
 
     def blocking(self, access: Access, route: Route) -> type[redis.Connection]:
         """Return a connection class for redis-py's blocking clients."""
-        return type("AttachedConnection", (_Blocking,), self._members(access, route))
+        return type(
+            "AttachedConnection", (_BlockingConnection,), self._class_attributes(access, route)
+        )
 
     def asynchronous(self, access: Access, route: Route) -> type[redis.asyncio.Connection]:
         """Return a connection class for redis-py's asyncio clients."""
-        return type("AttachedConnection", (_Asynchronous,), self._members(access, route))
+        return type(
+            "AttachedConnection", (_AsyncConnection,), self._class_attributes(access, route)
+        )
 
     async def open(self, endpoint: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         """Open a stream, without logging in."""
 
-        async def connect(where: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        async def connect(address: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
             async with asyncio.timeout(CONNECT_SECONDS):
-                return await asyncio.open_connection(**_stream_arguments(where, self.context))
+                return await asyncio.open_connection(**_stream_arguments(address, self.context))
 
         return await _dial(endpoint, connect, CONNECT_SECONDS)
 
@@ -89,9 +93,9 @@ class Connector:
             username = access.username
         # This saves a lookup per connection. If there are several addresses, the generator tries
         # each.
-        numbers = ip_addresses(endpoint.host, endpoint.port)
+        ips = ip_addresses(endpoint.host, endpoint.port)
         return {
-            "host": numbers[0] if len(numbers) == 1 else endpoint.host,
+            "host": ips[0] if len(ips) == 1 else endpoint.host,
             "port": endpoint.port,
             "username": username,
             "password": password,
@@ -99,11 +103,11 @@ class Connector:
             "tls": None if self._tls is None else replace(self._tls, sni=endpoint.name),
         }
 
-    def _members(self, access: Access, route: Route) -> dict[str, Any]:
+    def _class_attributes(self, access: Access, route: Route) -> dict[str, Any]:
         return {"access": access, "route": staticmethod(route), "context": self.context}
 
 
-class NodeTalk(Talk):
+class NodeCliSession(CliConnection):
     """The connection behind `cli` and `%redis`: it logs in, verifies, and selects the database.
 
     It verifies the server with the lab's login, and then switches to `password` if there is one.
@@ -123,11 +127,11 @@ class NodeTalk(Talk):
         self._target, self._access, self._connector = node, access, connector
         self._own_login = None if password is None else access.with_login(access.username, password)
 
-    async def ask(self, words: Sequence[bytes]) -> Reply:
+    async def execute(self, words: Sequence[bytes]) -> Reply:
         """Send a request and return its reply."""
         if self._target.problem:
             raise ConnectionError(self._target.problem)
-        return await super().ask(words)
+        return await super().execute(words)
 
     async def _connect(self) -> None:
         self._parser = ReplyParser()
@@ -178,7 +182,7 @@ def _has_other_login(access: Access, connection: Any) -> bool:
     return bool(connection.credential_provider) or own != _login(access.username, access.password)
 
 
-def _name_the_host(redirect: AskError) -> None:
+def _fill_redirect_host(redirect: AskError) -> None:
     """Add a placeholder host to a MOVED or ASK redirect that has only a port."""
     if not redirect.host:
         redirect.host, _ = redirect.node_addr = UNKNOWN_HOST, redirect.port
@@ -227,7 +231,7 @@ async def _dial(
         except UnicodeError:
             raise socket.gaierror(socket.EAI_NONAME, "Not a valid host name") from None
     *others, last = (replace(endpoint, host=str(row[4][0])) for row in rows)
-    before = OWNER.set(None)  # the world's loop cannot track a TLS connection
+    token = OWNER.set(None)  # the world's loop cannot track a TLS connection
     try:
         for each in others:
             try:
@@ -238,7 +242,7 @@ async def _dial(
                 continue
         return await connect(last)
     finally:
-        OWNER.reset(before)
+        OWNER.reset(token)
 
 
 def _stream_arguments(endpoint: Endpoint, context: ssl.SSLContext | None) -> dict[str, Any]:
@@ -246,7 +250,7 @@ def _stream_arguments(endpoint: Endpoint, context: ssl.SSLContext | None) -> dic
     return {"host": endpoint.host, "port": endpoint.port, **secured}
 
 
-class _Blocking(redis.Connection):
+class _BlockingConnection(redis.Connection):
     access: Access
     route: Route
     context: ssl.SSLContext | None
@@ -255,14 +259,14 @@ class _Blocking(redis.Connection):
         super().__init__(**_with_login(self.access, options))  # type: ignore[no-untyped-call]
 
     def _connect(self) -> socket.socket:
-        asked = self.host, self.port
-        self._target = self.route(asked)
+        requested = self.host, self.port
+        self._target = self.route(requested)
         endpoint = _endpoint(self._target)
         self.host, self.port = endpoint.host, endpoint.port
         try:
             sock: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
         finally:
-            self.host, self.port = asked
+            self.host, self.port = requested
         if self.context is None:
             return sock
         with sock:  # wrapping detaches it, so this only closes it after a failure
@@ -300,7 +304,7 @@ class _Blocking(redis.Connection):
                     while True:
                         words = steps.send(self._ask(words))
             except redis.ResponseError as failure:
-                raise refused_check(node, failure) from None
+                raise verification_error(node, failure) from None
 
     def _ask(self, words: Sequence[str]) -> str:
         self.send_command(*words, check_health=False)  # type: ignore[no-untyped-call]
@@ -315,11 +319,11 @@ class _Blocking(redis.Connection):
         try:
             return super().read_response(*args, **options)
         except AskError as redirect:
-            _name_the_host(redirect)
+            _fill_redirect_host(redirect)
             raise
 
 
-class _Asynchronous(redis.asyncio.Connection):
+class _AsyncConnection(redis.asyncio.Connection):
     access: Access
     route: Route
     context: ssl.SSLContext | None
@@ -333,8 +337,8 @@ class _Asynchronous(redis.asyncio.Connection):
     async def _connect(self) -> None:
         connect = super()._connect
 
-        async def connect_to(where: Endpoint) -> None:
-            self._dialed = where
+        async def connect_to(address: Endpoint) -> None:
+            self._dialed = address
             await connect()  # type: ignore[no-untyped-call]
 
         self._target = self.route((self.host, self.port))
@@ -371,7 +375,7 @@ class _Asynchronous(redis.asyncio.Connection):
                     while True:
                         words = steps.send(await self._ask(words))
             except redis.ResponseError as failure:
-                raise refused_check(node, failure) from None
+                raise verification_error(node, failure) from None
 
     async def _ask(self, words: Sequence[str]) -> str:
         await self.send_command(*words, check_health=False)
@@ -386,5 +390,5 @@ class _Asynchronous(redis.asyncio.Connection):
         try:
             return await super().read_response(*args, **options)
         except AskError as redirect:
-            _name_the_host(redirect)
+            _fill_redirect_host(redirect)
             raise

@@ -11,7 +11,7 @@ KEY_BYTES = 56
 """The memory overhead per key, excluding its name and value (lesson 1.1)."""
 
 
-def needs_of(
+def measure_usage(
     before: Mapping[str, Mapping[str, Any]], after: Mapping[str, Mapping[str, Any]], seconds: float
 ) -> dict[str, float]:
     """Compute data size, read rate and write rate from two INFO samples of each server.
@@ -30,36 +30,36 @@ def needs_of(
         then = before.get(name, {})
         if not now or not then:
             continue
-        told = _calls(now)
-        counts = {word: count - _calls(then).get(word, 0) for word, count in told.items()}
-        reads += _of_flag("readonly", counts)
+        calls = _call_counts(now)
+        counts = {word: count - _call_counts(then).get(word, 0) for word, count in calls.items()}
+        reads += _count_with_flag("readonly", counts)
         if now.get("role", "master") == "master":
-            writes += _of_flag("write", counts)
+            writes += _count_with_flag("write", counts)
             keys += sum(
                 int(each["keys"])
                 for field, each in now.items()
                 if field.startswith("db") and isinstance(each, Mapping) and "keys" in each
             )
             used += float(now.get("used_memory_dataset", now.get("used_memory", 0)))
-    found = {"reads": round(reads / seconds, 1), "writes": round(writes / seconds, 1)}
+    usage = {"reads": round(reads / seconds, 1), "writes": round(writes / seconds, 1)}
     if keys:
         size = max(1.0, used / keys - KEY_BYTES)
-        found |= {"value_bytes": round(size, 1), "data_gb": keys * size / 1e9}
-        found["data_year_gb"] = found["data_gb"]
-    return found
+        usage |= {"value_bytes": round(size, 1), "data_gb": keys * size / 1e9}
+        usage["data_year_gb"] = usage["data_gb"]
+    return usage
 
 
-def _of_flag(flag: str, counts: Mapping[str, int]) -> int:
+def _count_with_flag(flag: str, counts: Mapping[str, int]) -> int:
     """Return the total calls of the commands that have a flag, such as "readonly" or "write"."""
     total = 0
     for word, count in counts.items():
-        fact = COMMANDS.get(word.encode())
-        if fact is not None and flag in fact.flags:
+        spec = COMMANDS.get(word.encode())
+        if spec is not None and flag in spec.flags:
             total += max(0, count)
     return total
 
 
-def _calls(info: Mapping[str, Any]) -> dict[str, int]:
+def _call_counts(info: Mapping[str, Any]) -> dict[str, int]:
     """Return the call count of each command; "cmdstat_config|get" counts as config."""
     found: dict[str, int] = {}
     for field, each in info.items():

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import redis
 
-from redislab.attached.addresses import written
+from redislab.attached.addresses import format_address
 from redislab.attached.recognizing import Evidence
 from redislab.worlds.base import Address
 from redislab.worlds.programs import Server
@@ -40,7 +40,7 @@ class Endpoint:
         return cls(*address, name=address[0])
 
     def __str__(self) -> str:
-        return written((self.host, self.port))
+        return format_address((self.host, self.port))
 
 
 @dataclass(eq=False, slots=True)
@@ -104,9 +104,9 @@ class Directory:
                 return node
         raise KeyError(f"no node {name!r}")
 
-    def with_id(self, wanted: str) -> Node | None:
+    def with_id(self, node_id: str) -> Node | None:
         """Return the node with this ID or run ID."""
-        return next((n for n in self.nodes if wanted and wanted in {n.id, n.run_id}), None)
+        return next((n for n in self.nodes if node_id and node_id in {n.id, n.run_id}), None)
 
     def announced_at(self, address: Address) -> Node | None:
         """Return the node with an announced address, or None."""
@@ -122,13 +122,15 @@ class Directory:
     def name_at(self, address: Address) -> str:
         """Return the name of the node at an announced address, or else the address."""
         node = self.announced_at(address)
-        return node.name if node is not None and node.name else written(address)
+        return node.name if node is not None and node.name else format_address(address)
 
     def route(self, address: Address) -> Node:
         """Return the usable node at an announced address, or raise redis.ConnectionError."""
         node = self.announced_at(address)
         if node is None:
-            raise redis.ConnectionError(f"{written(address)} is not a known server of this lab")
+            raise redis.ConnectionError(
+                f"{format_address(address)} is not a known server of this lab"
+            )
         node.route()
         return node
 
@@ -139,10 +141,10 @@ def endpoints_of(address: Address) -> list[Endpoint]:
     A name with one address is kept, so that it is looked up again after a failover by DNS.
     """
     host, port = address
-    numbers = ip_addresses(host, port)
-    if len(numbers) < 2:
+    ips = ip_addresses(host, port)
+    if len(ips) < 2:
         return [Endpoint.at(address)]
-    return [Endpoint(number, port, host) for number in numbers]
+    return [Endpoint(number, port, host) for number in ips]
 
 
 def ip_addresses(host: str, port: int) -> list[str]:

@@ -16,13 +16,13 @@ from typing import Any
 
 import redis
 
-from redislab.attached.addresses import written
+from redislab.attached.addresses import format_address
 from redislab.attached.directory import Endpoint, Node
-from redislab.attached.probing import Failure, Identity, Prober, mode_of
-from redislab.attached.recognizing import Evidence, Kind, as_text, unrelated
-from redislab.attached.topology import Member, Topology, with_memory
-from redislab.attached.world import OutsideWorld
-from redislab.labs.clusterstate import Sight, read_sights
+from redislab.attached.probing import Identity, ProbeFailure, Prober, mode_of
+from redislab.attached.recognizing import Evidence, Kind, as_text, unrelated_reason
+from redislab.attached.topology import Member, Topology, with_last_known_roles
+from redislab.attached.world import ExternalWorld
+from redislab.labs.clusterstate import NodeView, parse_cluster_nodes
 from redislab.worlds.base import Address
 
 RETRY_SECONDS = 2.0
@@ -32,7 +32,7 @@ RETRY_DENIED_SECONDS = 30.0
 
 NOT_FOLLOWED = "was announced, and the lab was attached with follow=False"
 
-Probed = Identity | Failure
+ProbeResult = Identity | ProbeFailure
 
 
 class NoAnswerError(ConnectionError):
@@ -52,24 +52,33 @@ class Finder(ABC):
     kind: Kind
 
     def __init__(
-        self, world: OutsideWorld, prober: Prober, given: Mapping[Endpoint, Probed], *, follow: bool
+        self,
+        world: ExternalWorld,
+        prober: Prober,
+        given: Mapping[Endpoint, ProbeResult],
+        *,
+        follow: bool,
     ) -> None:
         self._world, self._prober, self._follow = world, prober, follow
         self._members = world.members
         self._given = dict(given)
-        self._failures: dict[tuple[Endpoint, str], tuple[float, Failure]] = {}
-        self._outside: dict[str, str] = {}
+        self._failures: dict[tuple[Endpoint, str], tuple[float, ProbeFailure]] = {}
+        self._unverified: dict[str, str] = {}
         self._abandoned: dict[str, str] = {}  # given addresses whose node has moved to another
         self._last: Topology = {}
 
     @property
     def unreachable(self) -> dict[str, str]:
         """The addresses that the lab cannot use, each with the reason."""
-        given = {str(at): it.reason for at, it in self._given.items() if isinstance(it, Failure)}
+        given = {
+            str(at): item.reason
+            for at, item in self._given.items()
+            if isinstance(item, ProbeFailure)
+        }
         nodes = {str(node.endpoint): node.problem for node in self._last if node.problem}
-        return given | self._abandoned | self._outside | nodes
+        return given | self._abandoned | self._unverified | nodes
 
-    async def look(self) -> Topology:
+    async def discover(self) -> Topology:
         """Query the nodes and return the current topology.
 
         Raises:
@@ -80,11 +89,11 @@ class Finder(ABC):
         """
         if self._last:
             await asyncio.gather(*(self._retry_given(each) for each in self._given))
-        self._last = await self._look()
+        self._last = await self._discover()
         return self._last
 
     @abstractmethod
-    async def _look(self) -> Topology:
+    async def _discover(self) -> Topology:
         """Return the topology as the nodes report it."""
 
     @property
@@ -92,31 +101,37 @@ class Finder(ABC):
         return [each for each in self._given.values() if isinstance(each, Identity)]
 
     async def _retry_given(self, endpoint: Endpoint) -> None:
-        if isinstance(self._given[endpoint], Failure) and not self._recent_failure(endpoint, ""):
-            found = self._given[endpoint] = await self._prober.introduce(endpoint)
-            if isinstance(found, Failure):
-                self._remember(endpoint, "", found)
+        if isinstance(self._given[endpoint], ProbeFailure) and not self._recent_failure(
+            endpoint, ""
+        ):
+            found = self._given[endpoint] = await self._prober.identify_given(endpoint)
+            if isinstance(found, ProbeFailure):
+                self._record_failure(endpoint, "", found)
 
-    def _recent_failure(self, endpoint: Endpoint, expected: str) -> Failure | None:
+    def _recent_failure(self, endpoint: Endpoint, expected: str) -> ProbeFailure | None:
         due, failure = self._failures.get((endpoint, expected), (0.0, None))
         return failure if self._world.now < due else None
 
-    def _remember(self, endpoint: Endpoint, expected: str, failure: Failure) -> None:
+    def _record_failure(self, endpoint: Endpoint, expected: str, failure: ProbeFailure) -> None:
         pause = RETRY_DENIED_SECONDS if failure.is_denied else RETRY_SECONDS
         self._failures[endpoint, expected] = self._world.now + pause, failure
 
     async def _verify(
         self, endpoint: Endpoint, expected: str, *, is_sentinel: bool = False
-    ) -> Probed:
+    ) -> ProbeResult:
         """Identify the server at an endpoint if `expected` is its ID or its replication ID."""
         if not self._follow and endpoint not in self._given:
-            return Failure(f"{endpoint} {NOT_FOLLOWED}")
+            return ProbeFailure(f"{endpoint} {NOT_FOLLOWED}")
         if not expected:
-            return Failure(f"{endpoint} was announced without an ID to recognize the server by")
+            return ProbeFailure(
+                f"{endpoint} was announced without an ID to recognize the server by"
+            )
         if failure := self._recent_failure(endpoint, expected):
             return failure
         world = self._world
-        await self._prober.hang_up(endpoint)  # an old connection may lead elsewhere than a new one
+        await self._prober.disconnect(
+            endpoint
+        )  # an old connection may lead elsewhere than a new one
         found = await self._prober.identify(
             endpoint, world.sentinel_access if is_sentinel else world.access
         )
@@ -124,14 +139,14 @@ class Finder(ABC):
             is_nameless_sentinel = is_sentinel and found.kind == "sentinel" and not found.id
             if expected in {found.id, found.replication_id} or is_nameless_sentinel:
                 return found
-            await self._prober.hang_up(endpoint)
-            self._remember(
+            await self._prober.disconnect(endpoint)
+            self._record_failure(
                 endpoint,
                 expected,
-                Failure(unrelated(endpoint), is_denied=endpoint not in self._given),
+                ProbeFailure(unrelated_reason(endpoint), is_denied=endpoint not in self._given),
             )
-            return Failure(unrelated(endpoint))
-        self._remember(endpoint, expected, found)
+            return ProbeFailure(unrelated_reason(endpoint))
+        self._record_failure(endpoint, expected, found)
         return found
 
     def _admit(self, found: Identity, node: Node | None = None) -> Node:
@@ -174,7 +189,7 @@ class Finder(ABC):
             node = members.aliases.get(announced[0])
         given = next((each for each in self._answering if node_id and each.id == node_id), None)
         if given is not None and (node is None or not node.is_given):
-            found: Probed = given
+            found: ProbeResult = given
             if self._last:  # another server may have taken over the address
                 found = await self._verify(given.endpoint, node_id, is_sentinel=is_sentinel)
             if isinstance(found, Identity):
@@ -211,7 +226,7 @@ class Finder(ABC):
                 refusal = failure
             except (redis.RedisError, OSError):
                 continue
-        raise refusal or NoAnswerError(_silence(nodes))
+        raise refusal or NoAnswerError(_no_answer_message(nodes))
 
     async def _ask(self, node: Node, *words: str) -> Any:
         return await self._prober.ask(node, self._world.access_of(node), *words)
@@ -230,30 +245,36 @@ class ReplicationFinder(Finder):
     is_sharded = False
     _replaced: frozenset[Node] = frozenset()
 
-    async def _look(self) -> Topology:
+    async def _discover(self) -> Topology:
         answers = await self._ask_members() if self._last else self._admit_given()
         if not answers:
-            raise NoAnswerError(_silence(self._members.nodes))
-        streams = {each.replication_id for each in answers.values()} - {""}
+            raise NoAnswerError(_no_answer_message(self._members.nodes))
+        replication_ids = {each.replication_id for each in answers.values()} - {""}
         for late in self._answering:
             node = self._members.with_id(late.run_id)
             is_used = any(each.endpoint == late.endpoint for each in self._members.nodes)
-            if not is_used and late.replication_id in streams and not (node and node.is_given):
+            if (
+                not is_used
+                and late.replication_id in replication_ids
+                and not (node and node.is_given)
+            ):
                 answers.setdefault(self._admit(late), late)
         outside: dict[str, str] = {}
         tried = {node.endpoint for node in self._members.nodes}
-        while wanted := {at: it for at, it in self._missing(answers).items() if at not in tried}:
-            tried |= wanted.keys()
-            found = await asyncio.gather(*(self._verify(*each) for each in wanted.items()))
-            for endpoint, each in zip(wanted, found, strict=True):
+        while expected_ids := {
+            at: item for at, item in self._missing(answers).items() if at not in tried
+        }:
+            tried |= expected_ids.keys()
+            found = await asyncio.gather(*(self._verify(*each) for each in expected_ids.items()))
+            for endpoint, each in zip(expected_ids, found, strict=True):
                 if isinstance(each, Identity):
                     answers.setdefault(self._admit(each), each)
                 else:
                     outside[str(endpoint)] = each.reason
-        self._outside = outside
+        self._unverified = outside
         members = {node: self._member(node, answers) for node in self._members.nodes}
         masters_first = sorted(members, key=lambda node: members[node].role != "master")
-        return with_memory(self._last, {node: members[node] for node in masters_first})
+        return with_last_known_roles(self._last, {node: members[node] for node in masters_first})
 
     def _admit_given(self) -> dict[Node, Identity]:
         first, *others = self._answering
@@ -273,36 +294,40 @@ class ReplicationFinder(Finder):
         nodes, access = list(self._members.nodes), self._world.access
         for node in nodes:
             if node.problem and node not in self._replaced:  # a new connection has noticed it
-                await self._prober.hang_up(node.endpoint)
+                await self._prober.disconnect(node.endpoint)
         found = await asyncio.gather(*(self._prober.identify(n.endpoint, access) for n in nodes))
-        answers = {n: it for n, it in zip(nodes, found, strict=True) if isinstance(it, Identity)}
+        answers = {
+            n: item for n, item in zip(nodes, found, strict=True) if isinstance(item, Identity)
+        }
         trusted = [
-            n for n, it in answers.items() if n.evidence and n.evidence.accepts(as_text(it.info))
+            n
+            for n, item in answers.items()
+            if n.evidence and n.evidence.accepts(as_text(item.info))
         ]
-        streams = {answers[node].replication_id for node in trusted} - {""}
+        replication_ids = {answers[node].replication_id for node in trusted} - {""}
         for node, each in list(answers.items()):
-            if node in trusted or each.replication_id in streams:
+            if node in trusted or each.replication_id in replication_ids:
                 self._record(node, each)
             else:
-                node.problem = unrelated(node.endpoint)
+                node.problem = unrelated_reason(node.endpoint)
                 del answers[node]
         self._replaced = frozenset(node for node in nodes if node.problem)
         return answers
 
     def _missing(self, answers: Mapping[Node, Identity]) -> dict[Endpoint, str]:
         """Return the announced endpoints that match no known node, with the ID to expect."""
-        wanted = {}
+        expected_ids = {}
         masters = [_master_of(node, answers) for node in answers]
         for node, each in answers.items():
             upstream, replicas = _upstream(each), _replicas(each)
             self.has_peers |= bool(upstream or replicas)
             if upstream is not None and _master_of(node, answers) is None:
-                wanted[Endpoint.at(upstream)] = each.replication_id
+                expected_ids[Endpoint.at(upstream)] = each.replication_id
             if masters.count(node) < len(replicas):
                 # One that is still syncing has a replication ID of its own.
                 online = [at for at, state in replicas if state == "online"]
-                wanted |= {Endpoint.at(at): each.replication_id for at in online}
-        return wanted
+                expected_ids |= {Endpoint.at(at): each.replication_id for at in online}
+        return expected_ids
 
     def _member(self, node: Node, answers: Mapping[Node, Identity]) -> Member:
         if node not in answers:
@@ -313,7 +338,7 @@ class ReplicationFinder(Finder):
         aliases = self._members.aliases
         if (master := _master_of(node, answers)) is not None:
             aliases[upstream] = master
-        return Member("replica", master or aliases.get(upstream) or written(upstream))
+        return Member("replica", master or aliases.get(upstream) or format_address(upstream))
 
 
 class SentinelFinder(Finder):
@@ -328,37 +353,47 @@ class SentinelFinder(Finder):
     service = ""
     watches_others = False
 
-    async def _look(self) -> Topology:
+    async def _discover(self) -> Topology:
         if not self._last:
             self._admit(next(each for each in self._answering if each.kind == "sentinel"))
         sentinels = [node for node in self._members.nodes if node.is_sentinel]
         asked_at = time.time()
-        asked, rows = await self._ask_any(sentinels, "SENTINEL", "MASTERS")
-        row = self._choose([_pairs(each) for each in rows])
+        sentinel, rows = await self._ask_any(sentinels, "SENTINEL", "MASTERS")
+        row = self._select_master([_pairs(each) for each in rows])
         replicas, others = [
-            [_pairs(each) for each in await self._ask(asked, "SENTINEL", word, self.service)]
+            [_pairs(each) for each in await self._ask(sentinel, "SENTINEL", word, self.service)]
             for word in ("SLAVES", "SENTINELS")
         ]
-        master = await self._locate(row["runid"], [_where(row)])
-        stream = ""
+        master = await self._locate(row["runid"], [_address_of(row)])
+        replication_id = ""
         if not self._last and not master.problem:  # for replicas that no Sentinel has queried yet
             found = await self._prober.identify(master.endpoint, self._world.access)
-            stream = found.replication_id if isinstance(found, Identity) else ""
+            replication_id = found.replication_id if isinstance(found, Identity) else ""
         nodes = await asyncio.gather(
-            *(self._locate(it["runid"], [_where(it)], replication_id=stream) for it in replicas),
-            *(self._locate(it["runid"], [_where(it)], is_sentinel=True) for it in others),
+            *(
+                self._locate(item["runid"], [_address_of(item)], replication_id=replication_id)
+                for item in replicas
+            ),
+            *(
+                self._locate(item["runid"], [_address_of(item)], is_sentinel=True)
+                for item in others
+            ),
         )
-        for node, it in zip([master, *nodes], [row, *replicas], strict=False):
-            if node.evidence is not None and node.run_id == it["runid"]:
-                alive_at = max(node.evidence.alive_at, asked_at - int(it["info-refresh"]) / 1000)
+        for node, item in zip([master, *nodes], [row, *replicas], strict=False):
+            if node.evidence is not None and node.run_id == item["runid"]:
+                alive_at = max(node.evidence.alive_at, asked_at - int(item["info-refresh"]) / 1000)
                 node.evidence = replace(node.evidence, alive_at=alive_at)
         listed = [
-            (master, Member("master", trouble=_trouble(row))),
-            *zip(nodes, (Member("replica", master, _trouble(it)) for it in replicas), strict=False),
-            (asked, Member("sentinel")),
+            (master, Member("master", trouble=_down_flag(row))),
+            *zip(
+                nodes,
+                (Member("replica", master, _down_flag(item)) for item in replicas),
+                strict=False,
+            ),
+            (sentinel, Member("sentinel")),
             *zip(
                 nodes[len(replicas) :],
-                (Member("sentinel", trouble=_trouble(it)) for it in others),
+                (Member("sentinel", trouble=_down_flag(item)) for item in others),
                 strict=True,
             ),
         ]
@@ -366,9 +401,9 @@ class SentinelFinder(Finder):
         for node, member in listed:  # a server may be listed under two addresses
             if node not in members or (members[node].trouble and node is not master):
                 members[node] = member
-        return with_memory(self._last, members)
+        return with_last_known_roles(self._last, members)
 
-    def _choose(self, watched: Sequence[dict[str, str]]) -> dict[str, str]:
+    def _select_master(self, watched: Sequence[dict[str, str]]) -> dict[str, str]:
         names = [row["name"] for row in watched]
         self.watches_others = len(names) > 1
         if not self.service and len(names) == 1:
@@ -388,54 +423,54 @@ class ClusterFinder(Finder):
 
     kind = "cluster"
 
-    async def _look(self) -> Topology:
+    async def _discover(self) -> Topology:
         members = self._members
         if not self._last:
             members.is_cluster = True
             self._admit(next(each for each in self._answering if each.kind == "cluster"))
         _, text = await self._ask_any(list(self._last or members.nodes), "CLUSTER", "NODES")
-        announced = {words[0]: _announced(words[1]) for words in _rows(text)}
-        sights = [
-            sight
-            for sight in sights_by_id(text, {}).values()
-            if "handshake" not in sight.flags
-            and ("noaddr" not in sight.flags or members.with_id(sight.id))
+        announced = {words[0]: _parse_announced(words[1]) for words in _rows(text)}
+        views = [
+            view
+            for view in node_views_by_id(text, {}).values()
+            if "handshake" not in view.flags
+            and ("noaddr" not in view.flags or members.with_id(view.id))
         ]
-        sights.sort(key=lambda each: ("master" not in each.flags, announced[each.id][-1]))
-        nodes = await asyncio.gather(*(self._locate(it.id, announced[it.id]) for it in sights))
+        views.sort(key=lambda each: ("master" not in each.flags, announced[each.id][-1]))
+        nodes = await asyncio.gather(*(self._locate(item.id, announced[item.id]) for item in views))
         found = {}
-        for node, sight in zip(nodes, sights, strict=True):
-            if "noaddr" in sight.flags:
-                node.problem = unrelated(node.endpoint)
+        for node, view in zip(nodes, views, strict=True):
+            if "noaddr" in view.flags:
+                node.problem = unrelated_reason(node.endpoint)
             found[node] = Member(
-                "master" if "master" in sight.flags else "replica",
-                members.with_id(sight.master),
-                next((flag for flag in ("fail", "fail?") if flag in sight.flags), ""),
-                sight.count,
+                "master" if "master" in view.flags else "replica",
+                members.with_id(view.master),
+                next((flag for flag in ("fail", "fail?") if flag in view.flags), ""),
+                view.count,
             )
         for node in self._last.keys() - found.keys():
             node.problem = f"{node.endpoint} has left the cluster"
         return found
 
 
-def sights_by_id(text: str, names: Mapping[str, str]) -> dict[str, Sight]:
+def node_views_by_id(text: str, names: Mapping[str, str]) -> dict[str, NodeView]:
     """Parse CLUSTER NODES, naming each node by `names[id]`, or else by its ID."""
     lines = (" ".join([row[0], names.get(row[0], row[0]), *row[2:]]) for row in _rows(text))
-    return read_sights("\n".join(lines), {})
+    return parse_cluster_nodes("\n".join(lines), {})
 
 
 def _rows(text: str) -> list[list[str]]:
     return [words for words in map(str.split, str(text).splitlines()) if len(words) >= 8]
 
 
-def _announced(field: str) -> list[Address]:
+def _parse_announced(field: str) -> list[Address]:
     """Parse "ip:port@bus,hostname". A host name is meant for clients, so it comes first."""
     numeric, hostname, *_ = (*field.split(","), "")
     ip, _, port = numeric.partition("@")[0].rpartition(":")
     return [(host, int(port)) for host in ([hostname, ip] if hostname else [ip])]
 
 
-def _silence(nodes: Sequence[Node]) -> str:
+def _no_answer_message(nodes: Sequence[Node]) -> str:
     return f"no server answers at {', '.join(str(node.endpoint) for node in nodes)}"
 
 
@@ -450,7 +485,7 @@ def _upstream(server: Identity) -> Address | None:
 def _replicas(server: Identity) -> list[tuple[Address, str]]:
     """Return the addresses that a server announces for its replicas, each with its state."""
     info = server.info
-    rows = [info.get(f"slave{place}") for place in range(int(info.get("connected_slaves", 0)))]
+    rows = [info.get(f"slave{index}") for index in range(int(info.get("connected_slaves", 0)))]
     return [
         ((str(row["ip"]), int(row["port"])), str(row.get("state", "online")))
         for row in rows
@@ -473,7 +508,7 @@ def _master_of(node: Node, answers: Mapping[Node, Identity]) -> Node | None:
             info.get("role") == "master",
         )
 
-    same = [n for n, it in answers.items() if it.replication_id == own.replication_id]
+    same = [n for n, item in answers.items() if item.replication_id == own.replication_id]
     return max((n for n in same if n is not node and any(evidence(n))), key=evidence, default=None)
 
 
@@ -493,10 +528,10 @@ def _pairs(row: Sequence[str]) -> dict[str, str]:
     return dict(zip(row[::2], row[1::2], strict=True))
 
 
-def _where(row: Mapping[str, str]) -> Address:
+def _address_of(row: Mapping[str, str]) -> Address:
     return row["ip"], int(row["port"])
 
 
-def _trouble(row: Mapping[str, str]) -> str:
+def _down_flag(row: Mapping[str, str]) -> str:
     flags = row["flags"].split(",")
     return next((flag for flag in ("o_down", "s_down") if flag in flags), "")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 import redis
 
 from redislab.attached import rules
-from redislab.attached.addresses import Access, read_addresses
+from redislab.attached.addresses import Access, parse_addresses
 from redislab.attached.backends import (
     ClusterBackend,
     ReplicasBackend,
@@ -19,12 +19,12 @@ from redislab.attached.backends import (
 from redislab.attached.base import AttachedLab
 from redislab.attached.directory import endpoints_of
 from redislab.attached.finding import ReplicationFinder
-from redislab.attached.offering import Call, Offered
+from redislab.attached.offering import Delegated, DelegatedMethod
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.watcher import Watcher
-from redislab.attached.world import OutsideWorld, refuse
+from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.byhand import FixedWriter
 from redislab.labs.refusals import refusal
 from redislab.worlds.base import Event, LogLine, NodeHandle
@@ -46,7 +46,7 @@ __all__ = [
 class AttachedServer(AttachedLab):
     """A lab attached to a single existing server."""
 
-    node = Offered[NodeHandle]()
+    node = Delegated[NodeHandle]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
         """Start a client that writes numbered keys and records the outcome of each write."""
@@ -63,20 +63,20 @@ class AttachedServer(AttachedLab):
 class AttachedReplicas(AttachedLab):
     """A lab attached to an existing master and its replicas."""
 
-    master = Offered[NodeHandle]()
-    replicas = Offered[list[NodeHandle]]()
-    router = Call[Any]()
+    master = Delegated[NodeHandle]()
+    replicas = Delegated[list[NodeHandle]]()
+    router = DelegatedMethod[Any]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
         """Start a client that writes numbered keys to the current master, and never switches."""
         self._check_rate(rate)
         return self._fixed_writer(self.master, rate)
 
-    def measure_together(self, loads: Mapping[Named, Mapping[str, Any]]) -> dict[str, Result]:
+    def measure_together(self, loads: Mapping[NodeRef, Mapping[str, Any]]) -> dict[str, Result]:
         """Measure several servers at the same time; `loads` has the arguments of `measure`."""
         named = {str(node): load for node, load in loads.items()}
         with ThreadPoolExecutor(max(1, len(named))) as pool:
-            running = {it: pool.submit(self.measure, node=it, **named[it]) for it in named}
+            running = {name: pool.submit(self.measure, node=name, **named[name]) for name in named}
             return {name: future.result() for name, future in running.items()}
 
     def view(self, name: str = "topology") -> Any:
@@ -85,7 +85,7 @@ class AttachedReplicas(AttachedLab):
 
         return replicas_view(self, name)
 
-    def _writable(self) -> Named:
+    def _writable(self) -> NodeRef:
         return self.master
 
     promote = follow = add_replica = write_for = repair = refuse
@@ -94,12 +94,12 @@ class AttachedReplicas(AttachedLab):
 class _AttachedFailover(AttachedLab):
     """The base class of Sentinel and cluster labs, whose writers follow a failover."""
 
-    ask = Call[Any]()
-    told = Call[list[Event]]()
-    log_lines = Call[list[LogLine]]()
-    reigns = Call[list[Any]]()
-    writers = Offered[tuple[Any, ...]]()
-    writer_of = Call[Any]()
+    ask = DelegatedMethod[Any]()
+    told = DelegatedMethod[list[Event]]()
+    log_lines = DelegatedMethod[list[LogLine]]()
+    reigns = DelegatedMethod[list[Any]]()
+    writers = Delegated[tuple[Any, ...]]()
+    writer_of = DelegatedMethod[Any]()
 
     def writer(self, *, rate: float = 10.0, **options: Any) -> Any:
         """Start a client that writes numbered keys and records the outcome of each write.
@@ -119,18 +119,18 @@ class AttachedSentinels(_AttachedFailover):
 
     _backend: SentinelsBackend
 
-    service = Offered[str]()
-    master = Offered[NodeHandle]()
-    replicas = Offered[list[NodeHandle]]()
-    servers = Offered[list[NodeHandle]]()
-    sentinels = Offered[list[NodeHandle]]()
-    name_in = Call[str]()
-    replica_client = Call[redis.Redis]()
-    sentinel_client = Call[redis.Redis]()
+    service = Delegated[str]()
+    master = Delegated[NodeHandle]()
+    replicas = Delegated[list[NodeHandle]]()
+    servers = Delegated[list[NodeHandle]]()
+    sentinels = Delegated[list[NodeHandle]]()
+    event_server = DelegatedMethod[str]()
+    replica_client = DelegatedMethod[redis.Redis]()
+    sentinel_client = DelegatedMethod[redis.Redis]()
 
-    def failover(self, sentinel: Named | None = None) -> None:
+    def failover(self, sentinel: NodeRef | None = None) -> None:
         """Send `SENTINEL FAILOVER` to a Sentinel. Needs drills."""
-        self._drill("SENTINEL FAILOVER")
+        self._require_drills("SENTINEL FAILOVER")
         self._backend.failover(sentinel)
 
     def view(self, _name: str = "") -> Any:
@@ -145,14 +145,14 @@ class AttachedCluster(_AttachedFailover):
 
     _backend: ClusterBackend
 
-    masters = Offered[list[NodeHandle]]()
-    owner = Call[NodeHandle]()
-    replicas_of = Call[list[NodeHandle]]()
-    id_of = Call[str]()
-    read_all = Call[Coroutine[Any, Any, list[str | None]]]()
-    slot_client = Call[Any]()
+    masters = Delegated[list[NodeHandle]]()
+    owner = DelegatedMethod[NodeHandle]()
+    replicas_of = DelegatedMethod[list[NodeHandle]]()
+    id_of = DelegatedMethod[str]()
+    read_all = DelegatedMethod[Coroutine[Any, Any, list[str | None]]]()
+    slot_client = DelegatedMethod[Any]()
 
-    def tell(self, node: Named, *words: Any) -> Any:
+    def cluster_command(self, node: NodeRef, *words: Any) -> Any:
         """Send a CLUSTER command to a node, such as `lab.cluster_command("redis-1", "MYID")`.
 
         Raises:
@@ -161,12 +161,12 @@ class AttachedCluster(_AttachedFailover):
         """
         command = rules.command_word(words[0]) if words else ""
         if command not in rules.READ_ONLY_CLUSTER_COMMANDS:
-            self._drill(f"CLUSTER {command}")
-        return self._backend.tell(node, *words)
+            self._require_drills(f"CLUSTER {command}")
+        return self._backend.cluster_command(node, *words)
 
-    def failover(self, replica: Named, how: str = "") -> None:
+    def failover(self, replica: NodeRef, how: str = "") -> None:
         """Promote a replica with `CLUSTER FAILOVER`. Needs drills."""
-        self._drill("CLUSTER FAILOVER")
+        self._require_drills("CLUSTER FAILOVER")
         self._backend.failover(replica, how)
 
     def view(self, _name: str = "") -> Any:
@@ -236,15 +236,15 @@ def attach(
     for name, value in (("drills", drills), ("follow", follow)):
         if isinstance(cast("object", value), str):  # "false" from the environment would be true
             raise TypeError(f"{name} is True or False, not text")
-    wanted, access = read_addresses(addresses, tls, username=username, password=password)
+    parsed, access = parse_addresses(addresses, tls, username=username, password=password)
     sentinel_access = Access(tls=access.tls).with_login(
         sentinel_username or access.username, sentinel_password or access.password
     )
-    endpoints = [*dict.fromkeys(each for address in wanted for each in endpoints_of(address))]
-    world = OutsideWorld(access, sentinel_access)
+    endpoints = [*dict.fromkeys(each for address in parsed for each in endpoints_of(address))]
+    world = ExternalWorld(access, sentinel_access)
     watcher = Watcher(world)
     try:
-        world.run(watcher.begin(endpoints, service, follow=follow))
+        world.run(watcher.start(endpoints, service, follow=follow))
         return _lab_for(watcher, drills=drills)
     except BaseException:
         world.close()

@@ -8,7 +8,7 @@ from typing import Any, Generic, TypeVar, cast
 T = TypeVar("T")
 
 
-class Offered(Generic[T]):
+class Delegated(Generic[T]):
     """A descriptor that forwards to the attribute of the same name on `_backend`.
 
     Args:
@@ -30,5 +30,5 @@ class Offered(Generic[T]):
         setattr(instance._backend, self._name, value)
 
 
-Call = Offered[Callable[..., T]]
+DelegatedMethod = Delegated[Callable[..., T]]
 """A delegated method, parameterized by its return type."""

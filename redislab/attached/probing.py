@@ -17,11 +17,11 @@ from redis.exceptions import NoPermissionError
 from redislab.attached.addresses import Access
 from redislab.attached.directory import UNKNOWN, Endpoint, Node
 from redislab.attached.recognizing import Kind, own_id
-from redislab.attached.world import OutsideWorld
+from redislab.attached.world import ExternalWorld
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.programs import Server
 
-ANSWER_SECONDS = 2.0
+PROBE_TIMEOUT_SECONDS = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class Identity:
 
 
 @dataclass(frozen=True, slots=True)
-class Failure:
+class ProbeFailure:
     """The reason why an endpoint cannot be used.
 
     Attributes:
@@ -84,11 +84,11 @@ class Failure:
 class Prober:
     """Sends the lab's discovery queries, over one connection per endpoint and login."""
 
-    def __init__(self, world: OutsideWorld) -> None:
+    def __init__(self, world: ExternalWorld) -> None:
         self._world = world
         self._clients: dict[tuple[Endpoint | Node, Access], redis.asyncio.Redis] = {}
 
-    async def identify(self, endpoint: Endpoint, access: Access) -> Identity | Failure:
+    async def identify(self, endpoint: Endpoint, access: Access) -> Identity | ProbeFailure:
         """Identify the server at an endpoint."""
         asked_at = time.time()
         try:
@@ -105,12 +105,12 @@ class Prober:
                     return Identity(endpoint, "sentinel", str(sentinel_id), info, asked_at)
         except (redis.RedisError, OSError) as failure:
             is_denied = isinstance(failure, redis.AuthenticationError | NoPermissionError)
-            return Failure(f"{endpoint} {_explain(failure, access)}", is_denied)
+            return ProbeFailure(f"{endpoint} {_explain(failure, access)}", is_denied)
         if mode == "sentinel":
             return Identity(endpoint, "sentinel", "", info, asked_at)
         return Identity(endpoint, "servers", str(info.get("run_id", "")), info, asked_at)
 
-    async def introduce(self, endpoint: Endpoint) -> Identity | Failure:
+    async def identify_given(self, endpoint: Endpoint) -> Identity | ProbeFailure:
         """Identify a user-supplied endpoint, which may be a server or a Sentinel.
 
         Sentinels may need their own login, the servers' login, or none. The login that works is
@@ -139,10 +139,10 @@ class Prober:
         except Exception as failure:
             raise redis.ConnectionError(str(failure)) from failure
 
-    async def hang_up(self, endpoint: Endpoint) -> None:
+    async def disconnect(self, endpoint: Endpoint) -> None:
         """Close the connections to an endpoint."""
-        for (where, _), client in list(self._clients.items()):
-            if where == endpoint:
+        for (target, _), client in list(self._clients.items()):
+            if target == endpoint:
                 with suppress(redis.RedisError, OSError):
                     await client.connection_pool.disconnect(inuse_connections=False)
 
@@ -155,14 +155,14 @@ class Prober:
                 "protocol": 2,
                 "decode_responses": True,
                 "encoding_errors": "replace",
-                "socket_timeout": ANSWER_SECONDS,
-                "socket_connect_timeout": ANSWER_SECONDS,
+                "socket_timeout": PROBE_TIMEOUT_SECONDS,
+                "socket_connect_timeout": PROBE_TIMEOUT_SECONDS,
                 "retry": Retry(NoBackoff(), 0),
             }
-            kind = self._world.connector.asynchronous(access, lambda _: target)
-            client = stock_async_client(kind, endpoint.host, endpoint.port, options)
+            connection_class = self._world.connector.asynchronous(access, lambda _: target)
+            client = stock_async_client(connection_class, endpoint.host, endpoint.port, options)
             self._clients[target, access] = client
-            self._world.keep(client)
+            self._world.register_client(client)
         return client
 
 

@@ -48,26 +48,28 @@ class Evidence:
             return True
         if self.kind == "cluster":  # only the node ID counts, and INFO does not have it
             return False
-        stream = self.info.get("master_replid")
-        if stream and info.get("master_replid") == stream:
+        replication_id = self.info.get("master_replid")
+        if replication_id and info.get("master_replid") == replication_id:
             return True
         return not self.needs_peer and (self._is_restart(info) or self._is_promotion(info))
 
     def _is_restart(self, info: Mapping[str, Any]) -> bool:
         """Detect a restart: the same port, and no overlap with the previous process's uptime."""
-        if any(info.get(it) != self.info.get(it) for it in ("tcp_port", "redis_mode")):
+        if any(info.get(name) != self.info.get(name) for name in ("tcp_port", "redis_mode")):
             return False
         # The uptime is the difference of two times that were both cut to whole seconds.
         fraction = int(info.get("server_time_usec", 0)) % 1_000_000 / 1e6
-        least_age = int(info.get("uptime_in_seconds", 0)) - 1 + fraction
-        return least_age <= time.time() - self.alive_at
+        min_uptime = int(info.get("uptime_in_seconds", 0)) - 1 + fraction
+        return min_uptime <= time.time() - self.alive_at
 
     def _is_promotion(self, info: Mapping[str, Any]) -> bool:
         """Detect a promoted replica. An old copy has the same second ID but split off earlier."""
-        stream = self.info.get("master_replid")
+        replication_id = self.info.get("master_replid")
         split_at = int(info.get("second_repl_offset", -1))
         return (
-            bool(stream) and info.get("master_replid2") == stream and split_at > self.first_offset
+            bool(replication_id)
+            and info.get("master_replid2") == replication_id
+            and split_at > self.first_offset
         )
 
 
@@ -78,7 +80,7 @@ def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
         UnverifiedError: If it is a different server. The node gets a `problem` until it is verified
             again.
     """
-    info = _fields((yield ("INFO",)))
+    info = _parse_info((yield ("INFO",)))
     known = node.evidence
     assert known is not None, "a node without a problem has been verified"
     if known.accepts(info):
@@ -90,11 +92,11 @@ def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
     elif known.kind == "sentinel" and "sentinel_masters" in info:  # noqa: SIM102
         if node.id and (yield ("SENTINEL", "MYID")) == node.id:
             return
-    node.problem = unrelated(node.endpoint)
+    node.problem = unrelated_reason(node.endpoint)
     raise UnverifiedError(f"{node.name} is unreachable: {node.problem}")
 
 
-def refused_check(node: Node, reply: object) -> UnverifiedError:
+def verification_error(node: Node, reply: object) -> UnverifiedError:
     """Return the exception for a server that replies to a `verification` command with an error."""
     return UnverifiedError(f"cannot verify that {node.endpoint} is still {node.name}: {reply}")
 
@@ -105,7 +107,7 @@ def own_id(cluster_nodes: str) -> str:
     return next((row[0] for row in rows if len(row) > 2 and "myself" in row[2].split(",")), "")
 
 
-def unrelated(endpoint: Endpoint) -> str:
+def unrelated_reason(endpoint: Endpoint) -> str:
     """Return the reason for not using an endpoint where another server answers."""
     return f"{endpoint} leads to an unrelated server from here"
 
@@ -115,6 +117,6 @@ def as_text(info: Mapping[str, Any]) -> dict[str, str]:
     return {name: str(value) for name, value in info.items()}
 
 
-def _fields(info: str) -> dict[str, str]:
+def _parse_info(info: str) -> dict[str, str]:
     pairs = (line.partition(":") for line in info.splitlines())
     return {name: value for name, colon, value in pairs if colon}

@@ -45,16 +45,16 @@ def command_word(word: object) -> str:
 def is_plain_read(command: str) -> bool:
     """Whether a command does nothing but read data."""
     name = command.lower().encode(errors="replace")
-    fact = COMMANDS.get(name)
-    if fact is None or "readonly" not in fact.flags or name in _RISKY_READS:
+    spec = COMMANDS.get(name)
+    if spec is None or "readonly" not in spec.flags or name in _RISKY_READS:
         return name == b"ping"
-    return not any(category in fact.categories for category in _RISKY_CATEGORIES)
+    return not any(category in spec.categories for category in _RISKY_CATEGORIES)
 
 
 def is_write(command: str) -> bool:
     """Whether Redis flags a command as one that writes."""
-    fact = COMMANDS.get(command.lower().encode(errors="replace"))
-    return fact is not None and "write" in fact.flags
+    spec = COMMANDS.get(command.lower().encode(errors="replace"))
+    return spec is not None and "write" in spec.flags
 
 
 def heavy_option(options: Mapping[str, Any]) -> str | None:

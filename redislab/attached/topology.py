@@ -50,7 +50,7 @@ def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
     return events + [(node, "left", "") for node in before if node not in now]
 
 
-def with_memory(before: Topology, now: Topology) -> Topology:
+def with_last_known_roles(before: Topology, now: Topology) -> Topology:
     """Return `now`, with the previous role of each node that is silent or no longer listed."""
     members = dict(now)
     for node, old in before.items():

@@ -29,50 +29,50 @@ if TYPE_CHECKING:
         AttachedServer,
     )
 
-LOOK_SECONDS = 0.25
-REST_SHARE = 0.004
+POLL_SECONDS = 0.25
+IDLE_CPU_SHARE = 0.004
 """The fraction of a CPU that sampling may use while nothing changes."""
-BUSY_SHARE = 0.1
+BUSY_CPU_SHARE = 0.1
 """The fraction of a CPU that sampling may use for `BUSY_SECONDS` after a change."""
 BUSY_SECONDS = 20.0
 
 
-def rest_after(cost_s: float, quiet_s: float) -> float:
+def sample_interval(cost_s: float, quiet_s: float) -> float:
     """Return the seconds to wait after a sample.
 
     Args:
         cost_s: The CPU time that the sample took.
         quiet_s: The time since the last change.
     """
-    return cost_s / (BUSY_SHARE if quiet_s < BUSY_SECONDS else REST_SHARE)
+    return cost_s / (BUSY_CPU_SHARE if quiet_s < BUSY_SECONDS else IDLE_CPU_SHARE)
 
 
 def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
     """Sample until the view or its lab is closed, within the CPU budget.
 
     Args:
-        lab: The lab; its `changed` and `is_writing` signal activity.
+        lab: The lab; its `changed` and `is_recording` signal activity.
         sample: Records one frame.
         closed: Set when the view is closed.
     """
     seen, due = lab.changed, 0.0
-    happened = time.monotonic()  # opening the view counts as activity
-    while not closed.wait(LOOK_SECONDS) and not lab.closed:
+    last_activity = time.monotonic()  # opening the view counts as activity
+    while not closed.wait(POLL_SECONDS) and not lab.closed:
         now = time.monotonic()
         if lab.changed != seen:
             seen, due = lab.changed, 0.0
-            happened = now
-        elif lab.is_writing:
-            happened = now
+            last_activity = now
+        elif lab.is_recording:
+            last_activity = now
         if now < due:
             continue
         began = time.thread_time()
         with suppress(Exception):  # the lab was closed meanwhile
             sample()
-        due = now + rest_after(time.thread_time() - began, now - happened)
+        due = now + sample_interval(time.thread_time() - began, now - last_activity)
 
 
-class _Calm(LabView):
+class _SafeControlsView(LabView):
     """A view with only safe buttons, plus, with drills, actions that the servers support."""
 
     def rows(self) -> list[list[Control]]:
@@ -119,26 +119,26 @@ class _SentinelWatch(SentinelWatch):
         super().sample()
 
 
-class AttachedClusterView(_Calm, ClusterView):
+class AttachedClusterView(_SafeControlsView, ClusterView):
     """A view of an attached cluster's slot map and nodes."""
 
 
-class AttachedSentinelView(_Calm, SentinelView):
+class AttachedSentinelView(_SafeControlsView, SentinelView):
     """A view of attached servers and Sentinels, with their events on a timeline."""
 
-    watched_by = _SentinelWatch
+    watch_class = _SentinelWatch
 
 
-class AttachedTopologyView(_Calm, TopologyView):
+class AttachedTopologyView(_SafeControlsView, TopologyView):
     """A view of the replication topology and lag of attached servers."""
 
-    watched_by = _ReplicasWatch
+    watch_class = _ReplicasWatch
 
 
-class AttachedBacklogView(_Calm, BacklogView):
+class AttachedBacklogView(_SafeControlsView, BacklogView):
     """A view of the replication backlog as a ring, with each server's offset."""
 
-    watched_by = _ReplicasWatch
+    watch_class = _ReplicasWatch
 
 
 class AttachedServerView(ServerView):

@@ -20,16 +20,16 @@ from redislab.attached.directory import Endpoint, Node
 from redislab.attached.finding import (
     ClusterFinder,
     Finder,
-    Probed,
+    ProbeResult,
     ReplicationFinder,
     SentinelFinder,
 )
-from redislab.attached.probing import Failure, Identity, Prober
+from redislab.attached.probing import Identity, ProbeFailure, Prober
 from redislab.attached.topology import Member, Topology, changes
-from redislab.attached.world import OutsideWorld
+from redislab.attached.world import ExternalWorld
 
-LOOK_SECONDS = 1.0
-SENTINEL_RIGHTS = (
+POLL_SECONDS = 1.0
+SENTINEL_PERMISSIONS = (
     "+ping +info +sentinel|masters +sentinel|master +sentinel|slaves +sentinel|sentinels"
     " +sentinel|myid +psubscribe &*"
 )
@@ -51,7 +51,7 @@ class Watcher:
 
     finder: Finder
 
-    def __init__(self, world: OutsideWorld) -> None:
+    def __init__(self, world: ExternalWorld) -> None:
         self.world = world
         self.topology: Topology = {}
         self.changed = 0
@@ -60,7 +60,7 @@ class Watcher:
         self.unreachable: dict[str, str] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
-    async def begin(self, endpoints: Sequence[Endpoint], service: str, *, follow: bool) -> None:
+    async def start(self, endpoints: Sequence[Endpoint], service: str, *, follow: bool) -> None:
         """Discover all nodes, and start polling.
 
         Raises:
@@ -68,37 +68,41 @@ class Watcher:
             LookupError: If the Sentinels monitor no such master, or the servers are unrelated.
             AddressError: If the database does not exist on the servers.
         """
-        given = await self._introduce(endpoints)
+        given = await self._identify_given(endpoints)
         kinds = {each.kind for each in given.values() if isinstance(each, Identity)}
         kind = next(
-            it for it in (SentinelFinder, ClusterFinder, ReplicationFinder) if it.kind in kinds
+            item
+            for item in (SentinelFinder, ClusterFinder, ReplicationFinder)
+            if item.kind in kinds
         )
         finder = self.finder = kind(self.world, self._prober, given, follow=follow)
         if isinstance(finder, SentinelFinder):
             finder.service = service
         try:
-            topology = await finder.look()
+            topology = await finder.discover()
         except NoPermissionError as failure:
             raise ConnectionError(
-                f"the Sentinels deny access to this user ({failure}): it needs {SENTINEL_RIGHTS}"
+                f"the Sentinels deny access to this user ({failure}): it needs {SENTINEL_PERMISSIONS}"
             ) from None
         except redis.RedisError as failure:
             raise ConnectionError(f"cannot list the servers: {failure}") from None
         await self._check_login(next(iter(topology)), follow=follow)
         await self._check_database(topology)
-        self._take(topology)
-        self._start(self._keep_looking())
+        self._apply_topology(topology)
+        self._spawn(self._poll_forever())
 
     def member(self, name: str) -> Member:
         """Return a node's role as of the last poll."""
         return self.topology.get(self.world.members.named(name), Member(trouble="silent"))
 
-    async def _introduce(self, endpoints: Sequence[Endpoint]) -> dict[Endpoint, Probed]:
-        found = await asyncio.gather(*map(self._prober.introduce, endpoints))
+    async def _identify_given(self, endpoints: Sequence[Endpoint]) -> dict[Endpoint, ProbeResult]:
+        found = await asyncio.gather(*map(self._prober.identify_given, endpoints))
         given = dict(zip(endpoints, found, strict=True))
-        reached = {(at.name, at.port) for at, it in given.items() if isinstance(it, Identity)}
+        reached = {(at.name, at.port) for at, item in given.items() if isinstance(item, Identity)}
         if not reached:
-            raise ConnectionError("; ".join(it.reason for it in found if isinstance(it, Failure)))
+            raise ConnectionError(
+                "; ".join(item.reason for item in found if isinstance(item, ProbeFailure))
+            )
         # A server need not listen on every IP address of its name.
         return {
             at: each
@@ -110,7 +114,7 @@ class Watcher:
         """Fail now, and not at every later call, if only the Sentinels accept the login."""
         if master.problem and self.finder.kind == "sentinel" and follow:
             found = await self._prober.identify(master.endpoint, self.world.access)
-            if isinstance(found, Failure) and found.is_denied:
+            if isinstance(found, ProbeFailure) and found.is_denied:
                 raise ConnectionError(
                     f"the Sentinels answer, but {found.reason}; the Sentinels' own password"
                     " goes into sentinel_password="
@@ -119,7 +123,7 @@ class Watcher:
     async def _check_database(self, topology: Topology) -> None:
         """Fail now if the first server that can be reached does not have the database."""
         access = self.world.access
-        node = next((it for it in topology if not it.problem and not it.is_sentinel), None)
+        node = next((item for item in topology if not item.problem and not item.is_sentinel), None)
         if node is None or not access.db:
             return
         missing = f"{node.endpoint} has no such database"
@@ -133,7 +137,7 @@ class Watcher:
         except (redis.RedisError, OSError):
             return  # it is down, which is still worth monitoring
 
-    def _take(self, now: Topology) -> None:
+    def _apply_topology(self, now: Topology) -> None:
         """Name new nodes, and record the changes since the last poll."""
         world = self.world
         for node in now:
@@ -142,9 +146,9 @@ class Watcher:
                 kind = "sentinel" if node.is_sentinel else "redis"
                 count = sum(each.name.startswith(kind) for each in world.members.nodes)
                 node.name = f"{kind}-{count + 1}"
-            world.show(node)
+            world.register_node(node)
             if is_new and node.is_sentinel:
-                self._start(self._keep_listening(node))
+                self._spawn(self._listen_forever(node))
         events = [(node.name, *rest) for node, *rest in changes(self.topology, now)]
         unreachable = self.finder.unreachable
         events += [
@@ -157,25 +161,25 @@ class Watcher:
         self.changed += bool(events)
         self.topology, self.unreachable = now, unreachable
 
-    async def _keep_looking(self) -> None:
+    async def _poll_forever(self) -> None:
         is_silent = False
         while True:
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
             try:
-                now = await self.finder.look()
+                now = await self.finder.discover()
             except (redis.RedisError, OSError, LookupError, ValueError) as failure:
                 if not is_silent:
                     self.world.journal.event("", "silent", str(failure))
                     self.changed += 1
                 is_silent = True
-                self._take(self.topology)  # another server may have taken over an address
+                self._apply_topology(self.topology)  # another server may have taken over an address
                 continue
             if is_silent:
                 self.world.journal.event("", "back", "servers answer again")
             is_silent = False
-            self._take(now)
+            self._apply_topology(now)
 
-    async def _keep_listening(self, node: Node) -> None:
+    async def _listen_forever(self, node: Node) -> None:
         is_reported = False
         while True:
             # redis-py may raise any exception when a connection breaks.
@@ -187,7 +191,7 @@ class Watcher:
                         detail = "its events need the rights +psubscribe &*"
                         self.world.journal.event(node.name, "forbidden", detail)
                     is_reported = True
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
 
     async def _listen(self, node: Node) -> None:
         finder = self.finder
@@ -201,7 +205,7 @@ class Watcher:
                 if message is None:
                     continue
                 kind, detail = message["channel"], message["data"]
-                about = master_in(kind, detail)
+                about = master_name_in_event(kind, detail)
                 if about not in {None, finder.service}:
                     continue
                 if about is not None and detail.startswith("master "):
@@ -213,14 +217,14 @@ class Watcher:
                     self.votes[node.name] = leader, int(epoch)
                 if kind == "+set":  # older Sentinels publish the new password
                     detail = "".join(detail.partition(" auth-pass")[:2])
-                self.world.hear(node.name, f"{kind} {detail}")
+                self.world.record_event(node.name, f"{kind} {detail}")
                 self.changed += 1
 
-    def _start(self, work: Coroutine[Any, Any, None]) -> None:
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
         self._tasks.add(asyncio.get_running_loop().create_task(work))
 
 
-def master_in(kind: str, detail: str) -> str | None:
+def master_name_in_event(kind: str, detail: str) -> str | None:
     """Return the name of the master that a Sentinel's event is about, if it names one."""
     words = detail.split(" ")
     if kind == "+switch-master":

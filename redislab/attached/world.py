@@ -21,8 +21,8 @@ from redislab.worlds.common import stock_async_client, stock_client
 from redislab.worlds.kept import connections_of
 from redislab.worlds.programs import Server
 from redislab.worlds.real import RealNode, RealWorld
-from redislab.worlds.routes import Site
-from redislab.worlds.tasks import end_tasks
+from redislab.worlds.routes import NodeSite
+from redislab.worlds.tasks import cancel_tasks
 
 
 def refuse(*_: Any, **__: Any) -> NoReturn:
@@ -33,33 +33,35 @@ def refuse(*_: Any, **__: Any) -> NoReturn:
     )
 
 
-class OutsideNode(RealNode):
+class ExternalNode(RealNode):
     """A server that the lab did not start.
 
     Attributes:
         published: The events that it has published, as log lines.
     """
 
-    def __init__(self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: Site) -> None:
+    def __init__(
+        self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: NodeSite
+    ) -> None:
         super().__init__(world, spec, handle, site)
         self.state = "running"
-        self.heard: list[LogLine] = []
+        self.published: list[LogLine] = []
 
     launch = pause = resume = reload = refuse
 
-    def end(self) -> None:
+    def kill(self) -> None:
         """Leave the server running when the lab is closed."""
 
     def log(self) -> str:
         """Return the published events as log text."""
-        return "".join(f"{line.text}\n" for line in self.heard)
+        return "".join(f"{line.text}\n" for line in self.published)
 
     def log_lines(self) -> list[LogLine]:
         """Return the published events as log lines."""
-        return list(self.heard)
+        return list(self.published)
 
 
-class OutsideWorld(RealWorld):
+class ExternalWorld(RealWorld):
     """A world of servers that the lab did not start.
 
     Args:
@@ -76,22 +78,22 @@ class OutsideWorld(RealWorld):
         self.sentinel_access = sentinel_access
         self.members = Directory()
 
-    def show(self, node: Node) -> None:
+    def register_node(self, node: Node) -> None:
         """Add a node, or update its address."""
         address = node.endpoint.host, node.endpoint.port
-        handle, site = NodeHandle(node.name, *address), Site(address, address)
-        shown = self._nodes.get(node.name)
-        if shown is None:
+        handle, site = NodeHandle(node.name, *address), NodeSite(address, address)
+        entry = self._nodes.get(node.name)
+        if entry is None:
             spec = NodeSpec(node.name, program="sentinel" if node.is_sentinel else "redis")
-            shown = OutsideNode(self, spec, handle, site)
-            self._nodes = self._nodes | {node.name: shown}  # other threads may be iterating
-        shown.handle, shown.site, shown.server = handle, site, node.server
+            entry = ExternalNode(self, spec, handle, site)
+            self._nodes = self._nodes | {node.name: entry}  # other threads may be iterating
+        entry.handle, entry.site, entry.server = handle, site, node.server
 
-    def hear(self, name: str, text: str) -> None:
+    def record_event(self, name: str, text: str) -> None:
         """Record an event that a Sentinel has published."""
         node = self._nodes[name]
-        assert isinstance(node, OutsideNode), "an attached world has only external nodes"
-        node.heard.append(LogLine(self.now, f"0:X - # {text}"))
+        assert isinstance(node, ExternalNode), "an attached world has only external nodes"
+        node.published.append(LogLine(self.now, f"0:X - # {text}"))
 
     @property
     def server(self) -> Server:
@@ -103,12 +105,12 @@ class OutsideWorld(RealWorld):
         """Disconnect; the servers keep running."""
         if self._background is not None and self._closed_at is None:
             with suppress(RuntimeError, TimeoutError):  # it was closed at the same moment
-                self._background.call(self._hang_up(), timeout=CLOSE_SECONDS_MAX)
+                self._background.call(self._disconnect(), timeout=CLOSE_SECONDS_MAX)
         super().close()
 
-    async def _hang_up(self) -> None:
+    async def _disconnect(self) -> None:
         """Cancel all tasks, then abort their connections; TLS needs extra loop iterations."""
-        await end_tasks(asyncio.all_tasks() - {asyncio.current_task()})
+        await cancel_tasks(asyncio.all_tasks() - {asyncio.current_task()})
         for client in self._clients:
             if not isinstance(client, redis.Redis):
                 for connection in connections_of(client):
@@ -125,41 +127,47 @@ class OutsideWorld(RealWorld):
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
         """Return a blocking client for one node."""
         target = self.members.named(str(node))
-        access, where = self.access_of(target), target.endpoint
-        super().connections(at, options)
-        kind = self.connector.blocking(access, lambda _: target)
-        client = stock_client(kind, where.host, where.port, _complete(options, access))
-        self.keep(client)
+        access, endpoint = self.access_of(target), target.endpoint
+        super().connection_class(at, options)
+        connection_class = self.connector.blocking(access, lambda _: target)
+        client = stock_client(
+            connection_class, endpoint.host, endpoint.port, _add_defaults(options, access)
+        )
+        self.register_client(client)
         return client
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
         """Return an asyncio client for one node."""
         target = self.members.named(str(node))
-        access, where = self.access_of(target), target.endpoint
-        super().async_connections(at, options)
-        kind = self.connector.asynchronous(access, lambda _: target)
-        client = stock_async_client(kind, where.host, where.port, _complete(options, access))
-        self.keep(client)
+        access, endpoint = self.access_of(target), target.endpoint
+        super().async_connection_class(at, options)
+        connection_class = self.connector.asynchronous(access, lambda _: target)
+        client = stock_async_client(
+            connection_class, endpoint.host, endpoint.port, _add_defaults(options, access)
+        )
+        self.register_client(client)
         return client
 
-    def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the connection class for Sentinel and cluster clients."""
-        super().connections(at, options)
-        _complete(options, self.access)
+        super().connection_class(at, options)
+        _add_defaults(options, self.access)
         return self.connector.blocking(self.access, self.members.route)
 
-    def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for Sentinel and cluster clients."""
-        super().async_connections(at, options)
-        _complete(options, self.access)
+        super().async_connection_class(at, options)
+        _add_defaults(options, self.access)
         return self.connector.asynchronous(self.access, self.members.route)
 
-    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
         """Raise WorldError, since an attached lab starts no nodes."""
         return refuse()
 
 
-def _complete(options: dict[str, Any], access: Access) -> dict[str, Any]:
+def _add_defaults(options: dict[str, Any], access: Access) -> dict[str, Any]:
     """Add the defaults of a client to its options."""
     is_secure = access.tls is not None
     if options.pop("ssl", is_secure) != is_secure or any(n.startswith("ssl_") for n in options):

@@ -27,7 +27,7 @@ from redislab.benchmark.settings import (
     Tls,
     settings_for,
 )
-from redislab.benchmark.virtual import coroutine
+from redislab.benchmark.virtual import run_async
 from redislab.benchmark.workload import TESTS, Workload
 
 if TYPE_CHECKING:
@@ -47,9 +47,9 @@ __all__ = [
     "Tls",
     "Window",
     "Workload",
-    "coroutine",
     "main",
     "run",
+    "run_async",
     "settings_for",
 ]
 

@@ -17,14 +17,14 @@ from time import perf_counter_ns
 from redislab.benchmark.connection import (
     NOT_READY,
     connect,
+    connect_error_message,
     receiver,
-    refusal,
 )
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.poller import IN, OUT, Poller
 from redislab.benchmark.replies import ReplyMatcher
 from redislab.benchmark.results import Result, Window
-from redislab.benchmark.settings import ConnectError, Node, ReplyError, Settings, kind_of
+from redislab.benchmark.settings import ConnectError, Node, ReplyError, Settings, error_kind
 from redislab.benchmark.workload import RequestMaker, new_random
 
 SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
@@ -33,7 +33,7 @@ RECONNECT_DELAY = SECOND // 20
 RECONNECT_TIMEOUT_S = 0.5
 REFRESH_INTERVAL = SECOND // 2
 WINDOW_DIGITS = 2
-MOVED = ("MOVED", "ASK", "CLUSTERDOWN")
+TOPOLOGY_ERRORS = ("MOVED", "ASK", "CLUSTERDOWN")
 
 # Cluster mode: called with the error from a node that has lost a slot; returns the current masters.
 Refresh = Callable[[str], tuple[Node, ...]]
@@ -72,9 +72,9 @@ class Client:
         self.due: list[int] = []  # open loop: the due time of each request in the batch
         self.unsent = b""
         self.connecting = False
-        self.use(sock)
+        self.set_socket(sock)
 
-    def use(self, sock: socket.socket) -> None:
+    def set_socket(self, sock: socket.socket) -> None:
         """Switch to a new socket."""
         self.sock = sock
         self.send = sock.send
@@ -181,10 +181,10 @@ class LoadLoop(ABC):
             client.unsent = request[sent:]
             self._poller.modify(client.sock.fileno(), IN | OUT)
 
-    def _not_read(self, client: Client, error: OSError | None) -> None:
+    def _handle_failed_read(self, client: Client, error: OSError | None) -> None:
         """Handle a read without data: the socket is writable, or lost (None means EOF)."""
         if not isinstance(error, NOT_READY):
-            self._lose(client, error)
+            self._handle_disconnect(client, error)
             return
         rest, client.unsent = client.unsent, b""
         if client.connecting:
@@ -194,45 +194,45 @@ class LoadLoop(ABC):
             self._poller.modify(client.sock.fileno(), IN)
             self._send(client, rest)
 
-    def _lose(self, client: Client, error: OSError | None) -> None:
+    def _handle_disconnect(self, client: Client, error: OSError | None) -> None:
         """End the run on a broken connection, or count an error and schedule a reconnect."""
         refused = isinstance(error, ConnectionRefusedError | TimeoutError)
         if self.settings.stop_on_error or not self.settings.reconnect:
             if refused and error is not None:
-                raise ConnectError(refusal(self.settings, client.node, error))
+                raise ConnectError(connect_error_message(self.settings, client.node, error))
             reason = "Server closed the connection" if error is None else error.strerror
             raise ConnectError(f"Error: {reason}")
         self._count_error("connection refused" if refused else "connection lost")
-        self._give_up(client)
+        self._close_and_retry(client)
 
-    def _give_up(self, client: Client) -> None:
+    def _close_and_retry(self, client: Client) -> None:
         """Close a connection, and schedule it for `_reconnect_due`."""
-        self._forfeit(client)
+        self._abandon_requests(client)
         self._drop(client)
         self._retry_later(client)
 
     @abstractmethod
-    def _forfeit(self, client: Client) -> None:
+    def _abandon_requests(self, client: Client) -> None:
         """Account for a client's requests that will never be answered."""
 
     def _retry_later(self, client: Client) -> None:
         client.unsent = b""
         client.start = 0
         client.connecting = False
-        again = perf_counter_ns() + RECONNECT_DELAY
-        heapq.heappush(self._lost_clients, (again, client.index, client))
+        retry_at = perf_counter_ns() + RECONNECT_DELAY
+        heapq.heappush(self._lost_clients, (retry_at, client.index, client))
 
-    def _reopened(self, now: int) -> Iterator[Client]:
+    def _reconnect_due(self, now: int) -> Iterator[Client]:
         """Reconnect the lost clients that are due, and yield those that succeed."""
         while self._lost_clients and self._lost_clients[0][0] <= now:
             client = heapq.heappop(self._lost_clients)[2]
             try:
-                client.use(connect(self.settings, client.node, RECONNECT_TIMEOUT_S))
+                client.set_socket(connect(self.settings, client.node, RECONNECT_TIMEOUT_S))
             except ConnectError:
                 self._count_error("connection refused")
                 self._retry_later(client)
             except ReplyError as error:
-                self._count_error(kind_of(str(error).removeprefix("Error from server: ")))
+                self._count_error(error_kind(str(error).removeprefix("Error from server: ")))
                 self._retry_later(client)
             else:
                 self._register(client)
@@ -241,11 +241,11 @@ class LoadLoop(ABC):
     # -- errors -----------------------------------------------------------------------------------
 
     def _on_error_reply(self, text: str) -> None:
-        if self._refresh is not None and text.startswith(MOVED):
+        if self._refresh is not None and text.startswith(TOPOLOGY_ERRORS):
             self._topology_error = text
         elif self.settings.stop_on_error:
             raise ReplyError(f"Error from server: {text}")
-        self._count_error(kind_of(text))
+        self._count_error(error_kind(text))
 
     def _count_error(self, kind: str) -> None:
         self._window_errors[kind] = self._window_errors.get(kind, 0) + 1
@@ -264,7 +264,7 @@ class LoadLoop(ABC):
             node = by_address.get((client.node.host, client.node.port))
             if node is None:  # it is no longer a master, or has no slots
                 node = nodes[client.index % len(nodes)]
-                self._give_up(client)
+                self._close_and_retry(client)
             client.node, client.maker = node, self._maker(node)
 
     # -- windows and the result -------------------------------------------------------------------

@@ -10,7 +10,7 @@ from binascii import crc_hqx
 from functools import cache
 from itertools import product
 
-from redislab.benchmark.connection import ask
+from redislab.benchmark.connection import query
 from redislab.benchmark.settings import BenchmarkError, Node, Settings
 
 SLOTS = 16384
@@ -18,14 +18,14 @@ TAG_LENGTH = 3
 _LETTERS = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 
-def masters(settings: Settings, node: Node) -> tuple[Node, ...]:
+def fetch_masters(settings: Settings, node: Node) -> tuple[Node, ...]:
     """Return the masters that serve slots, according to one node's CLUSTER NODES.
 
     Raises:
         ConnectError: If the node is unreachable.
         BenchmarkError: If it is not a cluster node.
     """
-    reply = ask(settings, node, [b"CLUSTER", b"NODES"])[0]
+    reply = query(settings, node, [b"CLUSTER", b"NODES"])[0]
     text = (reply.text or b"").decode()
     if reply.is_error:
         raise BenchmarkError(

@@ -10,15 +10,15 @@ import selectors
 import sys
 from collections.abc import Callable, Iterator, Sequence
 
-from redislab.benchmark.cluster import masters
-from redislab.benchmark.connection import ask, connect
+from redislab.benchmark.cluster import fetch_masters
+from redislab.benchmark.connection import connect, query
 from redislab.benchmark.generator import generate
 from redislab.benchmark.options import HELP, Options, UsageError, parse
 from redislab.benchmark.process import Benchmark
 from redislab.benchmark.report import (
     CSV_HEADER_7,
-    Context,
-    LiveLine,
+    ProgressLine,
+    ReportContext,
     ServerConfig,
     csv_4,
     csv_7,
@@ -28,7 +28,13 @@ from redislab.benchmark.report import (
     report_7,
 )
 from redislab.benchmark.results import Result, Window
-from redislab.benchmark.settings import BenchmarkError, HungUpError, Node, ReplyError, Settings
+from redislab.benchmark.settings import (
+    BenchmarkError,
+    ConnectionClosedError,
+    Node,
+    ReplyError,
+    Settings,
+)
 from redislab.benchmark.workload import Payloads, Workload, default_tests
 
 INTERRUPTED = 130
@@ -60,15 +66,15 @@ def main(argv: list[str]) -> int:
     return 0
 
 
-def virtual(
-    words: Sequence[str], config: ServerConfig | None, make: Callable[[Settings], Result]
+def run_virtual(
+    words: Sequence[str], config: ServerConfig | None, runner: Callable[[Settings], Result]
 ) -> str:
     """Return the command's output when `runner` performs the runs, as in simulated time.
 
     Args:
         words: The command-line arguments.
         config: The server's configuration, or None if it is unavailable.
-        make: Runs a benchmark with the given settings.
+        runner: Runs a benchmark with the given settings.
 
     Raises:
         UsageError: If an option needs real processes or sockets.
@@ -82,11 +88,11 @@ def virtual(
         "--cluster": options.cluster,
         "--threads": options.processes,
     }
-    for name, asked in refused.items():
-        if asked:
+    for name, is_set in refused.items():
+        if is_set:
             raise UsageError(f"{name}: not in simulated time, where there are no processes")
-    printed = [f"WARNING: {options.no_tests}"] if options.no_tests else []
-    _Command(options, printed.append, make).test(Context((config,)))
+    printed = [f"WARNING: {options.unknown_tests_warning}"] if options.unknown_tests_warning else []
+    _Command(options, printed.append, runner).run_tests(ReportContext((config,)))
     return "\n".join([*printed, ""])
 
 
@@ -96,51 +102,51 @@ class _Command:
     def __init__(
         self,
         options: Options,
-        say: Callable[[str], None],
-        make: Callable[[Settings], Result] | None = None,
+        output: Callable[[str], None],
+        runner: Callable[[Settings], Result] | None = None,
     ) -> None:
         self.options = options
-        self._say = say
-        self._make = make
+        self._output = output
+        self._runner = runner
         self._nodes: tuple[Node, ...] = ()
-        self._last: bytes | None = None  # the last argument, from stdin
+        self._stdin_argument: bytes | None = None  # the last argument, from stdin
         self._live = sys.stderr.isatty() and not options.csv
 
     def run(self) -> None:
         """Fetch the server's configuration, then run the tests."""
         options = self.options
-        context = self._cluster() if options.cluster else self._single()
-        for warning in (*options.warnings, *filter(None, [options.no_tests])):
+        context = self._cluster_context() if options.cluster else self._standalone_context()
+        for warning in (*options.warnings, *filter(None, [options.unknown_tests_warning])):
             _warn(f"WARNING: {warning}")
         if options.idle:
             self._wait_idle()
             return
-        self.test(context)
+        self.run_tests(context)
 
-    def test(self, context: Context) -> None:
+    def run_tests(self, context: ReportContext) -> None:
         """Run each test and print its report."""
         options = self.options
         if options.csv and options.report == "7.0" and not options.json:
-            self._say(CSV_HEADER_7)
+            self._output(CSV_HEADER_7)
         payloads = Payloads()
         while True:
             for workload in self._workloads(payloads):
                 self._show(self._measure(workload, context.processes), context)
             if not options.command and not options.csv and not options.json:
-                self._say("")
+                self._output("")
             if not options.loop:
                 break
 
-    def _single(self) -> Context:
+    def _standalone_context(self) -> ReportContext:
         settings = self._settings(Workload("", b"", 0))
         config = self._config(settings, settings.targets[0])
         if config is None:
             _warn("WARNING: Could not fetch server CONFIG")
-        return Context((config,), processes=self.options.processes)
+        return ReportContext((config,), processes=self.options.processes)
 
-    def _cluster(self) -> Context:
+    def _cluster_context(self) -> ReportContext:
         settings = self._settings(Workload("", b"", 0))
-        self._nodes = masters(settings, settings.targets[0])
+        self._nodes = fetch_masters(settings, settings.targets[0])
         if len(self._nodes) <= 1:
             raise BenchmarkError(f"Invalid cluster: {len(self._nodes)} node(s).")
         configs = []
@@ -152,15 +158,15 @@ class _Command:
                 _warn(f"WARNING: Could not fetch node CONFIG {node.host}:{node.port}")
         _print("")
         processes = self.options.processes or len(self._nodes)
-        return Context(tuple(configs), cluster=True, processes=processes)
+        return ReportContext(tuple(configs), cluster=True, processes=processes)
 
     @staticmethod
     def _config(settings: Settings, node: Node) -> ServerConfig | None:
-        questions = [[b"CONFIG", b"GET", name] for name in (b"save", b"appendonly")]
+        commands = [[b"CONFIG", b"GET", name] for name in (b"save", b"appendonly")]
         values = []
         try:
-            replies = ask(settings, node, *questions)
-        except HungUpError:
+            replies = query(settings, node, *commands)
+        except ConnectionClosedError:
             return None
         for reply in replies:
             if reply.is_error or len(reply.items or ()) < 2:
@@ -174,9 +180,9 @@ class _Command:
     def _workloads(self, payloads: Payloads) -> Iterator[Workload]:
         options = self.options
         if options.command:
-            if options.stdin and self._last is None:
-                self._last = sys.stdin.buffer.read()
-            yield Workload.command(options.command, self._last)
+            if options.stdin and self._stdin_argument is None:
+                self._stdin_argument = sys.stdin.buffer.read()
+            yield Workload.command(options.command, self._stdin_argument)
         else:
             yield from default_tests(
                 options.tests,
@@ -187,9 +193,9 @@ class _Command:
 
     def _measure(self, workload: Workload, processes: int) -> Result:
         settings = self._settings(workload)
-        if self._make is not None:
-            return self._make(settings)
-        line = LiveLine(workload.title, settings.requests, settings.duration_s)
+        if self._runner is not None:
+            return self._runner(settings)
+        line = ProgressLine(workload.title, settings.requests, settings.duration_s)
 
         def show(window: Window) -> None:
             if self._live:
@@ -208,17 +214,17 @@ class _Command:
                 sys.stderr.write(line.clear())
                 sys.stderr.flush()
 
-    def _show(self, result: Result, context: Context) -> None:
+    def _show(self, result: Result, context: ReportContext) -> None:
         options = self.options
         old = options.report == "4.0"
         if options.json:
-            self._say(result.to_json())
+            self._output(result.to_json())
         elif options.csv:
-            self._say(csv_4(result) if old else csv_7(result))
+            self._output(csv_4(result) if old else csv_7(result))
         elif options.quiet:
-            self._say(quiet_4(result) if old else quiet_7(result))
+            self._output(quiet_4(result) if old else quiet_7(result))
         else:
-            self._say(report_4(result, context) if old else report_7(result, context))
+            self._output(report_4(result, context) if old else report_7(result, context))
 
     def _wait_idle(self) -> None:
         """Open idle connections, and wait until all are closed or the user interrupts."""

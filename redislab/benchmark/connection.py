@@ -17,13 +17,13 @@ from typing import Any
 from redislab.benchmark.replies import new_parser
 from redislab.benchmark.settings import (
     ConnectError,
-    HungUpError,
+    ConnectionClosedError,
     Node,
     ReplyError,
     Settings,
     Tls,
     auth_words,
-    prefix,
+    build_handshake,
 )
 from redislab.benchmark.workload import encode
 from redislab.wire.replies import Reply, ReplyParser
@@ -43,13 +43,13 @@ def connect(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S
         ReplyError: If the server rejects a handshake command.
     """
     sock = _open(settings, node, timeout_s)
-    hello = prefix(settings)
+    hello = build_handshake(settings)
     if hello.replies:
-        parse, wanted = new_parser(), hello.replies
+        parse, remaining = new_parser(), hello.replies
         sock.sendall(hello.data)
-        while wanted:
+        while remaining:
             for error in parse(_receive(sock)):
-                wanted -= 1
+                remaining -= 1
                 if error is not None:
                     sock.close()
                     raise ReplyError(f"Error from server: {error}")
@@ -68,7 +68,7 @@ def begin_connect(settings: Settings, node: Node) -> socket.socket:
         sock.setblocking(False)
         return sock
     try:
-        if _is_local(settings):
+        if _uses_unix_socket(settings):
             sock = _unix_socket()
             address: Any = settings.unix_socket
         else:
@@ -78,45 +78,49 @@ def begin_connect(settings: Settings, node: Node) -> socket.socket:
         sock.setblocking(False)
         code = sock.connect_ex(address)
     except OSError as error:
-        raise ConnectError(refusal(settings, node, error)) from None
+        raise ConnectError(connect_error_message(settings, node, error)) from None
     if code not in {0, errno.EINPROGRESS, errno.EAGAIN, errno.EWOULDBLOCK}:
         sock.close()
-        raise ConnectError(refusal(settings, node, OSError(code, os.strerror(code))))
+        raise ConnectError(connect_error_message(settings, node, OSError(code, os.strerror(code))))
     return sock
 
 
-def ask(settings: Settings, node: Node, *commands: list[bytes]) -> list[Reply]:
+def query(settings: Settings, node: Node, *commands: list[bytes]) -> list[Reply]:
     """Send commands before the run, on a separate connection whose only setup is AUTH.
 
     Raises:
         ConnectError: If the connection fails; `ConnectionClosedError` if the server closes it.
         ReplyError: If AUTH fails, or the server requires it.
     """
-    questions = list(commands)
+    requests = list(commands)
     if settings.password is not None:
-        questions.insert(0, auth_words(settings))
+        requests.insert(0, auth_words(settings))
     parser = ReplyParser()
     replies: list[Reply] = []
     with _open(settings, node) as sock:
-        sock.sendall(b"".join(map(encode, questions)))
-        while len(replies) < len(questions):
+        sock.sendall(b"".join(map(encode, requests)))
+        while len(replies) < len(requests):
             replies += parser.feed(_receive(sock))
     refused = [reply for reply in replies if reply.is_error and _is_auth_error(reply)]
     if refused or (settings.password is not None and replies[0].is_error):
         text = (refused or replies)[0].text or b""
-        place = settings.unix_socket or f"{node.host}:{node.port}"
-        raise ReplyError(f"Node {place} replied with error:\n{text.decode('utf-8', 'replace')}")
-    return replies[len(questions) - len(commands) :]
+        address_text = settings.unix_socket or f"{node.host}:{node.port}"
+        raise ReplyError(
+            f"Node {address_text} replied with error:\n{text.decode('utf-8', 'replace')}"
+        )
+    return replies[len(requests) - len(commands) :]
 
 
-def refusal(settings: Settings, node: Node, error: OSError) -> str:
+def connect_error_message(settings: Settings, node: Node, error: OSError) -> str:
     """Return the message that names the unreachable server and the reason."""
-    place = settings.unix_socket if _is_local(settings) else f"{node.host}:{node.port}"
+    address_text = (
+        settings.unix_socket if _uses_unix_socket(settings) else f"{node.host}:{node.port}"
+    )
     if isinstance(error, TimeoutError):
         reason = "Connection timed out"
     else:
         reason = error.strerror or str(error)
-    return f"Could not connect to Redis at {place}: {reason}"
+    return f"Could not connect to Redis at {address_text}: {reason}"
 
 
 def receiver(sock: socket.socket) -> Callable[[int], bytes]:
@@ -133,7 +137,7 @@ def receiver(sock: socket.socket) -> Callable[[int], bytes]:
     return receive
 
 
-def _is_local(settings: Settings) -> bool:
+def _uses_unix_socket(settings: Settings) -> bool:
     return settings.unix_socket is not None and not settings.nodes
 
 
@@ -149,7 +153,7 @@ def _unix_socket() -> socket.socket:
 
 def _open(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S) -> socket.socket:
     try:
-        if _is_local(settings):
+        if _uses_unix_socket(settings):
             sock = _unix_socket()
             sock.settimeout(timeout_s)
             sock.connect(settings.unix_socket or "")
@@ -157,7 +161,7 @@ def _open(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S) 
             sock = socket.create_connection((node.host, node.port), timeout_s)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     except OSError as error:
-        raise ConnectError(refusal(settings, node, error)) from None
+        raise ConnectError(connect_error_message(settings, node, error)) from None
     return sock if settings.tls is None else _secure(sock, settings.tls)
 
 
@@ -198,7 +202,7 @@ def _receive(sock: socket.socket) -> bytes:
     try:
         data = sock.recv(RECEIVE_BYTES)
     except OSError as error:
-        raise HungUpError(f"Error: {error.strerror or error}") from None
+        raise ConnectionClosedError(f"Error: {error.strerror or error}") from None
     if not data:
-        raise HungUpError("Error: Server closed the connection")
+        raise ConnectionClosedError("Error: Server closed the connection")
     return data

@@ -25,7 +25,7 @@ from redislab.benchmark.connection import RECEIVE_BYTES, begin_connect
 from redislab.benchmark.poller import IN, OUT
 from redislab.benchmark.replies import DIGITS
 from redislab.benchmark.results import Result, Window
-from redislab.benchmark.settings import ConnectError, Settings, prefix
+from redislab.benchmark.settings import ConnectError, Settings, build_handshake
 
 SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
 NEVER = 1 << 62
@@ -67,10 +67,10 @@ class _ClosedLoop(LoadLoop):
     def _loop(self) -> None:
         settings, clients, counts = self.settings, self._clients, self._counts
         batch, clock, poll = settings.pipeline, perf_counter_ns, self._poller.poll
-        wanted = self._left = settings.requests or NEVER
+        target = self._left = settings.requests or NEVER
         deadline = self._deadline()
         # Without keepalive, every batch includes the handshake.
-        hello = 0 if settings.keepalive else prefix(settings).replies
+        hello = 0 if settings.keepalive else build_handshake(settings).replies
         matcher = self._matcher_for(batch + hello)
         # EOF reads as b"", which must not match the expected reply.
         expected, skeleton, partial = (
@@ -80,8 +80,8 @@ class _ClosedLoop(LoadLoop):
         )
         for client in list(clients.values()):
             client.matcher = matcher
-            self._next(client)
-        while self._finished < wanted and not self._stopping:
+            self._send_next_batch(client)
+        while self._finished < target and not self._stopping:
             now = clock()
             for descriptor, _ in poll((min(self._window_end, deadline) - now) / SECOND):
                 now = clock()
@@ -92,14 +92,14 @@ class _ClosedLoop(LoadLoop):
                 try:
                     data = client.receive(RECEIVE_BYTES)
                 except OSError as error:
-                    self._not_read(client, error)
+                    self._handle_failed_read(client, error)
                     continue
                 if (
                     data == expected or (skeleton and data.translate(None, DIGITS) == skeleton)
                 ) and descriptor not in partial:
                     pass  # the same as the last batch, which is the common case
                 elif not data:
-                    self._not_read(client, None)
+                    self._handle_failed_read(client, None)
                     continue
                 elif matcher.feed(descriptor, data):
                     expected, skeleton = matcher.expected or _NOTHING, matcher.skeleton
@@ -107,17 +107,17 @@ class _ClosedLoop(LoadLoop):
                     continue
                 counts[(now - client.start) // 1000] += batch
                 self._finished += batch
-                self._next(client)
+                self._send_next_batch(client)
             if now >= self._window_end:
                 self._end_window(now)
             if now >= deadline:
                 break
             if self._topology_error or self._lost_clients:
                 self._follow_topology(now)
-                for client in self._reopened(now):
-                    self._next(client)
+                for client in self._reconnect_due(now):
+                    self._send_next_batch(client)
 
-    def _next(self, client: Client) -> None:
+    def _send_next_batch(self, client: Client) -> None:
         """Send the next batch, if there is one left."""
         if self._left <= 0:
             client.start = 0
@@ -129,26 +129,26 @@ class _ClosedLoop(LoadLoop):
             client.start = perf_counter_ns()
             self._send(client, request)
         else:
-            self._send_anew(client, request)
+            self._send_on_new_connection(client, request)
 
-    def _send_anew(self, client: Client, request: bytes) -> None:
+    def _send_on_new_connection(self, client: Client, request: bytes) -> None:
         """Send on a new connection; the latency is measured from when it is connected."""
         self._drop(client)
         client.start = perf_counter_ns()
         try:
-            client.use(begin_connect(self.settings, client.node))
+            client.set_socket(begin_connect(self.settings, client.node))
         except ConnectError:
             if self.settings.stop_on_error or not self.settings.reconnect:
                 raise
             self._count_error("connection refused")
-            self._forfeit(client)
+            self._abandon_requests(client)
             self._retry_later(client)
             return
         client.connecting = True
-        client.unsent = prefix(self.settings).data + request
+        client.unsent = build_handshake(self.settings).data + request
         self._register(client, IN | OUT)
 
-    def _forfeit(self, client: Client) -> None:
+    def _abandon_requests(self, client: Client) -> None:
         if client.start:
             self._left += self.settings.pipeline
 
@@ -179,13 +179,13 @@ class _OpenLoop(LoadLoop):
         while True:
             now = clock()
             if now >= deadline or self._stopping:
-                self._close_door()
+                self._stop_arrivals()
             while self._next_due <= now:
                 self._due.append(self._next_due)
                 self._left -= 1
                 self._next_due = self._begin + next(self._arrivals) if self._left else NEVER
             while self._due and self._idle:
-                self._take(self._idle.popleft())
+                self._send_due(self._idle.popleft())
             if self._next_due == NEVER and not self._due and not self._in_flight:
                 break
             if now >= deadline + GRACE or self._stopping:
@@ -198,12 +198,12 @@ class _OpenLoop(LoadLoop):
             if now < deadline:
                 until = min(until, deadline)
             for descriptor, _ in wait((until - now) / SECOND):
-                self._ready(descriptor)
+                self._on_ready(descriptor)
             if self._topology_error or self._lost_clients:
                 self._follow_topology(now)
-                self._idle.extend(self._reopened(now))
+                self._idle.extend(self._reconnect_due(now))
 
-    def _take(self, client: Client) -> None:
+    def _send_due(self, client: Client) -> None:
         """Send the due requests, up to one batch."""
         size = min(self.settings.pipeline, len(self._due))
         client.due = [self._due.popleft() for _ in range(size)]
@@ -212,7 +212,7 @@ class _OpenLoop(LoadLoop):
         self._in_flight += size
         self._send(client, client.maker.batch(size))
 
-    def _ready(self, descriptor: int) -> None:
+    def _on_ready(self, descriptor: int) -> None:
         """Read available data; on a complete batch, record its latencies and free the client."""
         now = perf_counter_ns()
         client = self._clients.get(descriptor)
@@ -222,10 +222,10 @@ class _OpenLoop(LoadLoop):
         try:
             data = client.receive(RECEIVE_BYTES)
         except OSError as error:
-            self._not_read(client, error)
+            self._handle_failed_read(client, error)
             return
         if not data:
-            self._not_read(client, None)
+            self._handle_failed_read(client, None)
         elif client.matcher.feed(descriptor, data):
             for due in client.due:
                 self._counts[(now - due) // 1000] += 1
@@ -235,13 +235,13 @@ class _OpenLoop(LoadLoop):
             client.start = 0
             self._idle.append(client)
 
-    def _close_door(self) -> None:
+    def _stop_arrivals(self) -> None:
         """Stop new arrivals at the deadline, and count unsent requests as unanswered."""
         self._next_due = NEVER
         self._unanswered += len(self._due)
         self._due.clear()
 
-    def _forfeit(self, client: Client) -> None:
+    def _abandon_requests(self, client: Client) -> None:
         self._unanswered += len(client.due)
         self._in_flight -= len(client.due)
         client.due = []

@@ -111,10 +111,10 @@ class Histogram:
         """The mean of the buckets' middles, in µs; 0.0 if there is no value."""
         if not self.counts:
             return 0.0
-        weighed = sum(
+        weighted_sum = sum(
             count * (start + ((1 << self._shift(start)) >> 1)) for start, count in self.counts
         )
-        return weighed / self.total
+        return weighted_sum / self.total
 
     def percentile_us(self, percentile: float) -> int:
         """Return the value at a percentile (0 to 100), in µs.

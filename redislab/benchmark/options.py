@@ -122,7 +122,7 @@ class Options:
     cluster: bool = False
     processes: int = 0
     tests: tuple[str, ...] | None = None
-    no_tests: str = ""  # set if -t names unknown tests
+    unknown_tests_warning: str = ""  # set if -t names unknown tests
     stdin: bool = False
     loop: bool = False
     idle: bool = False
@@ -212,12 +212,12 @@ def _uri(options: Options, text: str) -> None:
     if scheme.lower() not in {"redis", "rediss"}:
         raise UsageError("needs a URI that begins with redis:// or rediss://")
     options.use_tls = options.use_tls or scheme.lower() == "rediss"
-    login, at, place = rest.rpartition("@")
+    login, at, location = rest.rpartition("@")
     if at:
         username, colon, password = login.partition(":")
         options.username = unquote(username) or None if colon else None
         options.password = unquote(password if colon else login)
-    address, _, db = place.partition("/")
+    address, _, db = location.partition("/")
     found = _ADDRESS.fullmatch(address)
     if found is None:
         raise UsageError(f"has no address of the form host:port in {address!r}")
@@ -228,7 +228,7 @@ def _uri(options: Options, text: str) -> None:
         options.db = _integer(0)(db)
 
 
-def _is_tests(words: list[str]) -> bool:
+def _starts_with_test_name(words: list[str]) -> bool:
     return bool(words) and words[0].lower().split(",")[0] in TESTS
 
 
@@ -236,8 +236,10 @@ def _tests(options: Options, text: str) -> None:
     names = [name.strip().lower() for name in text.split(",")]
     unknown = [name for name in names if name and name not in TESTS]
     if unknown:
-        told = ", ".join(repr(name) for name in unknown)
-        options.no_tests = f"Option -t: no test is called {told}; there are {', '.join(TESTS)}."
+        quoted = ", ".join(repr(name) for name in unknown)
+        options.unknown_tests_warning = (
+            f"Option -t: no test is called {quoted}; there are {', '.join(TESTS)}."
+        )
     options.tests = tuple(names)
 
 
@@ -341,13 +343,13 @@ def parse(argv: list[str]) -> Options:
         if name in _FLAGS:
             _FLAGS[name](options)
         elif name not in _WITH_ARGUMENT:
-            raise UsageError(f'Invalid option "{name}"{_meant(name)}')
+            raise UsageError(f'Invalid option "{name}"{_suggestion(name)}')
         elif not words:
             raise UsageError(f"Option {name} needs a value after it")
         else:
             try:
                 text = words.pop(0)
-                while name == "-t" and text.endswith(",") and _is_tests(words):
+                while name == "-t" and text.endswith(",") and _starts_with_test_name(words):
                     text += words.pop(0)  # `-t set, get`
                 _WITH_ARGUMENT[name](options, text)
             except UsageError as error:
@@ -359,7 +361,7 @@ def parse(argv: list[str]) -> Options:
     return options
 
 
-def _meant(name: str) -> str:
+def _suggestion(name: str) -> str:
     """Return a hint with the likely intended spelling of an unknown option, or ""."""
     known = _OTHER_NAMES.get(name.partition("=")[0])
     if known is None and name[:2] in _WITH_ARGUMENT and name[2:]:
@@ -377,7 +379,7 @@ def _check(options: Options) -> None:
         raise UsageError("Option -x needs a command whose last argument it reads")
     if options.command and options.tests is not None:
         options.warnings.append("Option -t is ignored.")
-        options.no_tests = ""
+        options.unknown_tests_warning = ""
     if options.username is not None and options.password is None:
         options.warnings.append("Option --user has no effect without -a, its password.")
     if not options.keepalive and sys.platform == "linux":

@@ -14,7 +14,7 @@ from contextlib import suppress
 _PIECE_BYTES = 1 << 16
 
 
-class Outlet:
+class SelectablePipe:
     """The read end of a pipe, usable with `select` on every platform.
 
     Args:
@@ -27,7 +27,7 @@ class Outlet:
         if os.name == "nt":
             self._socket, far = socket.socketpair()
             # Use a duplicate, since the pipe's owner may close it while the thread is reading.
-            threading.Thread(target=_pass_on, args=(os.dup(descriptor), far), daemon=True).start()
+            threading.Thread(target=_forward, args=(os.dup(descriptor), far), daemon=True).start()
 
     def fileno(self) -> int:
         """Return the file descriptor to wait on."""
@@ -40,7 +40,7 @@ class Outlet:
         return self._socket.recv(size)
 
 
-def _pass_on(descriptor: int, far: socket.socket) -> None:
+def _forward(descriptor: int, far: socket.socket) -> None:
     with far, suppress(OSError):  # the reader has closed its end
         while piece := os.read(descriptor, _PIECE_BYTES):
             far.sendall(piece)

@@ -50,22 +50,22 @@ class _Select:
     """The `select.poll` interface on top of select, for Windows."""
 
     def __init__(self) -> None:
-        self._wanted: dict[int, int] = {}
+        self._events: dict[int, int] = {}
 
     def register(self, descriptor: int, events: int) -> None:
         """Register a socket, or change the events to wait for."""
-        self._wanted[descriptor] = events
+        self._events[descriptor] = events
 
     modify = register
 
     def unregister(self, descriptor: int) -> None:
         """Unregister a socket."""
-        del self._wanted[descriptor]
+        del self._events[descriptor]
 
     def poll(self, milliseconds: float) -> list[tuple[int, int]]:
         """Return the ready (descriptor, events) pairs."""
-        readers = [each for each, events in self._wanted.items() if events & IN]
-        writers = [each for each, events in self._wanted.items() if events & OUT]
+        readers = [each for each, events in self._events.items() if events & IN]
+        writers = [each for each, events in self._events.items() if events & OUT]
         # Windows reports a refused connection in the exception set, not as writable.
         found = select.select(readers, writers, writers, milliseconds / 1000.0)
         ready = dict.fromkeys(found[0], IN)

@@ -24,7 +24,7 @@ from types import TracebackType
 from typing import Any, Self
 
 import redislab
-from redislab.benchmark.pipes import Outlet
+from redislab.benchmark.pipes import SelectablePipe
 from redislab.benchmark.results import Result, Window, merge_results, merge_windows
 from redislab.benchmark.settings import (
     BenchmarkError,
@@ -32,11 +32,11 @@ from redislab.benchmark.settings import (
     ReplyError,
     Settings,
     settings_for,
-    share,
+    split_settings,
 )
 
 STOP_TIMEOUT_S = 10.0
-LOOK_SECONDS = 0.05  # the polling interval if the event loop has no `add_reader`
+POLL_SECONDS = 0.05  # the polling interval if the event loop has no `add_reader`
 _ERRORS = {error.__name__: error for error in (BenchmarkError, ConnectError, ReplyError)}
 
 
@@ -87,10 +87,10 @@ class Benchmark:
         **options: Any,
     ) -> None:
         self.settings = test if isinstance(test, Settings) else settings_for(test, **options)
-        self._parts = share(self.settings, processes)
+        self._parts = split_settings(self.settings, processes)
         self._workers: list[_Worker] = []
         self._windows: list[Window] = []
-        self._handed_out = 0
+        self._yielded = 0
         self._result: Result | None = None
 
     def __enter__(self) -> Self:
@@ -168,32 +168,32 @@ class Benchmark:
         """Yield windows like `stream`, without blocking the running event loop."""
         self.start()
         loop = asyncio.get_running_loop()
-        news = asyncio.Event()
+        has_data = asyncio.Event()
         listening = {worker.output: worker for worker in self._workers}
 
         def readable(descriptor: int) -> None:
             if not listening[descriptor].read():
-                if is_told:
+                if has_reader:
                     loop.remove_reader(descriptor)
                 del listening[descriptor]
-            news.set()
+            has_data.set()
 
-        is_told = True
+        has_reader = True
         try:
             for descriptor in listening:
                 loop.add_reader(descriptor, readable, descriptor)
         except NotImplementedError:  # Windows' default loop has no `add_reader`
-            is_told = False
+            has_reader = False
         try:
             while listening:
-                if not is_told:
-                    await asyncio.sleep(LOOK_SECONDS)
+                if not has_reader:
+                    await asyncio.sleep(POLL_SECONDS)
                     for descriptor in select.select(list(listening), (), (), 0)[0]:
                         readable(descriptor)
-                    if not news.is_set():
+                    if not has_data.is_set():
                         continue
-                await news.wait()
-                news.clear()
+                await has_data.wait()
+                has_data.clear()
                 for window in self._new_windows():
                     yield window
             self._finish()
@@ -203,7 +203,7 @@ class Benchmark:
             self.close()
             raise
         finally:
-            if is_told:
+            if has_reader:
                 for descriptor in listening:
                     loop.remove_reader(descriptor)
 
@@ -223,9 +223,9 @@ class Benchmark:
             if not column or not ready:
                 break
             self._windows.append(merge_windows(column))
-        while self._handed_out < len(self._windows):
-            self._handed_out += 1
-            yield self._windows[self._handed_out - 1]
+        while self._yielded < len(self._windows):
+            self._yielded += 1
+            yield self._windows[self._yielded - 1]
 
     def _raise_error(self) -> None:
         for worker in self._workers:
@@ -261,11 +261,11 @@ class _Worker:
             bufsize=0,
             cwd=root,
         )
-        weakref.finalize(self, _end, self._process)
+        weakref.finalize(self, _kill, self._process)
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._input = self._process.stdin
-        self._output = Outlet(self._process.stdout.fileno())
+        self._output = SelectablePipe(self._process.stdout.fileno())
         self.output = self._output.fileno()
         self._input.write(json.dumps(settings.to_dict()).encode() + b"\n")
 
@@ -278,7 +278,7 @@ class _Worker:
             self._input.write(b"stop\n")
 
     def kill(self) -> None:
-        _end(self._process)
+        _kill(self._process)
         self.ended = True
 
     def wait(self) -> None:
@@ -286,7 +286,7 @@ class _Worker:
         try:
             self._process.wait(STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
-            _end(self._process)
+            _kill(self._process)
 
     def read(self) -> bool:
         """Process the available output, and return False at EOF. Block only if there is none."""
@@ -295,12 +295,12 @@ class _Worker:
         *lines, rest = self._buffer.split(b"\n")
         self._buffer = bytearray(rest)
         for line in lines:
-            self._take(json.loads(line))
+            self._handle_message(json.loads(line))
         if not data:
             self.ended = True
         return not self.ended
 
-    def _take(self, message: dict[str, Any]) -> None:
+    def _handle_message(self, message: dict[str, Any]) -> None:
         if "window" in message:
             self.windows.append(Window.from_dict(message["window"]))
         elif "error" in message:
@@ -326,7 +326,7 @@ def _close(process: subprocess.Popen[bytes]) -> None:
                 pipe.close()
 
 
-def _end(process: subprocess.Popen[bytes]) -> None:
+def _kill(process: subprocess.Popen[bytes]) -> None:
     process.kill()
     process.wait()
     _close(process)

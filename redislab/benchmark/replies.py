@@ -130,14 +130,14 @@ class ReplyMatcher:
         for error in state.errors:
             self.on_error(error)
         if not state.errors:
-            self._learn(bytes(state.data))
+            self._cache_batch(bytes(state.data))
         return True
 
     def forget(self, connection: int) -> None:
         """Discard the partial batch of a closed connection."""
         self.partial.pop(connection, None)
 
-    def _learn(self, data: bytes) -> None:
+    def _cache_batch(self, data: bytes) -> None:
         self.expected = data
         bare = data.translate(None, DIGITS)
         self.skeleton = bare if bare == b":\r\n" * self.size else b""

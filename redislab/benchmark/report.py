@@ -30,7 +30,7 @@ class ServerConfig:
 
 
 @dataclass(frozen=True)
-class Context:
+class ReportContext:
     """The details of a report other than the measurements.
 
     Attributes:
@@ -45,7 +45,7 @@ class Context:
     processes: int = 0
 
 
-def report_7(result: Result, context: Context) -> str:
+def report_7(result: Result, context: ReportContext) -> str:
     """Format the full report of redis-benchmark 7.0."""
     settings, histogram = result.settings, _coarse(result)
     lines = [
@@ -60,9 +60,9 @@ def report_7(result: Result, context: Context) -> str:
     if context.processes:
         lines.append(f"  threads: {context.processes}")
     lines += ["", "Latency by percentile distribution:"]
-    lines += _walk(list(histogram.by_percentile()), histogram.total)
+    lines += _format_steps(list(histogram.by_percentile()), histogram.total)
     lines += ["", "Cumulative distribution of latencies:"]
-    lines += _walk(list(histogram.by_value(100, 2000, 1000)), histogram.total)
+    lines += _format_steps(list(histogram.by_value(100, 2000, 1000)), histogram.total)
     names = ("avg", "min", "p50", "p95", "p99", "max")
     figures = _latencies(histogram)
     lines += [
@@ -77,7 +77,7 @@ def report_7(result: Result, context: Context) -> str:
     return "\n".join(lines)
 
 
-def report_4(result: Result, context: Context) -> str:
+def report_4(result: Result, context: ReportContext) -> str:
     """Format the full report of redis-benchmark 4.0, with latencies in whole milliseconds."""
     settings = result.settings
     lines = [
@@ -117,7 +117,7 @@ def csv_4(result: Result) -> str:
     return f'"{result.title}","{result.throughput:.2f}"'
 
 
-class LiveLine:
+class ProgressLine:
     """redis-benchmark's progress line, plus a bar with the remaining time on long runs.
 
     Args:
@@ -131,16 +131,16 @@ class LiveLine:
         self._requests = requests
         self._duration_s = duration_s
         self._done = 0
-        self._weighed_ms = 0.0
+        self._total_latency_ms = 0.0
         self._width = 0
 
     def update(self, window: Window) -> str:
         """Add a window, and return the terminal text that redraws the line."""
         self._done += window.requests
-        self._weighed_ms += window.mean_ms * window.requests
+        self._total_latency_ms += window.mean_ms * window.requests
         elapsed_s = window.start_s + window.duration_s
         overall = self._done / elapsed_s if elapsed_s else 0.0
-        mean = self._weighed_ms / self._done if self._done else 0.0
+        mean = self._total_latency_ms / self._done if self._done else 0.0
         line = (
             f"{self._title}: rps={window.throughput:.1f} (overall: {overall:.1f}) "
             f"avg_msec={window.mean_ms:.3f} (overall: {mean:.3f})"
@@ -183,7 +183,7 @@ def _latencies(histogram: Histogram) -> tuple[float, ...]:
     )
 
 
-def _configuration(context: Context) -> list[str]:
+def _configuration(context: ReportContext) -> list[str]:
     if not context.cluster:
         config = context.config[0]
         if config is None:
@@ -201,7 +201,7 @@ def _configuration(context: Context) -> list[str]:
     return lines
 
 
-def _walk(steps: list[Step], total: int) -> list[str]:
+def _format_steps(steps: list[Step], total: int) -> list[str]:
     """Format one line per step, skipping steps that add no values before the total is reached."""
     lines = []
     previous = -1
@@ -227,12 +227,14 @@ def _milliseconds(histogram: Histogram) -> list[str]:
             current = start // 1000
             lines.append(f"{(seen + 1) * 100.0 / total:.2f}% <= {current} milliseconds")
         seen += count
-    if histogram.counts and not (histogram.counts[-1][1] == 1 and lines and _alone(histogram)):
+    if histogram.counts and not (
+        histogram.counts[-1][1] == 1 and lines and _last_is_alone(histogram)
+    ):
         lines.append(f"100.00% <= {current} milliseconds")
     return lines
 
 
-def _alone(histogram: Histogram) -> bool:
+def _last_is_alone(histogram: Histogram) -> bool:
     """Whether the last latency is the only one in its millisecond, and so has its line already."""
     last = histogram.counts[-1][0] // 1000
     return histogram.count_below(last * 1000) == histogram.total - 1

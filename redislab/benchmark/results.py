@@ -13,7 +13,7 @@ from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.settings import Settings
 
 
-class _Figures:
+class _Statistics:
     """The statistics shared by `Window` and `Result`. Latencies are in milliseconds."""
 
     requests: int
@@ -69,7 +69,7 @@ class _Figures:
 
 
 @dataclass(frozen=True)
-class Window(_Figures):
+class Window(_Statistics):
     """The measurements of one time interval of a run.
 
     Attributes:
@@ -114,7 +114,7 @@ class Window(_Figures):
 
 
 @dataclass(frozen=True)
-class Result(_Figures):
+class Result(_Statistics):
     """The measurements of a whole run.
 
     Attributes:

@@ -19,7 +19,7 @@ class ConnectError(BenchmarkError):
     """The server is unreachable, or the connection to it was lost."""
 
 
-class HungUpError(ConnectError):
+class ConnectionClosedError(ConnectError):
     """The server closed the connection instead of replying, as a proxy does to reject a command."""
 
 
@@ -192,7 +192,7 @@ def settings_for(
     return Settings(workload=workload, **options)
 
 
-def share(settings: Settings, processes: int) -> list[Settings]:
+def split_settings(settings: Settings, processes: int) -> list[Settings]:
     """Split a run into parts for up to `processes` processes, each with its own seed."""
     parts = []
     for index in range(min(processes, settings.clients)):
@@ -201,14 +201,14 @@ def share(settings: Settings, processes: int) -> list[Settings]:
         requests = settings.requests and max(1, _part(settings.requests, count, index))
         rate = settings.rate and settings.rate * clients / settings.clients
         nodes = settings.nodes
-        turned = nodes[index % len(nodes) :] + nodes[: index % len(nodes)] if nodes else ()
+        rotated = nodes[index % len(nodes) :] + nodes[: index % len(nodes)] if nodes else ()
         parts.append(
             replace(
                 settings,
                 clients=clients,
                 requests=requests,
                 rate=rate,
-                nodes=turned,
+                nodes=rotated,
                 seed=settings.seed + index,
             )
         )
@@ -220,14 +220,14 @@ def _part(whole: int, count: int, index: int) -> int:
 
 
 @dataclass(frozen=True)
-class Prefix:
+class Handshake:
     """The bytes that a new connection sends first, and the number of replies that they get."""
 
     data: bytes
     replies: int
 
 
-def prefix(settings: Settings) -> Prefix:
+def build_handshake(settings: Settings) -> Handshake:
     """Return the setup commands for a new connection."""
     commands: list[list[bytes]] = []
     if settings.password is not None:
@@ -238,7 +238,7 @@ def prefix(settings: Settings) -> Prefix:
         commands.append([b"SELECT", b"%d" % settings.db])
     if settings.protocol == 3:
         commands.append([b"HELLO", b"3"])
-    return Prefix(b"".join(map(encode, commands)), len(commands))
+    return Handshake(b"".join(map(encode, commands)), len(commands))
 
 
 def auth_words(settings: Settings) -> list[bytes]:
@@ -247,6 +247,6 @@ def auth_words(settings: Settings) -> list[bytes]:
     return [word.encode("utf-8", "surrogateescape") for word in words]
 
 
-def kind_of(error: str) -> str:
+def error_kind(error: str) -> str:
     """Return the kind of an error reply, which is its first word."""
     return error.split(" ", 1)[0] or "error"

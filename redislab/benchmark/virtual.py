@@ -20,8 +20,8 @@ from redislab.benchmark.settings import (
     Node,
     ReplyError,
     Settings,
-    kind_of,
-    prefix,
+    build_handshake,
+    error_kind,
     settings_for,
 )
 from redislab.benchmark.workload import RequestMaker, new_random
@@ -32,7 +32,7 @@ WINDOW_DIGITS = 2
 NEVER = float("inf")
 
 
-async def coroutine(
+async def run_async(
     test: str | Sequence[str | bytes] | Settings,
     *,
     on_window: Callable[[Window], None] | None = None,
@@ -79,7 +79,7 @@ class _Load:
         )
         self._left = settings.requests or 1 << 62
         self._due: deque[float] = deque()
-        self._news = asyncio.Condition()
+        self._due_changed = asyncio.Condition()
         self._closing = False
         self._windows: list[Window] = []
         self._counts: dict[int, int] = {}
@@ -93,10 +93,10 @@ class _Load:
         settings, loop = self._settings, self._loop
         connections = [await self._connect() for _ in range(settings.clients)]
         self._begin = self._window_begin = self._last = loop.time()
-        work = self._closed if settings.rate is None else self._open
+        work = self._run_closed_loop if settings.rate is None else self._run_open_loop
         tasks = [asyncio.ensure_future(work(connection)) for connection in connections]
         if settings.rate is not None:
-            tasks.append(asyncio.ensure_future(self._arrive()))
+            tasks.append(asyncio.ensure_future(self._generate_arrivals()))
         stopping = asyncio.ensure_future(self._stop.wait())
         ticking = asyncio.ensure_future(self._tick())
         everything: asyncio.Future[Any] = asyncio.gather(*tasks)
@@ -121,7 +121,7 @@ class _Load:
 
     # -- the loops --------------------------------------------------------------------------------
 
-    async def _closed(self, connection: _Connection) -> None:
+    async def _run_closed_loop(self, connection: _Connection) -> None:
         batch = self._settings.pipeline
         while self._left > 0:
             self._left -= batch
@@ -131,10 +131,10 @@ class _Load:
             else:
                 self._left += batch
 
-    async def _open(self, connection: _Connection) -> None:
+    async def _run_open_loop(self, connection: _Connection) -> None:
         while True:
-            async with self._news:
-                await self._news.wait_for(lambda: self._due or self._closing)
+            async with self._due_changed:
+                await self._due_changed.wait_for(lambda: self._due or self._closing)
                 if not self._due:
                     return
                 size = min(self._settings.pipeline, len(self._due))
@@ -146,7 +146,7 @@ class _Load:
                 self._unanswered += 0 if answered else size
             self._record(due)
 
-    async def _arrive(self) -> None:
+    async def _generate_arrivals(self) -> None:
         """Queue requests as they come due, then signal the clients to finish."""
         deadline = self._settings.duration_s
         end = NEVER if deadline is None else self._begin + deadline
@@ -156,15 +156,15 @@ class _Load:
             if at >= end or self._left <= 0:
                 break
             self._left -= 1
-            async with self._news:
+            async with self._due_changed:
                 self._due.append(at)
-                self._news.notify()
-        async with self._news:
+                self._due_changed.notify()
+        async with self._due_changed:
             if self._loop.time() >= end:
                 self._unanswered += len(self._due)
                 self._due.clear()
             self._closing = True
-            self._news.notify_all()
+            self._due_changed.notify_all()
 
     # -- connections and errors -------------------------------------------------------------------
 
@@ -172,29 +172,29 @@ class _Load:
         connection = _Connection(self._loop)
         try:
             await connection.open(self._node)
-            hello = prefix(self._settings)
-            for error in await connection.ask(hello.data, hello.replies):
+            hello = build_handshake(self._settings)
+            for error in await connection.request(hello.data, hello.replies):
                 raise ReplyError(f"Error from server: {error}")
         except OSError as error:
-            place = f"{self._node.host}:{self._node.port}"
+            address = f"{self._node.host}:{self._node.port}"
             reason = error.strerror or error
-            raise ConnectError(f"Could not connect to Redis at {place}: {reason}") from None
+            raise ConnectError(f"Could not connect to Redis at {address}: {reason}") from None
         return connection
 
     async def _exchange(self, connection: _Connection, size: int) -> bool:
         """Send a batch and await its replies; on a broken connection, reopen and return False."""
         try:
-            errors = await connection.ask(self._maker.batch(size), size)
+            errors = await connection.request(self._maker.batch(size), size)
         except OSError as error:
             if self._settings.stop_on_error or not self._settings.reconnect:
                 raise ConnectError(f"Error: {error.strerror or error}") from None
-            self._count("connection lost")
+            self._count_error("connection lost")
             await self._reconnect(connection)
             return False
         for text in errors:
             if self._settings.stop_on_error:
                 raise ReplyError(f"Error from server: {text}")
-            self._count(kind_of(text))
+            self._count_error(error_kind(text))
         return True
 
     async def _reconnect(self, connection: _Connection) -> None:
@@ -202,16 +202,16 @@ class _Load:
             await asyncio.sleep(RECONNECT_DELAY_S)
             try:
                 await connection.open(self._node)
-                hello = prefix(self._settings)
-                refused = await connection.ask(hello.data, hello.replies)
+                hello = build_handshake(self._settings)
+                refused = await connection.request(hello.data, hello.replies)
             except OSError:
-                self._count("connection refused")
+                self._count_error("connection refused")
                 continue
             if not refused:
                 return
-            self._count(kind_of(refused[0]))
+            self._count_error(error_kind(refused[0]))
 
-    def _count(self, kind: str) -> None:
+    def _count_error(self, kind: str) -> None:
         self._window_errors[kind] = self._window_errors.get(kind, 0) + 1
 
     # -- windows and the result -------------------------------------------------------------------
@@ -274,7 +274,7 @@ class _Connection(asyncio.Protocol):
         self._waiter: asyncio.Future[list[str]] | None = None
         self._parser = ReplyParser()
         self._missing = 0
-        self._refusals: list[str] = []
+        self._errors: list[str] = []
 
     async def open(self, node: Node) -> None:
         """Connect or reconnect; raise OSError on failure."""
@@ -283,13 +283,13 @@ class _Connection(asyncio.Protocol):
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
 
-    async def ask(self, data: bytes, replies: int) -> list[str]:
+    async def request(self, data: bytes, replies: int) -> list[str]:
         """Send data, wait for `replies` replies, and return the texts of any errors."""
         if not replies:
             return []
         if self._transport is None:
             raise ConnectionResetError("Server closed the connection")
-        self._missing, self._refusals = replies, []
+        self._missing, self._errors = replies, []
         self._waiter = self._loop.create_future()
         self._transport.write(data)
         return await self._waiter
@@ -306,9 +306,9 @@ class _Connection(asyncio.Protocol):
                 continue
             self._missing -= 1
             if reply.is_error:
-                self._refusals.append((reply.text or b"").decode("utf-8", "replace"))
+                self._errors.append((reply.text or b"").decode("utf-8", "replace"))
         if self._missing <= 0 and self._waiter is not None and not self._waiter.done():
-            self._waiter.set_result(self._refusals)
+            self._waiter.set_result(self._errors)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Fail the pending request."""

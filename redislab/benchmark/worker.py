@@ -17,9 +17,9 @@ import sys
 from typing import Any
 
 from redislab.benchmark.clients import Refresh
-from redislab.benchmark.cluster import masters
+from redislab.benchmark.cluster import fetch_masters
 from redislab.benchmark.generator import generate
-from redislab.benchmark.pipes import Outlet
+from redislab.benchmark.pipes import SelectablePipe
 from redislab.benchmark.results import Window
 from redislab.benchmark.settings import BenchmarkError, Node, Settings
 
@@ -33,7 +33,7 @@ def main() -> int:
     try:
         settings = Settings.from_dict(json.loads(_read_line()))
         refresh = _refresher(settings) if settings.nodes else None
-        control = Outlet(STDIN)
+        control = SelectablePipe(STDIN)
         result = generate(settings, _send_window, refresh=refresh, control=control.fileno())
         _send({"result": result.to_dict() | {"windows": []}})
     except BenchmarkError as error:
@@ -53,7 +53,7 @@ def _refresher(settings: Settings) -> Refresh:
         )
         for node in settings.nodes:
             with contextlib.suppress(BenchmarkError):
-                return masters(settings, node)
+                return fetch_masters(settings, node)
         return ()
 
     return refresh

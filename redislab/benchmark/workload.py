@@ -65,7 +65,7 @@ class Workload:
 
 
 @dataclass(frozen=True)
-class _Default:
+class _DefaultTest:
     """A default test: the names that select it with -t, its title, its command."""
 
     names: tuple[str, ...]
@@ -73,8 +73,8 @@ class _Default:
     words: Callable[[bytes, bytes, bytes], list[bytes] | bytes]
 
 
-def _lrange(length: int) -> _Default:
-    return _Default(
+def _lrange(length: int) -> _DefaultTest:
+    return _DefaultTest(
         ("lrange", f"lrange_{length}"),
         f"LRANGE_{length} (first {length} elements)",
         lambda tag, _data, _score: [b"LRANGE", b"mylist" + tag, b"0", b"%d" % (length - 1)],
@@ -82,36 +82,36 @@ def _lrange(length: int) -> _Default:
 
 
 # tag: ":{tag}" or nothing; data: the payload; score: a placeholder with -r, else 0.
-_DEFAULTS: tuple[_Default, ...] = (
-    _Default(("ping_inline", "ping"), "PING_INLINE", lambda _t, _d, _s: b"PING\r\n"),
-    _Default(("ping_mbulk", "ping"), "PING_MBULK", lambda _t, _d, _s: [b"PING"]),
-    _Default(
+_DEFAULTS: tuple[_DefaultTest, ...] = (
+    _DefaultTest(("ping_inline", "ping"), "PING_INLINE", lambda _t, _d, _s: b"PING\r\n"),
+    _DefaultTest(("ping_mbulk", "ping"), "PING_MBULK", lambda _t, _d, _s: [b"PING"]),
+    _DefaultTest(
         ("set",), "SET", lambda tag, data, _s: [b"SET", b"key%b:%b" % (tag, PLACEHOLDER), data]
     ),
-    _Default(("get",), "GET", lambda tag, _d, _s: [b"GET", b"key%b:%b" % (tag, PLACEHOLDER)]),
-    _Default(
+    _DefaultTest(("get",), "GET", lambda tag, _d, _s: [b"GET", b"key%b:%b" % (tag, PLACEHOLDER)]),
+    _DefaultTest(
         ("incr",), "INCR", lambda tag, _d, _s: [b"INCR", b"counter%b:%b" % (tag, PLACEHOLDER)]
     ),
-    _Default(("lpush",), "LPUSH", lambda tag, data, _s: [b"LPUSH", b"mylist" + tag, data]),
-    _Default(("rpush",), "RPUSH", lambda tag, data, _s: [b"RPUSH", b"mylist" + tag, data]),
-    _Default(("lpop",), "LPOP", lambda tag, _d, _s: [b"LPOP", b"mylist" + tag]),
-    _Default(("rpop",), "RPOP", lambda tag, _d, _s: [b"RPOP", b"mylist" + tag]),
-    _Default(
+    _DefaultTest(("lpush",), "LPUSH", lambda tag, data, _s: [b"LPUSH", b"mylist" + tag, data]),
+    _DefaultTest(("rpush",), "RPUSH", lambda tag, data, _s: [b"RPUSH", b"mylist" + tag, data]),
+    _DefaultTest(("lpop",), "LPOP", lambda tag, _d, _s: [b"LPOP", b"mylist" + tag]),
+    _DefaultTest(("rpop",), "RPOP", lambda tag, _d, _s: [b"RPOP", b"mylist" + tag]),
+    _DefaultTest(
         ("sadd",), "SADD", lambda tag, _d, _s: [b"SADD", b"myset" + tag, b"element:" + PLACEHOLDER]
     ),
-    _Default(
+    _DefaultTest(
         ("hset",),
         "HSET",
         lambda tag, data, _s: [b"HSET", b"myhash" + tag, b"element:" + PLACEHOLDER, data],
     ),
-    _Default(("spop",), "SPOP", lambda tag, _d, _s: [b"SPOP", b"myset" + tag]),
-    _Default(
+    _DefaultTest(("spop",), "SPOP", lambda tag, _d, _s: [b"SPOP", b"myset" + tag]),
+    _DefaultTest(
         ("zadd",),
         "ZADD",
         lambda tag, _d, score: [b"ZADD", b"myzset" + tag, score, b"element:" + PLACEHOLDER],
     ),
-    _Default(("zpopmin",), "ZPOPMIN", lambda tag, _d, _s: [b"ZPOPMIN", b"myzset" + tag]),
-    _Default(
+    _DefaultTest(("zpopmin",), "ZPOPMIN", lambda tag, _d, _s: [b"ZPOPMIN", b"myzset" + tag]),
+    _DefaultTest(
         ("lrange", "lrange_100", "lrange_300", "lrange_500", "lrange_600"),
         "LPUSH (needed to benchmark LRANGE)",
         lambda tag, data, _s: [b"LPUSH", b"mylist" + tag, data],
@@ -120,7 +120,7 @@ _DEFAULTS: tuple[_Default, ...] = (
     _lrange(300),
     _lrange(500),
     _lrange(600),
-    _Default(
+    _DefaultTest(
         ("mset",),
         "MSET (10 keys)",
         lambda tag, data, _s: [b"MSET", *([b"key%b:%b" % (tag, PLACEHOLDER), data] * 10)],
@@ -200,7 +200,7 @@ class RequestMaker:
         self, request: bytes, keyspace: int | None, random: Random, tag: bytes | None = None
     ) -> None:
         self._request = request if tag is None else request.replace(TAG, tag)
-        self._holes = 0 if keyspace is None else self._request.count(PLACEHOLDER)
+        self._placeholders = 0 if keyspace is None else self._request.count(PLACEHOLDER)
         self._keyspace = keyspace or 0
         self._random = random.random
         self._batches: dict[int, bytes] = {}
@@ -208,20 +208,20 @@ class RequestMaker:
     @property
     def constant(self) -> bool:
         """Whether every batch of one size has the same bytes."""
-        return not self._holes
+        return not self._placeholders
 
     def batch(self, size: int) -> bytes:
         """Return the bytes of `size` requests, with new random numbers."""
         template = self._batches.get(size)
         if template is None:
             template = self._batches[size] = self._template(size)
-        if not self._holes:
+        if not self._placeholders:
             return template
         random, keyspace = self._random, self._keyspace
-        numbers = [int(random() * keyspace) for _ in range(self._holes * size)]
+        numbers = [int(random() * keyspace) for _ in range(self._placeholders * size)]
         return template % tuple(numbers)
 
     def _template(self, size: int) -> bytes:
-        if not self._holes:
+        if not self._placeholders:
             return self._request * size
         return self._request.replace(b"%", b"%%").replace(PLACEHOLDER, b"%012d") * size

@@ -29,8 +29,8 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from redislab.chaos.sights import Sight
-from redislab.labs.sentinelstate import log_event
+from redislab.chaos.sights import SentinelObservation
+from redislab.labs.sentinelstate import parse_sentinel_event
 from redislab.sentinel.model import Master, Replica, SentinelState
 from redislab.worlds.base import LogLine
 
@@ -56,7 +56,7 @@ class Failure:
         return f"at {self.time:.3f} s: {self.what}"
 
 
-class Checks:
+class SentinelChecks:
     """Checks the Sentinel invariants of one master against the history observed so far.
 
     Args:
@@ -79,9 +79,9 @@ class Checks:
         self.switches = 0
         self.tilts = 0
         self._votes: dict[tuple[str, int], str] = {}
-        self._heard: dict[str, int] = {}
-        self._tried: dict[str, int] = {}
-        self._seen: dict[str, Sight] = {}
+        self._current_epochs: dict[str, int] = {}
+        self._failover_epochs: dict[str, int] = {}
+        self._seen: dict[str, SentinelObservation] = {}
         self._masters: dict[int, tuple[str, str]] = {}
         self._ended: dict[str, None] = {}
         # Leaders that adopted a later epoch during their failover, and the masters they announce
@@ -92,20 +92,20 @@ class Checks:
 
     # -- log lines -------------------------------------------------------------------------------
 
-    def line(self, name: str, line: LogLine) -> tuple[str, str] | None:
+    def on_log_line(self, name: str, line: LogLine) -> tuple[str, str] | None:
         """Process a Sentinel's log line; return its event kind and detail, or None."""
-        event = log_event(name, line)
+        event = parse_sentinel_event(name, line)
         if event is None:
             return None
         if event.kind == "+new-epoch":
-            self._heard[name] = int(event.detail)
+            self._current_epochs[name] = int(event.detail)
         elif event.kind == "+try-failover":
-            self._tried[name] = self._heard.get(name, 0)
+            self._failover_epochs[name] = self._current_epochs.get(name, 0)
         elif event.kind == "+vote-for-leader":
             leader, epoch = event.detail.split()
             self.vote(line.time, name, leader, int(epoch))
         elif event.kind == "+elected-leader":
-            self._elect(line.time, name, self._tried.get(name, 0))
+            self._elect(line.time, name, self._failover_epochs.get(name, 0))
         elif event.kind == "+switch-master":
             self.switches += 1
         elif event.kind == "+tilt":
@@ -122,74 +122,78 @@ class Checks:
         before = self.leaders.setdefault(epoch, leader)
         if before == leader:
             return
-        what = f"{leader} is elected in epoch {epoch}, in which {before} was"
-        if (later := self._heard.get(leader, 0)) > epoch:
-            self.notes.append(Failure(time, f"{what}, with the votes of epoch {later}"))
+        message = f"{leader} is elected in epoch {epoch}, in which {before} was"
+        if (later := self._current_epochs.get(leader, 0)) > epoch:
+            self.notes.append(Failure(time, f"{message}, with the votes of epoch {later}"))
             self._shared.add(epoch)
         else:
-            self._fail(time, what)
+            self._fail(time, message)
 
-    def ended(self, name: str) -> None:
+    def on_exit(self, name: str) -> None:
         """Record that a Sentinel has exited and will restart with only its config file."""
         self._ended[name] = None
 
     # -- states ----------------------------------------------------------------------------------
 
-    def look(self, time: float, seen: Iterable[Sight]) -> None:
+    def check_states(self, time: float, observations: Iterable[SentinelObservation]) -> None:
         """Check the Sentinels' current states against their previous ones."""
-        for sight in seen:
-            before = self._seen.get(sight.name)
-            now = sight
-            if before is not None and sight.leader_epoch < 0:
-                now = replace(sight, leader=before.leader, leader_epoch=before.leader_epoch)
+        for observation in observations:
+            before = self._seen.get(observation.name)
+            now = observation
+            if before is not None and observation.leader_epoch < 0:
+                now = replace(observation, leader=before.leader, leader_epoch=before.leader_epoch)
             if now == before:
                 continue
             self._seen[now.name] = now
             if before is not None:
                 self._compare(time, before, now)
             if now.config_epoch and now.master:
-                self._hold_master(time, now)
+                self._check_one_master_per_epoch(time, now)
 
-    def _hold_master(self, time: float, sight: Sight) -> None:
+    def _check_one_master_per_epoch(self, time: float, observation: SentinelObservation) -> None:
         """Check that a config epoch has only one master."""
-        epoch, stray = sight.config_epoch, (sight.config_epoch, sight.master)
+        epoch, stray = observation.config_epoch, (observation.config_epoch, observation.master)
         if epoch in self._shared:
             return
-        if (sight.name, epoch) in self._overtaken:
-            first = self._masters.get(epoch, (sight.master, ""))
-            if first[0] != sight.master and stray not in self._strays:
+        if (observation.name, epoch) in self._overtaken:
+            first = self._masters.get(epoch, (observation.master, ""))
+            if first[0] != observation.master and stray not in self._strays:
                 self._strays[stray] = None
-                what = f"{sight.name}, overtaken in its failover, names {sight.master} in epoch"
+                message = f"{observation.name}, overtaken in its failover, names {observation.master} in epoch"
                 self.notes.append(
-                    Failure(time, f"{what} {epoch}, the master of which is {first[0]}")
+                    Failure(time, f"{message} {epoch}, the master of which is {first[0]}")
                 )
         elif stray not in self._strays:
-            first = self._masters.setdefault(epoch, (sight.master, sight.name))
-            if first[0] != sight.master:
+            first = self._masters.setdefault(epoch, (observation.master, observation.name))
+            if first[0] != observation.master:
                 self._fail(
                     time,
-                    f"{sight.name} names {sight.master} in epoch {epoch},"
+                    f"{observation.name} names {observation.master} in epoch {epoch},"
                     f" in which {first[1]} named {first[0]}",
                 )
 
-    def _compare(self, time: float, before: Sight, after: Sight) -> None:
+    def _compare(
+        self, time: float, before: SentinelObservation, after: SentinelObservation
+    ) -> None:
         ended = self._ended.pop(after.name, self) is None
-        for what in ("epoch", "config_epoch", "leader_epoch"):
-            earlier, later = getattr(before, what), getattr(after, what)
+        for field_name in ("epoch", "config_epoch", "leader_epoch"):
+            earlier, later = getattr(before, field_name), getattr(after, field_name)
             if later >= earlier:
                 continue
-            told = f"the {what} of {after.name} goes back from {earlier} to {later}"
-            if ended and what == "config_epoch" and after.master == before.master:
-                self.notes.append(Failure(time, f"{told} as it ends: it was not in its file"))
+            message = f"the {field_name} of {after.name} goes back from {earlier} to {later}"
+            if ended and field_name == "config_epoch" and after.master == before.master:
+                self.notes.append(Failure(time, f"{message} as it ends: it was not in its file"))
             else:
-                self._fail(time, told)
+                self._fail(time, message)
         epoch = after.config_epoch
         if before.leads and epoch > before.config_epoch and self.leaders.get(epoch) != after.name:
             self._overtaken[after.name, epoch] = None
 
     # -- replica selection -----------------------------------------------------------------------
 
-    def choice(self, time: float, name: str, detail: str, state: SentinelState, now: int) -> None:
+    def check_selection(
+        self, time: float, name: str, detail: str, state: SentinelState, now: int
+    ) -> None:
         """Check that the replica selected by a leader is eligible and the best one.
 
         Args:
@@ -204,35 +208,36 @@ class Checks:
             chosen = master.replicas.get(found[1]) if found is not None else None
             if chosen is None:
                 continue
-            wrong = unfitness(master, chosen, now)
+            wrong = ineligibility_reason(master, chosen, now)
             if wrong:
                 self._fail(time, f"{name} promotes {chosen.name}, {wrong}")
             for other in master.replicas.values():
-                if not unfitness(master, other, now) and _is_better(other, chosen):
+                if not ineligibility_reason(master, other, now) and _is_better(other, chosen):
                     self._fail(time, f"{name} promotes {chosen.name}, and {other.name} is better")
 
-    def _fail(self, time: float, what: str) -> None:
-        self.failures.append(Failure(time, what))
+    def _fail(self, time: float, message: str) -> None:
+        self.failures.append(Failure(time, message))
 
 
-def unfitness(master: Master, replica: Replica, now: int) -> str:
+def ineligibility_reason(master: Master, replica: Replica, now: int) -> str:
     """Return why a replica cannot be promoted, or "" if it is eligible.
 
     This follows "Replica selection and priority" in Sentinel's documentation, and
     `sentinelSelectSlave` in `src/sentinel.c` of Redis 7.0 for the values that it does not give.
     """
-    fresh, apart = _INFO_MS_MAX, 10 * master.down_after
+    info_age_max, link_down_max = _INFO_MS_MAX, 10 * master.down_after
     if master.s_down:
-        fresh, apart = _ANSWER_MS_MAX, apart + now - master.s_down_since
-    wrong = {
+        info_age_max, link_down_max = _ANSWER_MS_MAX, link_down_max + now - master.s_down_since
+    reasons = {
         "which is down": replica.s_down,
         "to which it has no connection": not replica.link.has_commands,
-        "which did not answer for 5 s": now - replica.link.available > _ANSWER_MS_MAX,
+        "which did not answer for 5 s": now - replica.link.last_available > _ANSWER_MS_MAX,
         "which is never to be promoted": replica.priority == 0,
-        f"of which it has not heard for {fresh} ms": now - replica.info_time > fresh,
-        f"which was without its master for {apart} ms": replica.master_link_down > apart,
+        f"of which it has not heard for {info_age_max} ms": now - replica.info_time > info_age_max,
+        f"which was without its master for {link_down_max} ms": replica.master_link_down
+        > link_down_max,
     }
-    return next((what for what, is_so in wrong.items() if is_so), "")
+    return next((message for message, is_so in reasons.items() if is_so), "")
 
 
 def _is_better(one: Replica, other: Replica) -> bool:

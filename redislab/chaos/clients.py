@@ -16,7 +16,7 @@ import redis
 
 from redislab.labs.base import Lab
 from redislab.labs.numbered import NumberedWriter
-from redislab.worlds.tasks import end_task
+from redislab.worlds.tasks import cancel_task
 
 
 class Reader:
@@ -66,7 +66,7 @@ class Reader:
 
     async def _stop(self) -> None:
         assert self._task is not None, "the reader was started"
-        await end_task(self._task)
+        await cancel_task(self._task)
         await self._client.aclose()
 
     async def _run(self) -> None:

@@ -25,7 +25,7 @@ from typing import NamedTuple
 
 from redislab.chaos.checks import Failure
 from redislab.cluster.model import Cluster
-from redislab.cluster.slots import lowest, numbers
+from redislab.cluster.slots import iter_slots, lowest
 from redislab.worlds.base import LogLine
 
 _WON = re.compile(r"configEpoch set to (\d+) after successful failover")
@@ -33,7 +33,7 @@ _TAKEN = re.compile(r"New configEpoch set to (\d+)")
 _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 
 
-class Sight(NamedTuple):
+class NodeObservation(NamedTuple):
     """The observed state of a cluster node at one moment.
 
     Attributes:
@@ -53,10 +53,10 @@ class Sight(NamedTuple):
     slots: int
 
 
-def sight(name: str, cluster: Cluster) -> Sight:
+def observe_node(name: str, cluster: Cluster) -> NodeObservation:
     """Return an observation of a node's cluster state."""
     myself = cluster.myself
-    return Sight(
+    return NodeObservation(
         name,
         myself.is_master,
         cluster.current_epoch,
@@ -80,46 +80,48 @@ class ClusterChecks:
         self.notes: list[Failure] = []
         self.winners: dict[int, str] = {}
         self._votes: dict[tuple[str, int], str] = {}
-        self._seen: dict[str, Sight] = {}
+        self._seen: dict[str, NodeObservation] = {}
         self._ended: dict[str, None] = {}
         self._elected: dict[str, int] = {}  # the epoch of each win since the last check
-        self._unasked: set[tuple[str, int]] = set()  # (node, epoch) taken without consensus
+        self._bumped: set[tuple[str, int]] = set()  # (node, epoch) taken without consensus
         self._shared: set[int] = set()  # epochs whose winner has voted for a second one
-        self._doubled: dict[tuple[int, str, str], None] = {}
-        self._strays: dict[tuple[str, int], None] = {}
+        self._reported_collisions: dict[tuple[int, str, str], None] = {}
+        self._reported_strays: dict[tuple[str, int], None] = {}
 
-    def line(self, name: str, line: LogLine) -> None:
+    def on_log_line(self, name: str, line: LogLine) -> None:
         """Process a node's log line, checking election wins and votes."""
         if won := _WON.search(line.text):
             self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
-            what = f"{name} is elected in epoch {won[1]}, in which {first} was"
+            description = f"{name} is elected in epoch {won[1]}, in which {first} was"
             if first != name and int(won[1]) in self._shared:
-                known = f"as Redis 7.0 allows in different shards, {what}, with the vote of {first}"
+                known = f"as Redis 7.0 allows in different shards, {description}, with the vote of {first}"
                 self.notes.append(Failure(line.time, known))
             elif first != name:
-                self._fail(line.time, what)
+                self._fail(line.time, description)
         elif taken := _TAKEN.search(line.text):
-            self._unasked.add((name, int(taken[1])))
+            self._bumped.add((name, int(taken[1])))
         elif voted := _VOTED.search(line.text):
             if self.winners.get(int(voted[2])) == name:
                 self._shared.add(int(voted[2]))
             first = self._votes.setdefault((name, int(voted[2])), voted[1])
             if first != voted[1]:
-                told = f"{name} votes for {voted[1]} in epoch {voted[2]}, after {first}"
-                self._fail(line.time, told)
+                message = f"{name} votes for {voted[1]} in epoch {voted[2]}, after {first}"
+                self._fail(line.time, message)
 
-    def ended(self, name: str) -> None:
+    def on_exit(self, name: str) -> None:
         """Record that a node has exited and will restart with only its files."""
         self._ended[name] = None
 
-    def look(self, time: float, seen: Iterable[Sight]) -> list[tuple[Sight, int]]:
+    def check_states(
+        self, time: float, observations: Iterable[NodeObservation]
+    ) -> list[tuple[NodeObservation, int]]:
         """Check the nodes' current states against their previous ones.
 
         Returns:
             Each node that has gained slots, with those slots as a bit set.
         """
-        now = {each.name: each for each in seen}
+        now = {each.name: each for each in observations}
         fresh = [each for name, each in now.items() if self._seen.get(name) != each]
         gained = []
         for each in fresh:
@@ -131,57 +133,61 @@ class ClusterChecks:
             if slots:
                 gained.append((each, slots))
         if fresh:
-            self._hold_owners(time, [each for each in now.values() if each.slots])
+            self._check_unique_epochs(time, [each for each in now.values() if each.slots])
         return gained
 
-    def _compare(self, time: float, before: Sight, after: Sight) -> None:
+    def _compare(self, time: float, before: NodeObservation, after: NodeObservation) -> None:
         ended = self._ended.pop(after.name, self) is None
         kept = {"vote_epoch": True, "epoch": not ended}
         kept["config_epoch"] = not ended and before.is_master and after.is_master
-        for what, must_be_kept in kept.items():
-            earlier, later = getattr(before, what), getattr(after, what)
+        for field_name, must_be_kept in kept.items():
+            earlier, later = getattr(before, field_name), getattr(after, field_name)
             if must_be_kept and later < earlier:
-                self._fail(time, f"the {what} of {after.name} goes back from {earlier} to {later}")
+                self._fail(
+                    time, f"the {field_name} of {after.name} goes back from {earlier} to {later}"
+                )
         # A master with a colliding epoch bumps it, which only a verbose log would show.
         had = self._elected.pop(after.name, before.config_epoch if before.is_master else None)
         if had is not None and after.config_epoch > had:
-            self._unasked.add((after.name, after.config_epoch))
+            self._bumped.add((after.name, after.config_epoch))
 
-    def _hold_owners(self, time: float, masters: list[Sight]) -> None:
+    def _check_unique_epochs(self, time: float, masters: list[NodeObservation]) -> None:
         """Check that an epoch has one master, and that a slot has one owner per epoch."""
         for one, other in combinations(masters, 2):
             epoch, both = one.config_epoch, one.slots & other.slots
             key = (epoch, one.name, other.name)
-            if epoch != other.config_epoch or key in self._doubled:
+            if epoch != other.config_epoch or key in self._reported_collisions:
                 continue
-            is_excused = not self._unasked.isdisjoint({(one.name, epoch), (other.name, epoch)})
+            is_excused = not self._bumped.isdisjoint({(one.name, epoch), (other.name, epoch)})
             if (is_excused or epoch in self._shared) and not both:
                 continue
-            self._doubled[key] = None
-            what = f"serve slot {lowest(both)} in" if both else "have"
-            told = Failure(time, f"{one.name} and {other.name} both {what} epoch {epoch}")
-            (self.notes if is_excused else self.failures).append(told)
+            self._reported_collisions[key] = None
+            predicate = f"serve slot {lowest(both)} in" if both else "have"
+            failure = Failure(time, f"{one.name} and {other.name} both {predicate} epoch {epoch}")
+            (self.notes if is_excused else self.failures).append(failure)
 
-    def keys(self, time: float, seen: Sight, used: int, given: int, *, inherited: int) -> None:
+    def check_keys(
+        self, time: float, master: NodeObservation, used: int, importing: int, *, inherited: int
+    ) -> None:
         """Check that a master has keys only in slots that it serves or imports.
 
         Args:
             time: The lab's time.
-            seen: The master.
+            master: The master.
             used: The slots in which it has keys, as a bit set.
-            given: The slots that it is importing.
+            importing: The slots that it is importing.
             inherited: The slots in which it had keys when it was elected.
         """
-        stray = used & ~seen.slots & ~given
-        for slot in numbers(stray):
-            if (seen.name, slot) in self._strays:
+        stray = used & ~master.slots & ~importing
+        for slot in iter_slots(stray):
+            if (master.name, slot) in self._reported_strays:
                 continue
-            self._strays[seen.name, slot] = None
-            told = f"{seen.name} has keys in slot {slot}, which it does not serve"
+            self._reported_strays[master.name, slot] = None
+            message = f"{master.name} has keys in slot {slot}, which it does not serve"
             if inherited >> slot & 1:
-                self.notes.append(Failure(time, told))
+                self.notes.append(Failure(time, message))
             else:
-                self._fail(time, told)
+                self._fail(time, message)
 
-    def _fail(self, time: float, what: str) -> None:
-        self.failures.append(Failure(time, what))
+    def _fail(self, time: float, message: str) -> None:
+        self.failures.append(Failure(time, message))

@@ -31,7 +31,7 @@ from redislab.cluster.slots import key_slot, lowest
 from redislab.worlds.base import LogLine
 
 _DELAYED = re.compile(r"Start of election delayed for (\d+) milliseconds")
-_STANDS = re.compile(r"Starting a failover election for epoch (\d+)")
+_ELECTION_STARTED = re.compile(r"Starting a failover election for epoch (\d+)")
 _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 _FAILING = re.compile(r"Marking node (\w{40}) as failing")
 _PAUSED_AT = re.compile(r"replication offset for paused master manual failover: (\d+)")
@@ -67,9 +67,9 @@ class ClusterMonitor(Monitor):
         self._were_replicas: set[ClusterNode] = set()
         super().__init__(lab, failures)
 
-    def look(self) -> None:
+    def check_nodes(self) -> None:
         """Check the current state of all nodes."""
-        super().look()
+        super().check_nodes()
         nodes = self.servers()
         cuts = set(self.lab.cuts)
         for name, node in nodes.items():
@@ -90,11 +90,11 @@ class ClusterMonitor(Monitor):
         if cluster.owners[slot] is not cluster.myself:
             if slot not in cluster.importing:
                 self.fail(name, "slot", f"{accepts} in slot {slot}, which it does not serve")
-        elif slot in cluster.migrating and key not in self.custody.accounts[name].copies:
+        elif slot in cluster.migrating and key not in self.key_checker.records[name].copies:
             self.fail(name, "slot", f"{accepts}, a new key in slot {slot}, which it is migrating")
-        apart = self.lab.now - self._minority_since.get(name, self.lab.now)
-        if apart > _MINORITY_TIMEOUTS * _timeout(node) + _MINORITY_SECONDS:
-            self.fail(name, "minority", f"{accepts} after {apart:.1f} s in a minority")
+        minority_seconds = self.lab.now - self._minority_since.get(name, self.lab.now)
+        if minority_seconds > _MINORITY_TIMEOUTS * _timeout(node) + _MINORITY_SECONDS:
+            self.fail(name, "minority", f"{accepts} after {minority_seconds:.1f} s in a minority")
         if node not in self._were_replicas and 0 <= node.clock() - node.started < _START_SECONDS:
             self.fail(name, "start", f"{accepts} before it can know whether it was replaced")
         if 0 <= node.clock() - self._handovers.get(node, float("inf")) < _HANDOVER_SECONDS:
@@ -104,22 +104,23 @@ class ClusterMonitor(Monitor):
         """Whether a master that runs on time is cut off from most masters, even via gossip."""
         if not node.cluster.myself.is_master or not self._is_awake(name, node):
             return False
-        if node.clock() < self.custody.accounts[name].clock:
+        if node.clock() < self.key_checker.records[name].clock:
             return False
-        heard = [name]
-        others = [each for each in self.lab.nodes if self.lab.place.state(each) == "running"]
-        for near in heard:
-            heard += [far for far in others if far not in heard and (far, near) not in cuts]
+        reachable = [name]
+        others = [each for each in self.lab.nodes if self.lab.backend.state(each) == "running"]
+        for near in reachable:
+            reachable += [far for far in others if far not in reachable and (far, near) not in cuts]
         voters = _voters(node.cluster)
         reached = sum(
-            each is node.cluster.myself or self._names.get(each.port) in heard for each in voters
+            each is node.cluster.myself or self._names.get(each.port) in reachable
+            for each in voters
         )
         return reached <= len(voters) // 2
 
     # -- deletions -------------------------------------------------------------------------------
 
-    def _deletion(self, name: str, node: ClusterNode, key: bytes) -> Removal | None:
-        account = self.custody.accounts[name]
+    def _deletion_cause(self, name: str, node: ClusterNode, key: bytes) -> Removal | None:
+        account = self.key_checker.records[name]
         copy = account.copies.get(key)
         if copy is not None and copy.sent_to is not None:
             target, uptime = copy.sent_to
@@ -140,9 +141,9 @@ class ClusterMonitor(Monitor):
             )
         if cluster.migrating.get(slot) is owner:
             return None  # the migration was finalized while the source still had this key
-        return Removal("claimed", claimant, self.custody.accounts[claimant].last.place[0])
+        return Removal("claimed", claimant, self.key_checker.records[claimant].last.place[0])
 
-    def _why_not(self, name: str, node: ClusterNode, key: bytes) -> str:
+    def _deletion_problem(self, name: str, node: ClusterNode, key: bytes) -> str:
         cluster, slot = node.cluster, key_slot(key)
         if slot in cluster.migrating or slot in cluster.importing:
             return ", which MIGRATE has not delivered"
@@ -154,7 +155,7 @@ class ClusterMonitor(Monitor):
         return bool(self.moved >> key_slot(key) & 1)
 
     def _is_stranded(self, name: str, key: bytes) -> bool:
-        cluster = self.lab.place.running(name).cluster
+        cluster = self.lab.backend.running(name).cluster
         return cluster.owners[key_slot(key)] is not cluster.my_master
 
     # -- claims ----------------------------------------------------------------------------------
@@ -176,19 +177,19 @@ class ClusterMonitor(Monitor):
             for new in view:
                 taken = slots & new.slots & ~self.moved & ~unclaimed
                 if taken and new is not old and new.config_epoch < epoch:
-                    what = f"lets a claim of epoch {new.config_epoch} take slot {lowest(taken)}"
-                    self.fail(name, "claim", f"{what} from one of epoch {epoch}")
+                    message = f"lets a claim of epoch {new.config_epoch} take slot {lowest(taken)}"
+                    self.fail(name, "claim", f"{message} from one of epoch {epoch}")
 
     # -- elections -------------------------------------------------------------------------------
 
-    def _line(self, name: str, line: LogLine) -> None:
-        super()._line(name, line)
-        node, text = self.lab.place.running(name), line.text
+    def _on_log_line(self, name: str, line: LogLine) -> None:
+        super()._on_log_line(name, line)
+        node, text = self.lab.backend.running(name), line.text
         if node is None:
             return
         if found := _DELAYED.search(text):
             self._check_delay(name, node, int(found[1]))
-        elif found := _STANDS.search(text):
+        elif found := _ELECTION_STARTED.search(text):
             self._check_candidate(name, node, int(found[1]))
         elif found := _VOTED.search(text):
             self._check_vote(name, node, found[1], int(found[2]))
@@ -197,28 +198,28 @@ class ClusterMonitor(Monitor):
         elif found := _FAILING.search(text):
             self._check_failing(name, node.cluster, node.cluster.members[found[1]])
         else:
-            self._follow_handover(name, node, text)
+            self._track_manual_failover(name, node, text)
 
     def _check_delay(self, name: str, node: ClusterNode, delay_ms: int) -> None:
         cluster, offset = node.cluster, node.stream_offset()
         master = cluster.myself.master
-        if cluster.handover.ends or master is None:
+        if cluster.manual_failover.deadline or master is None:
             return
         ahead = sum(each is not cluster.myself and each.offset > offset for each in master.replicas)
         if delay_ms < _DELAY_MS + ahead * _RANK_MS:
-            what = f"stands for election after {delay_ms} ms, with {ahead} better replicas"
-            self.fail(name, "rank", what)
+            message = f"stands for election after {delay_ms} ms, with {ahead} better replicas"
+            self.fail(name, "rank", message)
 
     def _check_candidate(self, name: str, node: ClusterNode, epoch: int) -> None:
         cluster, config = node.cluster, node.config
         master = cluster.my_master
         self._attempts.setdefault(cluster.myself.name, [0]).append(epoch)
         self._requests[cluster.myself.name, epoch] = (master.slots, master.config_epoch)
-        if cluster.handover.ends:
+        if cluster.manual_failover.deadline:
             return
         if not master.has_failed:
             self.fail(name, "stands", f"stands in epoch {epoch}, though its master has not failed")
-        factor, silence = config.cluster_replica_validity_factor, node.silence_ms() / 1000
+        factor, silence = config.cluster_replica_validity_factor, node.master_silence_ms() / 1000
         if factor and silence > config.repl_ping_replica_period + (factor + 1) * _timeout(node):
             self.fail(name, "stands", f"stands in epoch {epoch} with data that are too old")
 
@@ -259,10 +260,10 @@ class ClusterMonitor(Monitor):
         # The node recounts the masters only at the end of an event loop iteration.
         voters = min(len(_voters(cluster)), cluster.size)
         if reports <= voters // 2:
-            what = f"marks {self._names[member.port]} as failed on {reports} of {voters} reports"
-            self.fail(name, "failing", what)
+            message = f"marks {self._names[member.port]} as failed on {reports} of {voters} reports"
+            self.fail(name, "failing", message)
 
-    def _follow_handover(self, name: str, node: ClusterNode, text: str) -> None:
+    def _track_manual_failover(self, name: str, node: ClusterNode, text: str) -> None:
         if "Manual failover requested by replica" in text:
             self._handovers[node] = node.clock()
         elif "Reconfiguring myself" in text or "Manual failover timed out" in text:
@@ -272,8 +273,8 @@ class ClusterMonitor(Monitor):
         elif "All master replication stream processed" in text:
             missing = self._paused_at.get(name, 0) - node.replication.history.offset
             if missing > 0:
-                what = f"starts a manual failover {missing} bytes behind its master"
-                self.fail(name, "handover", what)
+                message = f"starts a manual failover {missing} bytes behind its master"
+                self.fail(name, "handover", message)
 
 
 def _voters(cluster: Cluster) -> list[Member]:

@@ -15,22 +15,22 @@ from typing import Any, cast
 import redis
 
 from redislab.chaos.checks import Failure
-from redislab.chaos.clusterchecks import ClusterChecks, Sight, sight
+from redislab.chaos.clusterchecks import ClusterChecks, NodeObservation, observe_node
 from redislab.chaos.clustermonitor import ClusterMonitor
 from redislab.chaos.monitor import Monitor
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
 from redislab.cluster.model import Cluster
-from redislab.cluster.slots import key_slot, lowest, numbers
+from redislab.cluster.slots import iter_slots, key_slot, lowest
 from redislab.labs.arguments import WorldName
-from redislab.labs.cluster import KEYS_A_MOVE, ClusterLab
+from redislab.labs.cluster import MIGRATE_BATCH_SIZE, ClusterLab
 from redislab.labs.clusterstate import ClusterSnapshot
-from redislab.labs.writer import Lost, Reign
+from redislab.labs.writer import LostWrite, MasterTerm
 from redislab.wire.bus import SLOTS
 
 _MOVE_TIMEOUT_MS = 5_000
 # Instantaneous faults, which can therefore be injected in the middle of a command.
-_AT_ONCE = frozenset({"cut", "delay", "heal", "kill", "power_off", "pause", "resume"})
+_INSTANT_FAULTS = frozenset({"cut", "delay", "heal", "kill", "power_off", "pause", "resume"})
 
 
 class ClusterRun(Run):
@@ -42,17 +42,17 @@ class ClusterRun(Run):
 
     lab: ClusterLab
 
-    def _make(self, options: dict[str, Any]) -> None:
+    def _make_lab(self, options: dict[str, Any]) -> None:
         setup = self.schedule.setup
         assert isinstance(setup, ClusterSetup), "the schedule is for a cluster"
         self.checks = ClusterChecks()
         self.failures, self.notes = self.checks.failures, self.checks.notes
         self.refused = 0
-        self._elections: list[Reign] = []
+        self._elections: list[MasterTerm] = []
         self._dirty: dict[str, tuple[int, int]] = {}
         self._replicas: set[str] = set()  # as of the last check
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
-        self._doubted: dict[str, int] = {}  # per node, its shard's slots marked unclaimed
+        self._marked_unclaimed: dict[str, int] = {}  # per node, its shard's slots marked unclaimed
         self._given_up = 0  # those of them that a master has yielded
         self.lab = ClusterLab(
             masters=setup.masters,
@@ -65,11 +65,11 @@ class ClusterRun(Run):
         )
 
     def _make_monitor(self) -> Monitor:
-        world: Any = self.lab.place
-        world.log_watchers.append(self.checks.line)
+        world: Any = self.lab.backend
+        world.log_watchers.append(self.checks.on_log_line)
         return ClusterMonitor(self.lab, self.failures)
 
-    def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
+    def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client = self.lab.slot_client(at=host, decode_responses=True)
 
         async def get(key: str) -> Any:
@@ -81,26 +81,26 @@ class ClusterRun(Run):
     def _failovers(self) -> int:
         if self._world == "sim":
             return len(self.checks.winners)
-        return sum(event.kind == "elected" for event in self.lab.told())
+        return sum(event.kind == "elected" for event in self.lab.log_events())
 
-    def _reigns(self) -> tuple[Reign, ...]:
+    def _master_history(self) -> tuple[MasterTerm, ...]:
         return tuple(self._elections)
 
     # -- checks at each step ---------------------------------------------------------------------
 
-    def _look(self) -> None:
+    def _check_nodes(self) -> None:
         """Check the nodes' internal state without messages; real nodes are checked at the end."""
         if self._world != "sim":
             return
         now = self.lab.now
         nodes = {name: node for name in self.lab.nodes if (node := self._node(name)) is not None}
-        seen = {name: sight(name, node.cluster) for name, node in nodes.items()}
-        for each, _ in self.checks.look(now, seen.values()):
+        seen = {name: observe_node(name, node.cluster) for name, node in nodes.items()}
+        for each, _ in self.checks.check_states(now, seen.values()):
             if each.name in self._replicas:
-                self._elections.append(Reign(now, each.name))
+                self._elections.append(MasterTerm(now, each.name))
                 self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
-            self._follow_doubts(now, seen[name], node.cluster)
+            self._track_unclaimed(now, seen[name], node.cluster)
             if not seen[name].is_master:
                 self._replicas.add(name)
                 continue
@@ -112,32 +112,34 @@ class ClusterRun(Run):
                 foreign = {
                     slot for slot in map(key_slot, keys) if owners[slot] is not cluster.myself
                 }
-                given, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
-                self.checks.keys(now, seen[name], _bits(foreign), given, inherited=inherited)
+                importing, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
+                self.checks.check_keys(
+                    now, seen[name], _bits(foreign), importing, inherited=inherited
+                )
 
-    def _follow_doubts(self, now: float, seen: Sight, cluster: Cluster) -> None:
+    def _track_unclaimed(self, now: float, observation: NodeObservation, cluster: Cluster) -> None:
         """Note when a master loses a slot that it had marked as unclaimed.
 
         A reordered ping makes a replica believe that its master has given up a slot. Redis 7.0
         keeps that mark across an election, and the winner yields the slot to a claim of any epoch
         (`owner_not_claiming_slot` in `src/cluster.c`), such as that of its old master.
         """
-        gone = self._doubted.get(seen.name, 0) & ~seen.slots
-        if gone and seen.is_master:
+        gone = self._marked_unclaimed.get(observation.name, 0) & ~observation.slots
+        if gone and observation.is_master:
             self._given_up |= gone
-            told = f"{seen.name} yields slot {lowest(gone)}, which it took for unclaimed"
-            self.notes.append(Failure(now, told))
+            message = f"{observation.name} yields slot {lowest(gone)}, which it took for unclaimed"
+            self.notes.append(Failure(now, message))
         # A replica counts too: it can win and yield the slot between two checks.
-        self._doubted[seen.name] = cluster.unclaimed & cluster.my_master.slots
+        self._marked_unclaimed[observation.name] = cluster.unclaimed & cluster.my_master.slots
 
     def _act(self, action: Action) -> None:
         if action.do in {"kill", "power_off", "restart"}:
-            self.checks.ended(action.a)
+            self.checks.on_exit(action.a)
         if action.do not in {"reshard", "failover"}:
             super()._act(action)
             return
         try:
-            with self._looking_on():
+            with self._checking_in_background():
                 if action.do == "reshard":
                     self._reshard(action)
                 else:
@@ -147,22 +149,22 @@ class ClusterRun(Run):
         self._check()
 
     @contextmanager
-    def _looking_on(self) -> Iterator[None]:
+    def _checking_in_background(self) -> Iterator[None]:
         """Keep checking and injecting faults while a command waits, as a slow MIGRATE does."""
         waits = self._world == "sim"
 
-        def look(loop: Any) -> None:
+        def on_step(loop: Any) -> None:
             if waits:
                 self._check()
-                while self._due and self._due[0].do in _AT_ONCE:
+                while self._due and self._due[0].do in _INSTANT_FAULTS:
                     if self._begun + self._due[0].at > loop.now:
                         break
                     self._act_next()
-                loop.schedule(loop.now + self._step, look, loop)
+                loop.schedule(loop.now + self._step, on_step, loop)
 
         if waits:
-            world: Any = self.lab.place
-            world.loop.schedule(self.lab.now + self._step, look, world.loop)
+            world: Any = self.lab.backend
+            world.loop.schedule(self.lab.now + self._step, on_step, world.loop)
         try:
             yield
         finally:
@@ -170,8 +172,8 @@ class ClusterRun(Run):
 
     def _reshard(self, action: Action) -> None:
         """Move slots to the master of a node's shard, skipping those that it already has."""
-        now = self.lab.ask()
-        own = next(each.self_sight for each in now.members if each.node.name == action.a)
+        now = self.lab.topology()
+        own = next(each.myself for each in now.members if each.node.name == action.a)
         target = own.master or action.a if own is not None else action.a
         slots = [slot for slot in action.options["slots"] if now.owner(slot) not in {"", target}]
         if isinstance(self._monitor, ClusterMonitor):
@@ -181,33 +183,33 @@ class ClusterRun(Run):
 
     # -- final checks ----------------------------------------------------------------------------
 
-    def _what_is_wrong(self, since: float) -> str:
+    def _recovery_problem(self, since: float) -> str:
         now = self.lab.snapshot()
-        orphans = [slot for slot in numbers(self._given_up) if not now.owner(slot)]
-        if (now.moving() or orphans) and _all_reach_all(now):
+        orphans = [slot for slot in iter_slots(self._given_up) if not now.owner(slot)]
+        if (now.migrations() or orphans) and _is_fully_connected(now):
             try:
-                mend(self.lab, now, orphans)
+                cluster_fix(self.lab, now, orphans)
             except redis.RedisError as failure:
                 return f"slots are on their way, and cannot be brought back: {failure}"
-            return f"slots are on their way, or were given up: {now.moving() or orphans}"
-        if not now.settled or now.moving() or not _all_reach_all(now):
+            return f"slots are on their way, or were given up: {now.migrations() or orphans}"
+        if not now.settled or now.migrations() or not _is_fully_connected(now):
             return f"not all is well: {_summary(now)}"
         # A link to a master that has restarted looks up until the replica notices.
         histories = {each.node.name: each.node.info.get("master_replid") for each in now.members}
         for each in now.members:
-            own = each.self_sight
+            own = each.myself
             if own is not None and own.master and histories[own.master] != histories[own.name]:
                 return f"{own.name} is not in the replication history of {own.master}"
-        if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.shares()):
+        if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.slot_ranges()):
             return f"{unserved} slots have no master"
-        sights = [each.self_sight for each in now.members if each.self_sight is not None]
-        epochs = [each.epoch for each in sights if "master" in each.flags]
+        views = [each.myself for each in now.members if each.myself is not None]
+        epochs = [each.epoch for each in views if "master" in each.flags]
         if len(set(epochs)) < len(epochs):
             return f"masters have the same epoch: {epochs}"
-        return self._silent_writer(since)
+        return self._stalled_writer(since)
 
-    def _lost(self) -> list[Lost]:
-        found: list[Lost] = []
+    def _lost(self) -> list[LostWrite]:
+        found: list[LostWrite] = []
         try:
             for writer in self.writers:
                 missing = writer.missing()
@@ -223,7 +225,7 @@ class ClusterRun(Run):
                 self._fail(str(each))
         return found
 
-    def _compare(self) -> None:
+    def _check_replicas(self) -> None:
         """Check, after writes have stopped, that every replica has as many keys as its master."""
         lab = self.lab
 
@@ -244,44 +246,53 @@ class ClusterRun(Run):
             lab.run_for(SETTLE_STEP_SECONDS)
 
 
-def mend(lab: ClusterLab, now: ClusterSnapshot, orphans: Iterable[int] = ()) -> None:
+def cluster_fix(lab: ClusterLab, snapshot: ClusterSnapshot, orphans: Iterable[int] = ()) -> None:
     """Close all open slot migrations, as `redis-cli --cluster fix` does.
 
     Keys of such a slot that are on other nodes are moved to the slot's owner.
 
     Args:
         lab: The cluster.
-        now: Its current snapshot, in which all nodes can reach each other.
+        snapshot: Its current snapshot, in which all nodes can reach each other.
         orphans: Slots without an owner, which are also assigned one.
 
     Raises:
         redis.RedisError: A node rejects a command.
     """
-    masters = [own.name for each in now.members if (own := each.self_sight) and not own.master]
-    owners = {slot: now.owner(slot) for slot, _, _ in now.moving()} | dict.fromkeys(orphans, "")
+    masters = [own.name for each in snapshot.members if (own := each.myself) and not own.master]
+    owners = {slot: snapshot.owner(slot) for slot, _, _ in snapshot.migrations()} | dict.fromkeys(
+        orphans, ""
+    )
     # A node that imports a slot has missed every change of its owner, and may therefore refuse all
     # keys.
     for slot, owner in owners.items():
         if not owner:
-            counts = {name: lab.tell(name, "COUNTKEYSINSLOT", slot) for name in masters}
+            counts = {name: lab.cluster_command(name, "COUNTKEYSINSLOT", slot) for name in masters}
             owners[slot] = max(masters, key=counts.__getitem__)
         for name in masters:
-            lab.tell(name, "SETSLOT", slot, "NODE", lab.id_of(owners[slot]))
+            lab.cluster_command(name, "SETSLOT", slot, "NODE", lab.id_of(owners[slot]))
     for slot, owner in owners.items():
-        lab.tell(owner, "SETSLOT", slot, "STABLE")
-        where = (lab.nodes[owner].host, lab.nodes[owner].port, "", 0, _MOVE_TIMEOUT_MS, "REPLACE")
+        lab.cluster_command(owner, "SETSLOT", slot, "STABLE")
+        migrate_args = (
+            lab.nodes[owner].host,
+            lab.nodes[owner].port,
+            "",
+            0,
+            _MOVE_TIMEOUT_MS,
+            "REPLACE",
+        )
         for name in [name for name in masters if name != owner]:
-            while keys := lab.tell(name, "GETKEYSINSLOT", slot, KEYS_A_MOVE):
-                lab.tell(name, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
-                lab.client(name).execute_command("MIGRATE", *where, "KEYS", *keys)
-            lab.tell(name, "SETSLOT", slot, "STABLE")
+            while keys := lab.cluster_command(name, "GETKEYSINSLOT", slot, MIGRATE_BATCH_SIZE):
+                lab.cluster_command(name, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
+                lab.client(name).execute_command("MIGRATE", *migrate_args, "KEYS", *keys)
+            lab.cluster_command(name, "SETSLOT", slot, "STABLE")
 
 
-def _all_reach_all(now: ClusterSnapshot) -> bool:
+def _is_fully_connected(now: ClusterSnapshot) -> bool:
     """Return whether all nodes answer, none is flagged as down, and all agree on the roles."""
     roles = [{name: seen.master for name, seen in each.sights.items()} for each in now.members]
-    sights = [seen for each in now.members for seen in each.sights.values()]
-    is_down = any(seen.suspected or seen.failed for seen in sights)
+    views = [seen for each in now.members for seen in each.sights.values()]
+    is_down = any(seen.suspected or seen.failed for seen in views)
     return not is_down and all(each == roles[0] for each in roles)
 
 
@@ -291,15 +302,15 @@ def _bits(slots: Iterable[int]) -> int:
 
 def _summary(now: ClusterSnapshot) -> str:
     """Return a one-line summary of each node's own view of its state."""
-    told = []
+    parts = []
     for each in now.members:
-        own = each.self_sight
+        own = each.myself
         if own is None:
-            told.append(f"{each.node.name}: {each.node.state}")
+            parts.append(f"{each.node.name}: {each.node.state}")
             continue
         role = f"of {own.master}" if own.master else f"{own.count} slots, epoch {own.epoch}"
         link = each.node.info.get("master_link_status", "")
         bad = [name for name, seen in each.sights.items() if seen.suspected or seen.failed]
         down = f", {'/'.join(bad)} down" if bad else ""
-        told.append(f"{each.node.name}: {'ok' if each.ok else 'fail'} {role} {link}{down}".strip())
-    return "; ".join(told)
+        parts.append(f"{each.node.name}: {'ok' if each.ok else 'fail'} {role} {link}{down}".strip())
+    return "; ".join(parts)

@@ -19,7 +19,7 @@ from typing import TextIO
 from redislab.chaos.checks import Failure
 from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.compare import Comparison, summary
-from redislab.chaos.draw import draw
+from redislab.chaos.draw import generate_schedule
 from redislab.chaos.run import Report, Run
 from redislab.chaos.schedule import LABS, Schedule
 from redislab.chaos.sentinelrun import SentinelRun
@@ -94,7 +94,7 @@ def main(argv: list[str]) -> int:
             schedules = [_shrunk(each, options.world) for each in schedules]
         if options.export is not None:
             options.export.write_text(schedules[0].to_json(), encoding="utf-8")
-        return _Show(options, sys.stdout).run(schedules)
+        return _Runner(options, sys.stdout).run(schedules)
     except (OSError, ProgramMissingError) as failure:
         sys.stderr.write(f"{parser.prog}: error: {failure}\n")
         return 1
@@ -151,10 +151,12 @@ def _schedules(options: argparse.Namespace) -> list[Schedule]:
     if options.schedule is not None:
         return [Schedule.from_json(options.schedule.read_bytes())]
     lab = options.lab
-    return [draw(seed, 60 * options.minutes, lab) for seed in seeds(options.seeds)]
+    return [
+        generate_schedule(seed, 60 * options.minutes, lab) for seed in parse_seeds(options.seeds)
+    ]
 
 
-def seeds(text: str) -> list[int]:
+def parse_seeds(text: str) -> list[int]:
     """Parse a list of seeds such as "1..5,9"; raise ValueError if it is invalid or empty."""
     found: list[int] = []
     for part in text.split(","):
@@ -168,7 +170,7 @@ def seeds(text: str) -> list[int]:
     return found
 
 
-def carry_out(schedule: Schedule, world: str = "sim", journal: Path | None = None) -> Report:
+def run_schedule(schedule: Schedule, world: str = "sim", journal: Path | None = None) -> Report:
     """Run a schedule to its end, reporting a crash of our own code as an ordinary failure.
 
     Args:
@@ -188,17 +190,17 @@ def carry_out(schedule: Schedule, world: str = "sim", journal: Path | None = Non
     except ProgramMissingError:
         raise
     except Exception:
-        report = _crashed(schedule, world, traceback.format_exc(), time.perf_counter() - began)
+        report = _crash_report(schedule, world, traceback.format_exc(), time.perf_counter() - began)
     try:
         if journal is not None:
-            _keep(journal, report, run)
+            _write_artifacts(journal, report, run)
     finally:
         if run is not None:
             run.close()
     return report
 
 
-def _crashed(schedule: Schedule, world: str, text: str, wall_s: float) -> Report:
+def _crash_report(schedule: Schedule, world: str, text: str, wall_s: float) -> Report:
     failure = Failure(0.0, f"the run itself broke off:\n{text}")
     longest = schedule.setup.settle_seconds
     return Report(
@@ -206,24 +208,24 @@ def _crashed(schedule: Schedule, world: str, text: str, wall_s: float) -> Report
     )
 
 
-def _keep(directory: Path, report: Report, run: Run | StackRun | None) -> None:
+def _write_artifacts(directory: Path, report: Report, run: Run | StackRun | None) -> None:
     """Write a run's schedule, report, events, journal and diagram to a directory."""
     import json
 
     stem = directory / f"seed-{report.schedule.seed}"
     stem.with_suffix(".json").write_text(report.schedule.to_json(), encoding="utf-8")
-    told = json.dumps(report.to_dict(), indent=1)
-    stem.with_suffix(".report.json").write_text(told, encoding="utf-8")
+    report_json = json.dumps(report.to_dict(), indent=1)
+    stem.with_suffix(".report.json").write_text(report_json, encoding="utf-8")
     if run is None:
         return
     stem.with_suffix(".log").write_text(f"{run.lab.events!r}\n", encoding="utf-8")
     stem.with_suffix(".journal.json").write_text(run.lab.journal.to_json(), encoding="utf-8")
     if report.world != "sim" or not isinstance(run, SentinelRun):
         return
-    from redislab.chaos.diagram import diagram, moment_of
+    from redislab.chaos.diagram import default_moment, diagram
     from redislab.views.static import page_html
 
-    moment = report.failures[0].time if report.failures else moment_of(run.lab)
+    moment = report.failures[0].time if report.failures else default_moment(run.lab)
     with contextlib.suppress(ValueError):
         view = diagram(run.lab, moment, f"Seed {report.schedule.seed} around {moment:.1f} s")
         stem.with_suffix(".html").write_text(page_html(view.recording), encoding="utf-8")
@@ -231,12 +233,12 @@ def _keep(directory: Path, report: Report, run: Run | StackRun | None) -> None:
 
 def _shrunk(schedule: Schedule, world: str) -> Schedule:
     def fails(shorter: Schedule) -> bool:
-        return not carry_out(shorter, world).is_good
+        return not run_schedule(shorter, world).is_good
 
     return shrink(schedule, fails) if fails(schedule) else schedule
 
 
-class _Show:
+class _Runner:
     """Runs schedules and prints their reports."""
 
     def __init__(self, options: argparse.Namespace, out: TextIO) -> None:
@@ -253,26 +255,26 @@ class _Show:
             return 0 if all(report.is_good for report in self.reports) else 1
         for report in self._reports(schedules):
             self.reports.append(report)
-            self._tell(report, len(schedules), len(self.reports))
+            self._print_report(report, len(schedules), len(self.reports))
         if len(self.reports) > 1:
-            self._sum_up(time.perf_counter() - began)
+            self._print_summary(time.perf_counter() - began)
         return 0 if all(report.is_good for report in self.reports) else 1
 
     def _compare(self, schedules: Sequence[Schedule]) -> None:
         """Run each schedule in both worlds, without the actions that either one cannot perform."""
         options = self.options
         worlds = options.world, options.against
-        for place, schedule in enumerate(schedules, 1):
+        for position, schedule in enumerate(schedules, 1):
             same = schedule.for_world(worlds[0]).for_world(worlds[1])
             pair = []
             for world in worlds:
                 journal = None if options.journal is None else options.journal / world
                 if journal is not None:
                     journal.mkdir(exist_ok=True)
-                report = carry_out(same, world, journal)
+                report = run_schedule(same, world, journal)
                 pair.append(report)
                 self.reports.append(report)
-                self._tell(report, len(schedules), place)
+                self._print_report(report, len(schedules), position)
             self.comparisons.append(Comparison(*pair))
             for line in self.comparisons[-1].lines():
                 self._print(line)
@@ -286,21 +288,21 @@ class _Show:
         jobs = options.jobs or os.cpu_count() or 1
         if options.world != "sim" or jobs == 1 or len(schedules) == 1:
             for schedule in schedules:
-                yield carry_out(schedule, options.world, options.journal)
+                yield run_schedule(schedule, options.world, options.journal)
             return
         with ProcessPoolExecutor(jobs, mp_context=get_context("spawn")) as pool:
             running = [
-                pool.submit(carry_out, schedule, options.world, options.journal)
+                pool.submit(run_schedule, schedule, options.world, options.journal)
                 for schedule in schedules
             ]
             for done in as_completed(running):
                 yield done.result()
 
-    def _tell(self, report: Report, count: int, place: int) -> None:
-        begin = f"[{place}/{count}] " if count > 1 else ""
+    def _print_report(self, report: Report, count: int, position: int) -> None:
+        prefix = f"[{position}/{count}] " if count > 1 else ""
         if self.options.against is not None:
-            begin += f"{report.world}, "
-        self._print(f"{begin}{report.line()}")
+            prefix += f"{report.world}, "
+        self._print(f"{prefix}{report.line()}")
         if count == 1 or self.options.lost:
             for each in report.lost:
                 self._print(f"  lost {each}")
@@ -320,16 +322,14 @@ class _Show:
         world = "" if options.world == "sim" else f" --world {options.world}"
         if options.against is not None:
             world += f" --against {options.against}"
-        what = f"--seeds {seed} --minutes {options.minutes:g}"
+        selection = f"--seeds {seed} --minutes {options.minutes:g}"
         if options.schedule is not None:
-            what = f"--schedule {options.schedule}"
+            selection = f"--schedule {options.schedule}"
         elif options.shrink and options.export is not None:
-            what = f"--schedule {options.export}"
-        return (
-            f"redislab chaos --lab {report.schedule.setup.lab} {what}{world} --journal chaos-{seed}"
-        )
+            selection = f"--schedule {options.export}"
+        return f"redislab chaos --lab {report.schedule.setup.lab} {selection}{world} --journal chaos-{seed}"
 
-    def _sum_up(self, wall_s: float) -> None:
+    def _print_summary(self, wall_s: float) -> None:
         reports = self.reports
         bad = [report for report in reports if not report.is_good]
         lost = Counter(each.reason for report in reports for each in report.lost)

@@ -34,7 +34,7 @@ class Outcome:
         """Return the outcome of a report."""
         return cls(
             not report.is_good,
-            tuple(reign.node for reign in report.reigns),
+            tuple(term.node for term in report.reigns),
             report.failovers,
             frozenset(each.reason for each in report.lost),
         )
@@ -56,12 +56,12 @@ class Comparison:
         """Descriptions of the differences between the two outcomes."""
         mine, theirs = Outcome.of(self.one), Outcome.of(self.other)
         pairs = (
-            ("how it ended", _ended(mine), _ended(theirs)),
+            ("how it ended", _verdict(mine), _verdict(theirs)),
             ("masters", ", ".join(mine.masters), ", ".join(theirs.masters)),
             ("elections won", str(mine.elections), str(theirs.elections)),
-            ("ways of loss", _ways(mine), _ways(theirs)),
+            ("ways of loss", _loss_causes(mine), _loss_causes(theirs)),
         )
-        return [f"{what}: {one} / {other}" for what, one, other in pairs if one != other]
+        return [f"{aspect}: {one} / {other}" for aspect, one, other in pairs if one != other]
 
     def lines(self) -> list[str]:
         """Return the comparison as lines of text, with the first world's values first."""
@@ -78,24 +78,28 @@ class Comparison:
         ]
 
 
-def summary(found: list[Comparison]) -> str:
+def summary(comparisons: list[Comparison]) -> str:
     """Return a one-line summary of several comparisons."""
-    worlds = found[0].one.world, found[0].other.world
+    worlds = comparisons[0].one.world, comparisons[0].other.world
     failed = [
         f"{sum(not report.is_good for report in reports)} failed in {world}"
         for world, reports in zip(
-            worlds, ([each.one for each in found], [each.other for each in found]), strict=True
+            worlds,
+            ([each.one for each in comparisons], [each.other for each in comparisons]),
+            strict=True,
         )
     ]
-    alike = sum(not each.differences for each in found)
-    return f"{len(found)} schedules in two worlds: {alike} came out alike; {', '.join(failed)}"
+    alike = sum(not each.differences for each in comparisons)
+    return (
+        f"{len(comparisons)} schedules in two worlds: {alike} came out alike; {', '.join(failed)}"
+    )
 
 
-def _ended(outcome: Outcome) -> str:
+def _verdict(outcome: Outcome) -> str:
     return "failed" if outcome.failed else "well"
 
 
-def _ways(outcome: Outcome) -> str:
+def _loss_causes(outcome: Outcome) -> str:
     return ", ".join(sorted(outcome.losses)) or "none"
 
 

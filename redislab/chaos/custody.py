@@ -29,7 +29,7 @@ UNSYNCED_SECONDS = 2.5
 """The longest time that a running server with `appendfsync everysec` may leave a write unsynced."""
 _REWRITE_SECONDS = 5.0
 
-Place = tuple[str, int]
+StreamPosition = tuple[str, int]
 """A replication ID and an offset."""
 Cause = Literal[
     "migrated",
@@ -57,7 +57,7 @@ class Removal(NamedTuple):
     history: str = ""
 
 
-class Holding(NamedTuple):
+class NodeKeys(NamedTuple):
     """The keys and replication state of a server at one moment.
 
     Attributes:
@@ -77,7 +77,7 @@ class Holding(NamedTuple):
     process: int
     values: Mapping[bytes, object]
     changes: int
-    place: Place
+    place: StreamPosition
     is_replica: bool
     is_durable: bool
     claim_on: Callable[[bytes], Removal | None]
@@ -108,7 +108,7 @@ class Copy:
     until: float = float("inf")
     master_since: float | None = None
     history: str = ""
-    position: Place | None = None
+    position: StreamPosition | None = None
     is_written: bool = False
     sent_to: tuple[Copy, float] | None = None
     removal: Removal | None = None
@@ -131,7 +131,7 @@ class History(NamedTuple):
 
 
 @dataclass(slots=True)
-class Account:
+class ServerRecord:
     """The tracked state of one server.
 
     Attributes:
@@ -147,7 +147,7 @@ class Account:
         has_lost_power: Whether it has lost power since it last ran.
     """
 
-    last: Holding
+    last: NodeKeys
     seen_at: float
     copies: dict[bytes, Copy] = field(default_factory=dict)
     digest: int = 0
@@ -159,7 +159,7 @@ class Account:
     has_lost_power: bool = False
 
 
-class Custody:
+class KeyLossChecker:
     """Tracks the keys of all servers, and reports keys that disappear without a valid cause.
 
     Args:
@@ -173,57 +173,59 @@ class Custody:
 
     def __init__(self, failures: list[Failure]) -> None:
         self.failures = failures
-        self.accounts: dict[str, Account] = {}
+        self.records: dict[str, ServerRecord] = {}
         self.copies: dict[bytes, list[Copy]] = {}
         self.histories: dict[str, History] = {}
         self._values: dict[bytes, object] = {}
-        self._places: dict[Place, tuple[str, int, float]] = {}  # server, digest and time
+        self._places: dict[StreamPosition, tuple[str, int, float]] = {}  # server, digest and time
         self._diverged: set[str] = set()
 
     def power_off(self, name: str) -> None:
         """Record that a server loses what it has not synced to its disk."""
-        if name in self.accounts:
-            self.accounts[name].has_lost_power = True
+        if name in self.records:
+            self.records[name].has_lost_power = True
 
-    def look(self, time: float, seen: Iterable[Holding], *, resynced: str = "") -> None:
+    def check_servers(
+        self, time: float, servers: Iterable[NodeKeys], *, resynced: str = ""
+    ) -> None:
         """Compare the servers' current keys with the records, and update the records.
 
         Args:
             time: The lab's time, in seconds.
-            seen: The running servers.
+            servers: The running servers.
             resynced: The server that has just loaded its master's data, if any.
         """
-        for now in seen:
-            account = self.accounts.setdefault(now.name, Account(now, time))
-            last, account.last = account.last, now
-            self._follow_role(time, account, last)
+        for now in servers:
+            record = self.records.setdefault(now.name, ServerRecord(now, time))
+            last, record.last = record.last, now
+            self._track_role(time, record, last)
             mark = (now.process, now.changes, now.place[0], len(now.values))
-            is_same = mark == (last.process, last.changes, last.place[0], len(account.copies))
+            is_same = mark == (last.process, last.changes, last.place[0], len(record.copies))
             if now.name == resynced or not is_same:
-                self._follow_keys(time, account, last, is_resync=now.name == resynced)
-            self._follow_disk(time, account, last)
-            self._compare(time, account, now.place)
+                self._track_keys(time, record, last, is_resync=now.name == resynced)
+            self._track_disk(time, record, last)
+            self._compare(time, record, now.place)
 
     def add(self, time: float, name: str, key: bytes, value: object) -> Copy:
         """Record that a server has a key, and return its copy."""
-        account = self.accounts[name]
-        copy = account.copies.get(key)
+        record = self.records[name]
+        copy = record.copies.get(key)
         if copy is None:
-            copy = account.copies[key] = Copy(name, time, account.uptime)
+            copy = record.copies[key] = Copy(name, time, record.uptime)
             self.copies.setdefault(key, []).append(copy)
-            account.digest ^= hash(key)
-        if account.master_since is not None:
-            copy.master_since, copy.history = time, account.last.place[0]
+            record.digest ^= hash(key)
+        if record.master_since is not None:
+            copy.master_since, copy.history = time, record.last.place[0]
         self._check_value(time, name, key, value)
         return copy
 
     def remove(self, time: float, name: str, key: bytes, removal: Removal) -> None:
         """Record that a server no longer has a key."""
-        account = self.accounts[name]
-        copy = account.copies.pop(key, None)
+        record = self.records[name]
+        copy = record.copies.pop(key, None)
         if copy is not None:
             copy.until, copy.removal = time, removal
-            account.digest ^= hash(key)
+            record.digest ^= hash(key)
 
     def lineage(self, replication_id: str) -> Iterator[tuple[str, History]]:
         """Yield a history and its ancestors, the newest first."""
@@ -231,13 +233,13 @@ class Custody:
             yield replication_id, self.histories[replication_id]
             replication_id = self.histories[replication_id].parent
 
-    def _follow_role(self, time: float, account: Account, last: Holding) -> None:
-        now = account.last
+    def _track_role(self, time: float, record: ServerRecord, last: NodeKeys) -> None:
+        now = record.last
         if now.is_replica:
-            account.master_since = None
-        elif account.master_since is None:
-            account.master_since = time
-            for key, copy in account.copies.items():
+            record.master_since = None
+        elif record.master_since is None:
+            record.master_since = time
+            for key, copy in record.copies.items():
                 if key in now.values:
                     copy.master_since, copy.history = time, now.place[0]
         replication_id, offset = now.place
@@ -246,82 +248,84 @@ class Custody:
         is_promoted = last.is_replica and not now.is_replica and last.process == now.process
         parent = "" if last.place[0] == replication_id else last.place[0]
         self.histories[replication_id] = History(
-            now.name, account.master_since, parent, offset if is_promoted else None
+            now.name, record.master_since, parent, offset if is_promoted else None
         )
 
-    def _follow_keys(
-        self, time: float, account: Account, last: Holding, *, is_resync: bool
+    def _track_keys(
+        self, time: float, record: ServerRecord, last: NodeKeys, *, is_resync: bool
     ) -> None:
-        now = account.last
+        now = record.last
         has_restarted = now.process != last.process
-        if now.values.keys() != account.copies.keys():
-            gone = account.copies.keys() - now.values.keys()
+        if now.values.keys() != record.copies.keys():
+            gone = record.copies.keys() - now.values.keys()
             if has_restarted:
-                removals = _lost_in_restart(gone, account, last)
+                removals = _lost_in_restart(gone, record, last)
             else:
                 cause: Cause = "resync" if is_resync else "dropped"
                 removals = dict.fromkeys(gone, Removal(cause, history=now.place[0]))
             if wrong := {key for key, each in removals.items() if each.cause == "dropped"}:
-                how = "starts again without" if has_restarted else "drops"
-                self._fail(time, f"{now.name} {how} {_some(wrong)}")
+                verb = "starts again without" if has_restarted else "drops"
+                self._fail(time, f"{now.name} {verb} {_describe_keys(wrong)}")
             for key, removal in removals.items():
                 self.remove(time, now.name, key, removal)
-            for key in sorted(now.values.keys() - account.copies.keys()):
+            for key in sorted(now.values.keys() - record.copies.keys()):
                 self.add(time, now.name, key, now.values[key])
         if has_restarted or is_resync:
             for key, value in now.values.items():
                 self._check_value(time, now.name, key, value)
 
-    def _follow_disk(self, time: float, account: Account, last: Holding) -> None:
-        now = account.last
+    def _track_disk(self, time: float, record: ServerRecord, last: NodeKeys) -> None:
+        now = record.last
         if now.process != last.process:
-            account.has_lost_power, account.clock = False, float("-inf")
+            record.has_lost_power, record.clock = False, float("-inf")
             # What the previous process left in the page cache is synced with the next write only.
-            for copy in account.copies.values():
-                if account.uptime - copy.uptime <= UNSYNCED_SECONDS:
+            for copy in record.copies.values():
+                if record.uptime - copy.uptime <= UNSYNCED_SECONDS:
                     copy.uptime = float("inf")
         elif now.clock is not None and last.clock is not None:
-            account.uptime += max(0.0, min(now.clock - account.clock, time - account.seen_at))
+            record.uptime += max(0.0, min(now.clock - record.clock, time - record.seen_at))
         if now.clock is not None:
-            account.clock = max(account.clock, now.clock)
-        account.seen_at = time
+            record.clock = max(record.clock, now.clock)
+        record.seen_at = time
         if not now.buffered:
-            account.flushed_at = time
+            record.flushed_at = time
         if now.is_durable:
-            account.durable_at = account.uptime
-        elif account.uptime - account.durable_at > _REWRITE_SECONDS:
-            account.durable_at = float("inf")
+            record.durable_at = record.uptime
+        elif record.uptime - record.durable_at > _REWRITE_SECONDS:
+            record.durable_at = float("inf")
             self._fail(time, f"{now.name} has had no append-only file for {_REWRITE_SECONDS:g} s")
 
-    def _compare(self, time: float, account: Account, place: Place) -> None:
+    def _compare(self, time: float, record: ServerRecord, place: StreamPosition) -> None:
         """Check a server's keys against those of the last server at the same stream position."""
-        name, (replication_id, offset) = account.last.name, place
-        other, digest, when = self._places.setdefault(place, (name, account.digest, time))
+        name, (replication_id, offset) = record.last.name, place
+        other, digest, when = self._places.setdefault(place, (name, record.digest, time))
         if other == name:  # the offset of a master without a backlog stays where it is
-            self._places[place] = (name, account.digest, time)
-        elif digest != account.digest and replication_id not in self._diverged:
+            self._places[place] = (name, record.digest, time)
+        elif digest != record.digest and replication_id not in self._diverged:
             self._diverged.add(replication_id)
             theirs = {
                 key
                 for key, copies in self.copies.items()
                 if any(each.node == other and each.since <= when < each.until for each in copies)
             }
-            what = f"{other} and {name} are at offset {offset} of one history, but differ in"
-            self._fail(time, f"{what} {_some(theirs ^ account.copies.keys())}")
+            message = f"{other} and {name} are at offset {offset} of one history, but differ in"
+            self._fail(time, f"{message} {_describe_keys(theirs ^ record.copies.keys())}")
 
     def _check_value(self, time: float, name: str, key: bytes, value: object) -> None:
         first = self._values.setdefault(key, value)
         if value != first:
             self._fail(time, f"{name} has {value!r} in {key.decode()}, which was set to {first!r}")
 
-    def _fail(self, time: float, what: str) -> None:
-        self.failures.append(Failure(time, what))
+    def _fail(self, time: float, message: str) -> None:
+        self.failures.append(Failure(time, message))
 
 
-def _lost_in_restart(gone: set[bytes], account: Account, last: Holding) -> dict[bytes, Removal]:
+def _lost_in_restart(
+    gone: set[bytes], record: ServerRecord, last: NodeKeys
+) -> dict[bytes, Removal]:
     """Find the cause for each key that a server lacks after a restart."""
-    now, copies = account.last, account.copies
-    crash = Removal("power failure" if account.has_lost_power else "process crash")
+    now, copies = record.last, record.copies
+    crash = Removal("power failure" if record.has_lost_power else "process crash")
     newest_kept = max((copies[key].since for key in copies.keys() - gone), default=0.0)
 
     def removal(key: bytes) -> Removal:
@@ -331,16 +335,16 @@ def _lost_in_restart(gone: set[bytes], account: Account, last: Holding) -> dict[
         # A master receives cluster bus messages while it loads, and may already have lost the slot.
         if not now.is_replica and (claim := now.claim_on(key)) is not None:
             return claim
-        if account.has_lost_power:
+        if record.has_lost_power:
             was_unsaved = copy.since >= newest_kept
         else:
-            was_unsaved = copy.since > account.flushed_at
-        is_new = account.uptime - copy.uptime <= UNSYNCED_SECONDS
+            was_unsaved = copy.since > record.flushed_at
+        is_new = record.uptime - copy.uptime <= UNSYNCED_SECONDS
         return crash if was_unsaved and is_new else Removal("dropped")
 
     return {key: removal(key) for key in gone}
 
 
-def _some(keys: set[bytes]) -> str:
+def _describe_keys(keys: set[bytes]) -> str:
     first = min(keys, default=b"their keys").decode()
     return first if len(keys) <= 1 else f"{first} and {len(keys) - 1} more"

@@ -40,17 +40,17 @@ def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
     Raises:
         ValueError: There is nothing to draw.
     """
-    from redislab.views.messages import ENTRIES_MAX, SpaceTimeView, entries, together
+    from redislab.views.messages import ENTRIES_MAX, SpaceTimeView, entries, merge_chunks
 
     hosts = [*lab.nodes, *dict.fromkeys(_clients(lab))]
     journal: Any = lab.journal
-    told = sorted([*journal, *lab.told()], key=_when)
+    timeline = sorted([*journal, *lab.log_events()], key=_when)
     before, after = BEFORE_SECONDS, AFTER_SECONDS
     for _ in range(_TRIES):
         shown = list(
-            together(
+            merge_chunks(
                 entries(
-                    told,
+                    timeline,
                     hosts=hosts,
                     since=moment - before,
                     until=moment + after,
@@ -64,7 +64,7 @@ def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
     return SpaceTimeView(shown[:ENTRIES_MAX], hosts=hosts, title=title)
 
 
-def moment_of(lab: SentinelLab) -> float:
+def default_moment(lab: SentinelLab) -> float:
     """Return the moment to draw for a run without failures: the first master switch."""
     for event in lab.events:
         if event.kind == "+switch-master":
@@ -90,7 +90,7 @@ def _describe(message: Message) -> Label | None:
 
 
 def _clients(lab: SentinelLab) -> Iterator[str]:
-    world: Any = lab.place
+    world: Any = lab.backend
     for name in world.network.hosts:
         if name.startswith("client-"):
             yield name

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import combinations
 from random import Random
 
-from redislab.chaos.schedule import Action, ClusterSetup, Do, Schedule, Setup
+from redislab.chaos.schedule import Action, ActionName, ClusterSetup, Schedule, Setup
 from redislab.cluster.slots import key_slot
 from redislab.worlds.base import BOTH
 
@@ -28,7 +28,7 @@ PROBE_RATE = 1.0
 MIGRATE_TIMEOUT_SECONDS = 2.0
 
 
-def draw(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
+def generate_schedule(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
     """Generate the schedule for a seed.
 
     Args:
@@ -36,29 +36,29 @@ def draw(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
         seconds: The length of the schedule.
         lab: The kind of lab, one of `redislab.chaos.schedule.LABS`.
     """
-    artist = _artist(seed, seconds, lab)
-    return Schedule(seed, seconds, artist.setup, tuple(artist.draw()))
+    generator = _make_generator(seed, seconds, lab)
+    return Schedule(seed, seconds, generator.setup, tuple(generator.generate()))
 
 
 def incidents(seed: int, seconds: float, lab: str = "sentinel") -> list[tuple[float, str]]:
     """Return the start time and kind, such as "lone_master", of each incident of a seed."""
-    artist = _artist(seed, seconds, lab)
-    artist.draw()
-    return artist.incidents
+    generator = _make_generator(seed, seconds, lab)
+    generator.generate()
+    return generator.incidents
 
 
-def _artist(seed: int, seconds: float, lab: str) -> _Artist:
+def _make_generator(seed: int, seconds: float, lab: str) -> _IncidentGenerator:
     if lab == "cluster":
         random = Random(f"schedule/{lab}/{seed}")
-        return _Artist(random, draw_cluster(random), seconds)
+        return _IncidentGenerator(random, random_cluster_setup(random), seconds)
     random = Random(f"schedule/{seed}")
-    setup = draw_setup(random)
+    setup = random_setup(random)
     if lab == "stack":
         setup = replace(setup, lab=lab, shards=random.choice((1, 2, 3)), proxies=2)
-    return _Artist(random, setup, seconds)
+    return _IncidentGenerator(random, setup, seconds)
 
 
-def draw_setup(random: Random) -> Setup:
+def random_setup(random: Random) -> Setup:
     """Return a random Sentinel setup, usually two replicas and three Sentinels; short timeouts."""
     sentinels = random.choice((3, 3, 3, 5))
     return Setup(
@@ -72,7 +72,7 @@ def draw_setup(random: Random) -> Setup:
     )
 
 
-def draw_cluster(random: Random) -> ClusterSetup:
+def random_cluster_setup(random: Random) -> ClusterSetup:
     """Return a random cluster setup, usually three masters with a replica each; short timeout."""
     return ClusterSetup(
         masters=random.choice((3, 3, 3, 4, 5)),
@@ -82,7 +82,7 @@ def draw_cluster(random: Random) -> ClusterSetup:
     )
 
 
-class _Artist:
+class _IncidentGenerator:
     """Generates the incidents of one schedule."""
 
     def __init__(self, random: Random, setup: Setup | ClusterSetup, seconds: float) -> None:
@@ -97,7 +97,7 @@ class _Artist:
         # one.
         self._busy: dict[str, float] = {}
 
-    def draw(self) -> list[Action]:
+    def generate(self) -> list[Action]:
         """Generate all actions, in chronological order."""
         kinds: list[tuple[int, Callable[[float, float], None]]] = [
             (6, self._kill),
@@ -117,7 +117,7 @@ class _Artist:
             kinds += [(12, self._reshard), (3, self._fail_over)]
             kinds += [(6, self._troubled_reshard), (2, self._rival_replicas)]
             kinds += [(2, self._lagging_handover)]
-        if self.setup.watchers:
+        if self.setup.sentinel_names:
             kinds += [(2, self._rival_sentinels)]
         kinds += [(3, self._lagging_failover), (3, self._lone_master)]
         weights = [weight for weight, _ in kinds]
@@ -132,27 +132,29 @@ class _Artist:
     # -- nodes -----------------------------------------------------------------------------------
 
     def _kill(self, begin: float, end: float) -> None:
-        self._node_away(begin, end, "kill", "restart")
+        self._take_down_random_node(begin, end, "kill", "restart")
 
     def _pause(self, begin: float, end: float) -> None:
-        self._node_away(begin, end, "pause", "resume")
+        self._take_down_random_node(begin, end, "pause", "resume")
 
     def _power_off(self, begin: float, end: float) -> None:
-        self._node_away(begin, end, "power_off", "restart")
+        self._take_down_random_node(begin, end, "power_off", "restart")
 
-    def _node_away(self, begin: float, end: float, away: Do, back: Do) -> None:
+    def _take_down_random_node(
+        self, begin: float, end: float, fault: ActionName, repair: ActionName
+    ) -> None:
         """Take down a node that has no other fault, preferring servers."""
         share = self.random.random()
-        pool = self.setup.watchers if share >= 0.65 else self.setup.servers
-        if isinstance(self.setup, Setup) and self.setup.fronts and share > 0.75:
-            pool = self.setup.fronts
+        pool = self.setup.sentinel_names if share >= 0.65 else self.setup.servers
+        if isinstance(self.setup, Setup) and self.setup.proxy_names and share > 0.75:
+            pool = self.setup.proxy_names
         pool = pool or self.setup.servers
         free = [name for name in pool if self._busy.get(name, 0.0) < begin]
         if free:
             name = self.random.choice(free)
             self._busy[name] = end
-            self._act(begin, away, name)
-            self._act(end, back, name)
+            self._act(begin, fault, name)
+            self._act(end, repair, name)
 
     # -- links -----------------------------------------------------------------------------------
 
@@ -255,7 +257,7 @@ class _Artist:
             direction = self.random.choice((BOTH, "a->b", "b->a"))
             self.actions += [Action(_round(strikes), "cut", target, b, direction) for b in others]
         else:
-            self._take_away(strikes, end, self.random.choice((target, self._shard()[0])))
+            self._take_down(strikes, end, self.random.choice((target, self._shard()[0])))
 
     def _lagging_failover(self, begin: float, end: float) -> None:
         """Let one replica fall behind, then take down its master."""
@@ -265,7 +267,7 @@ class _Artist:
         for replica in self.random.sample(replicas, min(1, len(replicas))):
             self._act(begin, "cut", master, replica)
             self._act(end, "heal", master, replica)
-        self._take_away(fails, end, master)
+        self._take_down(fails, end, master)
 
     def _lone_master(self, begin: float, end: float) -> None:
         """Cut a master and one client off from all others, until it has been replaced."""
@@ -279,9 +281,9 @@ class _Artist:
     def _rival_sentinels(self, begin: float, end: float) -> None:
         """Take down a master while Sentinel links are slow, so that several become candidates."""
         end = self._after_failover(begin, end)
-        for a, b in combinations(self.setup.watchers, 2):
+        for a, b in combinations(self.setup.sentinel_names, 2):
             self._delay(begin, end, a, b, self.random.uniform(0.05, 0.4))
-        self._take_away(begin, end, self._shard()[0])
+        self._take_down(begin, end, self._shard()[0])
 
     def _rival_replicas(self, begin: float, end: float) -> None:
         """Make two replicas that cannot reach each other start elections at the same moment."""
@@ -311,16 +313,19 @@ class _Artist:
         """Extend an incident so that a failover has the time to finish."""
         setup = self.setup
         timeout_ms = setup.down_after_ms if isinstance(setup, Setup) else setup.node_timeout_ms
-        least = 2 * timeout_ms / 1000 + self.random.uniform(2.0, 8.0)
-        return min(self.seconds, max(end, begin + least))
+        min_duration = 2 * timeout_ms / 1000 + self.random.uniform(2.0, 8.0)
+        return min(self.seconds, max(end, begin + min_duration))
 
-    def _take_away(self, begin: float, end: float, name: str) -> None:
-        ways: list[tuple[Do, Do]] = [("kill", "restart"), ("power_off", "restart")]
-        away, back = self.random.choice([*ways, ("pause", "resume")])
+    def _take_down(self, begin: float, end: float, name: str) -> None:
+        fault_pairs: list[tuple[ActionName, ActionName]] = [
+            ("kill", "restart"),
+            ("power_off", "restart"),
+        ]
+        fault, repair = self.random.choice([*fault_pairs, ("pause", "resume")])
         if self._busy.get(name, 0.0) < begin:
             self._busy[name] = end
-            self._act(begin, away, name)
-            self._act(end, back, name)
+            self._act(begin, fault, name)
+            self._act(end, repair, name)
 
     def _delay(self, begin: float, end: float, a: str, b: str, seconds: float) -> None:
         seconds = _round(seconds)
@@ -329,7 +334,7 @@ class _Artist:
 
     # -- helpers ---------------------------------------------------------------------------------
 
-    def _act(self, at: float, do: Do, a: str, b: str = "") -> None:
+    def _act(self, at: float, do: ActionName, a: str, b: str = "") -> None:
         self.actions.append(Action(_round(at), do, a, b))
 
     def _span(self) -> float:

@@ -21,8 +21,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from redislab.chaos.custody import Copy, Custody
-from redislab.labs.writer import Lost
+from redislab.chaos.custody import Copy, KeyLossChecker
+from redislab.labs.writer import LostWrite
 from redislab.server.replication.stream import Encoder
 
 # A write may be preceded by a SELECT, after which a replica can stop.
@@ -39,11 +39,11 @@ class Evidence:
         is_stranded: Returns whether a server holds a key whose slot it does not serve.
     """
 
-    custody: Custody
+    key_checker: KeyLossChecker
     was_moved: Callable[[bytes], bool]
     is_stranded: Callable[[str, bytes], bool]
 
-    def explain(self, key: str, acknowledged: float, node: str = "") -> Lost:
+    def explain(self, key: str, acknowledged: float, node: str = "") -> LostWrite:
         """Determine how a write was lost.
 
         Args:
@@ -52,22 +52,22 @@ class Evidence:
             node: The server that acknowledged it; empty if the client does not know, as behind a
                 proxy.
         """
-        word = key.encode()
-        copies = self.custody.copies.get(word, [])
+        raw_key = key.encode()
+        copies = self.key_checker.copies.get(raw_key, [])
         writers = [each.node for each in copies if each.is_written and each.since <= acknowledged]
-        lost = Lost(key, acknowledged, node or (writers or ["no server"])[-1], "unexplained")
+        lost = LostWrite(key, acknowledged, node or (writers or ["no server"])[-1], "unexplained")
         if not writers or any(each.removal and each.removal.cause == "dropped" for each in copies):
             return lost
         held = [each for each in copies if each.master_since is not None]
         # A master that serves the key has not lost it, even if clients cannot read it.
-        if any(not each.removal and not self.is_stranded(each.node, word) for each in held):
+        if any(not each.removal and not self.is_stranded(each.node, raw_key) for each in held):
             return lost
         for copy in sorted(held, key=lambda each: each.master_since or 0.0, reverse=True):
-            if (found := self._ending(lost, copy, held)) is not None:
+            if (found := self._explain_by_copy(lost, copy, held)) is not None:
                 return found
         return lost
 
-    def _ending(self, lost: Lost, copy: Copy, held: list[Copy]) -> Lost | None:
+    def _explain_by_copy(self, lost: LostWrite, copy: Copy, held: list[Copy]) -> LostWrite | None:
         """Explain the loss by the removal of one copy; return None if the write outlived it."""
         was_moved = self.was_moved(lost.key.encode())
         if copy.removal is None:
@@ -84,17 +84,17 @@ class Evidence:
             if not had_it:
                 return moved
             # The key's earlier master may since have become this one's replica, and replaced it.
-            lineage = self.custody.lineage(adopted)
+            lineage = self.key_checker.lineage(adopted)
             is_successor = any(each.parent == copy.history and each.fork for _, each in lineage)
             return self._failover(lost, copy, adopted) if is_successor and copy.position else None
         if cause in {"claimed", "resync"}:
             return self._failover(lost, copy, adopted)
         return None
 
-    def _failover(self, lost: Lost, copy: Copy, adopted: str) -> Lost | None:
+    def _failover(self, lost: LostWrite, copy: Copy, adopted: str) -> LostWrite | None:
         """Explain the loss by the history that replaced the copy's, if that never had the write."""
-        own = dict(self.custody.lineage(copy.history))
-        theirs = list(self.custody.lineage(adopted))
+        own = dict(self.key_checker.lineage(copy.history))
+        theirs = list(self.key_checker.lineage(adopted))
         # An old master that was never demoted can win with an ancestor of the copy's history.
         branch = [each for name, each in theirs if name not in own] or [x for _, x in theirs[:1]]
         if copy.position is not None:

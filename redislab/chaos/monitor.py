@@ -19,7 +19,7 @@ from functools import partial
 from typing import Any
 
 from redislab.chaos.checks import Failure
-from redislab.chaos.custody import Custody, Holding, Removal
+from redislab.chaos.custody import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.losses import Evidence
 from redislab.chaos.schedule import REPL_TIMEOUT_S
 from redislab.engine.keyspace import Keyspace
@@ -55,19 +55,21 @@ class Monitor:
     def __init__(self, lab: Any, failures: list[Failure]) -> None:
         self.lab = lab
         self.failures = failures
-        self.custody = Custody(failures)
-        self.evidence = Evidence(self.custody, self._was_moved, self._is_stranded)
+        self.key_checker = KeyLossChecker(failures)
+        self.evidence = Evidence(self.key_checker, self._was_moved, self._is_stranded)
         self._observed: dict[str, Node] = {}
         self._names = {each.port: each.name for each in lab.nodes.values()}
         self._behind: dict[str, tuple[float, str, int]] = {}  # since when, ID and target offset
         self._reported: set[tuple[str, str]] = set()
-        lab.place.log_watchers.append(self._line)
-        self.look()
+        lab.backend.log_watchers.append(self._on_log_line)
+        self.check_nodes()
 
-    def look(self) -> None:
+    def check_nodes(self) -> None:
         """Check the current state of all servers."""
         nodes = self.servers()
-        self.custody.look(self.lab.now, [self._holding(*each) for each in nodes.items()])
+        self.key_checker.check_servers(
+            self.lab.now, [self._node_keys(*each) for each in nodes.items()]
+        )
         for name, node in nodes.items():
             self._check_lag(name, node, nodes)
 
@@ -76,23 +78,23 @@ class Monitor:
         return {
             name: node
             for name in self.lab.nodes
-            if isinstance(node := self.lab.place.running(name), Node)
+            if isinstance(node := self.lab.backend.running(name), Node)
             and node.config.appendonly
             and not node.persistence.loading.running
         }
 
-    def fail(self, name: str, rule: str, what: str) -> None:
+    def fail(self, name: str, rule: str, message: str) -> None:
         """Report that a server violates a rule, once per server and rule."""
         if (name, rule) not in self._reported:
             self._reported.add((name, rule))
-            self.failures.append(Failure(self.lab.now, f"{name} {what}"))
+            self.failures.append(Failure(self.lab.now, f"{name} {message}"))
 
     # -- hooks for the cluster monitor -----------------------------------------------------------
 
     def _check_write(self, name: str, node: Any, key: bytes) -> None:
         """Check that a master may execute a client's write, which is not recorded yet."""
 
-    def _deletion(self, name: str, node: Any, key: bytes) -> Removal | None:
+    def _deletion_cause(self, name: str, node: Any, key: bytes) -> Removal | None:
         """Return the valid cause for which a master has just deleted a key, if any."""
         return None
 
@@ -108,12 +110,12 @@ class Monitor:
 
     # -- keys ------------------------------------------------------------------------------------
 
-    def _holding(self, name: str, node: Node) -> Holding:
+    def _node_keys(self, name: str, node: Node) -> NodeKeys:
         if self._observed.get(name) is not node:
             self._observed[name] = node
             node.engine.observers.append(partial(self._changed, name, node))
         history = node.replication.history
-        return Holding(
+        return NodeKeys(
             name,
             node.environment.process_id,
             node.engine.databases[0].values,
@@ -127,7 +129,7 @@ class Monitor:
         )
 
     def _is_awake(self, name: str, node: Node) -> bool:
-        return not node.asleep and self.lab.place.state(name) == "running"
+        return not node.asleep and self.lab.backend.state(name) == "running"
 
     def _changed(self, name: str, node: Node, database: Keyspace, event: bytes, key: bytes) -> None:
         """Record a change of a key, in the middle of the command that makes it."""
@@ -135,40 +137,42 @@ class Monitor:
             self._deleted(name, node, key)
         elif event in {b"set", b"restore"} and key in database.values:
             if node.engine.obeys_master:
-                self.custody.add(self.lab.now, name, key, database.values[key])
+                self.key_checker.add(self.lab.now, name, key, database.values[key])
             else:
                 self._received(name, node, key, is_written=event == b"set")
 
     def _received(self, name: str, node: Node, key: bytes, *, is_written: bool) -> None:
-        custody, replication = self.custody, node.replication
+        key_checker, replication = self.key_checker, node.replication
         if replication.is_replica:
             self.fail(name, "read-only", f"is a replica, and accepts a write of {key.decode()}")
         elif is_written:
             self._check_write(name, node, key)
-        copy = custody.add(self.lab.now, name, key, node.engine.databases[0].values[key])
+        copy = key_checker.add(self.lab.now, name, key, node.engine.databases[0].values[key])
         copy.is_written |= is_written
         if copy.position is None and replication.masterside.feed in node.propagation.sinks:
             copy.position = (replication.history.id, replication.history.offset)
         if not is_written:
-            for other in custody.copies[key]:
+            for other in key_checker.copies[key]:
                 if other is not copy and other.removal is None:
-                    other.sent_to = (copy, custody.accounts[other.node].uptime)
+                    other.sent_to = (copy, key_checker.records[other.node].uptime)
 
     def _deleted(self, name: str, node: Node, key: bytes) -> None:
         removal: Removal | None = Removal("replicated")
         if not node.engine.obeys_master:
-            removal = None if node.replication.is_replica else self._deletion(name, node, key)
+            removal = None if node.replication.is_replica else self._deletion_cause(name, node, key)
         if removal is None:
-            self.fail(name, "drop", f"drops {key.decode()}{self._why_not(name, node, key)}")
-        self.custody.remove(self.lab.now, name, key, removal or Removal("dropped"))
+            self.fail(
+                name, "drop", f"drops {key.decode()}{self._deletion_problem(name, node, key)}"
+            )
+        self.key_checker.remove(self.lab.now, name, key, removal or Removal("dropped"))
 
-    def _why_not(self, name: str, node: Any, key: bytes) -> str:
+    def _deletion_problem(self, name: str, node: Any, key: bytes) -> str:
         """Return a clause that says what is wrong with a deletion, or "" if there is no detail."""
         return ""
 
     # -- replication -----------------------------------------------------------------------------
 
-    def _line(self, name: str, line: LogLine) -> None:
+    def _on_log_line(self, name: str, line: LogLine) -> None:
         text = line.text
         if _MALFORMED.search(text):
             self.fail(name, "stream", "reads a malformed replication stream")
@@ -178,20 +182,24 @@ class Monitor:
             # Check the other servers first, so that a master's history is known before its
             # replica's.
             nodes = sorted(self.servers().items(), key=lambda each: each[0] == name)
-            seen = [self._holding(*each) for each in nodes]
-            self.custody.look(line.time, seen, resynced=name if _RESYNCED in text else "")
+            seen = [self._node_keys(*each) for each in nodes]
+            self.key_checker.check_servers(
+                line.time, seen, resynced=name if _RESYNCED in text else ""
+            )
 
     def _check_resume(self, name: str, replication_id: str) -> None:
         """Check a partial resynchronization with a master that has another replication ID."""
-        node = self.lab.place.running(name)
+        node = self.lab.backend.running(name)
         if node is None:
             return
-        own, new = node.replication.history, self.custody.histories.get(replication_id)
+        own, new = node.replication.history, self.key_checker.histories.get(replication_id)
         if new is None or new.parent != own.id or new.fork is None:
             self.fail(name, "resume", "resumes the stream of a history that is not its own")
         elif own.offset > new.fork:
-            what = f"resumes at offset {own.offset}, but {new.node} left that history at {new.fork}"
-            self.fail(name, "resume", what)
+            message = (
+                f"resumes at offset {own.offset}, but {new.node} left that history at {new.fork}"
+            )
+            self.fail(name, "resume", message)
 
     def _check_lag(self, name: str, node: Node, nodes: dict[str, Any]) -> None:
         side, own = node.replication.replicaside, node.replication.history
@@ -206,14 +214,14 @@ class Monitor:
             behind = (self.lab.now, own.id, goal)
         self._behind[name] = behind
         if self.lab.now - behind[0] > _LAG_SECONDS_MAX:
-            what = f"is more than {_LAG_SECONDS_MAX:g} s behind {master} on a healthy link"
-            self.fail(name, "lag", what)
+            message = f"is more than {_LAG_SECONDS_MAX:g} s behind {master} on a healthy link"
+            self.fail(name, "lag", message)
 
     def _is_healthy(self, pair: dict[str, Node]) -> bool:
         """Whether two servers run on time, and nothing cuts or delays the link between them."""
         if any({a, b} == pair.keys() for a, b, *_ in (*self.lab.cuts, *self.lab.delays)):
             return False
         return all(
-            self._is_awake(name, node) and node.clock() >= self.custody.accounts[name].clock
+            self._is_awake(name, node) and node.clock() >= self.key_checker.records[name].clock
             for name, node in pair.items()
         )

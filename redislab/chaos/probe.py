@@ -19,7 +19,7 @@ from redislab.chaos.monitor import Monitor
 from redislab.cluster.node import ClusterNode
 from redislab.cluster.slots import key_slot
 from redislab.worlds.base import OBSERVER
-from redislab.worlds.tasks import end_task
+from redislab.worlds.tasks import cancel_task
 
 _WAIT_MS = 200
 _TIMEOUT_SECONDS = 0.5
@@ -54,7 +54,7 @@ class Probe:
     async def _stop(self) -> None:
         if self._task.done():
             self._task.result()  # re-raise, so that a crashed probe does not pass silently
-        await end_task(self._task)
+        await cancel_task(self._task)
         for client in self._clients.values():
             await client.aclose()
 
@@ -69,23 +69,23 @@ class Probe:
                 with contextlib.suppress(redis.RedisError, OSError):
                     await self._write(name, servers[name], 1 + lap % self._replicas)
 
-    async def _write(self, name: str, node: Any, wanted: int) -> None:
+    async def _write(self, name: str, node: Any, replicas: int) -> None:
         key = self._key_for(node)
         if key is None:
             return
         if name not in self._clients:
-            self._clients[name] = self._lab.place.async_client(
+            self._clients[name] = self._lab.backend.async_client(
                 name, OBSERVER, socket_timeout=_TIMEOUT_SECONDS, retry=Retry(NoBackoff(), 0)
             )
         async with self._clients[name].pipeline(transaction=False) as pipe:
-            _, claimed = await pipe.set(key, 1).wait(wanted, _WAIT_MS).execute()
-        copies = self._monitor.custody.copies.get(key, [])
+            _, claimed = await pipe.set(key, 1).wait(replicas, _WAIT_MS).execute()
+        copies = self._monitor.key_checker.copies.get(key, [])
         # Without a backlog, the write has no offset to wait for; the same is true in Redis.
         if any(each.position for each in copies):
             have = len({each.node for each in copies} - {name})
             if claimed > have:
-                what = f"answers WAIT with {claimed}, but {have} replicas have {key.decode()}"
-                self._monitor.fail(name, "wait", what)
+                message = f"answers WAIT with {claimed}, but {have} replicas have {key.decode()}"
+                self._monitor.fail(name, "wait", message)
 
     def _key_for(self, node: Any) -> bytes | None:
         for _ in range(_KEYS_TRIED_MAX):

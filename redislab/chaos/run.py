@@ -21,7 +21,7 @@ from redislab.chaos.monitor import Monitor
 from redislab.chaos.probe import Probe
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup, Schedule, Setup
 from redislab.labs.numbered import Write
-from redislab.labs.writer import Lost, Reign
+from redislab.labs.writer import LostWrite, MasterTerm
 from redislab.worlds.base import WorldError
 
 # The interval between checks, in virtual and in real seconds.
@@ -63,12 +63,12 @@ class Report:
     world: str
     failures: tuple[Failure, ...]
     notes: tuple[Failure, ...]
-    lost: tuple[Lost, ...]
+    lost: tuple[LostWrite, ...]
     writes: int
     acknowledged: int
     reads: int
     failovers: int
-    reigns: tuple[Reign, ...]
+    reigns: tuple[MasterTerm, ...]
     settled_s: float | None
     settle_max_s: float
     virtual_s: float
@@ -134,7 +134,7 @@ class Run(ABC):
         if world == "sim":
             options.setdefault("messages_max", None if keep_journal else _MESSAGES_KEPT)
             options.setdefault("bytes_max", None)
-        self._make(options)
+        self._make_lab(options)
         self._monitor = self._make_monitor() if world == "sim" else None
         self._due: deque[Action] = deque()
         self._begun = 0.0
@@ -143,15 +143,15 @@ class Run(ABC):
         self._step = STEP_SECONDS.get(world, STEP_SECONDS_REAL)
         self.writers = [self.lab.writer(rate=setup.write_rate, at=host) for host in setup.clients]
         self.readers = [
-            Reader(self.lab, *self._reading(host), writer, rate=setup.read_rate, at=host)
+            Reader(self.lab, *self._make_read_client(host), writer, rate=setup.read_rate, at=host)
             for writer, host in zip(self.writers, setup.clients, strict=True)
         ]
-        self._probes = probes(self._monitor, setup)
+        self._probes = start_probes(self._monitor, setup)
 
     # -- lab-specific hooks ----------------------------------------------------------------------
 
     @abstractmethod
-    def _make(self, options: dict[str, Any]) -> None:
+    def _make_lab(self, options: dict[str, Any]) -> None:
         """Create the lab and the state that its checks need."""
 
     def _make_monitor(self) -> Monitor:
@@ -159,27 +159,27 @@ class Run(ABC):
         return Monitor(self.lab, self.failures)
 
     @abstractmethod
-    def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
+    def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         """Return an asyncio client on a host, and the function that reads a key with it."""
 
     @abstractmethod
-    def _look(self) -> None:
+    def _check_nodes(self) -> None:
         """Check the current state of the nodes."""
 
     @abstractmethod
-    def _what_is_wrong(self, since: float) -> str:
+    def _recovery_problem(self, since: float) -> str:
         """Return why the lab has not recovered since the faults ended, or "" if it has."""
 
     @abstractmethod
-    def _lost(self) -> list[Lost]:
+    def _lost(self) -> list[LostWrite]:
         """Return the lost acknowledged writes, recording a failure for each unexplained one."""
 
     @abstractmethod
-    def _compare(self) -> None:
+    def _check_replicas(self) -> None:
         """Check, after writes have stopped, that every replica has its master's data."""
 
     @abstractmethod
-    def _reigns(self) -> tuple[Reign, ...]:
+    def _master_history(self) -> tuple[MasterTerm, ...]:
         """Return which node became a master, and when."""
 
     @property
@@ -203,15 +203,15 @@ class Run(ABC):
         self._begun, self._on_action = begun, on_action
         self._due.extend(self.schedule.actions)
         while self._due:
-            self._pass_until(begun + self._due[0].at)
+            self._run_until(begun + self._due[0].at)
             self._act_next()
-        self._pass_until(begun + self.schedule.seconds)
+        self._run_until(begun + self.schedule.seconds)
         settled = self._settle()
         for client in (*self.writers, *self.readers, *self._probes):
             client.stop()
         lost = self._lost() if settled is not None else []
         if settled is not None:
-            self._compare()
+            self._check_replicas()
         for reader in self.readers:
             for key, value in reader.wrong:
                 self._fail(f"{key} was read as {value}")
@@ -226,23 +226,23 @@ class Run(ABC):
             sum(write.acknowledged for write in writes),
             sum(reader.reads for reader in self.readers),
             self._failovers,
-            self._reigns(),
+            self._master_history(),
             settled,
             self.schedule.setup.settle_seconds,
             self.lab.now - begun,
             time.perf_counter() - self._began,
         )
 
-    def _pass_until(self, moment: float) -> None:
+    def _run_until(self, moment: float) -> None:
         lab = self.lab
         while lab.now < moment:
             lab.run_for(min(self._step, moment - lab.now))
             self._check()
 
     def _check(self) -> None:
-        self._look()
+        self._check_nodes()
         if self._monitor is not None:
-            self._monitor.look()
+            self._monitor.check_nodes()
 
     def _act_next(self) -> None:
         action = self._due.popleft()
@@ -253,7 +253,7 @@ class Run(ABC):
         if action.do == "drift":
             self._drifted[action.a] = None
         elif action.do == "power_off" and self._monitor is not None:
-            self._monitor.custody.power_off(action.a)
+            self._monitor.key_checker.power_off(action.a)
         try:
             action.apply(self.lab)
         except WorldError as failure:
@@ -267,29 +267,29 @@ class Run(ABC):
         for name in self._drifted:
             Action(0.0, "drift", name).apply(lab)
         for name in lab.nodes:
-            state = lab.place.state(name)
+            state = lab.backend.state(name)
             if state == "paused":
                 lab.resume(name)
             elif state != "running":
                 self._act(Action(0.0, "restart", name))
         began, longest = lab.now, self.schedule.setup.settle_seconds
-        wrong = ""
+        problem = ""
         while lab.now - began <= longest:
-            self._pass_until(lab.now + SETTLE_STEP_SECONDS)
-            wrong = self._what_is_wrong(began)
-            if not wrong:
+            self._run_until(lab.now + SETTLE_STEP_SECONDS)
+            problem = self._recovery_problem(began)
+            if not problem:
                 return float(lab.now - began)
-        self._fail(f"{longest:g} s after the last fault {wrong}")
+        self._fail(f"{longest:g} s after the last fault {problem}")
         return None
 
-    def _silent_writer(self, since: float) -> str:
+    def _stalled_writer(self, since: float) -> str:
         """Describe a client that has not resumed writing after `since`; "" if all have."""
         for writer in self.writers:
             if not any(each.acknowledged and each.sent > since for each in writer.writes[-5:]):
                 return f"{writer.name} does not write again: {writer.writes[-1].error}"
         return ""
 
-    def _explain(self, write: Write) -> Lost:
+    def _explain(self, write: Write) -> LostWrite:
         """Explain a lost write in `sim`, from the record of its copies."""
         assert self._monitor is not None, "the world is sim"
         assert write.ended is not None, "the write was acknowledged"
@@ -297,13 +297,13 @@ class Run(ABC):
 
     def _node(self, name: str) -> Any:
         """Return the node object in `sim`, or None while it is not running."""
-        return self.lab.place.running(name)
+        return self.lab.backend.running(name)
 
-    def _fail(self, what: str) -> None:
-        self.failures.append(Failure(self.lab.now, what))
+    def _fail(self, message: str) -> None:
+        self.failures.append(Failure(self.lab.now, message))
 
 
-def probes(monitor: Monitor | None, setup: Setup | ClusterSetup) -> list[Probe]:
+def start_probes(monitor: Monitor | None, setup: Setup | ClusterSetup) -> list[Probe]:
     """Start the client that checks WAIT, if the setup asks for it and the world is `sim`."""
     if monitor is None or setup.probe_rate <= 0:
         return []

@@ -13,17 +13,24 @@ from collections.abc import Collection
 from dataclasses import asdict, dataclass, field, replace
 from typing import Self
 
-from redislab.labs.scenarios.actions import FAULTS, OF_SIM_ONLY, Action, Do, actions_json, program
+from redislab.labs.scenarios.actions import (
+    FAULTS,
+    SIM_ONLY_ACTIONS,
+    Action,
+    ActionName,
+    actions_json,
+    code_with_delays,
+)
 from redislab.labs.scenarios.kinds import KINDS, NODES_MAX
 from redislab.labs.scenarios.reading import (
     check_size,
-    duration,
-    made,
-    number,
+    dataclass_from_json,
     read_actions,
     read_json,
     require,
-    whole,
+    require_duration,
+    require_int,
+    require_number,
 )
 
 LABS = {"sentinel": "SentinelLab", "stack": "StackLab", "cluster": "ClusterLab"}
@@ -32,7 +39,7 @@ LABS = {"sentinel": "SentinelLab", "stack": "StackLab", "cluster": "ClusterLab"}
 REPL_TIMEOUT_S = 10
 """The `repl-timeout`: the seconds of silence after which a replica drops its master link."""
 
-_HARM = frozenset(FAULTS) - {"restart", "resume", "heal"}
+_DISRUPTIVE_ACTIONS = frozenset(FAULTS) - {"restart", "resume", "heal"}
 _TILT_SECONDS = 30.0
 _RECONNECT_SECONDS = 16.0
 _ROUNDS = 3
@@ -81,19 +88,19 @@ class Setup:
         return [self.servers[first : first + size] for first in range(0, len(self.servers), size)]
 
     @property
-    def watchers(self) -> list[str]:
+    def sentinel_names(self) -> list[str]:
         """The names of the Sentinels."""
         return [f"sentinel-{number + 1}" for number in range(self.sentinels)]
 
     @property
-    def fronts(self) -> list[str]:
+    def proxy_names(self) -> list[str]:
         """The names of the proxies."""
         return [f"proxy-{number + 1}" for number in range(self.proxies)]
 
     @property
     def nodes(self) -> list[str]:
         """The names of all nodes."""
-        return [*self.servers, *self.watchers, *self.fronts]
+        return [*self.servers, *self.sentinel_names, *self.proxy_names]
 
     @property
     def clients(self) -> list[str]:
@@ -122,7 +129,7 @@ class Setup:
         )
 
     @property
-    def can(self) -> tuple[Do, ...]:
+    def allowed_actions(self) -> tuple[ActionName, ...]:
         """The kinds of action that a schedule for this lab may contain."""
         return FAULTS
 
@@ -166,7 +173,7 @@ class ClusterSetup:
         return [self.servers[first :: self.masters] for first in range(self.masters)]
 
     @property
-    def watchers(self) -> list[str]:
+    def sentinel_names(self) -> list[str]:
         """An empty list, because a cluster has no Sentinels."""
         return []
 
@@ -199,7 +206,7 @@ class ClusterSetup:
         )
 
     @property
-    def can(self) -> tuple[Do, ...]:
+    def allowed_actions(self) -> tuple[ActionName, ...]:
         """The kinds of action that a schedule for this lab may contain."""
         return (*FAULTS, "reshard", "failover")
 
@@ -229,34 +236,34 @@ class Schedule:
     def faults(self) -> int:
         """The number of actions that inject a fault, as opposed to repairing one."""
         return sum(
-            each.do in _HARM and not (each.do == "drift" and each.rate == 1.0)
+            each.do in _DISRUPTIVE_ACTIONS and not (each.do == "drift" and each.rate == 1.0)
             for each in self.actions
         )
 
-    def keep(self, places: Collection[int]) -> Schedule:
+    def keep(self, indexes: Collection[int]) -> Schedule:
         """Return a copy with only the actions at the given indexes."""
-        kept = tuple(each for at, each in enumerate(self.actions) if at in places)
+        kept = tuple(each for at, each in enumerate(self.actions) if at in indexes)
         return replace(self, actions=kept)
 
     def for_world(self, world: str) -> Schedule:
         """Return the schedule without the actions that the world cannot perform."""
         if world == "sim":
             return self
-        kept = tuple(each for each in self.actions if each.do not in OF_SIM_ONLY)
+        kept = tuple(each for each in self.actions if each.do not in SIM_ONLY_ACTIONS)
         return replace(self, actions=kept)
 
     def code(self) -> str:
         """Return a Python program that performs the schedule."""
         setup = self.setup
         words = [f"{name}={getattr(setup, name)}" for name in setup.arguments]
-        made_by = LABS[setup.lab]
+        class_name = LABS[setup.lab]
         lines = [
-            f"from redislab import {made_by}",
+            f"from redislab import {class_name}",
             "",
-            f"lab = {made_by}({', '.join(words)}, seed={self.seed})",
+            f"lab = {class_name}({', '.join(words)}, seed={self.seed})",
             f"writers = [lab.writer(rate={setup.write_rate!r}, at=at) for at in {setup.clients!r}]",
         ]
-        return "\n".join([*lines, *program(self.actions, 0.0, self.seconds)]) + "\n"
+        return "\n".join([*lines, *code_with_delays(self.actions, 0.0, self.seconds)]) + "\n"
 
     def to_json(self) -> str:
         """Serialize the schedule to JSON, with one action per line."""
@@ -274,16 +281,20 @@ class Schedule:
         Raises:
             ValueError: The text is not a valid schedule; the message says what is wrong.
         """
-        told = read_json(text)
-        if not isinstance(told, dict) or not {"seed", "seconds"} <= told.keys():
+        data = read_json(text)
+        if not isinstance(data, dict) or not {"seed", "seconds"} <= data.keys():
             raise ValueError("a schedule is an object with seed, seconds, setup and actions")
-        known = told.get("setup", {})
-        is_cluster = isinstance(known, dict) and known.get("lab") == ClusterSetup().lab
-        setup: Setup | ClusterSetup = made(ClusterSetup if is_cluster else Setup, known)
+        setup_data = data.get("setup", {})
+        is_cluster = isinstance(setup_data, dict) and setup_data.get("lab") == ClusterSetup().lab
+        setup: Setup | ClusterSetup = dataclass_from_json(
+            ClusterSetup if is_cluster else Setup, setup_data
+        )
         _check_setup(setup)
-        seed = whole(told["seed"], "seed", -(2**63), 2**63)
-        seconds = duration(told["seconds"], "seconds")
-        actions = read_actions(told.get("actions", []), setup.nodes, setup.clients, setup.can)
+        seed = require_int(data["seed"], "seed", -(2**63), 2**63)
+        seconds = require_duration(data["seconds"], "seconds")
+        actions = read_actions(
+            data.get("actions", []), setup.nodes, setup.clients, setup.allowed_actions
+        )
         return cls(seed, seconds, setup, tuple(actions))
 
 
@@ -295,10 +306,10 @@ def _check_setup(setup: Setup | ClusterSetup) -> None:
     bounds = KINDS["cluster" if is_cluster else "stack"].bounds
     for name, value in asdict(setup).items():
         if name.endswith("_rate"):
-            number(value, name)
+            require_number(value, name)
         elif name != "lab":
-            whole(value, name, 0, bounds[name][1] if name in bounds else NODES_MAX)
+            require_int(value, name, 0, bounds[name][1] if name in bounds else NODES_MAX)
     check_size(setup.nodes, is_cluster=is_cluster)
 
 
-__all__ = ["Action", "ClusterSetup", "Do", "Schedule", "Setup"]
+__all__ = ["Action", "ActionName", "ClusterSetup", "Schedule", "Setup"]

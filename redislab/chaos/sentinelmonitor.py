@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from redislab.chaos.checks import Checks, Failure
+from redislab.chaos.checks import Failure, SentinelChecks
 from redislab.chaos.schedule import Setup
-from redislab.chaos.sights import sight
-from redislab.labs.sentinelstate import log_event
+from redislab.chaos.sights import observe_sentinel
+from redislab.labs.sentinelstate import parse_sentinel_event
 from redislab.sentinel.model import SentinelState
 from redislab.worlds.base import LogLine
 
@@ -30,42 +30,44 @@ class SentinelMonitor:
     """
 
     def __init__(
-        self, lab: Any, setup: Setup, checks: dict[str, Checks], failures: list[Failure]
+        self, lab: Any, setup: Setup, checks: dict[str, SentinelChecks], failures: list[Failure]
     ) -> None:
         self._lab = lab
         self._setup = setup
         self._checks = checks
         self._failures = failures
-        self._watchers = setup.watchers
+        self._sentinel_names = setup.sentinel_names
         self._votes: dict[tuple[str, str, int], set[str]] = {}  # by master, candidate and epoch
         # The Sentinels that have ever seen each master down. Keyed by name, not by address: as in
         # Redis, the peers' reports about the old master still count for some seconds after a
         # switch.
         self._seen_down: dict[str, set[str]] = {}
         self._selected: set[str] = set()
-        lab.place.log_watchers.append(self._line)
+        lab.backend.log_watchers.append(self._on_log_line)
 
-    def ended(self, name: str) -> None:
+    def on_exit(self, name: str) -> None:
         """Record that a node has exited and will restart with only its files."""
         for checks in self._checks.values():
-            checks.ended(name)
+            checks.on_exit(name)
 
-    def look(self) -> None:
+    def check_nodes(self) -> None:
         """Check the current state of the Sentinels."""
-        nodes = {name: self._lab.place.running(name) for name in self._watchers}
+        nodes = {name: self._lab.backend.running(name) for name in self._sentinel_names}
         states = {name: node.state for name, node in nodes.items() if node is not None}
         for service, checks in self._checks.items():
-            seen = [sight(name, each, each.masters[service]) for name, each in states.items()]
-            checks.look(self._lab.now, seen)
+            seen = [
+                observe_sentinel(name, each, each.masters[service]) for name, each in states.items()
+            ]
+            checks.check_states(self._lab.now, seen)
 
-    def _line(self, name: str, line: LogLine) -> None:
-        if name not in self._watchers:
+    def _on_log_line(self, name: str, line: LogLine) -> None:
+        if name not in self._sentinel_names:
             handle = self._lab.nodes[name]
             is_selected = f"{handle.host}:{handle.port}" in self._selected
             if "MASTER MODE enabled" in line.text and not is_selected:
                 self._fail(f"{name} is promoted, though no leader has selected it")
             return
-        event, node = log_event(name, line), self._lab.place.running(name)
+        event, node = parse_sentinel_event(name, line), self._lab.backend.running(name)
         if event is None or node is None:
             return
         if event.kind == "+vote-for-leader":
@@ -73,11 +75,11 @@ class SentinelMonitor:
             return
         words = event.detail.split()
         for service in [each for each in self._checks if each in words] or self._checks:
-            self._checks[service].line(name, line)
+            self._checks[service].on_log_line(name, line)
         if event.kind == "+selected-slave":
             self._selected.add(words[1])
             checks = self._checks[words[words.index("@") + 1]]
-            checks.choice(line.time, name, event.detail, node.state, node.now_ms())
+            checks.check_selection(line.time, name, event.detail, node.state, node.now_ms())
         elif event.kind == "+elected-leader":
             self._check_leader(name, node.state, words[1])
         elif event.kind == "+sdown" and words[0] == "master":
@@ -107,8 +109,8 @@ class SentinelMonitor:
         agree = 1 + sum(peer.master_down for peer in master.peers.values())
         agree = min(agree, len(self._seen_down.get(service, ())))
         if agree < self._setup.quorum:
-            what = f"{name} takes {master.address} for objectively down, with {agree} Sentinels"
-            self._fail(f"{what} and a quorum of {self._setup.quorum}")
+            message = f"{name} takes {master.address} for objectively down, with {agree} Sentinels"
+            self._fail(f"{message} and a quorum of {self._setup.quorum}")
 
-    def _fail(self, what: str) -> None:
-        self._failures.append(Failure(self._lab.now, what))
+    def _fail(self, message: str) -> None:
+        self._failures.append(Failure(self._lab.now, message))

@@ -11,16 +11,16 @@ from typing import Any, cast
 
 import redis
 
-from redislab.chaos.checks import Checks
+from redislab.chaos.checks import SentinelChecks
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
-from redislab.chaos.sights import sights
+from redislab.chaos.sights import query_sentinels
 from redislab.labs.arguments import WorldName
-from redislab.labs.numbered import values_of
+from redislab.labs.numbered import mget_in_batches
 from redislab.labs.sentinel import SentinelLab
 from redislab.labs.sentinelstate import SentinelSnapshot
-from redislab.labs.writer import Lost, Reign, explain
+from redislab.labs.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import OBSERVER
 
 
@@ -29,10 +29,10 @@ class SentinelRun(Run):
 
     lab: SentinelLab
 
-    def _make(self, options: dict[str, Any]) -> None:
+    def _make_lab(self, options: dict[str, Any]) -> None:
         schedule, setup = self.schedule, self.schedule.setup
         assert isinstance(setup, Setup), "the schedule is for a Sentinel lab"
-        self.checks = Checks()
+        self.checks = SentinelChecks()
         self.failures, self.notes = self.checks.failures, self.checks.notes
         self.lab = SentinelLab(
             replicas=setup.replicas,
@@ -53,7 +53,7 @@ class SentinelRun(Run):
             checks = {self.lab.service: self.checks}
             self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
 
-    def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
+    def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client: Any = self.lab.async_client(at=host, decode_responses=True)
         return client, client.get
 
@@ -61,46 +61,46 @@ class SentinelRun(Run):
     def _failovers(self) -> int:
         return len(self.checks.leaders)
 
-    def _reigns(self) -> tuple[Reign, ...]:
-        return tuple(self.lab.reigns())
+    def _master_history(self) -> tuple[MasterTerm, ...]:
+        return tuple(self.lab.master_history())
 
-    def _look(self) -> None:
+    def _check_nodes(self) -> None:
         if self._sentinel_monitor is not None:
-            self._sentinel_monitor.look()
+            self._sentinel_monitor.check_nodes()
             return
         self._read_logs()
-        self.checks.look(self.lab.now, sights(self.lab))
+        self.checks.check_states(self.lab.now, query_sentinels(self.lab))
 
     def _act(self, action: Action) -> None:
         if action.do in {"kill", "power_off", "restart"}:
-            self.checks.ended(action.a)
+            self.checks.on_exit(action.a)
         super()._act(action)
 
     def _read_logs(self) -> None:
         for name in self._sentinels:
-            fresh = self.lab.place.log_lines(name, self._lines.get(name, 0))
+            fresh = self.lab.backend.log_lines(name, self._lines.get(name, 0))
             self._lines[name] = self._lines.get(name, 0) + len(fresh)
             for line in fresh:
-                self.checks.line(name, line)
+                self.checks.on_log_line(name, line)
 
     # -- final checks ----------------------------------------------------------------------------
 
-    def _what_is_wrong(self, since: float) -> str:
+    def _recovery_problem(self, since: float) -> str:
         now = self.lab.snapshot()
         if not now.settled:
             return f"not all is well: {_summary(now)}"
         # A link to a master that has restarted looks up until the replica notices.
         if len({each.info.get("master_replid") for each in now.nodes}) > 1:
             return "a replica is not in its master's replication history"
-        return self._silent_writer(since)
+        return self._stalled_writer(since)
 
-    def _lost(self) -> list[Lost]:
-        reigns = self.lab.reigns()
-        found: list[Lost] = []
+    def _lost(self) -> list[LostWrite]:
+        terms = self.lab.master_history()
+        found: list[LostWrite] = []
         try:
             for writer in self.writers:
                 found += [
-                    self._explain(write) if self._world == "sim" else explain(write, reigns)
+                    self._explain(write) if self._world == "sim" else explain_loss(write, terms)
                     for write in writer.missing()
                 ]
         except redis.RedisError as failure:
@@ -110,14 +110,16 @@ class SentinelRun(Run):
                 self._fail(str(each))
         return found
 
-    def _compare(self) -> None:
+    def _check_replicas(self) -> None:
         """Check, after writes have stopped, that every replica has its master's data."""
         keys = [write.key for writer in self.writers for write in writer.writes]
-        had: dict[str, list[Any]] = {}
+        values_by_node: dict[str, list[Any]] = {}
         try:
             self.lab.wait_until(_is_in_sync, REPL_TIMEOUT_S, every=SETTLE_STEP_SECONDS)
             for node in self.lab.servers:
-                had[node.name] = values_of(self.lab.client(node, at=OBSERVER), keys)
+                values_by_node[node.name] = mget_in_batches(
+                    self.lab.client(node, at=OBSERVER), keys
+                )
         except TimeoutError:
             now = self.lab.snapshot()
             lags = ", ".join(f"{each.name} {each.behind}" for each in now.followers)
@@ -126,11 +128,11 @@ class SentinelRun(Run):
         except redis.RedisError as failure:
             self._fail(f"the data cannot be compared: {failure}")
             return
-        named = self.lab.master.name
-        for name, values in had.items():
-            other = sum(a != b for a, b in zip(values, had[named], strict=True))
-            if other:
-                self._fail(f"{name} follows {named}, and has other values of {other} keys")
+        master = self.lab.master.name
+        for name, values in values_by_node.items():
+            mismatches = sum(a != b for a, b in zip(values, values_by_node[master], strict=True))
+            if mismatches:
+                self._fail(f"{name} follows {master}, and has other values of {mismatches} keys")
 
 
 def _is_in_sync(now: SentinelSnapshot) -> bool:
@@ -140,7 +142,7 @@ def _is_in_sync(now: SentinelSnapshot) -> bool:
 
 def _summary(now: Any) -> str:
     """Return a one-line summary of the Sentinels, servers and replicas, for a failure message."""
-    opinions = ", ".join(
+    sentinels = ", ".join(
         f"{each.name}: {each.master or 'no answer'} {'/'.join(each.flags)}"
         f"{' tilt' if each.tilt else ''} {each.others}+{each.replicas} {each.failover}".rstrip()
         for each in now.sentinels
@@ -149,4 +151,4 @@ def _summary(now: Any) -> str:
         f"{each.name}: {each.role or each.state}" for each in now.nodes if each.role != "slave"
     )
     followers = ", ".join(f"{each.name} -> {each.master} {each.link}" for each in now.followers)
-    return f"{opinions}; {servers}; {followers}"
+    return f"{sentinels}; {servers}; {followers}"

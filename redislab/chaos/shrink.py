@@ -43,10 +43,10 @@ def shrink(
             if size == 1:
                 break
             parts = min(len(kept), 2 * parts)
-    return _without_the_rest(schedule.keep(kept), fails)
+    return _trim_tail(schedule.keep(kept), fails)
 
 
-def _without_the_rest(schedule: Schedule, fails: Callable[[Schedule], bool]) -> Schedule:
+def _trim_tail(schedule: Schedule, fails: Callable[[Schedule], bool]) -> Schedule:
     """End the schedule shortly after its last action, if it then still fails."""
     last = max((action.at for action in schedule.actions), default=0.0)
     shorter = replace(schedule, seconds=min(schedule.seconds, last + 1.0))

@@ -14,7 +14,7 @@ from redislab.sentinel.model import Master, SentinelState
 
 
 @dataclass(frozen=True, slots=True)
-class Sight:
+class SentinelObservation:
     """The observed state of a Sentinel at one moment.
 
     Attributes:
@@ -36,12 +36,12 @@ class Sight:
     leads: bool = False
 
 
-def sights(lab: SentinelLab) -> list[Sight]:
+def query_sentinels(lab: SentinelLab) -> list[SentinelObservation]:
     """Return an observation of every Sentinel that answers."""
     now = lab.snapshot()
     addresses = {node.name: f"{node.host}:{node.port}" for node in lab.servers}
     return [
-        Sight(
+        SentinelObservation(
             each.name,
             -1,
             each.config_epoch,
@@ -58,9 +58,9 @@ def sights(lab: SentinelLab) -> list[Sight]:
     ]
 
 
-def sight(name: str, state: SentinelState, master: Master) -> Sight:
+def observe_sentinel(name: str, state: SentinelState, master: Master) -> SentinelObservation:
     """Return an observation of a Sentinel's internal state."""
-    return Sight(
+    return SentinelObservation(
         name,
         state.current_epoch,
         master.config_epoch,

@@ -18,18 +18,18 @@ from typing import Any, cast
 
 import redis
 
-from redislab.chaos.checks import Checks, Failure
+from redislab.chaos.checks import Failure, SentinelChecks
 from redislab.chaos.monitor import Monitor
-from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, probes
+from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, start_probes
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.arguments import WorldName
 from redislab.labs.load import Request
 from redislab.labs.numbered import Write
 from redislab.labs.stack import StackLab
-from redislab.labs.writer import Lost, Reign, explain
+from redislab.labs.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import WorldError
-from redislab.worlds.floating import FORGET_SECONDS
+from redislab.worlds.floating import ARP_TIMEOUT_SECONDS
 
 _STEP_SECONDS = 0.5
 _SETTLE_STEP_SECONDS = 1.0
@@ -41,7 +41,7 @@ _SCRIPT_SECONDS = 210.0
 
 def stack_settle_seconds(setup: Setup) -> float:
     """Return the time limit for recovery after the last fault, in seconds."""
-    return setup.settle_seconds + _SCRIPT_SECONDS + FORGET_SECONDS
+    return setup.settle_seconds + _SCRIPT_SECONDS + ARP_TIMEOUT_SECONDS
 
 
 class StackRun:
@@ -89,10 +89,10 @@ class StackRun:
         self._sentinel_monitor: SentinelMonitor | None = None
         if world == "sim":
             self._monitor = Monitor(self.lab, self.failures)
-            checks = {shard: Checks(self.failures, self.notes) for shard in self.lab.shards}
+            checks = {shard: SentinelChecks(self.failures, self.notes) for shard in self.lab.shards}
             self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
         self.loads = [self.lab.load("set", rate=setup.write_rate, at=at) for at in setup.clients]
-        self._probes = probes(self._monitor, setup)
+        self._probes = start_probes(self._monitor, setup)
 
     def close(self) -> None:
         """Close the lab."""
@@ -102,25 +102,25 @@ class StackRun:
         """Run the schedule and return the report, calling `on_action` before each action."""
         lab, begun = self.lab, self.lab.now
         for action in self.schedule.actions:
-            self._pass_until(begun + action.at)
+            self._run_until(begun + action.at)
             on_action(action)
             if action.do == "power_off" and self._monitor is not None:
-                self._monitor.custody.power_off(action.a)
+                self._monitor.key_checker.power_off(action.a)
             if action.do in {"kill", "power_off", "restart"} and self._sentinel_monitor is not None:
-                self._sentinel_monitor.ended(action.a)
+                self._sentinel_monitor.on_exit(action.a)
             try:
                 action.apply(lab)
             except WorldError as failure:
                 self._fail(f"{action.code()}: {failure}")
             self._check_nodes()
-        self._pass_until(begun + self.schedule.seconds)
+        self._run_until(begun + self.schedule.seconds)
         settled = self._settle()
         for load in self.loads:
             load.stop()
         for probe in self._probes:
             probe.stop()
-        reigns = {shard: lab.reigns(shard) for shard in lab.shards}
-        lost = list(self._lost(reigns)) if settled is not None else []
+        terms = {shard: lab.master_history(shard) for shard in lab.shards}
+        lost = list(self._lost(terms)) if settled is not None else []
         requests = [request for load in self.loads for request in load.requests]
         return Report(
             self.schedule,
@@ -132,7 +132,7 @@ class StackRun:
             sum(request.ok for request in requests),
             0,
             sum(event.kind == "+elected-leader" for event in lab.events),
-            tuple(reign for each in reigns.values() for reign in each),
+            tuple(term for each in terms.values() for term in each),
             settled,
             self._settle_seconds,
             lab.now - begun,
@@ -141,7 +141,7 @@ class StackRun:
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _pass_until(self, moment: float) -> None:
+    def _run_until(self, moment: float) -> None:
         step = STEP_SECONDS.get(self._world, _STEP_SECONDS)
         while self.lab.now < moment:
             self.lab.run_for(min(step, moment - self.lab.now))
@@ -151,14 +151,14 @@ class StackRun:
     def _check_nodes(self) -> None:
         for monitor in (self._sentinel_monitor, self._monitor):
             if monitor is not None:
-                monitor.look()
+                monitor.check_nodes()
 
     def _check_address(self) -> None:
         """Check that two proxies that can reach each other do not both hold the IP for long."""
         lab, holders = self.lab, self.lab.holders
-        apart = set(lab.cuts)
+        cuts = set(lab.cuts)
         claimed = any(
-            (a, b) not in apart and (b, a) not in apart for a in holders for b in holders if a < b
+            (a, b) not in cuts and (b, a) not in cuts for a in holders for b in holders if a < b
         )
         if not claimed:
             self._claimed_since = None
@@ -173,7 +173,7 @@ class StackRun:
         lab = self.lab
         lab.heal()
         for name in lab.nodes:
-            state = lab.place.state(name)
+            state = lab.backend.state(name)
             if state == "paused":
                 lab.resume(name)
             elif state != "running":
@@ -181,21 +181,21 @@ class StackRun:
                 self._check_nodes()
         began, longest = lab.now, self._settle_seconds
         while lab.now - began <= longest:
-            self._pass_until(lab.now + _SETTLE_STEP_SECONDS)
+            self._run_until(lab.now + _SETTLE_STEP_SECONDS)
             now = lab.snapshot()
             if now.settled and all(
                 any(each.ok and each.sent > began for each in load.requests[-5:])
                 for load in self.loads
             ):
                 return lab.now - began
-        wrong = [each.name for each in now.shards if not each.settled]
+        unsettled = [each.name for each in now.shards if not each.settled]
         self._fail(
             f"{longest:g} s after the last fault not all is well:"
-            f" shards {', '.join(wrong) or 'ok'}, address at {', '.join(now.holders) or 'nobody'}"
+            f" shards {', '.join(unsettled) or 'ok'}, address at {', '.join(now.holders) or 'nobody'}"
         )
         return None
 
-    def _lost(self, reigns: dict[str, list[Reign]]) -> Iterator[Lost]:
+    def _lost(self, terms: dict[str, list[MasterTerm]]) -> Iterator[LostWrite]:
         for load in self.loads:
             try:
                 gone = load.lost()
@@ -203,12 +203,12 @@ class StackRun:
                 self._fail(f"a shard does not answer in the end: {failure}")
                 continue
             for request in gone:
-                lost = self._explain(request, reigns[request.shard])
+                lost = self._explain(request, terms[request.shard])
                 if lost.reason == "unexplained":
                     self._fail(str(lost))
                 yield lost
 
-    def _explain(self, request: Request, reigns: list[Reign]) -> Lost:
+    def _explain(self, request: Request, terms: list[MasterTerm]) -> LostWrite:
         """Explain a lost write from the servers that may have received it."""
         assert request.ended is not None, "the write was acknowledged"
         if self._monitor is not None:
@@ -216,8 +216,8 @@ class StackRun:
         found = []
         for name in self.lab.targets(request.shard, request.sent, request.ended):
             write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node=name)
-            found.append(explain(write, reigns))
+            found.append(explain_loss(write, terms))
         return next((each for each in found if each.reason != "unexplained"), found[0])
 
-    def _fail(self, what: str) -> None:
-        self.failures.append(Failure(self.lab.now, what))
+    def _fail(self, message: str) -> None:
+        self.failures.append(Failure(self.lab.now, message))

@@ -21,14 +21,14 @@ class FormulaError(ValueError):
     """A formula is invalid; the message quotes it and says what is wrong."""
 
 
-def _divided(a: float, b: float) -> float:
+def _divide(a: float, b: float) -> float:
     """Divide, with 0 / 0 defined as 0 and any other division by zero as infinity."""
     if b == 0:
         return 0.0 if a == 0 else math.copysign(math.inf, a)
     return a / b
 
 
-def _whole(rounded: Callable[[float], int]) -> Callable[[float], float]:
+def _rounding(rounded: Callable[[float], int]) -> Callable[[float], float]:
     return lambda value: value if math.isinf(value) else float(rounded(value))
 
 
@@ -36,15 +36,15 @@ _OPERATIONS: dict[str, Callable[..., float]] = {
     "+": lambda a, b: a + b,
     "-": lambda a, b: a - b,
     "*": lambda a, b: a * b,
-    "/": _divided,
+    "/": _divide,
     ">": lambda a, b: float(a > b),
     "<": lambda a, b: float(a < b),
     "min": min,
     "max": max,
-    "ceil": _whole(math.ceil),
-    "floor": _whole(math.floor),
+    "ceil": _rounding(math.ceil),
+    "floor": _rounding(math.floor),
 }
-_SIGNS: dict[type[ast.AST], str] = {
+_OPERATORS: dict[type[ast.AST], str] = {
     ast.Add: "+",
     ast.Sub: "-",
     ast.Mult: "*",
@@ -52,11 +52,11 @@ _SIGNS: dict[type[ast.AST], str] = {
     ast.Gt: ">",
     ast.Lt: "<",
 }
-_ARGUMENTS = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # the minimum; exact for ceil and floor
+_ARITY = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # the minimum; exact for ceil and floor
 _HELP = "it may have numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
 
 
-def tree(formula: str | float) -> Tree:
+def parse_formula(formula: str | float) -> Tree:
     """Parse a formula into a tree; raise FormulaError if it is invalid."""
     if not isinstance(formula, str):
         return _number(formula, str(formula))
@@ -64,29 +64,29 @@ def tree(formula: str | float) -> Tree:
         parsed = ast.parse(formula.strip(), mode="eval")
     except (SyntaxError, ValueError) as error:
         raise FormulaError(f"cannot read the formula {formula!r}: {_HELP}") from error
-    return _branch(parsed.body, formula)
+    return _convert_node(parsed.body, formula)
 
 
-def names(branch: Tree) -> set[str]:
+def variable_names(branch: Tree) -> set[str]:
     """Return the variable names that a tree refers to."""
     if isinstance(branch, str):
         return {branch}
     if isinstance(branch, list):
-        return set().union(*(names(each) for each in branch[1:]))
+        return set().union(*(variable_names(each) for each in branch[1:]))
     return set()
 
 
-def value(branch: Tree, known: Mapping[str, float]) -> float:
+def evaluate(branch: Tree, variables: Mapping[str, float]) -> float:
     """Evaluate a tree with the given variables; raise KeyError for an unknown name."""
     if isinstance(branch, str):
-        return known[branch]
+        return variables[branch]
     if not isinstance(branch, list):
         return float(branch)
     operation, *arguments = branch
     if operation == "if":
         condition, then, otherwise = arguments
-        return value(then if value(condition, known) else otherwise, known)
-    return _OPERATIONS[str(operation)](*(value(each, known) for each in arguments))
+        return evaluate(then if evaluate(condition, variables) else otherwise, variables)
+    return _OPERATIONS[str(operation)](*(evaluate(each, variables) for each in arguments))
 
 
 def _number(number: object, formula: str) -> float:
@@ -95,9 +95,9 @@ def _number(number: object, formula: str) -> float:
     return number
 
 
-def _branch(node: ast.expr, formula: str) -> Tree:
-    def below(*nodes: ast.expr) -> list[Tree]:
-        return [_branch(each, formula) for each in nodes]
+def _convert_node(node: ast.expr, formula: str) -> Tree:
+    def convert_all(*nodes: ast.expr) -> list[Tree]:
+        return [_convert_node(each, formula) for each in nodes]
 
     match node:
         case ast.Constant(value=number):
@@ -105,15 +105,15 @@ def _branch(node: ast.expr, formula: str) -> Tree:
         case ast.Name(id=name):
             return name
         case ast.UnaryOp(op=ast.USub(), operand=operand):
-            return ["-", 0, *below(operand)]
-        case ast.BinOp(left=left, op=sign, right=right) if type(sign) in _SIGNS:
-            return [_SIGNS[type(sign)], *below(left, right)]
-        case ast.Compare(left=left, ops=[sign], comparators=[right]) if type(sign) in _SIGNS:
-            return [_SIGNS[type(sign)], *below(left, right)]
+            return ["-", 0, *convert_all(operand)]
+        case ast.BinOp(left=left, op=sign, right=right) if type(sign) in _OPERATORS:
+            return [_OPERATORS[type(sign)], *convert_all(left, right)]
+        case ast.Compare(left=left, ops=[sign], comparators=[right]) if type(sign) in _OPERATORS:
+            return [_OPERATORS[type(sign)], *convert_all(left, right)]
         case ast.IfExp(test=test, body=body, orelse=orelse):
-            return ["if", *below(test, body, orelse)]
-        case ast.Call(func=ast.Name(id=name), args=arguments, keywords=[]) if name in _ARGUMENTS:
-            wanted = _ARGUMENTS[name]
-            if len(arguments) >= wanted and (wanted > 1 or len(arguments) == 1):
-                return [name, *below(*arguments)]
+            return ["if", *convert_all(test, body, orelse)]
+        case ast.Call(func=ast.Name(id=name), args=arguments, keywords=[]) if name in _ARITY:
+            arity = _ARITY[name]
+            if len(arguments) >= arity and (arity > 1 or len(arguments) == 1):
+                return [name, *convert_all(*arguments)]
     raise FormulaError(f"{ast.unparse(node)!r} in {formula!r} is not allowed: {_HELP}")

@@ -13,9 +13,9 @@ from html import escape
 from numbers import Real
 from typing import Any
 
-from redislab.choosing.formulas import value
-from redislab.choosing.rules import RULES, Rules, meant
-from redislab.choosing.words import say
+from redislab.choosing.formulas import evaluate
+from redislab.choosing.rules import RULES, Rules, did_you_mean
+from redislab.choosing.words import format_figure
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,9 @@ class Plan:
     def __getitem__(self, figure: str) -> float:
         """Return a figure by its rule name; raise KeyError that suggests similar names."""
         if figure not in self.figures:
-            raise KeyError(f"{self.mode} has no figure {figure!r}{meant(figure, self.figures)}")
+            raise KeyError(
+                f"{self.mode} has no figure {figure!r}{did_you_mean(figure, self.figures)}"
+            )
         return self.figures[figure]
 
 
@@ -69,7 +71,7 @@ class Choice:
         """Return the plan of a mode; raise KeyError that suggests valid names."""
         plans = {plan.mode: plan for plan in self.plans}
         if mode not in plans:
-            raise KeyError(f"there is no mode {mode!r}{meant(mode, plans)}")
+            raise KeyError(f"there is no mode {mode!r}{did_you_mean(mode, plans)}")
         return plans[mode]
 
     def to_plain(self) -> dict[str, Any]:
@@ -83,9 +85,9 @@ class Choice:
             (
                 plan.name,
                 f"{plan['servers']:,.0f}",
-                say(plan["memory_gb"], "GB"),
-                say(plan["cost"], "money"),
-                say(plan["down_s"], "s"),
+                format_figure(plan["memory_gb"], "GB"),
+                format_figure(plan["cost"], "money"),
+                format_figure(plan["down_s"], "s"),
                 plan.ruled_out or "fits",
             )
             for plan in self.plans
@@ -135,36 +137,38 @@ def choose(
         ValueError: A value is negative, or zero where zero is not allowed.
     """
     given = {name: each["is"] for name, each in rules.needs.items()}
-    for name, wanted in {**(needs or {}), **more}.items():
-        given[name] = _checked(name, wanted, rules)
+    for name, amount in {**(needs or {}), **more}.items():
+        given[name] = _checked(name, amount, rules)
     plans = tuple(_plan(mode, given, rules) for mode in rules.modes)
     return Choice({name: float(each) for name, each in given.items()}, plans, rules)
 
 
-def _checked(name: str, wanted: object, rules: Rules) -> float:
+def _checked(name: str, amount: object, rules: Rules) -> float:
     if name not in rules.needs:
-        raise TypeError(f"there is no need {name!r}{meant(name, rules.needs)}")
-    if isinstance(wanted, bool) or not isinstance(wanted, Real) or math.isnan(wanted):
-        raise TypeError(f"{name} must be a number of {rules.needs[name]['unit']}, not {wanted!r}")
+        raise TypeError(f"there is no need {name!r}{did_you_mean(name, rules.needs)}")
+    if isinstance(amount, bool) or not isinstance(amount, Real) or math.isnan(amount):
+        raise TypeError(f"{name} must be a number of {rules.needs[name]['unit']}, not {amount!r}")
     need = rules.needs[name]
-    if wanted < 0 or (wanted == 0 and need["from"] > 0 and not need.get("zero")):
-        raise ValueError(f"{name} ({need['asks']}) must be more than zero, not {wanted!r}")
-    return float(wanted)
+    if amount < 0 or (amount == 0 and need["from"] > 0 and not need.get("zero")):
+        raise ValueError(f"{name} ({need['asks']}) must be more than zero, not {amount!r}")
+    return float(amount)
 
 
 def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
     figures = dict(needs)
     for name, branch in rules.steps(mode):
-        figures[name] = value(branch, figures)
+        figures[name] = evaluate(branch, figures)
     units = rules.units(mode)
-    told = {name: say(figures[name], unit) for name, unit in units.items()}
+    formatted = {name: format_figure(figures[name], unit) for name, unit in units.items()}
     parts = rules.modes[mode]
     ruled_out = lesson = ""
     for name, limit in rules.sheet["limits"].items():
-        figure, most = limit["figure"], value(rules.most(name), figures)
-        if figure in figures and figures[figure] > most * (1 + _ROUNDING):
+        figure, maximum = limit["figure"], evaluate(rules.limit_tree(name), figures)
+        if figure in figures and figures[figure] > maximum * (1 + _ROUNDING):
             unit = units[figure]
-            ruled_out = limit["says"].format(figure=told[figure], most=say(most, unit))
+            ruled_out = limit["says"].format(
+                figure=formatted[figure], most=format_figure(maximum, unit)
+            )
             # Prefer the lesson of the figure, which is more specific than that of the limit.
             lesson = parts["figures"].get(figure, limit)["lesson"]
             break
@@ -173,5 +177,5 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
         parts["figures"][name]["called"]: figures[name] for name in parts.get("settings", [])
     }
     return Plan(
-        mode, parts["name"], own, ruled_out, lesson, parts["minute"].format_map(told), settings
+        mode, parts["name"], own, ruled_out, lesson, parts["minute"].format_map(formatted), settings
     )

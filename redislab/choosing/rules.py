@@ -15,7 +15,7 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
-from redislab.choosing.formulas import FormulaError, Tree, names, tree
+from redislab.choosing.formulas import FormulaError, Tree, parse_formula, variable_names
 
 Rule = dict[str, Any]
 
@@ -38,7 +38,7 @@ class Rules:
         missing = [name for name in (*_SHARED, "modes", "limits") if name not in self.sheet]
         if missing:
             raise ValueError(f"rules need a section [{missing[0]}.…]")
-        self._trees = self._grown()
+        self._trees = self._parse_steps()
 
     @classmethod
     def read(cls, path: str | Path) -> Rules:
@@ -67,11 +67,11 @@ class Rules:
             FormulaError: A new formula is invalid.
         """
         sheet = copy.deepcopy(self.sheet)
-        places = dict(_places(sheet))
+        by_name = dict(_named_rules(sheet))
         for name, formula in {**(changes or {}), **more}.items():
-            if name not in places:
-                raise KeyError(f"there is no rule {name!r}{meant(name, places)}")
-            places[name]["is" if "is" in places[name] else "most"] = formula
+            if name not in by_name:
+                raise KeyError(f"there is no rule {name!r}{did_you_mean(name, by_name)}")
+            by_name[name]["is" if "is" in by_name[name] else "most"] = formula
         return Rules(sheet)
 
     @property
@@ -90,9 +90,9 @@ class Rules:
         """Return a mode's figures and their formula trees, in evaluation order."""
         return self._trees[mode]
 
-    def most(self, limit: str) -> Tree:
+    def limit_tree(self, limit: str) -> Tree:
         """Return the formula tree of a limit's maximum."""
-        return tree(self.sheet["limits"][limit]["most"])
+        return parse_formula(self.sheet["limits"][limit]["most"])
 
     def units(self, mode: str) -> dict[str, str]:
         """Return the unit of each need and figure of a mode, by name."""
@@ -128,12 +128,12 @@ class Rules:
         return {
             "needs": [{"name": name, **need} for name, need in self.needs.items()],
             "modes": modes,
-            "limits": [{**limit, "most": self.most(name)} for name, limit in limits.items()],
+            "limits": [{**limit, "most": self.limit_tree(name)} for name, limit in limits.items()],
             "lessons": self.sheet.get("lessons", {}),
         }
 
     def __repr__(self) -> str:
-        return f"<Rules for {', '.join(self.modes)}: {len(dict(_places(self.sheet)))} in all>"
+        return f"<Rules for {', '.join(self.modes)}: {len(dict(_named_rules(self.sheet)))} in all>"
 
     def __str__(self) -> str:
         return "\n".join(f"{name:26} {formula}" for name, formula, _, _ in self._rows())
@@ -152,45 +152,47 @@ class Rules:
 
     def _rows(self) -> Iterator[tuple[str, str, str, str]]:
         """Yield the name, formula, reason and lesson of every rule except the needs."""
-        for name, rule in _places(self.sheet):
+        for name, rule in _named_rules(self.sheet):
             if "most" in rule:
                 formula = f"{rule['figure']} <= {rule['most']}"
                 yield name, formula, rule["says"], rule["lesson"]
             elif "asks" not in rule:
                 yield name, str(rule["is"]), rule.get("why", ""), rule.get("lesson", "")
 
-    def _grown(self) -> dict[str, list[tuple[str, Tree]]]:
+    def _parse_steps(self) -> dict[str, list[tuple[str, Tree]]]:
         """Parse every mode's formulas, checking that each refers only to earlier names."""
-        grown: dict[str, list[tuple[str, Tree]]] = {}
+        steps_by_mode: dict[str, list[tuple[str, Tree]]] = {}
         for mode, parts in self.modes.items():
             known = set(self.needs)
             steps: list[tuple[str, Tree]] = []
             shared = [self.sheet[name] for name in _SHARED[1:]]
             for section in (*shared, parts["figures"], self.sheet.get("totals", {})):
                 for name, rule in section.items():
-                    branch = tree(rule["is"])
-                    _check(names(branch) - known, f"{mode}: {name} = {rule['is']}", known)
+                    branch = parse_formula(rule["is"])
+                    _check(variable_names(branch) - known, f"{mode}: {name} = {rule['is']}", known)
                     known.add(name)
                     steps.append((name, branch))
             for name in self.sheet["limits"]:
-                _check(names(self.most(name)) - known, f"the limit {name!r}", known)
-            grown[mode] = steps
-        return grown
+                _check(variable_names(self.limit_tree(name)) - known, f"the limit {name!r}", known)
+            steps_by_mode[mode] = steps
+        return steps_by_mode
 
 
-def meant(name: str, there: Mapping[str, object] | set[str]) -> str:
+def did_you_mean(name: str, candidates: Mapping[str, object] | set[str]) -> str:
     """Return an error message suffix that suggests names similar to an unknown one."""
-    close = get_close_matches(name, list(there), n=3, cutoff=0.5)
-    return f"; did you mean {' or '.join(close)}?" if close else f"; there are {', '.join(there)}"
+    close = get_close_matches(name, list(candidates), n=3, cutoff=0.5)
+    return (
+        f"; did you mean {' or '.join(close)}?" if close else f"; there are {', '.join(candidates)}"
+    )
 
 
 def _check(unknown: set[str], where: str, known: set[str]) -> None:
     if unknown:
         name = min(unknown)
-        raise FormulaError(f"{where}: nothing above is called {name!r}{meant(name, known)}")
+        raise FormulaError(f"{where}: nothing above is called {name!r}{did_you_mean(name, known)}")
 
 
-def _places(sheet: dict[str, Any]) -> Iterator[tuple[str, Rule]]:
+def _named_rules(sheet: dict[str, Any]) -> Iterator[tuple[str, Rule]]:
     """Yield every rule with its qualified name."""
     for section in (*_SHARED, "totals"):
         yield from sheet.get(section, {}).items()

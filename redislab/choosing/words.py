@@ -15,13 +15,13 @@ _TIMES = ((86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second"))
 _LARGE = ((1e12, "trillion"), (1e9, "billion"), (1e6, "million"))
 
 
-def number(value: float) -> str:
+def format_number(value: float) -> str:
     """Format a number with at most three significant digits, or as an integer from 100 up."""
     if math.isinf(value):
         return "endlessly many"
     for size, name in _LARGE:
         if value >= size:
-            return f"{number(value / size)} {name}"
+            return f"{format_number(value / size)} {name}"
     digits = 0 if value >= 99.95 else 1 if value >= 9.995 else 2
     rounded = _half_up(value * 10**digits) / 10**digits
     if digits == 0:
@@ -29,7 +29,7 @@ def number(value: float) -> str:
     return f"{rounded:.{digits}f}".rstrip("0").rstrip(".")
 
 
-def say(value: float, unit: str) -> str:
+def format_figure(value: float, unit: str) -> str:
     """Format a figure with its unit.
 
     Args:
@@ -40,18 +40,24 @@ def say(value: float, unit: str) -> str:
         return _time(value)
     if unit == "GB":
         if value >= 1000:
-            return f"{number(value / 1000)} TB"
-        return f"{number(value)} GB" if value >= 0.995 else f"{number(value * 1000)} MB"
+            return f"{format_number(value / 1000)} TB"
+        return (
+            f"{format_number(value)} GB" if value >= 0.995 else f"{format_number(value * 1000)} MB"
+        )
     if unit == "/s":
-        return f"{number(value)} requests a second"
+        return f"{format_number(value)} requests a second"
     if unit == "money":
-        return number(value)
+        return format_number(value)
     if unit == "writes" and value >= ANY:
         return "any number of writes"
-    return f"{number(value)} {unit}".strip() if value != 1 else f"1 {_ONE.get(unit, unit[:-1])}"
+    return (
+        f"{format_number(value)} {unit}".strip()
+        if value != 1
+        else f"1 {_SINGULAR.get(unit, unit[:-1])}"
+    )
 
 
-_ONE = {"people": "person", "": ""}
+_SINGULAR = {"people": "person", "": ""}
 
 
 def _half_up(value: float) -> float:
@@ -62,6 +68,8 @@ def _time(seconds: float) -> str:
     """Format a duration in the largest unit that fits at least twice, or in seconds."""
     for size, name in _TIMES:
         if seconds >= 2 * size or size == 1:
-            told = number(seconds / size if seconds < 10 * size else _half_up(seconds / size))
-            return f"{told} {name}" + ("" if told == "1" else "s")
+            amount = format_number(
+                seconds / size if seconds < 10 * size else _half_up(seconds / size)
+            )
+            return f"{amount} {name}" + ("" if amount == "1" else "s")
     raise AssertionError("the last unit is the second")

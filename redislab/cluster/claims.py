@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class ClaimResult:
     """The effect of a slot claim, as slot bitmaps.
 
     Attributes:
@@ -38,7 +38,7 @@ class Verdict:
     dropped: int
 
 
-def judge(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Verdict:
+def evaluate(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> ClaimResult:
     """Compute the effect of a master claiming these slots with this config epoch.
 
     A slot that this node is importing is left alone; the tool that migrates it also assigns it.
@@ -52,26 +52,26 @@ def judge(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Verdi
         kept_by_others |= 1 << slot
     won = claimed & ~claimant.slots & ~kept_by_others
     lost = won & cluster.my_master.slots
-    return Verdict(won, lost, claimed & claimant.slots, claimant.slots & ~claimed)
+    return ClaimResult(won, lost, claimed & claimant.slots, claimant.slots & ~claimed)
 
 
-def take(membership: Membership, claimant: Member, epoch: int, claimed: int) -> None:
+def apply_claim(membership: Membership, claimant: Member, epoch: int, claimed: int) -> None:
     """Update slot ownership from a claim, and reconfigure this node if it lost slots."""
     cluster, host = membership.cluster, membership.host
     myself, ours = cluster.myself, cluster.my_master
     if claimant is myself:
         host.log.warning("Discarding UPDATE message about myself.")
         return
-    verdict = judge(cluster, claimant, epoch, claimed)
-    cluster.unclaimed = (cluster.unclaimed | verdict.dropped) & ~(verdict.kept | verdict.won)
-    lost = verdict.lost_by_us if ours is myself else 0
-    with_keys = [slot for slot in slots.numbers(lost) if host.count_keys(slot)]
-    if verdict.won:
-        membership.release(verdict.won)
-        slots.give(cluster, claimant, verdict.won)
-        membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
-    is_left_with_none = bool(verdict.lost_by_us) and not ours.slots
-    is_whole_shard = claimed == verdict.lost_by_us
+    result = evaluate(cluster, claimant, epoch, claimed)
+    cluster.unclaimed = (cluster.unclaimed | result.dropped) & ~(result.kept | result.won)
+    lost = result.lost_by_us if ours is myself else 0
+    with_keys = [slot for slot in slots.iter_slots(lost) if host.count_keys(slot)]
+    if result.won:
+        membership.unassign_slots(result.won)
+        slots.assign(cluster, claimant, result.won)
+        membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+    is_left_with_none = bool(result.lost_by_us) and not ours.slots
+    is_whole_shard = claimed == result.lost_by_us
     if is_left_with_none and (host.config.cluster_allow_replica_migration or is_whole_shard):
         # This node or its master was replaced, and the new owner of the slots has the data.
         _reconfigure(membership, claimant)
@@ -83,7 +83,7 @@ def take(membership: Membership, claimant: Member, epoch: int, claimed: int) -> 
             f"{master.master.name}"
         )
         membership.follow(master.master)
-        membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+        membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
         return
     for slot in with_keys:
         host.delete_keys(slot)
@@ -95,10 +95,10 @@ def _reconfigure(membership: Membership, master: Member) -> None:
         f"Configuration change detected. Reconfiguring myself as a replica of {master.name}"
     )
     membership.follow(master)
-    membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+    membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
 
 
-def correct(membership: Membership, sender: Member, epoch: int, claimed: int) -> None:
+def send_update_if_stale(membership: Membership, sender: Member, epoch: int, claimed: int) -> None:
     """Send an UPDATE with the current owner to a member whose slot claim is stale."""
     cluster = membership.cluster
     owner = newer_owner(cluster, claimed & ~sender.slots, epoch)
@@ -124,7 +124,7 @@ def newer_owner(cluster: Cluster, claimed: int, epoch: int) -> Member | None:
     return min(owners, key=lambda each: slots.lowest(each.slots & claimed), default=None)
 
 
-def settle_collision(membership: Membership, sender: Member) -> None:
+def handle_epoch_collision(membership: Membership, sender: Member) -> None:
     """Resolve equal config epochs of two masters: the smaller node ID takes a new epoch."""
     cluster = membership.cluster
     myself = cluster.myself
@@ -143,7 +143,7 @@ def settle_collision(membership: Membership, sender: Member) -> None:
     )
 
 
-def raise_epoch(membership: Membership) -> bool:
+def bump_epoch(membership: Membership) -> bool:
     """Take a new config epoch without consensus, unless this node already has the highest.
 
     Returns:
@@ -155,6 +155,6 @@ def raise_epoch(membership: Membership) -> bool:
         return False
     cluster.current_epoch += 1
     myself.config_epoch = cluster.current_epoch
-    membership.want(Todo.SAVE | Todo.SYNC)
+    membership.do_before_sleep(Todo.SAVE | Todo.SYNC)
     membership.host.log.warning(f"New configEpoch set to {myself.config_epoch}")
     return True

@@ -10,10 +10,10 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, down, election, gossip, handover, nodesfile, slots
-from redislab.cluster.membership import BUS_PORT_DISTANCE
+from redislab.cluster.membership import BUS_PORT_OFFSET
 from redislab.cluster.model import Todo
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, shown, syntax_error
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error
 from redislab.engine.table import Handler, Reply
 from redislab.server.help import help_reply
 from redislab.server.persistence.disk import error_text
@@ -45,7 +45,7 @@ def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node
     """
     member = cluster.members.get(name.decode("latin-1"))
     if member is None:
-        raise CommandError(message.format(shown(name)))
+        raise CommandError(message.format(format_error_argument(name)))
     return member
 
 
@@ -55,22 +55,28 @@ def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node
 def meet(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER MEET ip port [bus-port]."""
     if len(args) > 5:
-        raise _wrong_form(args)
+        raise _subcommand_syntax_error(args)
     membership = node_of(c).membership
-    port = parse_int(args[3], f"ERR Invalid TCP base port specified: {shown(args[3])}")
-    bus_port = port + BUS_PORT_DISTANCE
+    port = parse_int(
+        args[3], f"ERR Invalid TCP base port specified: {format_error_argument(args[3])}"
+    )
+    bus_port = port + BUS_PORT_OFFSET
     if len(args) == 5:
-        bus_port = parse_int(args[4], f"ERR Invalid TCP bus port specified: {shown(args[4])}")
-    host = _ip_address(args[2])
+        bus_port = parse_int(
+            args[4], f"ERR Invalid TCP bus port specified: {format_error_argument(args[4])}"
+        )
+    host = _normalize_ip(args[2])
     if not host or not (0 < port <= _PORT_MAX and 0 < bus_port <= _PORT_MAX):
-        raise CommandError(f"ERR Invalid node address specified: {shown(args[2])}:{shown(args[3])}")
-    if not gossip.known_to(membership.cluster, host, port, bus_port):
+        raise CommandError(
+            f"ERR Invalid node address specified: {format_error_argument(args[2])}:{format_error_argument(args[3])}"
+        )
+    if not gossip.is_handshake_in_progress(membership.cluster, host, port, bus_port):
         member = membership.make_member(Flag.HANDSHAKE | Flag.MEET)
         member.host, member.port, member.bus_port = host, port, bus_port
     return OK
 
 
-def _ip_address(word: bytes) -> str:
+def _normalize_ip(word: bytes) -> str:
     """Return an IP address as `inet_ntop` formats it; empty if invalid or it has a zone ID."""
     try:
         address = ip_address(word.decode("latin-1"))
@@ -82,9 +88,9 @@ def _ip_address(word: bytes) -> str:
     return str(address) if mapped is None else f"::ffff:{mapped}"
 
 
-def _wrong_form(args: Sequence[bytes]) -> CommandError:
+def _subcommand_syntax_error(args: Sequence[bytes]) -> CommandError:
     return CommandError(
-        f"ERR unknown subcommand or wrong number of arguments for '{shown(args[1])}'. "
+        f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. "
         "Try CLUSTER HELP."
     )
 
@@ -97,14 +103,14 @@ def my_id(c: Client, args: list[bytes]) -> Reply:
 def nodes(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER NODES."""
     node = node_of(c)
-    text = nodesfile.describe_all(node.cluster, plain=node.is_plain_among_tls(c))
+    text = nodesfile.describe_all(node.cluster, plain=node.needs_plain_ports(c))
     return verbatim(text.encode("utf-8", "surrogateescape"), c.resp)
 
 
 def replicas(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER REPLICAS node-id."""
     node = node_of(c)
-    cluster, plain = node.cluster, node.is_plain_among_tls(c)
+    cluster, plain = node.cluster, node.needs_plain_ports(c)
     member = member_named(cluster, args[2])
     if member.is_replica:
         raise CommandError("ERR The specified node is not a master")
@@ -119,7 +125,7 @@ def info(c: Client, args: list[bytes]) -> Reply:
     assigned = sum(each.slots.bit_count() for each in members)
     failed = sum(each.slots.bit_count() for each in members if each.has_failed)
     suspected = sum(each.slots.bit_count() for each in members if each.is_suspected)
-    facts: list[tuple[str, object]] = [
+    fields: list[tuple[str, object]] = [
         ("cluster_state", "ok" if cluster.is_ok else "fail"),
         ("cluster_slots_assigned", assigned),
         ("cluster_slots_ok", assigned - failed - suspected),
@@ -130,29 +136,29 @@ def info(c: Client, args: list[bytes]) -> Reply:
         ("cluster_current_epoch", cluster.current_epoch),
         ("cluster_my_epoch", cluster.my_master.config_epoch),
     ]
-    for way, counts in (("sent", cluster.sent), ("received", cluster.received)):
-        facts += [
-            (f"cluster_stats_messages_{kind.label}_{way}", counts[kind])
+    for direction, counts in (("sent", cluster.sent), ("received", cluster.received)):
+        fields += [
+            (f"cluster_stats_messages_{kind.label}_{direction}", counts[kind])
             for kind in Kind
             if counts.get(kind)
         ]
-        facts.append((f"cluster_stats_messages_{way}", sum(counts.values())))
-    facts.append(("total_cluster_links_buffer_limit_exceeded", cluster.dropped_links))
-    return verbatim("".join(f"{name}:{value}\r\n" for name, value in facts).encode(), c.resp)
+        fields.append((f"cluster_stats_messages_{direction}", sum(counts.values())))
+    fields.append(("total_cluster_links_buffer_limit_exceeded", cluster.dropped_links))
+    return verbatim("".join(f"{name}:{value}\r\n" for name, value in fields).encode(), c.resp)
 
 
 def links(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER LINKS."""
     members = node_of(c).cluster.members.values()
-    every = [link for each in members for link in (each.link, each.inbound) if link is not None]
-    return array([_describe_link(link, c.resp) for link in every])
+    all_links = [link for each in members for link in (each.link, each.inbound) if link is not None]
+    return array([_describe_link(link, c.resp) for link in all_links])
 
 
 def _describe_link(link: Link, resp: int) -> bytes:
     unsent = link.unsent_bytes
     name = link.member.name if link.member is not None else ""
     events = b"r" * (link.transport is not None) + b"w" * bool(unsent)
-    facts = (
+    fields = (
         (b"direction", bulk(b"from" if link.is_inbound else b"to")),
         (b"node", bulk(name.encode())),
         (b"create-time", integer(link.created)),
@@ -160,13 +166,13 @@ def _describe_link(link: Link, resp: int) -> bytes:
         (b"send-buffer-allocated", integer(unsent)),
         (b"send-buffer-used", integer(unsent)),
     )
-    return map_([part for key, value in facts for part in (bulk(key), value)], resp)
+    return map_([part for key, value in fields for part in (bulk(key), value)], resp)
 
 
 def count_failure_reports(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER COUNT-FAILURE-REPORTS node-id."""
     membership = node_of(c).membership
-    return integer(down.reports(membership, member_named(membership.cluster, args[2])))
+    return integer(down.count_reports(membership, member_named(membership.cluster, args[2])))
 
 
 # -- membership changes and failover ---------------------------------------------------------------
@@ -182,7 +188,7 @@ def forget(c: Client, args: list[bytes]) -> Reply:
     if myself.is_replica and myself.master is member:
         raise CommandError("ERR Can't forget my master!")
     membership.forget(member)
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
     return OK
 
 
@@ -198,16 +204,16 @@ def replicate(c: Client, args: list[bytes]) -> Reply:
     if myself.is_master and (myself.slots or len(c.engine.databases[0])):
         raise CommandError("ERR To set a master the node must be empty and without assigned slots.")
     membership.follow(member)
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
     return OK
 
 
 def failover(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER FAILOVER [FORCE|TAKEOVER]."""
     if len(args) > 3:
-        raise _wrong_form(args)
-    how = args[2].lower() if len(args) == 3 else b""
-    if len(args) == 3 and how not in {b"force", b"takeover"}:
+        raise _subcommand_syntax_error(args)
+    mode = args[2].lower() if len(args) == 3 else b""
+    if len(args) == 3 and mode not in {b"force", b"takeover"}:
         raise syntax_error()
     membership = node_of(c).membership
     myself, log = membership.cluster.myself, membership.host.log
@@ -216,28 +222,28 @@ def failover(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR You should send CLUSTER FAILOVER to a replica")
     if master is None:
         raise CommandError("ERR I'm a replica but my master is unknown to me")
-    if not how and (master.has_failed or master.link is None):
+    if not mode and (master.has_failed or master.link is None):
         raise CommandError("ERR Master is down or failed, please use CLUSTER FAILOVER FORCE")
     handover.begin(membership)
-    if how == b"takeover":
+    if mode == b"takeover":
         log.warning("Taking over the master (user request).")
-        claims.raise_epoch(membership)
+        claims.bump_epoch(membership)
         election.replace_master(membership)
-    elif how:
+    elif mode:
         log.warning("Forced failover user request accepted.")
-        membership.cluster.handover.can_start = True
+        membership.cluster.manual_failover.can_start = True
     else:
         log.warning("Manual failover user request accepted.")
-        handover.ask_master(membership, master)
+        handover.send_mfstart(membership, master)
     return OK
 
 
 def reset(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER RESET [HARD|SOFT]: forget all other nodes and release all slots."""
     if len(args) > 3:
-        raise _wrong_form(args)
-    how = args[2].lower() if len(args) == 3 else b"soft"
-    if how not in {b"soft", b"hard"}:
+        raise _subcommand_syntax_error(args)
+    mode = args[2].lower() if len(args) == 3 else b"soft"
+    if mode not in {b"soft", b"hard"}:
         raise syntax_error()
     node = node_of(c)
     membership, cluster, log = node.membership, node.cluster, node.log
@@ -246,26 +252,26 @@ def reset(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR CLUSTER RESET can't be called with master nodes containing keys")
     if myself.is_replica:
         membership.make_master(myself)
-        node.lead()
-        node.empty()
+        node.stop_replicating()
+        node.flush_data()
     slots.close_all(cluster)
     handover.reset(membership)
-    membership.release(slots.ALL)
+    membership.unassign_slots(slots.ALL)
     for member in [each for each in cluster.members.values() if each is not myself]:
         membership.remove(member)
-    if how == b"hard":
+    if mode == b"hard":
         cluster.current_epoch = cluster.last_vote_epoch = myself.config_epoch = 0
         log.warning("configEpoch set to 0 via CLUSTER RESET HARD")
         membership.rename(myself, f"{node.random.getrandbits(160):040x}")
         log.notice(f"Node hard reset, now I'm {myself.name}")
-    membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+    membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
     return OK
 
 
 def bump_epoch(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER BUMPEPOCH."""
     membership = node_of(c).membership
-    word = "BUMPED" if claims.raise_epoch(membership) else "STILL"
+    word = "BUMPED" if claims.bump_epoch(membership) else "STILL"
     return simple(f"{word} {membership.cluster.myself.config_epoch}".encode())
 
 
@@ -286,7 +292,7 @@ def set_config_epoch(c: Client, args: list[bytes]) -> Reply:
     cluster.myself.config_epoch = epoch
     cluster.current_epoch = max(cluster.current_epoch, epoch)
     membership.host.log.warning(f"configEpoch set to {epoch} via CLUSTER SET-CONFIG-EPOCH")
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
     return OK
 
 
@@ -307,7 +313,7 @@ def save_config(c: Client, args: list[bytes]) -> Reply:
 def asking(c: Client, args: list[bytes]) -> Reply:
     """ASKING: allow the next command to use a slot that this node is importing."""
     if c.in_exec:
-        node_of(c).guard.is_asked = True  # lasts until the end of the transaction
+        node_of(c).guard.asking_active = True  # lasts until the end of the transaction
     elif not c.in_script:
         node_of(c).asking[c] = None
     return OK
@@ -315,17 +321,17 @@ def asking(c: Client, args: list[bytes]) -> Reply:
 
 def read_only(c: Client, args: list[bytes]) -> Reply:
     """READONLY: allow this client to read from a replica."""
-    node_of(c).readers[c] = None
+    node_of(c).readonly_clients[c] = None
     return OK
 
 
 def read_write(c: Client, args: list[bytes]) -> Reply:
     """READWRITE: undo READONLY."""
-    node_of(c).readers.pop(c, None)
+    node_of(c).readonly_clients.pop(c, None)
     return OK
 
 
-def refuse(message: str) -> Callable[[Client, list[bytes]], Reply]:
+def rejecting_handler(message: str) -> Callable[[Client, list[bytes]], Reply]:
     """Return a handler that rejects a command that is not available in cluster mode."""
 
     def handler(c: Client, args: list[bytes]) -> Reply:
@@ -391,11 +397,11 @@ HANDLERS: dict[bytes, Handler] = {
     b"asking": asking,
     b"readonly": read_only,
     b"readwrite": read_write,
-    b"replicaof": refuse("ERR REPLICAOF not allowed in cluster mode."),
-    b"slaveof": refuse("ERR REPLICAOF not allowed in cluster mode."),
-    b"failover": refuse(
+    b"replicaof": rejecting_handler("ERR REPLICAOF not allowed in cluster mode."),
+    b"slaveof": rejecting_handler("ERR REPLICAOF not allowed in cluster mode."),
+    b"failover": rejecting_handler(
         "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead."
     ),
-    b"move": refuse("ERR MOVE is not allowed in cluster mode"),
-    b"swapdb": refuse("ERR SWAPDB is not allowed in cluster mode"),
+    b"move": rejecting_handler("ERR MOVE is not allowed in cluster mode"),
+    b"swapdb": rejecting_handler("ERR SWAPDB is not allowed in cluster mode"),
 }

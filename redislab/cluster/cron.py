@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import election, gossip, handover, orphans
 from redislab.cluster.model import Todo
-from redislab.cluster.rhythm import DRAWN, LOOKS_A_PING, LOOKS_A_SECOND
+from redislab.cluster.rhythm import CRON_HZ, CRON_RUNS_PER_RANDOM_PING, PING_SAMPLE_SIZE
 from redislab.wire.bus import Flag, Kind
 
 if TYPE_CHECKING:
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
 # Redis rearms its timer after each run, so the next run is slightly late. With a short node
 # timeout, this decides whether a ping is due in this run or 100 ms later.
-_LATE_S = 0.0005
-_PERIOD_MS = 1000 // LOOKS_A_SECOND
-_LEAST_HANDSHAKE_MS = 1000
+_TIMER_DRIFT_S = 0.0005
+_PERIOD_MS = 1000 // CRON_HZ
+_MIN_HANDSHAKE_TIMEOUT_MS = 1000
 _DOWN = Flag.FAIL | Flag.PFAIL
-_UNSURE = Flag.PFAIL | Flag.HANDSHAKE
-_UNREACHABLE = Flag.MYSELF | Flag.NOADDR
+_PFAIL_OR_HANDSHAKE = Flag.PFAIL | Flag.HANDSHAKE
+_NO_LINK_NEEDED = Flag.MYSELF | Flag.NOADDR
 
 
 @cache
@@ -36,7 +36,7 @@ def period_s(hz: int) -> float:
     at least one.
     """
     tick_ms = 1000 // hz
-    return max(1, _PERIOD_MS // tick_ms) * tick_ms / 1000 + _LATE_S
+    return max(1, _PERIOD_MS // tick_ms) * tick_ms / 1000 + _TIMER_DRIFT_S
 
 
 class Cron:
@@ -44,7 +44,7 @@ class Cron:
 
     def __init__(self, membership: Membership) -> None:
         self.membership = membership
-        self._looks = 0
+        self._runs = 0
 
     def start(self) -> None:
         """Schedule the first run."""
@@ -56,40 +56,40 @@ class Cron:
         host.call_later(period_s(host.config.hz), self._run)
         if host.asleep or host.is_busy or host.cron.paused:
             return
-        self._looks += 1
-        look(self.membership, ping_somebody=self._looks % LOOKS_A_PING == 0)
+        self._runs += 1
+        run_once(self.membership, ping_random_node=self._runs % CRON_RUNS_PER_RANDOM_PING == 0)
 
 
-def look(membership: Membership, *, ping_somebody: bool) -> None:
+def run_once(membership: Membership, *, ping_random_node: bool) -> None:
     """Run one iteration of the cluster cron."""
     cluster, host = membership.cluster, membership.host
-    is_news, now = False, host.now_ms()
+    has_new_pfail, now = False, host.now_ms()
     _reconnect(membership, now)
-    if ping_somebody:
+    if ping_random_node:
         _ping_at_random(membership)
     recently = now - membership.timeout / 2
     for member in cluster.members.values():
         if (
             member.pong_received >= recently
             and not member.ping_sent
-            and member is not cluster.handover.replica
+            and member is not cluster.manual_failover.replica
         ):
             continue  # the common case: nothing is due
         if not member.flags & (Flag.MYSELF | Flag.NOADDR | Flag.HANDSHAKE):
-            is_news |= _watch(membership, member, now)
+            has_new_pfail |= _check_member(membership, member, now)
     myself = cluster.myself
     master = myself.master
-    if myself.is_replica and master is not None and master.host and not host.follows_somebody():
+    if myself.is_replica and master is not None and master.host and not host.is_replicating():
         host.follow(master.host, master.port)
     handover.check_timeout(membership)
     if myself.is_replica:
-        handover.go_on(membership)
-        election.go_on(membership)
-        if host.config.cluster_allow_replica_migration and _may_be_spared(membership):
+        handover.handle_manual_failover(membership)
+        election.handle_replica_failover(membership)
+        if host.config.cluster_allow_replica_migration and _is_spare_replica(membership):
             orphans.move_to_orphan(membership)
-    host.release_waiting()
-    if is_news or not cluster.is_ok:
-        membership.want(Todo.UPDATE_STATE)
+    host.redirect_blocked_clients()
+    if has_new_pfail or not cluster.is_ok:
+        membership.do_before_sleep(Todo.UPDATE_STATE)
 
 
 def _reconnect(membership: Membership, now: int) -> None:
@@ -99,21 +99,21 @@ def _reconnect(membership: Membership, now: int) -> None:
     cluster.suspects = 0
     for member in list(cluster.members.values()):
         if limit:
-            _mind_limit(membership, member, limit)
+            _enforce_sendbuf_limit(membership, member, limit)
         flags = member.flags
-        if (member.link is not None and not flags & _UNSURE) or flags & _UNREACHABLE:
+        if (member.link is not None and not flags & _PFAIL_OR_HANDSHAKE) or flags & _NO_LINK_NEEDED:
             continue
         if flags & Flag.PFAIL:
             cluster.suspects += 1
         if flags & Flag.HANDSHAKE and now - member.created > max(
-            membership.timeout, _LEAST_HANDSHAKE_MS
+            membership.timeout, _MIN_HANDSHAKE_TIMEOUT_MS
         ):
             membership.remove(member)
         elif member.link is None:
             membership.links.connect(member)
 
 
-def _mind_limit(membership: Membership, member: Member, limit: int) -> None:
+def _enforce_sendbuf_limit(membership: Membership, member: Member, limit: int) -> None:
     """Close a member's links whose send buffer exceeds `cluster-link-sendbuf-limit`."""
     for link in (member.link, member.inbound):
         if link is not None and link.unsent_bytes > limit:
@@ -127,21 +127,21 @@ def _mind_limit(membership: Membership, member: Member, limit: int) -> None:
 
 def _ping_at_random(membership: Membership) -> None:
     """Sample five nodes and ping the one with the oldest pong."""
-    members, draw = list(membership.cluster.members.values()), membership.host.random
-    drawn = [members[draw.randrange(len(members))] for _ in range(DRAWN)]
-    able = [
+    members, random = list(membership.cluster.members.values()), membership.host.random
+    sample = [members[random.randrange(len(members))] for _ in range(PING_SAMPLE_SIZE)]
+    candidates = [
         each
-        for each in drawn
+        for each in sample
         if each.link is not None
         and not each.ping_sent
         and not each.flags & (Flag.MYSELF | Flag.HANDSHAKE)
     ]
-    if able:
-        oldest = min(able, key=lambda each: each.pong_received)
+    if candidates:
+        oldest = min(candidates, key=lambda each: each.pong_received)
         gossip.send_ping(membership, oldest.link, Kind.PING)
 
 
-def _watch(membership: Membership, member: Member, now: int) -> bool:
+def _check_member(membership: Membership, member: Member, now: int) -> bool:
     """Ping a member if a ping is due, and mark it PFAIL if it has timed out.
 
     Returns:
@@ -161,7 +161,7 @@ def _watch(membership: Membership, member: Member, now: int) -> bool:
         membership.links.close(link)
     if member.link is not None:
         is_due = not member.ping_sent and now - member.pong_received > timeout / 2
-        takes_over = cluster.handover.replica is member and cluster.myself.is_master
+        takes_over = cluster.manual_failover.replica is member and cluster.myself.is_master
         if is_due or takes_over:
             gossip.send_ping(membership, member.link, Kind.PING)
             return False
@@ -172,15 +172,15 @@ def _watch(membership: Membership, member: Member, now: int) -> bool:
     return True
 
 
-def _may_be_spared(membership: Membership) -> bool:
+def _is_spare_replica(membership: Membership) -> bool:
     """Return whether a master is orphaned and ours has the most replicas, at least two."""
     cluster = membership.cluster
-    mine = cluster.myself.master
-    if mine is None or len(mine.replicas) < 2:
+    my_master = cluster.myself.master
+    if my_master is None or len(my_master.replicas) < 2:
         return False
     members = cluster.members.values()
     if not any(orphans.is_orphan(each) for each in members if each.slots):
         return False
     masters = [each for each in members if each.is_master and not each.has_failed]
-    most = max(map(orphans.working_replicas, masters))
-    return mine in masters and orphans.working_replicas(mine) == most >= 2
+    max_replicas = max(map(orphans.working_replicas, masters))
+    return my_master in masters and orphans.working_replicas(my_master) == max_replicas >= 2

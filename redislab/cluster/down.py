@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.cluster.model import Todo
-from redislab.cluster.rhythm import REPORT_TIMEOUTS, UNDO_TIMEOUTS
+from redislab.cluster.rhythm import FAIL_REPORT_VALIDITY_MULT, FAIL_UNDO_TIME_MULT
 from redislab.wire.bus import Flag, Kind, Message
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 
-def report(membership: Membership, sender: Member, member: Member, *, is_down: bool) -> None:
+def update_report(membership: Membership, sender: Member, member: Member, *, is_down: bool) -> None:
     """Add or remove a master's failure report about a member."""
     log = membership.host.log
     if is_down:
@@ -32,10 +32,10 @@ def report(membership: Membership, sender: Member, member: Member, *, is_down: b
         log.verbose(f"Node {sender.name} reported node {member.name} is back online.")
 
 
-def reports(membership: Membership, member: Member) -> int:
+def count_reports(membership: Membership, member: Member) -> int:
     """Drop expired failure reports about a member, and return the number that remain."""
     if member.reports:
-        oldest = membership.host.now_ms() - REPORT_TIMEOUTS * membership.timeout
+        oldest = membership.host.now_ms() - FAIL_REPORT_VALIDITY_MULT * membership.timeout
         for sender in [each for each, at in member.reports.items() if at < oldest]:
             del member.reports[sender]
     return len(member.reports)
@@ -46,7 +46,7 @@ def fail_if_agreed(membership: Membership, member: Member) -> None:
     cluster = membership.cluster
     if not member.is_suspected or member.has_failed:
         return
-    agree = reports(membership, member) + cluster.myself.is_master
+    agree = count_reports(membership, member) + cluster.myself.is_master
     if agree < cluster.majority:
         return
     membership.host.log.notice(f"Marking node {member.name} as failing (quorum reached).")
@@ -58,27 +58,27 @@ def set_failed(membership: Membership, member: Member) -> None:
     """Change a member's state from PFAIL to FAIL."""
     member.flags = member.flags & ~Flag.PFAIL | Flag.FAIL
     member.failed_at = membership.host.now_ms()
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
 
 
-def answered(membership: Membership, member: Member) -> None:
+def on_pong(membership: Membership, member: Member) -> None:
     """Clear PFAIL, or FAIL if possible, for a member that has answered a ping."""
     if member.is_suspected:
         member.flags &= ~Flag.PFAIL
-        membership.want(Todo.SAVE | Todo.UPDATE_STATE)
+        membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE)
     elif member.has_failed:
-        _forgive(membership, member)
+        _clear_fail(membership, member)
 
 
-def _forgive(membership: Membership, member: Member) -> None:
+def _clear_fail(membership: Membership, member: Member) -> None:
     """Clear FAIL, unless a replica may be about to replace the member."""
     if member.is_replica or not member.slots:
-        what = "replica" if member.is_replica else "master without slots"
-        why = f"{what} is reachable again."
-    elif membership.host.now_ms() - member.failed_at > UNDO_TIMEOUTS * membership.timeout:
-        why = "is reachable again and nobody is serving its slots after some time."
+        role = "replica" if member.is_replica else "master without slots"
+        reason = f"{role} is reachable again."
+    elif membership.host.now_ms() - member.failed_at > FAIL_UNDO_TIME_MULT * membership.timeout:
+        reason = "is reachable again and nobody is serving its slots after some time."
     else:
         return
-    membership.host.log.notice(f"Clear FAIL state for node {member.name}: {why}")
+    membership.host.log.notice(f"Clear FAIL state for node {member.name}: {reason}")
     member.flags &= ~Flag.FAIL
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)

@@ -14,8 +14,8 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from redislab.cluster import gossip, handover, slots, state
-from redislab.cluster.model import Stage, Todo
-from redislab.wire.bus import Kind, Mark, Message
+from redislab.cluster.model import ElectionState, Todo
+from redislab.wire.bus import Kind, Message, MessageFlag
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 FIXED_DELAY_MS = 500
 RANDOM_DELAY_MS = 500
 RANK_DELAY_MS = 1000
-LEAST_TIMEOUT_MS = 2000
-_QUIET_MS = 5000  # a failover may take this long before its delay is logged
-_TELL_AGAIN_MS = 300_000
+MIN_TIMEOUT_MS = 2000
+_LOG_GRACE_MS = 5000  # a failover may take this long before its delay is logged
+_RELOG_PERIOD_MS = 300_000
 
 
 class Outcome(Enum):
@@ -39,7 +39,7 @@ class Outcome(Enum):
 
 
 @dataclass(frozen=True)
-class Step:
+class StateSpec:
     """The specification of one election state.
 
     Attributes:
@@ -49,29 +49,31 @@ class Step:
     """
 
     waits_for: str
-    ways: dict[Outcome, Stage]
-    hindrance: str = ""
+    transitions: dict[Outcome, ElectionState]
+    stall_reason: str = ""
 
 
-TABLE: dict[Stage, Step] = {
-    Stage.NONE: Step("the master to fail", {Outcome.MASTER_FAILED: Stage.DELAYED}),
-    Stage.DELAYED: Step(
+STATES: dict[ElectionState, StateSpec] = {
+    ElectionState.NONE: StateSpec(
+        "the master to fail", {Outcome.MASTER_FAILED: ElectionState.DELAYED}
+    ),
+    ElectionState.DELAYED: StateSpec(
         "the news to spread, and siblings with more data to go first",
-        {Outcome.DELAY_OVER: Stage.VOTING, Outcome.TOO_LATE: Stage.EXPIRED},
+        {Outcome.DELAY_OVER: ElectionState.VOTING, Outcome.TOO_LATE: ElectionState.EXPIRED},
         "Waiting the delay before I can start a new failover.",
     ),
-    Stage.VOTING: Step(
+    ElectionState.VOTING: StateSpec(
         "the votes of most masters",
-        {Outcome.ELECTED: Stage.NONE, Outcome.TOO_LATE: Stage.EXPIRED},
+        {Outcome.ELECTED: ElectionState.NONE, Outcome.TOO_LATE: ElectionState.EXPIRED},
         "Waiting for votes, but majority still not reached.",
     ),
-    Stage.EXPIRED: Step(
+    ElectionState.EXPIRED: StateSpec(
         "twice the time that the votes had",
-        {Outcome.MASTER_FAILED: Stage.DELAYED},
+        {Outcome.MASTER_FAILED: ElectionState.DELAYED},
         "Failover attempt expired.",
     ),
 }
-_TOO_OLD = (
+_DATA_TOO_OLD = (
     "Disconnected from master for longer than allowed. Please check the "
     "'cluster-replica-validity-factor' configuration option."
 )
@@ -79,73 +81,73 @@ _TOO_OLD = (
 
 def timeout_ms(node_timeout: int) -> int:
     """Return how long a replica waits for votes, in milliseconds."""
-    return max(2 * node_timeout, LEAST_TIMEOUT_MS)
+    return max(2 * node_timeout, MIN_TIMEOUT_MS)
 
 
-def go_on(membership: Membership) -> None:
+def handle_replica_failover(membership: Membership) -> None:
     """Advance this replica's election; called by the cluster cron and when a vote arrives."""
     cluster, host = membership.cluster, membership.host
-    election, by_hand = cluster.election, cluster.handover.can_start
-    if not _is_called_for(membership):
-        election.hindrance = ""
+    election, is_manual = cluster.election, cluster.manual_failover.can_start
+    if not _is_failover_needed(membership):
+        election.stall_reason = ""
         return
-    if not by_hand and _is_too_old(membership):
-        _tell_hindrance(membership, _TOO_OLD)
+    if not is_manual and _is_data_too_old(membership):
+        _log_stall_reason(membership, _DATA_TOO_OLD)
         return
     now = host.now_ms()
     waited, limit = now - election.starts_at, timeout_ms(membership.timeout)
     if waited > 2 * limit:
-        _move(cluster, Outcome.MASTER_FAILED)
+        _transition(cluster, Outcome.MASTER_FAILED)
         _schedule(membership, now)
         return
-    if election.stage is Stage.DELAYED:
-        if not cluster.handover.ends:
-            _mind_rank(membership)
+    if election.stage is ElectionState.DELAYED:
+        if not cluster.manual_failover.deadline:
+            _update_rank(membership)
         if now >= election.starts_at:
             if waited <= limit:
-                _move(cluster, Outcome.DELAY_OVER)
+                _transition(cluster, Outcome.DELAY_OVER)
                 _ask_for_votes(membership)
                 return
-            _move(cluster, Outcome.TOO_LATE)
-    elif election.stage is Stage.VOTING:
+            _transition(cluster, Outcome.TOO_LATE)
+    elif election.stage is ElectionState.VOTING:
         if waited > limit:
-            _move(cluster, Outcome.TOO_LATE)
+            _transition(cluster, Outcome.TOO_LATE)
         elif election.votes >= cluster.majority:
-            _move(cluster, Outcome.ELECTED)
+            _transition(cluster, Outcome.ELECTED)
             _win(membership)
             return
-    elif election.stage is Stage.NONE:
+    elif election.stage is ElectionState.NONE:
         # This node won recently and is a replica again. Redis would count the old votes again while
         # they are valid and take the slots without a new epoch; redislab waits instead.
         if waited > limit:
-            _tell_hindrance(membership, TABLE[Stage.EXPIRED].hindrance)
+            _log_stall_reason(membership, STATES[ElectionState.EXPIRED].stall_reason)
         return
-    _tell_hindrance(membership, TABLE[election.stage].hindrance)
+    _log_stall_reason(membership, STATES[election.stage].stall_reason)
 
 
-def _move(cluster: Cluster, outcome: Outcome) -> None:
+def _transition(cluster: Cluster, outcome: Outcome) -> None:
     election = cluster.election
     if outcome is Outcome.MASTER_FAILED:  # a new attempt replaces a stalled one
-        election.stage = Stage.DELAYED
+        election.stage = ElectionState.DELAYED
     else:
-        election.stage = TABLE[election.stage].ways[outcome]
+        election.stage = STATES[election.stage].transitions[outcome]
 
 
-def _is_called_for(membership: Membership) -> bool:
+def _is_failover_needed(membership: Membership) -> bool:
     """Return whether this replica's master has slots and is FAIL or in a manual failover."""
     cluster = membership.cluster
-    master, by_hand = cluster.myself.master, cluster.handover.can_start
+    master, is_manual = cluster.myself.master, cluster.manual_failover.can_start
     if cluster.myself.is_master or master is None or not master.slots:
         return False
-    may = not membership.host.config.cluster_replica_no_failover
-    return by_hand or (master.has_failed and may)
+    is_allowed = not membership.host.config.cluster_replica_no_failover
+    return is_manual or (master.has_failed and is_allowed)
 
 
-def _is_too_old(membership: Membership) -> bool:
+def _is_data_too_old(membership: Membership) -> bool:
     """Return whether the replica has been disconnected too long to replace its master."""
     config, timeout = membership.host.config, membership.timeout
     factor = config.cluster_replica_validity_factor
-    silence = membership.host.silence_ms()
+    silence = membership.host.master_silence_ms()
     if silence > timeout:
         silence -= timeout
     return bool(factor) and silence > config.repl_ping_replica_period * 1000 + timeout * factor
@@ -153,10 +155,10 @@ def _is_too_old(membership: Membership) -> bool:
 
 def rank(membership: Membership) -> int:
     """Return the number of eligible sibling replicas with a higher replication offset."""
-    myself, mine = membership.cluster.myself, membership.host.stream_offset()
+    myself, my_offset = membership.cluster.myself, membership.host.stream_offset()
     siblings = myself.master.replicas if myself.master is not None else []
     return sum(
-        each is not myself and not gossip.never_stands(each) and each.offset > mine
+        each is not myself and not gossip.has_nofailover_flag(each) and each.offset > my_offset
         for each in siblings
     )
 
@@ -165,9 +167,9 @@ def _schedule(membership: Membership, now: int) -> None:
     cluster, host = membership.cluster, membership.host
     election = cluster.election
     election.votes = 0
-    if cluster.handover.ends:
+    if cluster.manual_failover.deadline:
         election.rank, election.starts_at = 0, now
-        membership.want(Todo.FAILOVER)
+        membership.do_before_sleep(Todo.FAILOVER)
     else:
         election.rank = rank(membership)
         delay = FIXED_DELAY_MS + host.random.randrange(RANDOM_DELAY_MS)
@@ -180,15 +182,15 @@ def _schedule(membership: Membership, now: int) -> None:
     gossip.broadcast_pong(membership, siblings_only=True)
 
 
-def _mind_rank(membership: Membership) -> None:
+def _update_rank(membership: Membership) -> None:
     """Extend the delay if more siblings turn out to have a higher offset."""
-    election, present = membership.cluster.election, rank(membership)
-    if present > election.rank:
-        more = (present - election.rank) * RANK_DELAY_MS
-        election.starts_at += more
-        election.rank = present
+    election, new_rank = membership.cluster.election, rank(membership)
+    if new_rank > election.rank:
+        extra_delay = (new_rank - election.rank) * RANK_DELAY_MS
+        election.starts_at += extra_delay
+        election.rank = new_rank
         membership.host.log.warning(
-            f"Replica rank updated to #{present}, added {more} milliseconds of delay."
+            f"Replica rank updated to #{new_rank}, added {extra_delay} milliseconds of delay."
         )
 
 
@@ -197,9 +199,9 @@ def _ask_for_votes(membership: Membership) -> None:
     cluster.current_epoch += 1
     cluster.election.epoch = cluster.current_epoch
     membership.host.log.warning(f"Starting a failover election for epoch {cluster.current_epoch}.")
-    marks = Mark.FORCE_ACK if cluster.handover.ends else 0
+    marks = MessageFlag.FORCE_ACK if cluster.manual_failover.deadline else 0
     membership.broadcast(Message(Kind.AUTH_REQUEST, membership.header(marks)))
-    membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+    membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
 
 
 def _win(membership: Membership) -> None:
@@ -220,26 +222,26 @@ def replace_master(membership: Membership) -> None:
         return
     taken = old.slots
     membership.make_master(myself)
-    membership.host.lead()
-    slots.give(cluster, myself, taken)
-    state.judge(membership)
+    membership.host.stop_replicating()
+    slots.assign(cluster, myself, taken)
+    state.update_state(membership)
     membership.host.save_nodes(sync=True)
     gossip.broadcast_pong(membership)
     handover.reset(membership)
 
 
-def _tell_hindrance(membership: Membership, why: str) -> None:
+def _log_stall_reason(membership: Membership, reason: str) -> None:
     """Log why a failover is stuck, after a grace period and with repeats rate-limited."""
     cluster, now = membership.cluster, membership.host.now_ms()
     election, master = cluster.election, cluster.myself.master
-    if why == election.hindrance and now - election.told_at < _TELL_AGAIN_MS:
+    if reason == election.stall_reason and now - election.logged_at < _RELOG_PERIOD_MS:
         return
-    election.hindrance = why
+    election.stall_reason = reason
     is_fresh = (
         master is not None
         and master.has_failed
-        and now - master.failed_at < membership.timeout + _QUIET_MS
+        and now - master.failed_at < membership.timeout + _LOG_GRACE_MS
     )
     if not is_fresh:
-        election.told_at = now
-        membership.host.log.warning(f"Currently unable to failover: {why}")
+        election.logged_at = now
+        membership.host.log.warning(f"Currently unable to failover: {reason}")

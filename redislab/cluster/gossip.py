@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.cluster import down
-from redislab.cluster.rhythm import entries
+from redislab.cluster.rhythm import gossip_entry_count
 from redislab.wire.bus import Flag, Gossip, Kind, Message
 
 if TYPE_CHECKING:
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Cluster, Member
 
-_TRIES_AN_ENTRY = 3
-_CLOCKS_APART_MS = 500  # how far in the future a reported pong time may be
+_ATTEMPTS_PER_ENTRY = 3
+_MAX_CLOCK_SKEW_MS = 500  # how far in the future a reported pong time may be
 _DOWN = Flag.FAIL | Flag.PFAIL
-_NEVER_DRAWN = Flag.MYSELF | Flag.PFAIL
+_NEVER_SAMPLED = Flag.MYSELF | Flag.PFAIL
 _UNKNOWN = Flag.HANDSHAKE | Flag.NOADDR
 
 
@@ -34,7 +34,7 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     # A ping counts as sent even while the link is still connecting, so dead nodes time out.
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
-    gossip = tuple(map(_entry, _chosen(membership)))
+    gossip = tuple(map(_entry, _select_gossip_members(membership)))
     message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
     membership.links.send(link, message)
 
@@ -50,16 +50,16 @@ def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> No
             send_ping(membership, member.link, Kind.PONG)
 
 
-def _chosen(membership: Membership) -> list[Member]:
+def _select_gossip_members(membership: Membership) -> list[Member]:
     """Choose the members that a message's gossip section describes."""
-    cluster, chance = membership.cluster, membership.host.random.random
+    cluster, random = membership.cluster, membership.host.random.random
     members = list(cluster.members.values())
     known = len(members)
-    fresh, wanted = known - 2, entries(known)
+    fresh, wanted = known - 2, gossip_entry_count(known)
     found: list[Member] = []
-    for _ in range(wanted * _TRIES_AN_ENTRY):
-        member = members[int(chance() * known)]
-        if member.flags & _NEVER_DRAWN or member in found:
+    for _ in range(wanted * _ATTEMPTS_PER_ENTRY):
+        member = members[int(random() * known)]
+        if member.flags & _NEVER_SAMPLED or member in found:
             continue
         fresh -= 1
         if not member.flags & _UNKNOWN and (member.link is not None or member.slots):
@@ -84,36 +84,40 @@ def _entry(member: Member) -> Gossip:
     )
 
 
-def take(membership: Membership, sender: Member | None, gossip: tuple[Gossip, ...]) -> None:
+def process_gossip(
+    membership: Membership, sender: Member | None, gossip: tuple[Gossip, ...]
+) -> None:
     """Process the gossip section of a message."""
     cluster = membership.cluster
     for entry in gossip:
         member = cluster.members.get(entry.name)
         if member is not None:
-            _hear_of(membership, sender, member, entry)
+            _process_entry(membership, sender, member, entry)
         elif (
             sender is not None
             and not entry.flags & Flag.NOADDR
             and not membership.is_forgotten(entry.name)
         ):
             # Trust only known senders, or two separate clusters could merge.
-            _move(membership.make_member(entry.flags, entry.name), entry)
+            _update_address(membership.make_member(entry.flags, entry.name), entry)
 
 
-def _hear_of(membership: Membership, sender: Member | None, member: Member, entry: Gossip) -> None:
+def _process_entry(
+    membership: Membership, sender: Member | None, member: Member, entry: Gossip
+) -> None:
     """Process one gossip entry about a known member."""
     is_down = bool(entry.flags & _DOWN)
-    is_news = is_down or member.reports
-    if is_news and sender and sender.is_master and member is not membership.cluster.myself:
-        down.report(membership, sender, member, is_down=is_down)
+    affects_reports = is_down or member.reports
+    if affects_reports and sender and sender.is_master and member is not membership.cluster.myself:
+        down.update_report(membership, sender, member, is_down=is_down)
     if is_down:
         return
     pong = entry.pong_received * 1000
     if (
         pong > member.pong_received
         and not member.ping_sent
-        and not down.reports(membership, member)
-        and pong <= membership.host.now_ms() + _CLOCKS_APART_MS
+        and not down.count_reports(membership, member)
+        and pong <= membership.host.now_ms() + _MAX_CLOCK_SKEW_MS
     ):
         member.pong_received = pong
     if (
@@ -124,16 +128,16 @@ def _hear_of(membership: Membership, sender: Member | None, member: Member, entr
     ):
         # The sender reaches this node at another address, so switch to that address.
         membership.links.close(member.link)
-        _move(member, entry)
+        _update_address(member, entry)
         member.flags &= ~Flag.NOADDR
 
 
-def _move(member: Member, entry: Gossip) -> None:
+def _update_address(member: Member, entry: Gossip) -> None:
     member.host, member.port = entry.host, entry.port
     member.bus_port, member.plain_port = entry.bus_port, entry.plain_port
 
 
-def known_to(cluster: Cluster, host: str, port: int, bus_port: int) -> bool:
+def is_handshake_in_progress(cluster: Cluster, host: str, port: int, bus_port: int) -> bool:
     """Return whether a handshake with this address is in progress."""
     return any(
         each.in_handshake
@@ -143,6 +147,6 @@ def known_to(cluster: Cluster, host: str, port: int, bus_port: int) -> bool:
     )
 
 
-def never_stands(member: Member) -> bool:
+def has_nofailover_flag(member: Member) -> bool:
     """Return whether a replica is barred from elections (`cluster-replica-no-failover`)."""
     return bool(member.flags & Flag.NOFAILOVER)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.cluster import gossip
-from redislab.cluster.model import Handover, Todo
+from redislab.cluster.model import ManualFailover, Todo
 from redislab.wire.bus import Kind, Message
 
 if TYPE_CHECKING:
@@ -20,76 +20,76 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 TIMEOUT_MS = 5000
-_LOOK_AGAIN_S = 0.001  # Redis checks after every read
-_HOLD_TIMES = 2  # a master pauses writes for at most this many timeouts
+_RECHECK_S = 0.001  # Redis checks after every read
+_PAUSE_MULTIPLIER = 2  # a master pauses writes for at most this many timeouts
 
 
 def reset(membership: Membership) -> None:
     """Clear the manual failover state, and unpause writes if they were paused."""
     cluster = membership.cluster
-    if cluster.handover.replica is not None:
-        membership.host.let_writes_go()
-    cluster.handover = Handover()
+    if cluster.manual_failover.replica is not None:
+        membership.host.unpause_writes()
+    cluster.manual_failover = ManualFailover()
 
 
 def begin(membership: Membership) -> None:
     """Start a manual failover on this replica."""
     reset(membership)
-    membership.cluster.handover.ends = membership.host.now_ms() + TIMEOUT_MS
+    membership.cluster.manual_failover.deadline = membership.host.now_ms() + TIMEOUT_MS
 
 
-def ask_master(membership: Membership, master: Member) -> None:
+def send_mfstart(membership: Membership, master: Member) -> None:
     """Ask the master to pause writes."""
     membership.links.send(master.link, Message(Kind.MFSTART, membership.header()))
 
 
-def asked(membership: Membership, replica: Member, link: Link) -> None:
+def on_mfstart(membership: Membership, replica: Member, link: Link) -> None:
     """Handle MFSTART from one of this master's replicas: pause writes and report the offset."""
     reset(membership)
     cluster, now = membership.cluster, membership.host.now_ms()
-    cluster.handover.ends = now + TIMEOUT_MS
-    cluster.handover.replica = replica
-    membership.host.hold_writes(now + _HOLD_TIMES * TIMEOUT_MS)
+    cluster.manual_failover.deadline = now + TIMEOUT_MS
+    cluster.manual_failover.replica = replica
+    membership.host.pause_writes(now + _PAUSE_MULTIPLIER * TIMEOUT_MS)
     membership.host.log.warning(f"Manual failover requested by replica {replica.name}.")
     gossip.send_ping(membership, link, Kind.PING)
 
 
-def master_stands(membership: Membership, offset: int) -> None:
+def on_master_paused(membership: Membership, offset: int) -> None:
     """Record the final replication offset of the paused master."""
-    handover = membership.cluster.handover
+    handover = membership.cluster.manual_failover
     if handover.offset == -1:
         handover.offset = offset
-        membership.want(Todo.HANDOVER)
+        membership.do_before_sleep(Todo.MANUAL_FAILOVER)
         membership.host.log.warning(
             f"Received replication offset for paused master manual failover: {offset}"
         )
 
 
-def go_on(membership: Membership) -> None:
+def handle_manual_failover(membership: Membership) -> None:
     """Allow the election to start once this replica has reached the master's offset."""
-    handover = membership.cluster.handover
-    if not handover.ends or handover.can_start or handover.offset == -1:
+    handover = membership.cluster.manual_failover
+    if not handover.deadline or handover.can_start or handover.offset == -1:
         return
     if handover.offset == membership.host.stream_offset():
         handover.can_start = True
         membership.host.log.warning(
             "All master replication stream processed, manual failover can start."
         )
-        membership.want(Todo.FAILOVER)
-    elif not handover.is_looking:
+        membership.do_before_sleep(Todo.FAILOVER)
+    elif not handover.recheck_scheduled:
         # The master's clients are paused, so do not wait 100 ms for the next cron run.
-        def look() -> None:
-            handover.is_looking = False
+        def recheck() -> None:
+            handover.recheck_scheduled = False
             if not membership.host.asleep:
-                membership.want(Todo.HANDOVER)
+                membership.do_before_sleep(Todo.MANUAL_FAILOVER)
 
-        handover.is_looking = True
-        membership.host.call_later(_LOOK_AGAIN_S, look)
+        handover.recheck_scheduled = True
+        membership.host.call_later(_RECHECK_S, recheck)
 
 
 def check_timeout(membership: Membership) -> None:
     """Abort a manual failover that has timed out."""
-    handover = membership.cluster.handover
-    if handover.ends and handover.ends < membership.host.now_ms():
+    handover = membership.cluster.manual_failover
+    if handover.deadline and handover.deadline < membership.host.now_ms():
         membership.host.log.warning("Manual failover timed out.")
         reset(membership)

@@ -52,7 +52,7 @@ class ClusterHost(Host, Protocol):
         """Return the node's replication offset."""
         ...
 
-    def silence_ms(self) -> int:
+    def master_silence_ms(self) -> int:
         """Return the milliseconds since the last contact with the master's replication stream."""
         ...
 
@@ -60,23 +60,23 @@ class ClusterHost(Host, Protocol):
         """Start replicating from this master."""
         ...
 
-    def follows_somebody(self) -> bool:
+    def is_replicating(self) -> bool:
         """Return whether the node is replicating from a master."""
         ...
 
-    def lead(self) -> None:
+    def stop_replicating(self) -> None:
         """Stop replicating and become a master, keeping the data."""
         ...
 
-    def empty(self) -> None:
+    def flush_data(self) -> None:
         """Delete all data."""
         ...
 
-    def hold_writes(self, until_ms: int) -> None:
+    def pause_writes(self, until_ms: int) -> None:
         """Pause writing clients, at most until the given Unix time in milliseconds."""
         ...
 
-    def let_writes_go(self) -> None:
+    def unpause_writes(self) -> None:
         """End the pause of writing clients."""
         ...
 
@@ -88,15 +88,15 @@ class ClusterHost(Host, Protocol):
         """Delete all keys in a slot, and propagate the deletions."""
         ...
 
-    def leave_channels(self, some: int) -> None:
+    def close_shard_channels(self, slot_mask: int) -> None:
         """Unsubscribe all clients from the shard channels in these slots."""
         ...
 
-    def take_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
+    def deliver_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
         """Deliver a message that was published on another node to local subscribers."""
         ...
 
-    def release_waiting(self) -> None:
+    def redirect_blocked_clients(self) -> None:
         """Redirect the clients that are blocked on a key that this node no longer serves."""
         ...
 

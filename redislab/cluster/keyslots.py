@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
     from redislab.server.node import Node
 
-KEPT_SECONDS = 10.0
+INDEX_TTL_SECONDS = 10.0
 
 
 class KeySlots:
@@ -27,13 +27,13 @@ class KeySlots:
         self._node = node
         self._slots: dict[int, dict[bytes, None]] | None = None
         self._values: object = None
-        self._asked_at = 0.0
+        self._last_used_at = 0.0
 
-    def keys(self, slot: int, most: int | None = None) -> list[bytes]:
+    def keys(self, slot: int, limit: int | None = None) -> list[bytes]:
         """Return the keys in a slot, up to `limit`, newest first as in Redis."""
         database = self._node.engine.databases[0]
         found, values = self._index(database).get(slot, {}), database.values
-        return list(islice(filter(values.__contains__, reversed(found)), most))
+        return list(islice(filter(values.__contains__, reversed(found)), limit))
 
     def count(self, slot: int) -> int:
         """Return the number of keys in a slot."""
@@ -45,11 +45,11 @@ class KeySlots:
         return sorted({key_slot(key) for key in database.values})
 
     def _index(self, database: Keyspace) -> dict[int, dict[bytes, None]]:
-        self._asked_at = self._node.loop_time()
+        self._last_used_at = self._node.loop_time()
         if self._slots is None or self._values is not database.values:
             if self._slots is None:
                 self._node.engine.observers.append(self._changed)
-                self._node.call_later(KEPT_SECONDS, self._forget)
+                self._node.call_later(INDEX_TTL_SECONDS, self._drop_if_idle)
             self._slots, self._values = defaultdict(dict), database.values
             for key in database.values:
                 self._slots[key_slot(key)][key] = None
@@ -65,11 +65,11 @@ class KeySlots:
         else:
             self._slots[key_slot(key)].pop(key, None)
 
-    def _forget(self) -> None:
+    def _drop_if_idle(self) -> None:
         """Drop the index if it has not been used for `INDEX_TTL_SECONDS`."""
-        rest = self._asked_at + KEPT_SECONDS - self._node.loop_time()
-        if rest > 0:
-            self._node.call_later(rest, self._forget)
+        remaining = self._last_used_at + INDEX_TTL_SECONDS - self._node.loop_time()
+        if remaining > 0:
+            self._node.call_later(remaining, self._drop_if_idle)
             return
         self._slots = self._values = None
         self._node.engine.observers.remove(self._changed)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster.commands import member_named, node_of
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, shown
+from redislab.engine.errors import CommandError, format_error_argument
 from redislab.engine.table import HANDLERS as SERVER
 from redislab.engine.table import Handler, Reply
 from redislab.server.arguments import long_argument
@@ -21,7 +21,15 @@ if TYPE_CHECKING:
 
 _OTHER_DATABASE = "ERR Copying to another database is not allowed in cluster mode"
 
-_SORT_WORDS = {b"asc": 1, b"desc": 1, b"alpha": 1, b"limit": 3, b"store": 2, b"by": 2, b"get": 2}
+_SORT_OPTION_LENGTHS = {
+    b"asc": 1,
+    b"desc": 1,
+    b"alpha": 1,
+    b"limit": 3,
+    b"store": 2,
+    b"by": 2,
+    b"get": 2,
+}
 
 
 def select(c: Client, args: list[bytes]) -> Reply:
@@ -51,7 +59,7 @@ def copy(c: Client, args: list[bytes]) -> Reply:
 def reset(c: Client, args: list[bytes]) -> Reply:
     """RESET: also clears READONLY and ASKING."""
     node = node_of(c)
-    node.readers.pop(c, None)
+    node.readonly_clients.pop(c, None)
     node.asking.pop(c, None)
     return SERVER[b"reset"](c, args)
 
@@ -60,7 +68,7 @@ def publish(c: Client, args: list[bytes]) -> Reply:
     """PUBLISH channel message: the reply counts receivers at this node only."""
     node = node_of(c)
     receivers = node.pubsub.publish(args[1], args[2])
-    node.pass_on(args[1], args[2], shard=False)
+    node.propagate_publish(args[1], args[2], shard=False)
     return integer(receivers)
 
 
@@ -68,26 +76,26 @@ def spublish(c: Client, args: list[bytes]) -> Reply:
     """SPUBLISH shardchannel message."""
     node = node_of(c)
     receivers = node.pubsub.publish_shard(args[1], args[2])
-    node.pass_on(args[1], args[2], shard=True)
+    node.propagate_publish(args[1], args[2], shard=True)
     return integer(receivers)
 
 
 def sort(name: bytes, c: Client, args: list[bytes]) -> Reply:
     """SORT key ...: rejects GET and BY patterns, because other keys may be on other nodes."""
-    at = 2
-    while at < len(args):
-        word = args[at].lower()
-        length = _SORT_WORDS.get(word)
-        if length is None or at + length > len(args) or (word, name) == (b"store", b"sort_ro"):
+    index = 2
+    while index < len(args):
+        word = args[index].lower()
+        length = _SORT_OPTION_LENGTHS.get(word)
+        if length is None or index + length > len(args) or (word, name) == (b"store", b"sort_ro"):
             break  # the regular handler rejects this argument
         if word == b"limit":
-            parse_int(args[at + 1])
-            parse_int(args[at + 2])
-        elif word == b"get" or (word == b"by" and b"*" in args[at + 1].partition(b"\0")[0]):
+            parse_int(args[index + 1])
+            parse_int(args[index + 2])
+        elif word == b"get" or (word == b"by" and b"*" in args[index + 1].partition(b"\0")[0]):
             raise CommandError(
                 f"ERR {word.decode().upper()} option of SORT denied in Cluster mode."
             )
-        at += length
+        index += length
     return SERVER[name](c, args)
 
 
@@ -96,14 +104,14 @@ def debug(c: Client, args: list[bytes]) -> Reply:
     membership = node_of(c).membership
     match [arg.lower() for arg in args[1:]]:
         case [b"drop-cluster-packet-filter", _]:
-            membership.deaf_to = parse_int(args[2])
-        case [b"clusterlink", b"kill", way, _]:
+            membership.drop_packet_filter = parse_int(args[2])
+        case [b"clusterlink", b"kill", direction, _]:
             member = member_named(membership.cluster, args[4])
-            if way not in {b"to", b"from", b"all"}:
-                raise CommandError(f"ERR Unknown direction {shown(args[3])}")
-            if way != b"from":
+            if direction not in {b"to", b"from", b"all"}:
+                raise CommandError(f"ERR Unknown direction {format_error_argument(args[3])}")
+            if direction != b"from":
                 membership.links.close(member.link)
-            if way != b"to":
+            if direction != b"to":
                 membership.links.close(member.inbound)
         case _:
             return SERVER[b"debug"](c, args)

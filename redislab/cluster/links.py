@@ -19,7 +19,7 @@ from redislab.wire.bus import (
     BusError,
     BusReader,
     Flag,
-    InvalidError,
+    InvalidMessageError,
     Kind,
     Message,
     decode,
@@ -56,11 +56,11 @@ class Links:
         self._servers.append(server)
         self._addresses.append((host, port))
 
-    def listen_anew(self) -> None:
+    def restart_listeners(self) -> None:
         """Reopen the listeners, so that new connections use the current TLS configuration."""
-        self._anew = self.membership.host.loop.create_task(self._listen_anew())
+        self._restart_task = self.membership.host.loop.create_task(self._restart_listeners())
 
-    async def _listen_anew(self) -> None:
+    async def _restart_listeners(self) -> None:
         servers, self._servers = self._servers, []
         addresses, self._addresses = self._addresses, []
         for server in servers:
@@ -74,7 +74,7 @@ class Links:
         host = self.membership.host
         source = host.config.bind_source_addr
         local = (source, 0) if source else None
-        context = host.tls.outgoing(wanted=host.config.tls_cluster)
+        context = host.tls.outgoing(enabled=host.config.tls_cluster)
 
         async def dial() -> None:
             try:
@@ -86,7 +86,7 @@ class Links:
                     f"Connection with Node {member.name} at {member.host}:{member.bus_port} "
                     f"failed: {failure.strerror or failure}"
                 )
-                self.lost(link)
+                self.unregister(link)
 
         link.dialing = host.loop.create_task(dial())
 
@@ -97,7 +97,7 @@ class Links:
             self._unsent[link] = None
             sent = self.membership.cluster.sent
             sent[message.kind] = sent.get(message.kind, 0) + 1
-            self.membership.end_turn_soon()
+            self.membership.schedule_before_sleep()
 
     def flush(self) -> None:
         """Write the queued messages; those on a connecting link go out with its first ping."""
@@ -111,13 +111,13 @@ class Links:
         """Close a link, if there is one."""
         if link is None:
             return
-        self.lost(link)
+        self.unregister(link)
         if link.transport is not None:
             link.transport.abort()
         elif link.dialing is not None:
             link.dialing.cancel()
 
-    def lost(self, link: Link) -> None:
+    def unregister(self, link: Link) -> None:
         """Remove a closed link from the registry and from its member."""
         self.all.pop(link, None)
         self._unsent.pop(link, None)
@@ -162,15 +162,15 @@ class Link(asyncio.Protocol):
         self.transport: asyncio.Transport | None = None
         self.dialing: asyncio.Task[None] | None = None
         self._reader = BusReader()
-        self._has_greeted = False
-        self._held = b""  # received while the node was suspended
+        self._first_ping_sent = False
+        self._buffered = b""  # received while the node was suspended
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Register the link and, if it is outbound, send the first ping."""
         self.transport = cast("asyncio.Transport", transport)
         self.links.all[self] = None
         if not self.links.membership.host.asleep:
-            self._greet()
+            self._send_first_ping()
 
     def resume(self) -> None:
         """Resume reading, and process the data received while the node was suspended."""
@@ -180,21 +180,21 @@ class Link(asyncio.Protocol):
         # iteration.
         with suppress(RuntimeError):
             self.transport.resume_reading()
-        self._greet()
-        held, self._held = self._held, b""
+        self._send_first_ping()
+        held, self._buffered = self._buffered, b""
         if held:
             self.data_received(held)
 
-    def _greet(self) -> None:
+    def _send_first_ping(self) -> None:
         """Send the first PING or MEET, keeping an older pending ping's time for the timeout."""
         member = self.member
-        if member is None or self.is_inbound or self._has_greeted:
+        if member is None or self.is_inbound or self._first_ping_sent:
             return
-        self._has_greeted = True
-        waiting = member.ping_sent
+        self._first_ping_sent = True
+        old_ping_sent = member.ping_sent
         kind = Kind.MEET if member.flags & Flag.MEET else Kind.PING
         send_ping(self.links.membership, self, kind)
-        member.ping_sent = waiting or member.ping_sent
+        member.ping_sent = old_ping_sent or member.ping_sent
         member.flags &= ~Flag.MEET
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -204,44 +204,44 @@ class Link(asyncio.Protocol):
                 f"A message of the Cluster bus was cut short: {self._reader.missing} bytes are "
                 "missing."
             )
-        self.links.lost(self)
+        self.links.unregister(self)
 
     def data_received(self, data: bytes) -> None:
         """Parse and process bus messages, or buffer them while the node cannot."""
         membership = self.links.membership
         if membership.host.asleep or membership.host.defers_messages:
-            self._held += data
+            self._buffered += data
             if self.transport is not None:
                 self.transport.pause_reading()
             return
         try:
             for raw in self._reader.feed(data):
-                self._take(raw)
+                self._process_message(raw)
                 if self not in self.links.all:
                     return
-        except BusError as garbage:
-            membership.host.log.warning(str(garbage))
+        except BusError as error:
+            membership.host.log.warning(str(error))
             self.links.close(self)
 
-    def _take(self, raw: bytes) -> None:
+    def _process_message(self, raw: bytes) -> None:
         """Count and process one message; an invalid one is logged and closes the link."""
         membership = self.links.membership
         kind, received = kind_of(raw), membership.cluster.received
         if kind in _KINDS:
             received[kind] = received.get(kind, 0) + 1
-        if kind == membership.deaf_to:
+        if kind == membership.drop_packet_filter:
             membership.host.log.warning("Dropping packet that matches debug drop filter")
             return
         try:
             message = decode(raw)
-        except InvalidError as invalid:
+        except InvalidMessageError as invalid:
             # Redis keeps the link open, but such a peer is either not a node or incompatible.
             membership.host.log.warning(str(invalid))
             self.links.close(self)
             return
         receive(membership, self, message)
 
-    def name(self, which: str) -> str:
+    def ip_address(self, which: str) -> str:
         """Return the IP address for "peername" or "sockname"; empty if unknown."""
         address: Any = self.transport and self.transport.get_extra_info(which)
         return str(address[0]) if address else ""

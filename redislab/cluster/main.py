@@ -30,4 +30,4 @@ def main(argv: list[str]) -> int:
     Returns:
         The exit code: 0 after a clean stop, 1 for a bad configuration or an address in use.
     """
-    return run(argv, replace(SERVER, make=make_node))
+    return run(argv, replace(SERVER, create_node=make_node))

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 from redislab.cluster import election, handover, slots, state
 from redislab.cluster.links import Links
 from redislab.cluster.model import Cluster, Member, Todo, attach, detach
-from redislab.wire.bus import Flag, Header, Mark, Message
+from redislab.wire.bus import Flag, Header, Message, MessageFlag
 
 if TYPE_CHECKING:
     from redislab.cluster.host import ClusterHost
 
-_FORGOTTEN_MS = 60_000
-BUS_PORT_DISTANCE = 10_000
+_BLACKLIST_TTL_MS = 60_000
+BUS_PORT_OFFSET = 10_000
 """The bus port is the client port plus this offset, unless `cluster-port` is set."""
 
 
@@ -40,8 +40,8 @@ class Membership:
         self.cluster = cluster
         self.links = Links(self)
         self.address = ("", 0, 0, 0)
-        self.deaf_to = -1
-        self._turn_ends = False
+        self.drop_packet_filter = -1
+        self._before_sleep_scheduled = False
 
     @property
     def timeout(self) -> int:
@@ -50,44 +50,44 @@ class Membership:
 
     # -- deferred work ---------------------------------------------------------------------------
 
-    def want(self, todo: int) -> None:
+    def do_before_sleep(self, todo: int) -> None:
         """Request `Todo` work for the end of this event loop iteration."""
         self.cluster.todo |= todo
-        self.end_turn_soon()
+        self.schedule_before_sleep()
 
-    def end_turn_soon(self) -> None:
+    def schedule_before_sleep(self) -> None:
         """Schedule `before_sleep`, unless it is already scheduled."""
-        if not self._turn_ends:
-            self._turn_ends = True
-            self.host.loop.call_soon(self.end_turn)
+        if not self._before_sleep_scheduled:
+            self._before_sleep_scheduled = True
+            self.host.loop.call_soon(self.before_sleep)
 
-    def end_turn(self) -> None:
+    def before_sleep(self) -> None:
         """Do the requested work, then send the queued messages."""
-        self._turn_ends = False
+        self._before_sleep_scheduled = False
         if self.cluster.todo:
-            self._do_wanted()
+            self._run_todo()
         self.links.flush()
 
-    def _do_wanted(self) -> None:
+    def _run_todo(self) -> None:
         cluster = self.cluster
         todo, cluster.todo = cluster.todo, 0
         if self.host.is_busy:
             # Never promote a node with partly loaded data; a later cron run continues the failover.
-            todo &= ~(Todo.HANDOVER | Todo.FAILOVER)
-        if todo & Todo.HANDOVER:
+            todo &= ~(Todo.MANUAL_FAILOVER | Todo.FAILOVER)
+        if todo & Todo.MANUAL_FAILOVER:
             if cluster.myself.is_replica:
-                handover.go_on(self)
-                election.go_on(self)
+                handover.handle_manual_failover(self)
+                election.handle_replica_failover(self)
         elif todo & Todo.FAILOVER:
-            election.go_on(self)
+            election.handle_replica_failover(self)
         if (todo | cluster.todo) & Todo.UPDATE_STATE:
-            state.judge(self)
+            state.update_state(self)
         todo |= cluster.todo
-        cluster.todo &= Todo.HANDOVER | Todo.FAILOVER
+        cluster.todo &= Todo.MANUAL_FAILOVER | Todo.FAILOVER
         if todo & Todo.SAVE:
             self.host.save_nodes(sync=bool(todo & Todo.SYNC))
         if cluster.todo:  # this work has requested more
-            self.end_turn_soon()
+            self.schedule_before_sleep()
 
     # -- members ---------------------------------------------------------------------------------
 
@@ -107,10 +107,10 @@ class Membership:
     def remove(self, member: Member) -> None:
         """Remove a member, with its slots, failure reports and links."""
         cluster = self.cluster
-        for way in (cluster.importing, cluster.migrating):
-            for slot in [slot for slot, other in way.items() if other is member]:
-                del way[slot]
-        self.release(member.slots)
+        for open_slots in (cluster.importing, cluster.migrating):
+            for slot in [slot for slot, other in open_slots.items() if other is member]:
+                del open_slots[slot]
+        self.unassign_slots(member.slots)
         for other in cluster.members.values():
             other.reports.pop(member, None)
         for replica in member.replicas:
@@ -123,7 +123,7 @@ class Membership:
 
     def forget(self, member: Member) -> None:
         """CLUSTER FORGET: remove a member, and ignore gossip about it for one minute."""
-        self.cluster.forgotten[member.name] = self.host.now_ms() + _FORGOTTEN_MS
+        self.cluster.forgotten[member.name] = self.host.now_ms() + _BLACKLIST_TTL_MS
         self.remove(member)
 
     def is_forgotten(self, name: str) -> bool:
@@ -133,12 +133,12 @@ class Membership:
             del forgotten[each]
         return name in forgotten
 
-    def release(self, some: int) -> None:
+    def unassign_slots(self, slot_mask: int) -> None:
         """Mark these slots as unassigned, and close their shard channels on this node."""
-        mine = self.cluster.my_master.slots & some
+        mine = self.cluster.my_master.slots & slot_mask
         if mine:
-            self.host.leave_channels(mine)
-        slots.give(self.cluster, None, some)
+            self.host.close_shard_channels(mine)
+        slots.assign(self.cluster, None, slot_mask)
 
     def make_master(self, member: Member) -> None:
         """Mark a member as a master."""
@@ -149,7 +149,7 @@ class Membership:
             if member is not self.cluster.myself:
                 member.flags |= Flag.MIGRATE_TO
         member.flags = member.flags & ~Flag.REPLICA | Flag.MASTER
-        self.want(Todo.SAVE | Todo.UPDATE_STATE)
+        self.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE)
 
     def follow(self, master: Member) -> None:
         """Make this node, which must have no slots, a replica of a member."""
@@ -172,8 +172,8 @@ class Membership:
         """Build the header that describes this node in every bus message."""
         cluster = self.cluster
         myself, master = cluster.myself, cluster.my_master
-        if cluster.handover.ends and myself.is_master:
-            marks |= Mark.PAUSED
+        if cluster.manual_failover.deadline and myself.is_master:
+            marks |= MessageFlag.PAUSED
         return Header(
             myself.name,
             myself.flags,

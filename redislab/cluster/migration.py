@@ -35,7 +35,7 @@ class SetSlot(Enum):
     NODE_OTHER = "NODE another"
 
 
-TABLE: dict[SlotState, dict[SetSlot, SlotState]] = {
+TRANSITIONS: dict[SlotState, dict[SetSlot, SlotState]] = {
     SlotState.ELSEWHERE: {
         SetSlot.IMPORTING: SlotState.IMPORTING,
         SetSlot.NODE_MYSELF: SlotState.OWNED,
@@ -66,7 +66,7 @@ TABLE: dict[SlotState, dict[SetSlot, SlotState]] = {
 NODE neither takes a slot from its owner nor ends its migration while the owner has keys in it.
 """
 
-ANSWERS = {
+CLIENT_BEHAVIOR = {
     SlotState.ELSEWHERE: "answers MOVED",
     SlotState.IMPORTING: "serves only after ASKING",
     SlotState.OWNED: "serves every key",
@@ -87,6 +87,6 @@ def state_of(cluster: Cluster, slot: int) -> SlotState:
     return SlotState.IMPORTING if slot in cluster.importing else SlotState.ELSEWHERE
 
 
-def refusal(cluster: Cluster, slot: int, form: SetSlot) -> str:
+def setslot_error(cluster: Cluster, slot: int, form: SetSlot) -> str:
     """Return the error if the slot's state does not allow this SETSLOT form, else ""."""
-    return "" if form in TABLE[state_of(cluster, slot)] else _REFUSALS[form].format(slot)
+    return "" if form in TRANSITIONS[state_of(cluster, slot)] else _REFUSALS[form].format(slot)

@@ -108,10 +108,10 @@ class Todo:
     UPDATE_STATE = 2
     SAVE = 4
     SYNC = 8
-    HANDOVER = 16
+    MANUAL_FAILOVER = 16
 
 
-class Stage(Enum):
+class ElectionState(Enum):
     """The state of a replica's election."""
 
     NONE = "none"
@@ -134,17 +134,17 @@ class Election:
         logged_at: When that reason was last logged.
     """
 
-    stage: Stage = Stage.NONE
+    stage: ElectionState = ElectionState.NONE
     starts_at: int = 0
     rank: int = 0
     epoch: int = 0
     votes: int = 0
-    hindrance: str = ""
-    told_at: int = 0
+    stall_reason: str = ""
+    logged_at: int = 0
 
 
 @dataclass(slots=True)
-class Handover:
+class ManualFailover:
     """The state of a manual failover (CLUSTER FAILOVER).
 
     Attributes:
@@ -155,11 +155,11 @@ class Handover:
         recheck_scheduled: Whether the replica will soon compare the offsets again.
     """
 
-    ends: int = 0
+    deadline: int = 0
     can_start: bool = False
     replica: Member | None = None
     offset: int = -1
-    is_looking: bool = False
+    recheck_scheduled: bool = False
 
 
 @dataclass(eq=False, slots=True)
@@ -198,10 +198,10 @@ class Cluster:
     unclaimed: int = 0
     forgotten: dict[str, int] = field(default_factory=dict)
     election: Election = field(default_factory=Election)
-    handover: Handover = field(default_factory=Handover)
+    manual_failover: ManualFailover = field(default_factory=ManualFailover)
     suspects: int = 0
     minority_at: int = 0
-    first_judged: int = 0
+    first_update_at: int = 0
     sent: dict[int, int] = field(default_factory=dict)
     received: dict[int, int] = field(default_factory=dict)
     dropped_links: int = 0
@@ -226,7 +226,7 @@ class Cluster:
         return max(self.current_epoch, *(each.config_epoch for each in self.members.values()))
 
 
-def is_name(text: str) -> bool:
+def is_node_id(text: str) -> bool:
     """Return whether the text is a valid node ID: 40 digits and lowercase letters."""
     return len(text) == 40 and text.isascii() and text.isalnum() and text == text.lower()
 

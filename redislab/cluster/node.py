@@ -20,19 +20,19 @@ from redislab.engine.table import Handler
 from redislab.server.exits import ExitError
 from redislab.server.node import Node
 from redislab.server.persistence.disk import error_text
-from redislab.server.replication.handshake import Step
+from redislab.server.replication.handshake import ReplState
 from redislab.wire.bus import Flag, Kind, Message
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.configuration.config import Config
-    from redislab.server.environment import Claim, Environment
+    from redislab.server.environment import Environment, LockedFile
 
 _PORT_MAX = 65535
-_HANDOVER = "failover"
+_PAUSE_REASON = "failover"
 _LINK_BYTES = 1096  # the memory of an idle link in Redis
-_MOVED = b"restore-asking"
+_RESTORE_ASKING = b"restore-asking"
 
 
 class ClusterNode(Node):
@@ -57,14 +57,18 @@ class ClusterNode(Node):
         myself = Member(name, Flag.MYSELF | Flag.MASTER, self.now_ms())
         self.membership = Membership(self, Cluster(myself))
         self.key_slots = KeySlots(self)
-        self._nodes_file: Claim | None = None
+        self._nodes_file: LockedFile | None = None
         self.asking: dict[Client, None] = {}
-        self.readers: dict[Client, None] = {}
+        self.readonly_clients: dict[Client, None] = {}
         self.guard = self.router = Guard(self)
-        self.serves_at_once = self._serves_at_once
-        self.one_key = frozenset(each.name for each in self.entries if _has_one_key(each))
+        self.serves_locally = self._serves_at_once
+        self.single_key_commands = frozenset(
+            each.name for each in self.entries if _has_one_key(each)
+        )
         # MIGRATE sends many RESTORE-ASKING commands during resharding, so they get the fast path.
-        moved = {name: each for name, each in self.commands.items() if each.fact.name == _MOVED}
+        moved = {
+            name: each for name, each in self.commands.items() if each.spec.name == _RESTORE_ASKING
+        }
         quick = self._quick | moved | {name.upper(): each for name, each in moved.items()}
         self._quick = {name: each for name, each in quick.items() if _has_one_key(each)}
         self._quick_reads = {name: each for name, each in self._quick.items() if not each.writes}
@@ -97,21 +101,21 @@ class ClusterNode(Node):
 
     async def start_up(self) -> None:
         """Load `nodes.conf`, open the bus port, and load the data."""
-        self._lock()
-        self._remember()
-        announced.follow(self.membership)
+        self._lock_nodes_file()
+        self._load_nodes_file()
+        announced.track_config(self.membership)
         master = self.cluster.myself.master
         if master is not None and master.host:
             self.config.replicaof = master.host, master.port
-            self.replication.take_role()
+            self.replication.apply_configured_role()
         await self._open_bus()
-        self.tls.changed.append(self.membership.links.listen_anew)
+        self.tls.changed.append(self.membership.links.restart_listeners)
         await super().start_up()
-        self._match_data()
+        self._verify_config_with_data()
 
-    def begin(self) -> None:
+    def on_ready(self) -> None:
         """Start the cluster cron."""
-        super().begin()
+        super().on_ready()
         Cron(self.membership).start()
 
     def _wake(self) -> None:
@@ -121,13 +125,13 @@ class ClusterNode(Node):
             # role.
             self.loop.call_soon(self.membership.links.resume)
 
-    def _end(self) -> None:
+    def _stop_components(self) -> None:
         self.membership.links.stop()
         if self._nodes_file is not None:
             self._nodes_file.close()
-        super()._end()
+        super()._stop_components()
 
-    def _lock(self) -> None:
+    def _lock_nodes_file(self) -> None:
         """Lock `nodes.conf`, so that no other node uses the same file."""
         name = self.config.cluster_config_file
         try:
@@ -143,7 +147,7 @@ class ClusterNode(Node):
             self.log.warning(f"Can't open {name} in order to acquire a lock: {error_text(failure)}")
             raise ExitError(1) from failure
 
-    def _remember(self) -> None:
+    def _load_nodes_file(self) -> None:
         """Read `nodes.conf`, or create it on the first start."""
         try:
             text = self.environment.disk.read(self._nodes_path)
@@ -195,7 +199,7 @@ class ClusterNode(Node):
                     self.log.warning(f"Failed listening on port {port} (cluster), aborting.")
                     raise ExitError(1) from failure
 
-    def _match_data(self) -> None:
+    def _verify_config_with_data(self) -> None:
         """Ensure that every loaded key is in a slot that this node owns or imports."""
         cluster = self.cluster
         if cluster.myself.is_replica:
@@ -215,7 +219,7 @@ class ClusterNode(Node):
                 self.log.warning(
                     f"I have keys for unassigned slot {slot}. Taking responsibility for it."
                 )
-                slots.give(cluster, cluster.myself, 1 << slot)
+                slots.assign(cluster, cluster.myself, 1 << slot)
             else:
                 self.log.warning(
                     f"I have keys for slot {slot}, but the slot is assigned to another node. "
@@ -229,9 +233,9 @@ class ClusterNode(Node):
         """Remove a disconnected client, including its ASKING and READONLY state."""
         super().forget(client)
         self.asking.pop(client, None)
-        self.readers.pop(client, None)
+        self.readonly_clients.pop(client, None)
 
-    def is_plain_among_tls(self, client: Client) -> bool:
+    def needs_plain_ports(self, client: Client) -> bool:
         """Return whether the client uses plaintext in a TLS cluster, so it gets non-TLS ports."""
         return self.config.tls_cluster and not client.over_tls
 
@@ -242,7 +246,7 @@ class ClusterNode(Node):
         cluster, slot = self.membership.cluster, slots.key_slot(args[1])
         if cluster.owners[slot] is cluster.myself:
             return cluster.is_ok and slot not in cluster.migrating
-        return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED
+        return cluster.is_ok and slot in cluster.importing and args[0].lower() == _RESTORE_ASKING
 
     # -- `ClusterHost` implementation ------------------------------------------------------------
 
@@ -263,11 +267,13 @@ class ClusterNode(Node):
     def stream_offset(self) -> int:
         """Return the replication offset; 0 for a replica that needs or is in a full sync."""
         side = self.replication.replicaside
-        if self.replication.is_replica and (side.applier is None or side.step is Step.TRANSFER):
+        if self.replication.is_replica and (
+            side.applier is None or side.step is ReplState.TRANSFER
+        ):
             return 0
         return self.replication.history.offset
 
-    def silence_ms(self) -> int:
+    def master_silence_ms(self) -> int:
         """Return the milliseconds since the last contact with the master's replication stream."""
         side, now = self.replication.replicaside, self.loop_time()
         if side.connected and side.link is not None:
@@ -280,26 +286,26 @@ class ClusterNode(Node):
         """Start replicating from this master."""
         self.replication.become_replica(host, port)
 
-    def follows_somebody(self) -> bool:
+    def is_replicating(self) -> bool:
         """Return whether the node is replicating from a master."""
         return self.replication.is_replica
 
-    def lead(self) -> None:
+    def stop_replicating(self) -> None:
         """Stop replicating and become a master, keeping the data."""
         self.replication.become_master()
 
-    def empty(self) -> None:
+    def flush_data(self) -> None:
         """Delete all data."""
         for database in self.engine.databases:
             database.clear()
 
-    def hold_writes(self, until_ms: int) -> None:
+    def pause_writes(self, until_ms: int) -> None:
         """Pause writing clients, at most until the given Unix time in milliseconds."""
-        self.pause((until_ms - self.now_ms()) / 1000, "write", _HANDOVER)
+        self.pause((until_ms - self.now_ms()) / 1000, "write", _PAUSE_REASON)
 
-    def let_writes_go(self) -> None:
+    def unpause_writes(self) -> None:
         """End the pause of writing clients."""
-        self.unpause(_HANDOVER)
+        self.unpause(_PAUSE_REASON)
 
     def count_keys(self, slot: int) -> int:
         """Return the number of keys in a slot."""
@@ -317,17 +323,19 @@ class ClusterNode(Node):
         # brought these keys back, and a restart from the append-only file would lose them.
         self.propagation.flush(together=False)
 
-    def leave_channels(self, some: int) -> None:
+    def close_shard_channels(self, slot_mask: int) -> None:
         """Unsubscribe all clients from the shard channels in these slots."""
-        gone = [name for name in self.pubsub.shard_channels if some >> slots.key_slot(name) & 1]
+        gone = [
+            name for name in self.pubsub.shard_channels if slot_mask >> slots.key_slot(name) & 1
+        ]
         for channel in gone:
             self.pubsub.close_shard_channel(channel)
 
-    def take_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
+    def deliver_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
         """Deliver a message that was published on another node to local subscribers."""
         (self.pubsub.publish_shard if shard else self.pubsub.publish)(channel, payload)
 
-    def pass_on(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
+    def propagate_publish(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
         """Forward a published message to all other nodes, or only to those of this shard."""
         kind = Kind.PUBLISHSHARD if shard else Kind.PUBLISH
         membership = self.membership
@@ -340,10 +348,10 @@ class ClusterNode(Node):
             if member is not self.cluster.myself and not member.in_handshake:
                 membership.links.send(member.link, message)
 
-    def release_waiting(self) -> None:
+    def redirect_blocked_clients(self) -> None:
         """Redirect the clients that are blocked on a key that this node no longer serves."""
         if len(self.blocking):
-            self.guard.release_waiting()
+            self.guard.redirect_blocked_clients()
 
     def write_nodes(self, *, sync: bool) -> None:
         """Write the cluster state to `nodes.conf`, and fsync it if `sync` is set.
@@ -363,7 +371,7 @@ class ClusterNode(Node):
             self.die(1)
 
 
-def _has_one_key(entry: Entry) -> bool:
+def _has_one_key(entry: Command) -> bool:
     """Return whether a command always has exactly one key, as its first argument."""
-    fact = entry.fact
+    fact = entry.spec
     return fact.first_key == fact.last_key == 1 and "movablekeys" not in fact.flags

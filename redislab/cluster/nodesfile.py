@@ -13,8 +13,8 @@ from collections.abc import Callable
 from functools import lru_cache
 
 from redislab.cluster import slots
-from redislab.cluster.membership import BUS_PORT_DISTANCE
-from redislab.cluster.model import Cluster, Member, attach, is_name
+from redislab.cluster.membership import BUS_PORT_OFFSET
+from redislab.cluster.model import Cluster, Member, attach, is_node_id
 from redislab.wire.bus import SLOTS, Flag
 from redislab.wire.cnumbers import atoi, strtoull
 from redislab.wire.requests import split_words
@@ -30,8 +30,8 @@ FLAG_NAMES = {
     Flag.NOFAILOVER: "nofailover",
 }
 _FLAGS = {name: flag for flag, name in FLAG_NAMES.items()} | {"noflags": 0}
-_FIELDS = 8
-_ON_ITS_WAY = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
+_FIXED_FIELDS = 8
+_OPEN_SLOT = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
 
 
 class CorruptError(Exception):
@@ -43,14 +43,14 @@ class CorruptError(Exception):
 
 def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
     """Return a node's line, without the newline; `plain` is as in `Member.port_for`."""
-    where = f"{member.host}:{member.port_for(plain=plain)}@{member.bus_port}"
+    address = f"{member.host}:{member.port_for(plain=plain)}@{member.bus_port}"
     if member.hostname:
-        where += f",{member.hostname}"
+        address += f",{member.hostname}"
     master = member.master if member.is_replica else None
     is_linked = member.link is not None or member is cluster.myself
     words = [
         member.name,
-        where,
+        address,
         _flag_names(member.flags),
         member.master.name if member.master is not None else "-",
         str(member.ping_sent),
@@ -61,13 +61,13 @@ def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
     if member.slots:
         words.append(_ranges(member.slots))
     if member is cluster.myself:
-        ways = [(slot, f"[{slot}->-{to.name}]") for slot, to in cluster.migrating.items()]
-        ways += [
-            (slot, f"[{slot}-<-{whose.name}]")
-            for slot, whose in cluster.importing.items()
+        open_slots = [(slot, f"[{slot}->-{to.name}]") for slot, to in cluster.migrating.items()]
+        open_slots += [
+            (slot, f"[{slot}-<-{source.name}]")
+            for slot, source in cluster.importing.items()
             if slot not in cluster.migrating
         ]
-        words += [way for _, way in sorted(ways)]
+        words += [text for _, text in sorted(open_slots)]
     return " ".join(words)
 
 
@@ -77,9 +77,10 @@ def _flag_names(flags: int) -> str:
 
 
 @lru_cache(maxsize=64)
-def _ranges(some: int) -> str:
+def _ranges(slot_mask: int) -> str:
     return " ".join(
-        str(first) if first == last else f"{first}-{last}" for first, last in slots.ranges(some)
+        str(first) if first == last else f"{first}-{last}"
+        for first, last in slots.ranges(slot_mask)
     )
 
 
@@ -128,7 +129,7 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
                 else:
                     warn(f"Skipping unknown cluster config variable '{name}'")
         elif fields:
-            if len(fields) < _FIELDS:
+            if len(fields) < _FIXED_FIELDS:
                 raise CorruptError
             _read_member(members, fields, now)
             lines.append(fields)
@@ -138,36 +139,36 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
     cluster = Cluster(own[0], members)
     taken = 0
     for fields in lines:
-        some = 0
-        for word in fields[_FIELDS:]:
-            some |= _read_slots(cluster, word, now)
-        if some & ~taken:
-            slots.give(cluster, members[fields[0]], some & ~taken)
-        taken |= some
+        slot_mask = 0
+        for word in fields[_FIXED_FIELDS:]:
+            slot_mask |= _read_slots(cluster, word, now)
+        if slot_mask & ~taken:
+            slots.assign(cluster, members[fields[0]], slot_mask & ~taken)
+        taken |= slot_mask
     cluster.last_vote_epoch = epochs["lastvoteepoch"]
     cluster.current_epoch = epochs["currentepoch"]
     cluster.current_epoch = cluster.greatest_epoch()
     return cluster
 
 
-def _member(members: dict[str, Member], name: str, now: int) -> Member:
+def _get_or_create_member(members: dict[str, Member], name: str, now: int) -> Member:
     """Return the member with this node ID, creating it on first mention."""
-    if not is_name(name):
+    if not is_node_id(name):
         raise CorruptError
     return members.setdefault(name, Member(name, 0, now))
 
 
 def _read_member(members: dict[str, Member], fields: list[str], now: int) -> None:
-    name, where, flags, master, ping, pong, epoch, *_ = fields
-    member = _member(members, name, now)
-    address, _, member.hostname = where.partition(",")
+    name, endpoint, flags, master, ping, pong, epoch, *_ = fields
+    member = _get_or_create_member(members, name, now)
+    address, _, member.hostname = endpoint.partition(",")
     member.host, colon, ports = address.rpartition(":")
     if not colon:
         raise CorruptError
     port, at, bus_port = ports.partition("@")
     # The bus has 16 bits for a port, and Redis sends whatever fits into them.
     member.port = atoi(port) & 0xFFFF
-    member.bus_port = (atoi(bus_port) if at else member.port + BUS_PORT_DISTANCE) & 0xFFFF
+    member.bus_port = (atoi(bus_port) if at else member.port + BUS_PORT_OFFSET) & 0xFFFF
     for word in flags.split(","):
         flag = _FLAGS.get(word.lower())
         if flag is None:
@@ -176,21 +177,21 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
     if member.has_failed:
         member.failed_at = now
     if master != "-":
-        attach(member, _member(members, master, now))
+        attach(member, _get_or_create_member(members, master, now))
     member.ping_sent = now if atoi(ping) else 0
     member.pong_received = now if atoi(pong) else 0
-    is_copy = member.is_replica and member.master is not None
-    member.config_epoch = 0 if is_copy else strtoull(epoch)
+    has_master = member.is_replica and member.master is not None
+    member.config_epoch = 0 if has_master else strtoull(epoch)
 
 
 def _read_slots(cluster: Cluster, word: str, now: int) -> int:
     """Parse a slot or range into a bitmap; record a migrating or importing slot and return 0."""
-    way = _ON_ITS_WAY.fullmatch(word)
-    if way is not None:
-        slot, other = atoi(way[1]), _member(cluster.members, way[3], now)
+    open_slot = _OPEN_SLOT.fullmatch(word)
+    if open_slot is not None:
+        slot, other = atoi(open_slot[1]), _get_or_create_member(cluster.members, open_slot[3], now)
         if not 0 <= slot < SLOTS:
             raise CorruptError
-        (cluster.migrating if way[2] == ">" else cluster.importing)[slot] = other
+        (cluster.migrating if open_slot[2] == ">" else cluster.importing)[slot] = other
         return 0
     first, dash, last = word.partition("-")
     begins, ends = atoi(first), atoi(last) if dash else atoi(first)

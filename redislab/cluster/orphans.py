@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Cluster, Member
 
-PATIENCE_MS = 5000
+MIGRATION_DELAY_MS = 5000
 _WANTS_REPLICAS = Flag.MASTER | Flag.MIGRATE_TO
 
 
@@ -34,11 +34,11 @@ def is_orphan(member: Member) -> bool:
 def candidate(cluster: Cluster) -> Member:
     """Return the replica that should move: the smallest ID under the best-covered masters."""
     masters = [each for each in cluster.members.values() if each.is_master]
-    most = max(map(working_replicas, masters), default=0)
+    max_replicas = max(map(working_replicas, masters), default=0)
     replicas = [
         replica
         for master in masters
-        if working_replicas(master) == most
+        if working_replicas(master) == max_replicas
         for replica in master.replicas
     ]
     return min([cluster.myself, *replicas], key=lambda each: each.name)
@@ -47,11 +47,11 @@ def candidate(cluster: Cluster) -> Member:
 def move_to_orphan(membership: Membership) -> None:
     """Become a replica of an orphaned master, if this node is the candidate."""
     cluster, now = membership.cluster, membership.host.now_ms()
-    mine = cluster.myself.master
-    if not cluster.is_ok or mine is None:
+    my_master = cluster.myself.master
+    if not cluster.is_ok or my_master is None:
         return
-    stay = sum(not each.flags & (Flag.FAIL | Flag.PFAIL) for each in mine.replicas)
-    if stay <= membership.host.config.cluster_migration_barrier:
+    healthy_replicas = sum(not each.flags & (Flag.FAIL | Flag.PFAIL) for each in my_master.replicas)
+    if healthy_replicas <= membership.host.config.cluster_migration_barrier:
         return
     target = None
     for member in cluster.members.values():
@@ -63,7 +63,7 @@ def move_to_orphan(membership: Membership) -> None:
             target = member
     if (
         target is not None
-        and now - target.orphaned_at > PATIENCE_MS
+        and now - target.orphaned_at > MIGRATION_DELAY_MS
         and candidate(cluster) is cluster.myself
     ):
         membership.host.log.warning(f"Migrating to orphaned master {target.name}")

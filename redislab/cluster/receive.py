@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, down, gossip, handover, votes
 from redislab.cluster.model import Todo, attach, detach
-from redislab.wire.bus import Flag, Kind, Mark, Message
+from redislab.wire.bus import Flag, Kind, Message, MessageFlag
 
 if TYPE_CHECKING:
     from redislab.cluster.links import Link
@@ -26,27 +26,27 @@ _PINGS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
 def receive(membership: Membership, link: Link, message: Message) -> None:
     """Process one bus message."""
     host = membership.host
-    sender = _sender(membership, link, message)
+    sender = _identify_sender(membership, link, message)
     if sender is not None:
         sender.data_received = host.now_ms()
         if not sender.in_handshake:
-            _learn(membership, sender, message)
+            _process_header(membership, sender, message)
     if message.kind in _PINGS:
-        _ping(membership, link, sender, message)
+        _on_ping(membership, link, sender, message)
         return
-    take = _BY_KIND.get(message.kind)
-    if take is None:
+    handler = _HANDLERS.get(message.kind)
+    if handler is None:
         if message.kind != Kind.MODULE:
             host.log.warning(f"Received unknown packet type: {message.kind}")
     elif sender is not None:
-        take(membership, link, sender, message)
+        handler(membership, link, sender, message)
     elif message.kind == Kind.FAIL:
         host.log.notice(
             f"Ignoring FAIL message from unknown node {message.header.sender} about {message.about}"
         )
 
 
-def _sender(membership: Membership, link: Link, message: Message) -> Member | None:
+def _identify_sender(membership: Membership, link: Link, message: Message) -> Member | None:
     """Return the sender if it is known, and associate a new inbound link with it."""
     if link.member is not None and not link.member.in_handshake:
         return link.member
@@ -57,74 +57,76 @@ def _sender(membership: Membership, link: Link, message: Message) -> Member | No
     return sender
 
 
-def _learn(membership: Membership, sender: Member, message: Message) -> None:
+def _process_header(membership: Membership, sender: Member, message: Message) -> None:
     """Update the epochs and the sender's offset from a message header."""
     cluster, header = membership.cluster, message.header
     cluster.current_epoch = max(cluster.current_epoch, header.current_epoch)
     if header.config_epoch > sender.config_epoch:
         sender.config_epoch = header.config_epoch
-        membership.want(Todo.SAVE | Todo.SYNC)
+        membership.do_before_sleep(Todo.SAVE | Todo.SYNC)
     sender.offset = header.offset
     myself = cluster.myself
-    waits = cluster.handover.ends and myself.is_replica and myself.master is sender
-    if waits and header.marks & Mark.PAUSED:
-        handover.master_stands(membership, header.offset)
+    awaits_master_offset = (
+        cluster.manual_failover.deadline and myself.is_replica and myself.master is sender
+    )
+    if awaits_master_offset and header.marks & MessageFlag.PAUSED:
+        handover.on_master_paused(membership, header.offset)
 
 
 # -- pings, pongs and meets ------------------------------------------------------------------------
 
 
-def _ping(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
+def _on_ping(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
     is_pong = message.kind == Kind.PONG
     if not is_pong:
-        _answer(membership, link, sender, message)
-    if not link.is_inbound and not _introduced(membership, link, sender, message):
+        _send_pong(membership, link, sender, message)
+    if not link.is_inbound and not _verify_peer(membership, link, sender, message):
         return
     if not link.is_inbound and is_pong and link.member is not None:
         link.member.pong_received = membership.host.now_ms()
         link.member.ping_sent = 0
-        down.answered(membership, link.member)
+        down.on_pong(membership, link.member)
     if sender is None:
         return
     header = message.header
     sender.flags = sender.flags & ~Flag.NOFAILOVER | header.flags & Flag.NOFAILOVER
     if message.kind == Kind.PING and not sender.in_handshake:
-        _follow_address(membership, link, sender, message)
-    _take_role(membership, sender, header.master)
+        _update_address_if_changed(membership, link, sender, message)
+    _update_role(membership, sender, header.master)
     shard = sender if sender.is_master else sender.master
     if shard is not None and shard.slots != header.slots:
         if sender.is_master:
-            claims.take(membership, sender, header.config_epoch, header.slots)
-        claims.correct(membership, sender, header.config_epoch, header.slots)
+            claims.apply_claim(membership, sender, header.config_epoch, header.slots)
+        claims.send_update_if_stale(membership, sender, header.config_epoch, header.slots)
     if header.config_epoch == membership.cluster.myself.config_epoch:
-        claims.settle_collision(membership, sender)
-    gossip.take(membership, sender, message.gossip)
+        claims.handle_epoch_collision(membership, sender)
+    gossip.process_gossip(membership, sender, message.gossip)
     sender.hostname = message.hostname
 
 
-def _answer(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
+def _send_pong(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
     """Answer a PING or MEET, learning this node's own address from the connection."""
     cluster, host = membership.cluster, membership.host
     myself, is_meet = cluster.myself, message.kind == Kind.MEET
     if (is_meet or not myself.host) and not host.config.cluster_announce_ip:
         # The sender reached this node at this address, so other nodes can too.
-        here = link.name("sockname")
-        if here and here != myself.host:
-            myself.host = here
-            host.log.warning(f"IP address for this node updated to {here}")
-            membership.want(Todo.SAVE)
+        local_ip = link.ip_address("sockname")
+        if local_ip and local_ip != myself.host:
+            myself.host = local_ip
+            host.log.warning(f"IP address for this node updated to {local_ip}")
+            membership.do_before_sleep(Todo.SAVE)
     if is_meet and sender is None:
         header = message.header
-        stranger = membership.make_member(Flag.HANDSHAKE)
-        stranger.host = header.host or link.name("peername")
-        stranger.port, stranger.bus_port = header.port, header.bus_port
-        stranger.plain_port = header.plain_port
-        membership.want(Todo.SAVE)
-        gossip.take(membership, None, message.gossip)
+        new_member = membership.make_member(Flag.HANDSHAKE)
+        new_member.host = header.host or link.ip_address("peername")
+        new_member.port, new_member.bus_port = header.port, header.bus_port
+        new_member.plain_port = header.plain_port
+        membership.do_before_sleep(Todo.SAVE)
+        gossip.process_gossip(membership, None, message.gossip)
     gossip.send_ping(membership, link, Kind.PONG)
 
 
-def _introduced(
+def _verify_peer(
     membership: Membership, link: Link, sender: Member | None, message: Message
 ) -> bool:
     """Check the identity of the peer on an outbound link, and complete a pending handshake.
@@ -140,33 +142,35 @@ def _introduced(
             log.verbose(
                 f"Handshake: we already know node {sender.name}, updating the address if needed."
             )
-            _follow_address(membership, link, sender, message)
+            _update_address_if_changed(membership, link, sender, message)
             membership.remove(member)
             return False
         membership.rename(member, header.sender)
         log.debug(f"Handshake with node {member.name} completed.")
         member.flags = member.flags & ~Flag.HANDSHAKE | header.flags & _ROLES
-        membership.want(Todo.SAVE)
+        membership.do_before_sleep(Todo.SAVE)
     elif member.name != header.sender:
         # A different node is at this member's address.
         log.debug(f"PONG contains mismatching sender ID. About node {member.name}")
         member.flags |= Flag.NOADDR
         member.host, member.port, member.bus_port, member.plain_port = "", 0, 0, 0
         membership.links.close(link)
-        membership.want(Todo.SAVE)
+        membership.do_before_sleep(Todo.SAVE)
         return False
     return True
 
 
-def _follow_address(membership: Membership, link: Link, member: Member, message: Message) -> None:
+def _update_address_if_changed(
+    membership: Membership, link: Link, member: Member, message: Message
+) -> None:
     """Update a member's address from its message, and reconnect if it has changed."""
     header, cluster = message.header, membership.cluster
-    host = header.host or link.name("peername")
-    there = (host, header.port, header.bus_port, header.plain_port)
-    here = (member.host, member.port, member.bus_port, member.plain_port)
-    if link is member.link or not host or there == here:
+    host = header.host or link.ip_address("peername")
+    new_address = (host, header.port, header.bus_port, header.plain_port)
+    old_address = (member.host, member.port, member.bus_port, member.plain_port)
+    if link is member.link or not host or new_address == old_address:
         return
-    member.host, member.port, member.bus_port, member.plain_port = there
+    member.host, member.port, member.bus_port, member.plain_port = new_address
     membership.links.close(member.link)
     member.flags &= ~Flag.NOADDR
     membership.host.log.warning(
@@ -174,29 +178,29 @@ def _follow_address(membership: Membership, link: Link, member: Member, message:
     )
     if cluster.myself.is_replica and cluster.myself.master is member:
         membership.host.follow(member.host, member.port)
-    membership.want(Todo.SAVE | Todo.UPDATE_STATE)
+    membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE)
 
 
-def _take_role(membership: Membership, sender: Member, master_name: str) -> None:
+def _update_role(membership: Membership, sender: Member, master_name: str) -> None:
     """Update the sender's role and master from its message."""
     if not master_name:
         membership.make_master(sender)
         return
     if sender.is_master:
-        membership.release(sender.slots)
+        membership.unassign_slots(sender.slots)
         sender.flags = sender.flags & ~(Flag.MASTER | Flag.MIGRATE_TO) | Flag.REPLICA
-        membership.want(Todo.SAVE | Todo.UPDATE_STATE)
+        membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE)
     master = membership.cluster.members.get(master_name)
     if master is not None and sender.master is not master:
         detach(sender)
         attach(sender, master)
-        membership.want(Todo.SAVE)
+        membership.do_before_sleep(Todo.SAVE)
 
 
 # -- other message types ---------------------------------------------------------------------------
 
 
-def _fail(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+def _on_fail(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     """Handle FAIL: a majority of masters agree that a node is down."""
     failing = membership.cluster.members.get(message.about)
     if failing is not None and not failing.flags & (Flag.FAIL | Flag.MYSELF):
@@ -206,29 +210,29 @@ def _fail(membership: Membership, link: Link, sender: Member, message: Message) 
         down.set_failed(membership, failing)
 
 
-def _publish(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+def _on_publish(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     shard = message.kind == Kind.PUBLISHSHARD
-    membership.host.take_published(message.channel, message.payload, shard=shard)
+    membership.host.deliver_published(message.channel, message.payload, shard=shard)
 
 
-def _asked_for_vote(membership: Membership, link: Link, sender: Member, message: Message) -> None:
-    votes.answer(membership, sender, message.header)
+def _on_auth_request(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+    votes.handle_vote_request(membership, sender, message.header)
 
 
-def _vote(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+def _on_auth_ack(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     """Count a vote for this node, if it comes from a master with slots."""
     election = membership.cluster.election
     if sender.is_master and sender.slots and message.header.current_epoch >= election.epoch:
         election.votes += 1
-        membership.want(Todo.FAILOVER)
+        membership.do_before_sleep(Todo.FAILOVER)
 
 
-def _hand_over(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+def _on_mfstart(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     if sender.master is membership.cluster.myself:
-        handover.asked(membership, sender, link)
+        handover.on_mfstart(membership, sender, link)
 
 
-def _update(membership: Membership, link: Link, sender: Member, message: Message) -> None:
+def _on_update(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     """Handle UPDATE: apply a newer slot configuration for a node."""
     update = message.update
     member = membership.cluster.members.get(update.name) if update is not None else None
@@ -236,16 +240,16 @@ def _update(membership: Membership, link: Link, sender: Member, message: Message
         return
     membership.make_master(member)
     member.config_epoch = update.config_epoch
-    membership.want(Todo.SAVE | Todo.SYNC)
-    claims.take(membership, member, update.config_epoch, update.slots)
+    membership.do_before_sleep(Todo.SAVE | Todo.SYNC)
+    claims.apply_claim(membership, member, update.config_epoch, update.slots)
 
 
-_BY_KIND: dict[int, Callable[[Membership, Link, Member, Message], None]] = {
-    Kind.FAIL: _fail,
-    Kind.PUBLISH: _publish,
-    Kind.PUBLISHSHARD: _publish,
-    Kind.AUTH_REQUEST: _asked_for_vote,
-    Kind.AUTH_ACK: _vote,
-    Kind.MFSTART: _hand_over,
-    Kind.UPDATE: _update,
+_HANDLERS: dict[int, Callable[[Membership, Link, Member, Message], None]] = {
+    Kind.FAIL: _on_fail,
+    Kind.PUBLISH: _on_publish,
+    Kind.PUBLISHSHARD: _on_publish,
+    Kind.AUTH_REQUEST: _on_auth_request,
+    Kind.AUTH_ACK: _on_auth_ack,
+    Kind.MFSTART: _on_mfstart,
+    Kind.UPDATE: _on_update,
 }

@@ -7,22 +7,22 @@ clusters in `redislab.labs.busmodel`. The values are those of `clusterCron`, `cl
 
 from __future__ import annotations
 
-LOOKS_A_SECOND = 10
+CRON_HZ = 10
 """The number of cluster cron runs per second."""
-LOOKS_A_PING = 10
+CRON_RUNS_PER_RANDOM_PING = 10
 """The number of cron runs between two pings to a random node."""
-DRAWN = 5
+PING_SAMPLE_SIZE = 5
 """The number of nodes sampled for a random ping; the one with the oldest pong is pinged."""
-REPORT_TIMEOUTS = 2
+FAIL_REPORT_VALIDITY_MULT = 2
 """The lifetime of a failure report, in multiples of `cluster-node-timeout`."""
-UNDO_TIMEOUTS = 2
+FAIL_UNDO_TIME_MULT = 2
 """The minimum time that a master stays FAIL, in node timeouts, so a replica can replace it."""
-LEAST_ENTRIES = 3
+MIN_GOSSIP_ENTRIES = 3
 
 
-def entries(nodes: int) -> int:
+def gossip_entry_count(nodes: int) -> int:
     """Return the number of gossip entries per message: 10% of the nodes, at least three.
 
     The count never exceeds the number of nodes other than the sender and the receiver.
     """
-    return max(0, min(max(LEAST_ENTRIES, nodes // 10), nodes - 2))
+    return max(0, min(max(MIN_GOSSIP_ENTRIES, nodes // 10), nodes - 2))

@@ -47,7 +47,7 @@ class Request(NamedTuple):
     is_transaction: bool = False
 
 
-class Rules(NamedTuple):
+class DownPolicy(NamedTuple):
     """The kinds of request that a node serves while the cluster is down."""
 
     reads_when_down: bool = False
@@ -55,7 +55,7 @@ class Rules(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Elsewhere:
+class Redirect:
     """A redirect to another node.
 
     Attributes:
@@ -70,8 +70,8 @@ class Elsewhere:
 
 
 def route(
-    cluster: Cluster, request: Request, rules: Rules, has_key: Callable[[bytes], bool]
-) -> Elsewhere | str | None:
+    cluster: Cluster, request: Request, rules: DownPolicy, has_key: Callable[[bytes], bool]
+) -> Redirect | str | None:
     """Decide which node serves a request.
 
     Args:
@@ -96,17 +96,17 @@ def route(
         if refused is not None:
             return refused
     state = state_of(cluster, slot)
-    leaves, comes = state is SlotState.MIGRATING, state is SlotState.IMPORTING
-    if leaves or comes:
+    is_migrating, is_importing = state is SlotState.MIGRATING, state is SlotState.IMPORTING
+    if is_migrating or is_importing:
         if request.moves_keys:
             return None
         present = len(request.keys)
         if not request.for_channels:
             present = sum(map(has_key, request.keys))
         missing = len(request.keys) - present
-        if leaves and missing:
-            return TRYAGAIN if present else Elsewhere("ASK", slot, cluster.migrating[slot])
-        if comes and request.asking:
+        if is_migrating and missing:
+            return TRYAGAIN if present else Redirect("ASK", slot, cluster.migrating[slot])
+        if is_importing and request.asking:
             several = any(key != request.keys[0] for key in request.keys)
             return TRYAGAIN if several and missing else None
     if owner is myself:
@@ -114,10 +114,10 @@ def route(
     may_read = request.reads_replicas or request.for_channels
     if may_read and not request.writes and myself.is_replica and myself.master is owner:
         return None
-    return Elsewhere("MOVED", slot, owner)
+    return Redirect("MOVED", slot, owner)
 
 
-def _refused_when_down(request: Request, rules: Rules) -> str | None:
+def _refused_when_down(request: Request, rules: DownPolicy) -> str | None:
     if request.for_channels:
         return None if rules.channels_when_down else DOWN
     if not rules.reads_when_down:

@@ -29,7 +29,7 @@ _BAD_SLOT = "ERR Invalid or out of range slot"
 _NO_MASTER = "ERR Target node is not a master"
 
 
-def _slot(word: bytes) -> int:
+def _parse_slot(word: bytes) -> int:
     slot = parse_int(word, _BAD_SLOT)
     if not 0 <= slot < SLOTS:
         raise CommandError(_BAD_SLOT)
@@ -39,15 +39,15 @@ def _slot(word: bytes) -> int:
 # -- adding and deleting slots ---------------------------------------------------------------------
 
 
-def _single(args: list[bytes]) -> list[tuple[int, int]]:
-    return [(slot, slot) for slot in map(_slot, args[2:])]
+def _parse_slots(args: list[bytes]) -> list[tuple[int, int]]:
+    return [(slot, slot) for slot in map(_parse_slot, args[2:])]
 
 
-def _in_ranges(args: list[bytes]) -> Iterator[tuple[int, int]]:
+def _parse_ranges(args: list[bytes]) -> Iterator[tuple[int, int]]:
     if len(args) % 2:
         raise wrong_arity(f"cluster|{args[1].decode('latin-1').lower()}")
-    for one, other in zip(args[2::2], args[3::2], strict=True):
-        first, last = _slot(one), _slot(other)
+    for first_arg, last_arg in zip(args[2::2], args[3::2], strict=True):
+        first, last = _parse_slot(first_arg), _parse_slot(last_arg)
         if first > last:
             raise CommandError(
                 f"ERR start slot number {first} is greater than end slot number {last}"
@@ -55,7 +55,7 @@ def _in_ranges(args: list[bytes]) -> Iterator[tuple[int, int]]:
         yield first, last
 
 
-def _change(c: Client, ranges: Iterable[tuple[int, int]], *, add: bool) -> Reply:
+def _add_or_delete(c: Client, ranges: Iterable[tuple[int, int]], *, add: bool) -> Reply:
     """Assign free slots to this node, or unassign slots; all or nothing."""
     membership = node_of(c).membership
     cluster = membership.cluster
@@ -72,31 +72,31 @@ def _change(c: Client, ranges: Iterable[tuple[int, int]], *, add: bool) -> Reply
     for slot in [each for each in cluster.importing if chosen >> each & 1]:
         del cluster.importing[slot]
     if add:
-        slots.give(cluster, cluster.myself, chosen)
+        slots.assign(cluster, cluster.myself, chosen)
     else:
-        membership.release(chosen)
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+        membership.unassign_slots(chosen)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
     return OK
 
 
 def add_slots(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER ADDSLOTS slot [slot ...]."""
-    return _change(c, _single(args), add=True)
+    return _add_or_delete(c, _parse_slots(args), add=True)
 
 
 def add_slots_range(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER ADDSLOTSRANGE first last [first last ...]."""
-    return _change(c, _in_ranges(args), add=True)
+    return _add_or_delete(c, _parse_ranges(args), add=True)
 
 
 def delete_slots(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER DELSLOTS slot [slot ...]."""
-    return _change(c, _single(args), add=False)
+    return _add_or_delete(c, _parse_slots(args), add=False)
 
 
 def delete_slots_range(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER DELSLOTSRANGE first last [first last ...]."""
-    return _change(c, _in_ranges(args), add=False)
+    return _add_or_delete(c, _parse_ranges(args), add=False)
 
 
 def flush_slots(c: Client, args: list[bytes]) -> Reply:
@@ -104,8 +104,8 @@ def flush_slots(c: Client, args: list[bytes]) -> Reply:
     membership = node_of(c).membership
     if len(c.engine.databases[0]):
         raise CommandError("ERR DB must be empty to perform CLUSTER FLUSHSLOTS.")
-    membership.release(membership.cluster.myself.slots)
-    membership.want(Todo.UPDATE_STATE | Todo.SAVE)
+    membership.unassign_slots(membership.cluster.myself.slots)
+    membership.do_before_sleep(Todo.UPDATE_STATE | Todo.SAVE)
     return OK
 
 
@@ -119,26 +119,26 @@ def set_slot(c: Client, args: list[bytes]) -> Reply:
     myself = cluster.myself
     if myself.is_replica:
         raise CommandError("ERR Please use SETSLOT only with masters.")
-    slot, how = _slot(args[2]), (args[3].lower(), len(args))
-    if how == (b"migrating", 5):
-        cluster.migrating[slot] = _other_end(cluster, slot, SetSlot.MIGRATING, args[4])
-    elif how == (b"importing", 5):
-        cluster.importing[slot] = _other_end(cluster, slot, SetSlot.IMPORTING, args[4])
-    elif how == (b"stable", 4):
+    slot, form = _parse_slot(args[2]), (args[3].lower(), len(args))
+    if form == (b"migrating", 5):
+        cluster.migrating[slot] = _migration_peer(cluster, slot, SetSlot.MIGRATING, args[4])
+    elif form == (b"importing", 5):
+        cluster.importing[slot] = _migration_peer(cluster, slot, SetSlot.IMPORTING, args[4])
+    elif form == (b"stable", 4):
         cluster.migrating.pop(slot, None)
         cluster.importing.pop(slot, None)
-    elif how == (b"node", 5):
-        _give(membership, slot, member_named(cluster, args[4]))
+    elif form == (b"node", 5):
+        _set_slot_node(membership, slot, member_named(cluster, args[4]))
     else:
         raise CommandError(
             "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP"
         )
-    membership.want(Todo.SAVE | Todo.UPDATE_STATE)
+    membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE)
     return OK
 
 
-def _other_end(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> Member:
-    if refusal := migration.refusal(cluster, slot, form):
+def _migration_peer(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> Member:
+    if refusal := migration.setslot_error(cluster, slot, form):
         raise CommandError(refusal)
     member = member_named(cluster, name, "ERR I don't know about node {}")
     if member.is_replica:
@@ -146,7 +146,7 @@ def _other_end(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> Membe
     return member
 
 
-def _give(membership: Membership, slot: int, member: Member) -> None:
+def _set_slot_node(membership: Membership, slot: int, member: Member) -> None:
     """CLUSTER SETSLOT slot NODE: assign a slot, typically at the end of a migration."""
     cluster, host = membership.cluster, membership.host
     myself = cluster.myself
@@ -160,18 +160,18 @@ def _give(membership: Membership, slot: int, member: Member) -> None:
         )
     if not keys:
         cluster.migrating.pop(slot, None)
-    membership.release(1 << slot)
-    slots.give(cluster, member, 1 << slot)
+    membership.unassign_slots(1 << slot)
+    slots.assign(cluster, member, 1 << slot)
     may_follow = host.config.cluster_allow_replica_migration
     if was_mine and member is not myself and not myself.slots and may_follow:
         host.log.warning(
             f"Configuration change detected. Reconfiguring myself as a replica of {member.name}"
         )
         membership.follow(member)
-        membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
+        membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
     if member is myself and slot in cluster.importing:
         # A higher epoch makes the other nodes accept the new owner.
-        if claims.raise_epoch(membership):
+        if claims.bump_epoch(membership):
             host.log.warning(f"configEpoch updated after importing slot {slot}")
         del cluster.importing[slot]
         gossip.broadcast_pong(membership)
@@ -195,10 +195,10 @@ def count_keys(c: Client, args: list[bytes]) -> Reply:
 
 def get_keys(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER GETKEYSINSLOT slot count."""
-    slot, most = parse_int(args[2]), parse_int(args[3])
-    if not 0 <= slot < SLOTS or most < 0:
+    slot, limit = parse_int(args[2]), parse_int(args[3])
+    if not 0 <= slot < SLOTS or limit < 0:
         raise CommandError("ERR Invalid slot or number of keys")
-    return bulks(node_of(c).key_slots.keys(slot, min(most, sys.maxsize)))
+    return bulks(node_of(c).key_slots.keys(slot, min(limit, sys.maxsize)))
 
 
 # -- the slot map ----------------------------------------------------------------------------------
@@ -210,8 +210,8 @@ def list_slots(c: Client, args: list[bytes]) -> Reply:
     rows: list[tuple[int, bytes]] = []
     for master in node.cluster.members.values():
         if master.slots:
-            able = [each for each in master.replicas if _is_available(node, each)]
-            served = [_address(node, each, c) for each in (master, *able)]
+            available = [each for each in master.replicas if _is_available(node, each)]
+            served = [_slots_node_entry(node, each, c) for each in (master, *available)]
             rows += [
                 (first, array([integer(first), integer(last), *served]))
                 for first, last in slots.ranges(master.slots)
@@ -238,16 +238,16 @@ def endpoint(node: ClusterNode, member: Member) -> str | None:
     return None
 
 
-def _address(node: ClusterNode, member: Member, c: Client) -> bytes:
+def _slots_node_entry(node: ClusterNode, member: Member, c: Client) -> bytes:
     kind, name = node.config.cluster_preferred_endpoint_type, endpoint(node, member)
-    more: list[bytes] = []
+    metadata: list[bytes] = []
     if kind != "ip":
-        more += [bulk(b"ip"), bulk(member.host.encode())]
+        metadata += [bulk(b"ip"), bulk(member.host.encode())]
     if kind != "hostname" and member.hostname:
-        more += [bulk(b"hostname"), bulk(member.hostname.encode())]
+        metadata += [bulk(b"hostname"), bulk(member.hostname.encode())]
     shown = NULL[c.resp] if name is None else bulk(name.encode())
-    port = integer(member.port_for(plain=node.is_plain_among_tls(c)))
-    parts = [shown, port, bulk(member.name.encode()), map_(more, c.resp)]
+    port = integer(member.port_for(plain=node.needs_plain_ports(c)))
+    parts = [shown, port, bulk(member.name.encode()), map_(metadata, c.resp)]
     return array(parts)
 
 
@@ -259,30 +259,30 @@ def shards(c: Client, args: list[bytes]) -> Reply:
         if not master.is_master:
             continue
         ends = [integer(end) for run in slots.ranges(master.slots) for end in run]
-        members = [_details(node, each, c.resp) for each in (master, *master.replicas)]
+        members = [_shards_node_entry(node, each, c.resp) for each in (master, *master.replicas)]
         rows.append(map_([bulk(b"slots"), array(ends), bulk(b"nodes"), array(members)], c.resp))
     return array(rows)
 
 
-def _details(node: ClusterNode, member: Member, resp: int) -> bytes:
+def _shards_node_entry(node: ClusterNode, member: Member, resp: int) -> bytes:
     offset = _offset(node, member)
     health = "loading" if member.is_replica and not offset else "online"
-    facts: list[tuple[str, str | int]] = [("id", member.name)]
+    fields: list[tuple[str, str | int]] = [("id", member.name)]
     plain, encrypted = member.port, 0
     if node.config.tls_cluster:
         plain, encrypted = member.plain_port, member.port
-    facts += [(name, port) for name, port in (("port", plain), ("tls-port", encrypted)) if port]
-    facts += [("ip", member.host), ("endpoint", endpoint(node, member) or "")]
+    fields += [(name, port) for name, port in (("port", plain), ("tls-port", encrypted)) if port]
+    fields += [("ip", member.host), ("endpoint", endpoint(node, member) or "")]
     if member.hostname:
-        facts.append(("hostname", member.hostname))
-    facts += [
+        fields.append(("hostname", member.hostname))
+    fields += [
         ("role", "replica" if member.is_replica else "master"),
         ("replication-offset", offset),
         ("health", "fail" if member.has_failed else health),
     ]
     pairs = [
         part
-        for name, value in facts
+        for name, value in fields
         for part in (
             bulk(name.encode()),
             integer(value) if isinstance(value, int) else bulk(value.encode()),

@@ -17,30 +17,30 @@ from redislab.wire.bus import SLOTS, Flag
 
 ALL = (1 << SLOTS) - 1
 _LAST_SLOT = SLOTS - 1  # all bits set
-_OPENS = ord("{")  # searching for an int is ten times faster than for bytes
-_FEW = 256
+_OPEN_BRACE = ord("{")  # searching for an int is ten times faster than for bytes
+_SPARSE_MAX = 256
 _BITS = bytes.maketrans(b"01", b"\0\1")
 
 
 def key_slot(key: bytes) -> int:
     """Return a key's slot, 0 to 16383. `{user7}.name` and `{user7}.age` share a slot."""
-    if _OPENS in key:
+    if _OPEN_BRACE in key:
         tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
         if tag and is_closed:
             key = tag
     return crc_hqx(key, 0) & _LAST_SLOT
 
 
-def numbers(slots: int) -> Iterator[int]:
+def iter_slots(slots: int) -> Iterator[int]:
     """Yield the slot numbers of a bitmap in ascending order."""
-    if slots.bit_count() > _FEW:  # each step of the loop below is linear in the bitmap size
+    if slots.bit_count() > _SPARSE_MAX:  # each step of the loop below is linear in the bitmap size
         yield from compress(count(), f"{slots:b}".encode()[::-1].translate(_BITS))
         return
-    falling = []
+    descending = []
     while slots:
-        falling.append(slots.bit_length() - 1)
-        slots ^= 1 << falling[-1]
-    yield from reversed(falling)
+        descending.append(slots.bit_length() - 1)
+        slots ^= 1 << descending[-1]
+    yield from reversed(descending)
 
 
 @lru_cache(maxsize=64)
@@ -49,7 +49,7 @@ def ranges(slots: int) -> tuple[tuple[int, int], ...]:
 
     Cached, because every cluster change needs the ranges and they rarely change.
     """
-    edges = numbers(slots ^ slots << 1)  # the start of each range, and the slot after its end
+    edges = iter_slots(slots ^ slots << 1)  # the start of each range, and the slot after its end
     return tuple((first, end - 1) for first, end in zip(edges, edges, strict=True))
 
 
@@ -58,17 +58,17 @@ def lowest(slots: int) -> int:
     return (slots & -slots).bit_length() - 1
 
 
-def give(cluster: Cluster, member: Member | None, some: int) -> None:
+def assign(cluster: Cluster, member: Member | None, slot_mask: int) -> None:
     """Assign slots to a member, or unassign them if it is None, whatever their current owner."""
     for each in cluster.members.values():
-        if shared := each.slots & some:
+        if shared := each.slots & slot_mask:
             each.slots ^= shared
-    if member is not None and some:
+    if member is not None and slot_mask:
         if not member.slots and any(each.replicas for each in cluster.members.values()):
             # If other masters have replicas, a master with its first slots may receive one too.
             member.flags |= Flag.MIGRATE_TO
-        member.slots |= some
-    for first, last in ranges(some):
+        member.slots |= slot_mask
+    for first, last in ranges(slot_mask):
         cluster.owners[first : last + 1] = [member] * (last + 1 - first)
 
 

@@ -32,12 +32,12 @@ def covers_all(cluster: Cluster) -> bool:
     return covered == slots.ALL
 
 
-def judge(membership: Membership) -> None:
+def update_state(membership: Membership) -> None:
     """Recompute whether the cluster is ok, and log a change."""
     cluster, now = membership.cluster, membership.host.now_ms()
-    cluster.first_judged = cluster.first_judged or now
+    cluster.first_update_at = cluster.first_update_at or now
     is_master = cluster.myself.is_master
-    if is_master and not cluster.is_ok and now - cluster.first_judged < WRITABLE_DELAY_MS:
+    if is_master and not cluster.is_ok and now - cluster.first_update_at < WRITABLE_DELAY_MS:
         return
     voters = [each for each in cluster.members.values() if each.is_master and each.slots]
     cluster.size = len(voters)
@@ -48,8 +48,8 @@ def judge(membership: Membership) -> None:
     is_ok = reachable >= cluster.majority and (not needs_all or covers_all(cluster))
     if is_ok == cluster.is_ok:
         return
-    least, most = REJOIN_DELAY_MS
-    delay = min(max(membership.timeout, least), most)
+    min_delay, max_delay = REJOIN_DELAY_MS
+    delay = min(max(membership.timeout, min_delay), max_delay)
     if is_ok and is_master and now - cluster.minority_at < delay:
         return
     membership.host.log.warning(f"Cluster state changed: {'ok' if is_ok else 'fail'}")

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, slots
 from redislab.cluster.model import Todo
-from redislab.wire.bus import Header, Kind, Mark, Message
+from redislab.wire.bus import Header, Kind, Message, MessageFlag
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Cluster, Member
 
-VOTE_TIMEOUTS = 2
+REVOTE_TIMEOUT_MULT = 2
 
 
-def refusal(
+def denial_reason(
     cluster: Cluster, candidate: Member, request: Header, *, timeout: int, now: int
 ) -> str | None:
     """Return why this node denies a candidate its vote, or None if it grants it.
@@ -45,9 +45,9 @@ def refusal(
         return "it is a master node"
     if master is None:
         return "I don't know its master"
-    if not (master.has_failed or request.marks & Mark.FORCE_ACK):
+    if not (master.has_failed or request.marks & MessageFlag.FORCE_ACK):
         return "its master is up"
-    again_in = VOTE_TIMEOUTS * timeout - (now - master.voted_at)
+    again_in = REVOTE_TIMEOUT_MULT * timeout - (now - master.voted_at)
     if again_in > 0:
         return f"can't vote about this master before {again_in} milliseconds"
     owner = claims.newer_owner(cluster, request.slots, request.config_epoch)
@@ -57,18 +57,18 @@ def refusal(
     return f"slot {slot} epoch ({owner.config_epoch}) > reqEpoch ({request.config_epoch})"
 
 
-def answer(membership: Membership, candidate: Member, request: Header) -> None:
+def handle_vote_request(membership: Membership, candidate: Member, request: Header) -> None:
     """Vote for a replica, or log why the vote is denied."""
     cluster, host = membership.cluster, membership.host
     now = host.now_ms()
-    why_not = refusal(cluster, candidate, request, timeout=membership.timeout, now=now)
-    if why_not is not None:
-        if why_not:
-            host.log.warning(f"Failover auth denied to {candidate.name}: {why_not}")
+    reason = denial_reason(cluster, candidate, request, timeout=membership.timeout, now=now)
+    if reason is not None:
+        if reason:
+            host.log.warning(f"Failover auth denied to {candidate.name}: {reason}")
         return
     assert candidate.master is not None, "only a replica can get a vote"
     cluster.last_vote_epoch = cluster.current_epoch
     candidate.master.voted_at = now
-    membership.want(Todo.SAVE | Todo.SYNC)
+    membership.do_before_sleep(Todo.SAVE | Todo.SYNC)
     membership.links.send(candidate.link, Message(Kind.AUTH_ACK, membership.header()))
     host.log.warning(f"Failover auth granted to {candidate.name} for epoch {cluster.current_epoch}")

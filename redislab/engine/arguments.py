@@ -29,10 +29,10 @@ def parse_int(text: bytes | bytearray, message: str = NOT_INTEGER) -> int:
     return number
 
 
-def parse_ranged(text: bytes, least: int, most: int, message: str) -> int:
+def parse_ranged(text: bytes, minimum: int, maximum: int, message: str) -> int:
     """Parse an integer within bounds; raise `message` if it is out of range or not an integer."""
     number = parse_int(text, message)
-    if not least <= number <= most:
+    if not minimum <= number <= maximum:
         raise CommandError(message)
     return number
 

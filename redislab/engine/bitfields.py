@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from redislab.engine.arguments import parse_int
-from redislab.engine.bitmaps import parse_offset, room_for
+from redislab.engine.bitmaps import grow_for_bit, parse_offset
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.strings import String
 from redislab.engine.table import Caller, Reply, command
@@ -33,19 +33,19 @@ class Field:
     offset: int
 
     @property
-    def least(self) -> int:
+    def min_value(self) -> int:
         """The smallest number it can hold."""
         return -(1 << (self.width - 1)) if self.signed else 0
 
     @property
-    def most(self) -> int:
+    def max_value(self) -> int:
         """The largest number it can hold."""
         return (1 << (self.width - self.signed)) - 1
 
     def wrap(self, number: int) -> int:
         """A number cut to the width, as two's complement."""
         number &= (1 << self.width) - 1
-        if self.signed and number > self.most:
+        if self.signed and number > self.max_value:
             number -= 1 << self.width
         return number
 
@@ -91,20 +91,20 @@ class Operation:
     def result(self, before: int) -> int | None:
         """Return the number to write, or None on an overflow with OVERFLOW FAIL."""
         # For an unsigned field, SET reinterprets a negative number as unsigned 64 bits.
-        wanted = self.operand if self.name == b"set" else before + self.operand
+        target = self.operand if self.name == b"set" else before + self.operand
         if self.name == b"set" and not self.field.signed:
-            wanted %= 1 << 64
-        if self.field.least <= wanted <= self.field.most:
-            return wanted
+            target %= 1 << 64
+        if self.field.min_value <= target <= self.field.max_value:
+            return target
         if self.overflow == b"fail":
             return None
         if self.overflow == b"sat":
             # For very negative SET values, the distance to the maximum overflows 64 bits, so Redis
             # treats them as too large.
-            wraps = self.name == b"set" and self.field.most - wanted > INT64_MAX
-            is_large = wanted > self.field.most or wraps
-            return self.field.most if is_large else self.field.least
-        return self.field.wrap(wanted)
+            wraps = self.name == b"set" and self.field.max_value - target > INT64_MAX
+            is_large = target > self.field.max_value or wraps
+            return self.field.max_value if is_large else self.field.min_value
+        return self.field.wrap(target)
 
 
 @command("bitfield")
@@ -114,7 +114,7 @@ def bitfield(c: Caller, args: list[bytes]) -> Reply:
     if all(operation.name == b"get" for operation in operations):
         return _read(c, args[1], operations)
     last_bit = max(each.field.last_bit for each in operations if each.name != b"get")
-    string, grown = room_for(c, args[1], last_bit)
+    string, grown = grow_for_bit(c, args[1], last_bit)
     changes = 0
     replies = []
     for operation in operations:

@@ -31,11 +31,11 @@ def setbit(c: Caller, args: list[bytes]) -> Reply:
     bit = parse_int(args[3], _BAD_BIT)
     if bit not in {0, 1}:
         raise CommandError(_BAD_BIT)
-    string, grown = room_for(c, args[1], offset)
-    place, mask = offset >> 3, 128 >> (offset & 7)
-    before = 1 if string[place] & mask else 0
+    string, grown = grow_for_bit(c, args[1], offset)
+    index, mask = offset >> 3, 128 >> (offset & 7)
+    before = 1 if string[index] & mask else 0
     if before != bit:
-        string[place] ^= mask
+        string[index] ^= mask
     if grown or before != bit:
         c.db.changed(args[1], b"setbit")
     return ONE if before else ZERO
@@ -46,10 +46,10 @@ def getbit(c: Caller, args: list[bytes]) -> Reply:
     """GETBIT key offset."""
     offset = parse_offset(c, args[2])
     value = c.db.string_read(args[1])
-    place = offset >> 3
-    if value is None or place >= len(value):
+    index = offset >> 3
+    if value is None or index >= len(value):
         return ZERO
-    return ONE if value[place] & 128 >> (offset & 7) else ZERO
+    return ONE if value[index] & 128 >> (offset & 7) else ZERO
 
 
 @command("bitcount")
@@ -59,7 +59,7 @@ def bitcount(c: Caller, args: list[bytes]) -> Reply:
     if value is None:
         return ZERO
     if len(args) == 2:
-        return integer(_ones(value))
+        return integer(_popcount(value))
     if len(args) not in {4, 5}:
         raise syntax_error()
     start, end = parse_int(args[2]), parse_int(args[3])
@@ -69,7 +69,7 @@ def bitcount(c: Caller, args: list[bytes]) -> Reply:
     first, last = _bit_range(value, start, end, in_bits=in_bits)
     if first > last:
         return ZERO
-    return integer(_ones(_clipped(value, first, last, fill=0)))
+    return integer(_popcount(_clipped(value, first, last, fill=0)))
 
 
 @command("bitpos")
@@ -141,7 +141,7 @@ def parse_offset(c: Caller, text: bytes, width: int = 0) -> int:
     return offset
 
 
-def room_for(c: Caller, key: bytes, last_bit: int) -> tuple[bytearray, bool]:
+def grow_for_bit(c: Caller, key: bytes, last_bit: int) -> tuple[bytearray, bool]:
     """Return the key's string, extended to hold `last_bit`, and whether it had to grow."""
     value = c.db.string(key)
     string = writable_string(c, key, value)
@@ -177,12 +177,12 @@ def _clipped(value: String, first: int, last: int, *, fill: int) -> String:
     if first & 7 == 0 and last & 7 == 7:
         return piece
     piece = bytearray(piece)
-    for place, kept in ((0, 0xFF >> (first & 7)), (-1, 0xFF << (7 - (last & 7)) & 0xFF)):
-        piece[place] = (piece[place] & kept) | (fill & ~kept)
+    for index, mask in ((0, 0xFF >> (first & 7)), (-1, 0xFF << (7 - (last & 7)) & 0xFF)):
+        piece[index] = (piece[index] & mask) | (fill & ~mask)
     return piece
 
 
-def _ones(value: String) -> int:
+def _popcount(value: String) -> int:
     return int.from_bytes(value, "little").bit_count()
 
 

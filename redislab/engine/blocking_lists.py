@@ -15,7 +15,7 @@ from typing import TypeVar
 
 from redislab.engine import longdouble
 from redislab.engine.errors import CommandError
-from redislab.engine.lists import end_of, move, parse_pop_options, pop_range, pop_with_key
+from redislab.engine.lists import move, parse_end, parse_pop_options, pop_range, pop_with_key
 from redislab.engine.table import Block, Caller, Reply, command
 from redislab.engine.values import INT64_MAX, ListValue
 from redislab.wire.resp import NULL, NULL_ARRAY, bulks
@@ -70,11 +70,11 @@ def take_or_wait(
     `take(client, key, value)` removes what the client gets and returns the reply. It may run for
     the client later, when it has waited.
     """
-    looks_again = kind is not ListValue  # Redis pops from a sorted set via ZPOPMIN
+    counts_extra_access = kind is not ListValue  # Redis pops from a sorted set via ZPOPMIN
     for key in keys:
         found = c.db.typed(key, kind)
         if found is not None:
-            if looks_again:
+            if counts_extra_access:
                 c.db.count_use(key)
             return take(c, key, found)
     if c.deny_blocking:
@@ -84,7 +84,7 @@ def take_or_wait(
         value = client.db.peek(key)
         if type(value) is not kind:
             return None
-        if looks_again:
+        if counts_extra_access:
             client.db.count_use(key)
         changes = client.engine.dirty
         reply = take(client, key, value)
@@ -99,25 +99,25 @@ def take_or_wait(
 @command("blmove")
 def blmove(c: Caller, args: list[bytes]) -> Reply:
     """BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout."""
-    from_left, to_left = end_of(args[3]), end_of(args[4])
+    from_left, to_left = parse_end(args[3]), parse_end(args[4])
     timeout_s = parse_timeout(args[5])
-    sent_on = [b"LMOVE", args[1], args[2], args[3], args[4]]
-    return _wait_to_move(c, timeout_s, sent_on, from_left=from_left, to_left=to_left)
+    propagated = [b"LMOVE", args[1], args[2], args[3], args[4]]
+    return _wait_to_move(c, timeout_s, propagated, from_left=from_left, to_left=to_left)
 
 
 @command("brpoplpush")
 def brpoplpush(c: Caller, args: list[bytes]) -> Reply:
     """BRPOPLPUSH source destination timeout."""
     timeout_s = parse_timeout(args[3])
-    sent_on = [b"RPOPLPUSH", args[1], args[2]]
-    return _wait_to_move(c, timeout_s, sent_on, from_left=False, to_left=True)
+    propagated = [b"RPOPLPUSH", args[1], args[2]]
+    return _wait_to_move(c, timeout_s, propagated, from_left=False, to_left=True)
 
 
 def _wait_to_move(
-    c: Caller, timeout_s: float, sent_on: list[bytes], *, from_left: bool, to_left: bool
+    c: Caller, timeout_s: float, propagated: list[bytes], *, from_left: bool, to_left: bool
 ) -> Reply:
     """Move an element now, or when there is one; a timeout answers a null array, as in Redis."""
-    source, destination = sent_on[1:3]
+    source, destination = propagated[1:3]
 
     def move_from(client: Caller, values: ListValue, words: list[bytes]) -> bytes:
         reply = move(client, source, destination, values, from_left=from_left, to_left=to_left)
@@ -130,14 +130,14 @@ def _wait_to_move(
             return None
         changes = client.engine.dirty
         # Redis propagates its own lowercase directions here, and the client's spelling otherwise.
-        reply = move_from(client, values, [*sent_on[:3], *map(bytes.lower, sent_on[3:])])
+        reply = move_from(client, values, [*propagated[:3], *map(bytes.lower, propagated[3:])])
         client.engine.dirty = changes
         return reply
 
     values = c.db.typed(source, ListValue)
     if values is not None:
         c.db.count_use(source)  # Redis continues via LMOVE
-        return move_from(c, values, sent_on)
+        return move_from(c, values, propagated)
     if c.deny_blocking:
         return NULL[c.resp]
     return Block([source], timeout_s, serve, NULL_ARRAY[c.resp])

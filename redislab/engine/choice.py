@@ -39,7 +39,7 @@ def parse_count_and_flag(args: list[bytes], flag: bytes) -> tuple[int, bool]:
     return count, True
 
 
-def places(random: Random, size: int, count: int) -> list[int]:
+def random_indexes(random: Random, size: int, count: int) -> list[int]:
     """Return random indexes below `size` (nonzero), or all of them if `count` is that large."""
     if count < 0:
         return [int(random.random() * size) for _ in range(-count)]

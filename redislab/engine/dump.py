@@ -17,12 +17,12 @@ from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import INT64_MAX, INT64_MIN
 from redislab.wire.rdb.faults import RdbError, UnsupportedError
 from redislab.wire.rdb.opcodes import Type
-from redislab.wire.rdb.payload import is_sound, read_value, seal
-from redislab.wire.rdb.strings import writing
+from redislab.wire.rdb.payload import add_footer, has_valid_footer, read_value
+from redislab.wire.rdb.strings import make_string_writer
 from redislab.wire.resp import NULL, OK, bulk
 
 BUSY_KEY = "BUSYKEY Target key name already exists."
-UNSOUND = "ERR DUMP payload version or checksum are wrong"
+BAD_FOOTER = "ERR DUMP payload version or checksum are wrong"
 BAD_FORMAT = "ERR Bad data format"
 _FREQUENCY_MAX = 255
 _STRING = bytes((Type.STRING,))
@@ -34,9 +34,9 @@ _STRING = bytes((Type.STRING,))
 def dump_value(engine: Engine, value: Any) -> bytes:
     """The payload of a value, as DUMP answers it and MIGRATE sends it."""
     if type(value) is bytes:
-        return seal(_STRING + writing(engine.compress)(value))
-    kind, body = encode(value, writing(engine.compress), engine.limits)
-    return seal(bytes((kind,)) + b"".join(body))
+        return add_footer(_STRING + make_string_writer(engine.compress)(value))
+    kind, body = encode(value, make_string_writer(engine.compress), engine.limits)
+    return add_footer(bytes((kind,)) + b"".join(body))
 
 
 def load_value(c: Caller, key: bytes, payload: bytes) -> Any:
@@ -45,12 +45,12 @@ def load_value(c: Caller, key: bytes, payload: bytes) -> Any:
     Raises:
         CommandError: The payload is corrupt, comes from a newer version, or holds no value.
     """
-    if not is_sound(payload):
-        raise CommandError(UNSOUND)
+    if not has_valid_footer(payload):
+        raise CommandError(BAD_FOOTER)
     try:
         kind, value = read_value(payload)
     except UnsupportedError as error:
-        raise CommandError(f"ERR {UnsupportedError(error.what, key).reason}") from None
+        raise CommandError(f"ERR {UnsupportedError(error.detail, key).reason}") from None
     except RdbError:
         raise CommandError(BAD_FORMAT) from None
     if not value and kind != Type.STRING:
@@ -93,7 +93,7 @@ def restore(c: Caller, args: list[bytes]) -> Reply:
         if not options.absolute:
             c.rewrite(args[0], key, b"%d" % at_ms, *args[3:], b"ABSTTL")
     db.changed(key, b"restore")
-    c.engine.uses.restore(db, key, options.idle_s, options.frequency)
+    c.engine.access_tracker.restore(db, key, options.idle_s, options.frequency)
     return OK
 
 

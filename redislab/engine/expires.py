@@ -23,21 +23,21 @@ class Expires(dict[bytes, int]):
         # For each snapshot: the old expiry of each key changed since, or None if it had none.
         self._before: tuple[dict[bytes, int | None], ...] = ()
 
-    def keep(self) -> ExpiresThen:
+    def snapshot(self) -> ExpiresSnapshot:
         """Return a snapshot of the current expiry times; release it with `close`."""
         before: dict[bytes, int | None] = {}
         self._before = (*self._before, before)
-        self.__class__ = _Kept
-        return ExpiresThen(self, before)
+        self.__class__ = _TrackingExpires
+        return ExpiresSnapshot(self, before)
 
-    def let_go(self, before: dict[bytes, int | None]) -> None:
+    def release(self, before: dict[bytes, int | None]) -> None:
         """Stop saving old values for the snapshot that owns `before`."""
         self._before = tuple(each for each in self._before if each is not before)
         if not self._before:
             self.__class__ = Expires
 
 
-class ExpiresThen:
+class ExpiresSnapshot:
     """The expiry times of a database at one moment.
 
     Attributes:
@@ -57,34 +57,34 @@ class ExpiresThen:
 
     def close(self) -> None:
         """Release the snapshot. This is idempotent; `get` must not be called afterward."""
-        self._now.let_go(self._before)
+        self._now.release(self._before)
 
 
-class _Kept(Expires):
+class _TrackingExpires(Expires):
     """The class of an `Expires` while it has snapshots, which saves old values on change."""
 
     __slots__ = ()
 
-    def _keep(self, key: bytes) -> None:
+    def _save_old(self, key: bytes) -> None:
         at_ms = self.get(key)
         for before in self._before:
             before.setdefault(key, at_ms)
 
     def __setitem__(self, key: bytes, at_ms: int) -> None:
-        self._keep(key)
+        self._save_old(key)
         super().__setitem__(key, at_ms)
 
     def __delitem__(self, key: bytes) -> None:
-        self._keep(key)
+        self._save_old(key)
         super().__delitem__(key)
 
     def pop(self, key: bytes, *default: Any) -> Any:
-        self._keep(key)
+        self._save_old(key)
         return super().pop(key, *default)
 
     def update(self, times: dict[bytes, int]) -> None:  # type: ignore[override]
         for key in times:
-            self._keep(key)
+            self._save_old(key)
         super().update(times)
 
     def clear(self) -> None:

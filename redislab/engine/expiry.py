@@ -10,7 +10,7 @@ keys that are never accessed, without scanning all of them at once.
 from __future__ import annotations
 
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, shown_last
+from redislab.engine.errors import CommandError, trailing_error_text
 from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import INT64_MAX, INT64_MIN
@@ -19,7 +19,7 @@ from redislab.wire.resp import ONE, ZERO, integer
 KEYS_PER_LOOP = 20
 ACCEPTABLE_STALE_PERCENT = 10
 _DATABASES_PER_CALL = 16
-_OWN_ALIVE_MAX = 3
+_REPLICA_UNEXPIRED_MAX = 3
 
 _NO_KEY, _NO_EXPIRY = -2, -1
 _NX_EXCLUDES = "ERR NX and XX, GT or LT options at the same time are not compatible"
@@ -99,9 +99,9 @@ def active_expire(engine: Engine, budget_keys: int) -> int:
     """
     sampled = expired = 0
     databases, first = engine.databases, engine.next_expiring
-    looked = 0
+    visited = 0
     for database in (databases[first:] + databases[:first])[:_DATABASES_PER_CALL]:
-        looked += 1
+        visited += 1
         while database.expires and sampled < budget_keys:
             seen, due = _expire_some(database, min(KEYS_PER_LOOP, budget_keys - sampled))
             sampled += seen
@@ -113,24 +113,24 @@ def active_expire(engine: Engine, budget_keys: int) -> int:
         if sampled >= budget_keys:
             engine.expired_time_cap_reached += 1
             break
-    engine.next_expiring = (first + looked) % len(databases)
+    engine.next_expiring = (first + visited) % len(databases)
     current = expired / sampled if sampled else 0.0
     engine.expired_stale_fraction = current * 0.05 + engine.expired_stale_fraction * 0.95
     return expired
 
 
-def expire_own(engine: Engine, budget_keys: int) -> None:
+def expire_replica_keys(engine: Engine, budget_keys: int) -> None:
     """Remove expired keys whose TTL was set by a writable replica's clients (`expireSlaveKeys`).
 
     Args:
         engine: The replica's engine.
         budget_keys: The maximum number of keys to check. It stops early if few have expired.
     """
-    own, alive = engine.own_expiring, 0
-    while own and budget_keys and alive <= _OWN_ALIVE_MAX:
+    tracked, alive = engine.replica_expiring_keys, 0
+    while tracked and budget_keys and alive <= _REPLICA_UNEXPIRED_MAX:
         budget_keys -= 1
-        index, key = place = next(iter(own))
-        del own[place]
+        index, key = entry = next(iter(tracked))
+        del tracked[entry]
         database = engine.databases[index]
         at = database.expires.get(key)
         if at is None:
@@ -138,11 +138,11 @@ def expire_own(engine: Engine, budget_keys: int) -> None:
         if at < engine.now_ms():
             database.remove_expired(key)
         else:
-            own[place] = None  # move it to the end
+            tracked[entry] = None  # move it to the end
             alive += 1
 
 
-def _expire_some(database: Keyspace, most: int) -> tuple[int, int]:
+def _expire_some(database: Keyspace, limit: int) -> tuple[int, int]:
     """Check the next few keys with an expiry; return the numbers checked and expired.
 
     Each round takes a list of all such keys and works through it across calls, which plays the role
@@ -152,8 +152,8 @@ def _expire_some(database: Keyspace, most: int) -> tuple[int, int]:
     expires = database.expires
     seen = due = alive = 0
     left_ms = 0
-    most = min(most, len(expires))
-    while seen < most:
+    limit = min(limit, len(expires))
+    while seen < limit:
         if not database.to_sample:
             database.to_sample = list(expires)
             database.to_sample.reverse()
@@ -204,7 +204,7 @@ def _conditions(args: list[bytes]) -> set[bytes]:
     for word in args[3:]:
         name = word.lower()
         if name not in {b"nx", b"xx", b"gt", b"lt"}:
-            raise CommandError(f"ERR Unsupported option {shown_last(word)}")
+            raise CommandError(f"ERR Unsupported option {trailing_error_text(word)}")
         conditions.add(name)
     if b"nx" in conditions and len(conditions) > 1:
         raise CommandError(_NX_EXCLUDES)

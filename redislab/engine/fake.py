@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from redislab.engine.groups import Group
 from redislab.engine.sizes import allocated
-from redislab.engine.stream_ids import GREATEST, LEAST, StreamId
+from redislab.engine.stream_ids import MAX_ID, MIN_ID, StreamId
 from redislab.engine.values import UNWEIGHED, EncodingLimits, type_names
 
 if TYPE_CHECKING:
@@ -40,9 +40,9 @@ def _stream_module() -> ModuleType:
     if spec is None or not spec.submodule_search_locations:
         return import_module(name)  # raises the usual ImportError
     (folder, *_) = spec.submodule_search_locations
-    for package, place in (("fakeredis", folder), ("fakeredis.model", f"{folder}/model")):
+    for package, path in (("fakeredis", folder), ("fakeredis.model", f"{folder}/model")):
         sys.modules[package] = ModuleType(package)
-        sys.modules[package].__path__ = [place]
+        sys.modules[package].__path__ = [path]
     try:
         return import_module(name)
     finally:
@@ -73,7 +73,7 @@ class Stream(XStream):
 
     def __init__(self) -> None:
         super().__init__()
-        self.gone: dict[StreamId, dict[StreamId, list[bytes]]] = {}
+        self.tombstones: dict[StreamId, dict[StreamId, list[bytes]]] = {}
         self.weight = UNWEIGHED
 
 
@@ -92,8 +92,8 @@ def fields(stream: Stream, entry: StreamId) -> list[bytes] | None:
 
 def entries(
     stream: Stream,
-    first: StreamId = LEAST,
-    last: StreamId = GREATEST,
+    first: StreamId = MIN_ID,
+    last: StreamId = MAX_ID,
     count: int = 0,
     *,
     backwards: bool = False,
@@ -112,7 +112,7 @@ def entries(
 
 def append(stream: Stream, entry: StreamId, words: list[bytes], limits: EncodingLimits) -> None:
     """Add an entry whose id is greater than all before."""
-    last = max(nodes(stream) - 1, 0)
+    last = max(node_count(stream) - 1, 0)
     stream.weight -= _weight(stream._nodes[last:])
     stream.add(
         words,
@@ -128,38 +128,38 @@ def delete(stream: Stream, entry: StreamId) -> bool:
     if entry not in _contents(stream):
         return False
     node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_of) - 1]
-    _keep(stream, node, [entry])
-    count = nodes(stream)
+    _add_tombstones(stream, node, [entry])
+    count = node_count(stream)
     stream.weight -= allocated(node.lp_bytes)
     stream._delete_at(bisect_left(ids(stream), entry))
-    if nodes(stream) < count:
-        _forget(stream)
+    if node_count(stream) < count:
+        _prune_tombstones(stream)
     else:
         stream.weight += allocated(node.lp_bytes)
     return True
 
 
 def trim(
-    stream: Stream, length: int | None, least: StreamId | None, limit: int, *, exactly: bool
+    stream: Stream, length: int | None, min_id: StreamId | None, limit: int, *, exactly: bool
 ) -> int:
     """Trim the oldest entries down to a length or a minimum ID; return the number removed.
 
     Unless `exactly` is set, only whole nodes are removed, and at most `limit` entries if given.
     """
-    threshold = None if least is None else StreamEntryKey(*least)
-    count = nodes(stream)
+    threshold = None if min_id is None else StreamEntryKey(*min_id)
+    count = node_count(stream)
     if exactly:
-        _keep_trimmed(stream, length, least)
-    head = _trimmable(stream, length, least, limit)
+        _add_trim_tombstones(stream, length, min_id)
+    head = _trimmable(stream, length, min_id, limit)
     stream.weight -= _weight(head)
     removed = stream.trim(length, threshold, approx=not exactly, limit=limit)
-    stream.weight += _weight(head[count - nodes(stream) :])
-    if nodes(stream) < count:
-        _forget(stream)
+    stream.weight += _weight(head[count - node_count(stream) :])
+    if node_count(stream) < count:
+        _prune_tombstones(stream)
     return removed
 
 
-def nodes(stream: Stream) -> int:
+def node_count(stream: Stream) -> int:
     """Return the number of nodes."""
     return len(stream._nodes)
 
@@ -174,9 +174,9 @@ def last_node_bytes(stream: Stream) -> int:
     return allocated(stream._nodes[-1].lp_bytes)
 
 
-def first_of_nodes(stream: Stream) -> StreamId:
+def first_master_id(stream: Stream) -> StreamId:
     """Return the first node's master ID, deleted or not; the greatest ID if there are no nodes."""
-    return stream._nodes[0].master_id if stream._nodes else GREATEST
+    return stream._nodes[0].master_id if stream._nodes else MAX_ID
 
 
 class Node(NamedTuple):
@@ -195,11 +195,11 @@ class Node(NamedTuple):
     fields: list[bytes]
     last: StreamId
     live: int
-    gone: list[Entry]
+    tombstones: list[Entry]
     size: int
 
 
-def packing(stream: Stream) -> list[Node]:
+def packed_nodes(stream: Stream) -> list[Node]:
     """The nodes that hold the entries, in order."""
     return [
         Node(
@@ -207,7 +207,7 @@ def packing(stream: Stream) -> list[Node]:
             node.master_fields,
             node.last_id,
             node.live,
-            sorted(stream.gone.get(node.master_id, {}).items()),
+            sorted(stream.tombstones.get(node.master_id, {}).items()),
             node.lp_bytes,
         )
         for node in stream._nodes
@@ -217,7 +217,7 @@ def packing(stream: Stream) -> list[Node]:
 def assemble(packed: list[Node], contents: list[Entry]) -> Stream:
     """A stream of these nodes and entries, without groups; its counters have yet to be set."""
     stream = Stream()
-    stream.gone = {node.master: dict(node.gone) for node in packed if node.gone}
+    stream.tombstones = {node.master: dict(node.tombstones) for node in packed if node.tombstones}
     stream._ids = [StreamEntryKey(*entry) for entry, _ in contents]
     stream._values_dict = dict(zip(stream._ids, (words for _, words in contents), strict=True))
     stream._nodes = [
@@ -226,7 +226,7 @@ def assemble(packed: list[Node], contents: list[Entry]) -> Stream:
             node.fields,
             StreamEntryKey(*node.last),
             node.live,
-            len(node.gone),
+            len(node.tombstones),
             node.size,
         )
         for node in packed
@@ -276,7 +276,7 @@ def duplicate(stream: Stream) -> Stream:
     twin._ids = stream._ids.copy()
     twin._values_dict = stream._values_dict.copy()  # the values are never mutated
     twin._nodes = [copy(node) for node in stream._nodes]
-    twin.gone = {master: entries.copy() for master, entries in stream.gone.items()}
+    twin.tombstones = {master: entries.copy() for master, entries in stream.tombstones.items()}
     copied: dict[bytes, Any] = {name: group.copy() for name, group in groups(stream).items()}
     twin._groups = copied
     return twin
@@ -287,11 +287,11 @@ def _weight(some: list[_StreamNode]) -> int:
 
 
 def _trimmable(
-    stream: Stream, length: int | None, least: StreamId | None, limit: int
+    stream: Stream, length: int | None, min_id: StreamId | None, limit: int
 ) -> list[_StreamNode]:
     """The first nodes, as far as a trim can reach."""
     if length is None:
-        reach = bisect_left(stream._nodes, least or LEAST, key=_last_of)
+        reach = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_of)
     else:
         excess = len(stream) - length
         if excess <= 0:
@@ -301,35 +301,37 @@ def _trimmable(
     return stream._nodes[: min(reach, limit or reach) + 1]
 
 
-def _keep(stream: Stream, node: _StreamNode, taken: Sequence[StreamId]) -> None:
+def _add_tombstones(stream: Stream, node: _StreamNode, taken: Sequence[StreamId]) -> None:
     """Record entries that are about to be deleted from a node."""
     values = _contents(stream)
-    kept = stream.gone.setdefault(node.master_id, {})
-    kept.update((entry, values[entry]) for entry in taken)
+    saved = stream.tombstones.setdefault(node.master_id, {})
+    saved.update((entry, values[entry]) for entry in taken)
 
 
-def _keep_trimmed(stream: Stream, length: int | None, least: StreamId | None) -> None:
+def _add_trim_tombstones(stream: Stream, length: int | None, min_id: StreamId | None) -> None:
     """Record the entries that an exact trim will delete from the first remaining node."""
     all_ids = ids(stream)
     if length is None:
-        end = bisect_left(all_ids, least or LEAST)
-        at = bisect_left(stream._nodes, least or LEAST, key=_last_of)
+        end = bisect_left(all_ids, min_id or MIN_ID)
+        at = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_of)
     else:
         end = len(all_ids) - length
         if not 0 < end < len(all_ids):
             return
         at = bisect_right(stream._nodes, all_ids[end], key=_master_of) - 1
-    if at < nodes(stream):
+    if at < node_count(stream):
         node = stream._nodes[at]
         if taken := all_ids[bisect_left(all_ids, node.master_id) : end]:
-            _keep(stream, node, taken)
+            _add_tombstones(stream, node, taken)
 
 
-def _forget(stream: Stream) -> None:
+def _prune_tombstones(stream: Stream) -> None:
     """Drop the tombstones of nodes that have been removed."""
-    if stream.gone:
+    if stream.tombstones:
         masters = {node.master_id for node in stream._nodes}
-        stream.gone = {master: kept for master, kept in stream.gone.items() if master in masters}
+        stream.tombstones = {
+            master: saved for master, saved in stream.tombstones.items() if master in masters
+        }
 
 
 def _master_of(node: _StreamNode) -> StreamId:

@@ -117,8 +117,8 @@ def _list_nodes(count: int, weight: int) -> int:
 
 
 def _stream(stream: fake.Stream, weight: int) -> int:
-    size = _STREAM + weight + _STREAM_NODE_INDEX * fake.nodes(stream)
-    if fake.nodes(stream):
+    size = _STREAM + weight + _STREAM_NODE_INDEX * fake.node_count(stream)
+    if fake.node_count(stream):
         size += max(_STREAM_NODE_RESERVED - fake.last_node_bytes(stream), 0)
     for name, group in fake.groups(stream).items():
         size += _GROUP + len(name) + group.name_bytes

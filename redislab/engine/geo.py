@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from redislab.engine import geohash
 from redislab.engine.arguments import parse_float, parse_int
-from redislab.engine.errors import CommandError, shown, syntax_error
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error
 from redislab.engine.sorted_set_ranges import store
 from redislab.engine.sorted_sets import add
 from redislab.engine.table import Caller, Reply, command
@@ -62,7 +62,7 @@ class Options:
 
     with_distance: bool = False
     with_hash: bool = False
-    with_place: bool = False
+    with_coordinates: bool = False
     any: bool = False
     order: bytes = b""  # asc, desc or as found
     count: int = 0  # 0 for no limit
@@ -85,7 +85,7 @@ def geoadd(c: Caller, args: list[bytes]) -> Reply:
     pairs = []
     scored = []
     for i in range(at, len(args), 3):
-        bits = geohash.encode(*_parse_place(args[i], args[i + 1]))
+        bits = geohash.encode(*_parse_coordinates(args[i], args[i + 1]))
         pairs.append((float(bits), args[i + 2]))
         scored += [b"%d" % bits, args[i + 2]]
     if not pairs:
@@ -102,7 +102,7 @@ def geopos(c: Caller, args: list[bytes]) -> Reply:
     """GEOPOS key member [member ...]: longitude and latitude of each."""
     scores = _scores(c, args)
     null = NULL_ARRAY[c.resp]
-    return array([null if score is None else _place(score, c.resp) for score in scores])
+    return array([null if score is None else _coordinates_reply(score, c.resp) for score in scores])
 
 
 @command("geohash")
@@ -122,7 +122,7 @@ def geodist(c: Caller, args: list[bytes]) -> Reply:
     first, second = _scores(c, args[:4])
     if first is None or second is None:
         return NULL[c.resp]
-    meters = geohash.distance(*geohash.place(first), *geohash.place(second))
+    meters = geohash.distance(*geohash.coordinates(first), *geohash.coordinates(second))
     return bulk(_four_decimals(meters / unit_m))
 
 
@@ -150,39 +150,39 @@ def geosearchstore(c: Caller, args: list[bytes]) -> Reply:
 @command("georadius")
 def georadius(c: Caller, args: list[bytes]) -> Reply:
     """GEORADIUS key longitude latitude radius unit [options] [STORE key|STOREDIST key]."""
-    return _around_place(c, args, stores=True)
+    return _radius_by_coordinates(c, args, stores=True)
 
 
 @command("georadius_ro")
 def georadius_ro(c: Caller, args: list[bytes]) -> Reply:
     """GEORADIUS_RO key longitude latitude radius unit [options]."""
-    return _around_place(c, args, stores=False)
+    return _radius_by_coordinates(c, args, stores=False)
 
 
 @command("georadiusbymember")
 def georadiusbymember(c: Caller, args: list[bytes]) -> Reply:
     """GEORADIUSBYMEMBER key member radius unit [options] [STORE key|STOREDIST key]."""
-    return _around_member(c, args, stores=True)
+    return _radius_by_member(c, args, stores=True)
 
 
 @command("georadiusbymember_ro")
 def georadiusbymember_ro(c: Caller, args: list[bytes]) -> Reply:
     """GEORADIUSBYMEMBER_RO key member radius unit [options]."""
-    return _around_member(c, args, stores=False)
+    return _radius_by_member(c, args, stores=False)
 
 
-def _around_place(c: Caller, args: list[bytes], *, stores: bool) -> bytes:
+def _radius_by_coordinates(c: Caller, args: list[bytes], *, stores: bool) -> bytes:
     search = _Search(c, args, 1, 6, stores=stores, fixed=True)
-    area = Area(center=_parse_place(args[2], args[3]))
+    area = Area(center=_parse_coordinates(args[2], args[3]))
     _parse_radius(area, args[4], args[5])
     return search.run(area, Options())
 
 
-def _around_member(c: Caller, args: list[bytes], *, stores: bool) -> bytes:
+def _radius_by_member(c: Caller, args: list[bytes], *, stores: bool) -> bytes:
     search = _Search(c, args, 1, 5, stores=stores, fixed=True)
     area = Area()
     if search.members is not None:  # a missing key leaves the radius unread, as in Redis
-        area.center = _place_of(search.members, args[2])
+        area.center = _member_coordinates(search.members, args[2])
         _parse_radius(area, args[3], args[4])
     return search.run(area, Options())
 
@@ -219,15 +219,15 @@ class _Search:
         self.fixed = fixed
         self.members = c.db.typed_read(args[key_at], SortedSetValue)
         # Which of the mutually exclusive options were given.
-        self.from_member = self.from_place = self.by_radius = self.by_box = False
+        self.from_member = self.from_lonlat = self.by_radius = self.by_box = False
 
     def run(self, area: Area, options: Options) -> bytes:
         """Read the options, search, and reply or store."""
         while self.at < len(self.args):
             word = self.args[self.at].lower()
             left = len(self.args) - self.at - 1
-            if not self._answer_option(word, left, options) and (
-                self.fixed or not self._area_option(word, left, area)
+            if not self._parse_result_option(word, left, options) and (
+                self.fixed or not self._parse_area_option(word, left, area)
             ):
                 raise syntax_error()
             self.at += 1
@@ -238,21 +238,21 @@ class _Search:
             found = _find(self.members, area.shape(), options.count if options.any else 0)
         order = options.order or (b"asc" if options.count and not options.any else b"")
         if order:
-            found.sort(key=lambda one: one.distance_m, reverse=order == b"desc")
+            found.sort(key=lambda hit: hit.distance_m, reverse=order == b"desc")
         if options.count:
             del found[options.count :]
         if options.store_key is not None:
             return self._store(found, area, options)
         return _reply(found, area, options, self.c.resp) if found else EMPTY_ARRAY
 
-    def _answer_option(self, word: bytes, left: int, options: Options) -> bool:
+    def _parse_result_option(self, word: bytes, left: int, options: Options) -> bool:
         """Parse an option that controls the results; return whether `word` was one."""
         if word == b"withdist":
             options.with_distance = True
         elif word == b"withhash":
             options.with_hash = True
         elif word == b"withcoord":
-            options.with_place = True
+            options.with_coordinates = True
         elif word == b"any":
             options.any = True
         elif word in {b"asc", b"desc"}:
@@ -272,17 +272,17 @@ class _Search:
             return False
         return True
 
-    def _area_option(self, word: bytes, left: int, area: Area) -> bool:
+    def _parse_area_option(self, word: bytes, left: int, area: Area) -> bool:
         """Parse a GEOSEARCH option that defines the area; return whether `word` was one."""
         args, at = self.args, self.at
-        if word == b"frommember" and left >= 1 and not self.from_place:
+        if word == b"frommember" and left >= 1 and not self.from_lonlat:
             if self.members is not None:
-                area.center = _place_of(self.members, args[at + 1])
+                area.center = _member_coordinates(self.members, args[at + 1])
             self.from_member = True
             self.at += 1
         elif word == b"fromlonlat" and left >= 2 and not self.from_member:
-            area.center = _parse_place(args[at + 1], args[at + 2])
-            self.from_place = True
+            area.center = _parse_coordinates(args[at + 1], args[at + 2])
+            self.from_lonlat = True
             self.at += 2
         elif word == b"byradius" and left >= 2 and not self.by_box:
             _parse_radius(area, args[at + 1], args[at + 2])
@@ -298,14 +298,14 @@ class _Search:
 
     def _check(self, options: Options) -> None:
         """Reject conflicting or missing options."""
-        details = options.with_distance or options.with_hash or options.with_place
+        details = options.with_distance or options.with_hash or options.with_coordinates
         if options.store_key is not None and details:
-            who = "STORE option in GEORADIUS" if self.fixed else "GEOSEARCHSTORE"
+            subject = "STORE option in GEORADIUS" if self.fixed else "GEOSEARCHSTORE"
             raise CommandError(
-                f"ERR {who} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
+                f"ERR {subject} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
             )
-        name = shown(self.args[0])
-        if not (self.fixed or self.from_member or self.from_place):
+        name = format_error_argument(self.args[0])
+        if not (self.fixed or self.from_member or self.from_lonlat):
             raise CommandError(
                 f"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}"
             )
@@ -318,8 +318,8 @@ class _Search:
         """Store what was found as a sorted set, by geohash or by distance."""
         assert options.store_key is not None
         pairs = [
-            (one.distance_m / area.unit_m if options.store_distance else one.score, one.member)
-            for one in found
+            (hit.distance_m / area.unit_m if options.store_distance else hit.score, hit.member)
+            for hit in found
         ]
         event = b"georadiusstore" if self.fixed else b"geosearchstore"
         return store(self.c, options.store_key, pairs, event, len(pairs))
@@ -328,31 +328,31 @@ class _Search:
 def _find(members: SortedSetValue, shape: geohash.Shape, limit: int) -> list[Found]:
     """The members within a shape, rectangle by rectangle; at most `limit`, if that is not 0."""
     found: list[Found] = []
-    for least, end in geohash.score_ranges(shape):
-        start = members.order.bisect_left((float(least),))
+    for low, end in geohash.score_ranges(shape):
+        start = members.order.bisect_left((float(low),))
         stop = members.order.bisect_left((float(end),))
         for score, member in members.order.islice(start, stop):
             if limit and len(found) >= limit:
                 return found
-            away = shape.distance_to(*geohash.place(score))
-            if away is not None:
-                found.append(Found(away, score, member))
+            distance_m = shape.distance_to(*geohash.coordinates(score))
+            if distance_m is not None:
+                found.append(Found(distance_m, score, member))
     return found
 
 
 def _reply(found: list[Found], area: Area, options: Options, resp: int) -> bytes:
     """The members found, each with the details that were asked for."""
-    if not (options.with_distance or options.with_hash or options.with_place):
-        return bulks([one.member for one in found])
+    if not (options.with_distance or options.with_hash or options.with_coordinates):
+        return bulks([hit.member for hit in found])
     rows = []
-    for one in found:
-        row = [bulk(one.member)]
+    for hit in found:
+        row = [bulk(hit.member)]
         if options.with_distance:
-            row.append(bulk(_four_decimals(one.distance_m / area.unit_m)))
+            row.append(bulk(_four_decimals(hit.distance_m / area.unit_m)))
         if options.with_hash:
-            row.append(integer(int(one.score)))
-        if options.with_place:
-            row.append(_place(one.score, resp))
+            row.append(integer(int(hit.score)))
+        if options.with_coordinates:
+            row.append(_coordinates_reply(hit.score, resp))
         rows.append(array(row))
     return array(rows)
 
@@ -360,7 +360,7 @@ def _reply(found: list[Found], area: Area, options: Options, resp: int) -> bytes
 # -- arguments and answers -----------------------------------------------------------------------
 
 
-def _parse_place(longitude: bytes, latitude: bytes) -> tuple[float, float]:
+def _parse_coordinates(longitude: bytes, latitude: bytes) -> tuple[float, float]:
     """A longitude and a latitude within the bounds of the map."""
     east, north = parse_float(longitude), parse_float(latitude)
     if abs(east) > geohash.LONGITUDE_MAX or abs(north) > geohash.LATITUDE_MAX:
@@ -368,12 +368,12 @@ def _parse_place(longitude: bytes, latitude: bytes) -> tuple[float, float]:
     return east, north
 
 
-def _place_of(members: SortedSetValue, member: bytes) -> tuple[float, float]:
+def _member_coordinates(members: SortedSetValue, member: bytes) -> tuple[float, float]:
     """Return a member's longitude and latitude."""
     score = members.scores.get(member)
     if score is None:
         raise CommandError(_NOT_DECODED)
-    return geohash.place(score)
+    return geohash.coordinates(score)
 
 
 def _parse_radius(area: Area, radius: bytes, unit: bytes) -> None:
@@ -401,9 +401,9 @@ def _parse_unit(text: bytes) -> float:
     return meters
 
 
-def _place(score: float, resp: int) -> bytes:
+def _coordinates_reply(score: float, resp: int) -> bytes:
     """Longitude and latitude as a reply: doubles in RESP3, with up to 17 decimals in both."""
-    texts = [_seventeen_decimals(degrees) for degrees in geohash.place(score)]
+    texts = [_seventeen_decimals(degrees) for degrees in geohash.coordinates(score)]
     if resp == 3:
         return array([b",%b\r\n" % text for text in texts])
     return bulks(texts)

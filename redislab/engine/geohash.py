@@ -37,7 +37,7 @@ _GATHERING = (
     (16, 0x00000000FFFFFFFF),
 )
 # The rectangles that a search looks at, in this order: (steps east, steps north).
-_AROUND = ((0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1))
+_NEIGHBOR_OFFSETS = ((0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1))
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ def decode(geohash: int, step: int = STEP_MAX) -> Area:
     )
 
 
-def place(score: float) -> tuple[float, float]:
+def coordinates(score: float) -> tuple[float, float]:
     """Return the longitude and latitude of a sorted set score: the center of its rectangle."""
     area = decode(_as_uint64(score))
     longitude = (area.west + area.east) / 2
@@ -119,7 +119,7 @@ def place(score: float) -> tuple[float, float]:
 
 def text(score: float) -> bytes:
     """The standard geohash string of a score: eleven characters, the last of them always 0."""
-    bits = encode(*place(score), latitude_max=90.0)
+    bits = encode(*coordinates(score), latitude_max=90.0)
     shifts = range(47, -1, -5)
     return bytes([_ALPHABET[(bits >> shift) & 0x1F] for shift in shifts]) + b"0"
 
@@ -145,7 +145,7 @@ def score_ranges(shape: Shape) -> list[tuple[int, int]]:
     area = decode(center, step)
     ranges: list[tuple[int, int]] = []
     last: int | None = None
-    for to_east, to_north in _AROUND:
+    for to_east, to_north in _NEIGHBOR_OFFSETS:
         if step >= 2 and (
             (to_north < 0 and area.south < south)
             or (to_north > 0 and area.north > north)

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from sortedcontainers import SortedDict
 
 from redislab.engine.sizes import string_bytes
-from redislab.engine.stream_ids import LEAST, StreamId
+from redislab.engine.stream_ids import MIN_ID, StreamId
 
 
 @dataclass(slots=True, eq=False)
@@ -41,7 +41,7 @@ class Pending:
 
     consumer: Consumer | None
     delivered_ms: int
-    times: int = 1
+    delivery_count: int = 1
 
 
 @dataclass(slots=True, eq=False)
@@ -66,7 +66,7 @@ class Group:
         self.name_bytes += _name_bytes(name)
         return consumer
 
-    def give(self, entry: StreamId, pending: Pending, consumer: Consumer) -> None:
+    def assign(self, entry: StreamId, pending: Pending, consumer: Consumer) -> None:
         """Assign a pending entry to a consumer, removing it from its previous owner."""
         if pending.consumer is not consumer:
             if pending.consumer is not None:
@@ -100,8 +100,8 @@ class Group:
         for name, consumer in self.consumers.items():
             twin.add_consumer(name, consumer.seen_ms)
         for entry, pending in self.pending.items():
-            own = Pending(None, pending.delivered_ms, pending.times)
-            twin.give(entry, own, twin.consumers[pending.consumer.name])
+            own = Pending(None, pending.delivered_ms, pending.delivery_count)
+            twin.assign(entry, own, twin.consumers[pending.consumer.name])
         return twin
 
 
@@ -123,7 +123,7 @@ class Counters:
     def has_holes_after(self, entry: StreamId) -> bool:
         """Whether something was deleted at an id or after it (`streamRangeHasTombstones`)."""
         deleted = self.max_deleted_id
-        return bool(self.length) and LEAST != deleted >= self.first_id and entry <= deleted
+        return bool(self.length) and MIN_ID != deleted >= self.first_id and entry <= deleted
 
     def read_up_to(self, entry: StreamId) -> int | None:
         """Return the number of entries ever added up to an ID, or None if it cannot be known.
@@ -137,7 +137,7 @@ class Counters:
         if entry > self.last_id:
             return None
         deleted = self.max_deleted_id
-        if deleted == LEAST or deleted < self.first_id:
+        if deleted == MIN_ID or deleted < self.first_id:
             if entry < self.first_id:
                 return self.added - self.length
             if entry == self.first_id:

@@ -119,7 +119,7 @@ def hincrbyfloat(c: Caller, args: list[bytes]) -> Reply:
     total = longdouble.add(value, increment)
     if total is None or isinstance(total, float):
         raise CommandError("ERR increment would produce NaN or Infinity")
-    text = longdouble.human(total)
+    text = longdouble.format_human(total)
     _put(c, args[1], fields, args[2], text, b"hincrbyfloat")
     c.rewrite(b"HSET", args[1], args[2], text)
     return bulk(text)

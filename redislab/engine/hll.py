@@ -75,7 +75,7 @@ def cache_count(string: bytearray, count: int) -> None:
     string[8:16] = count.to_bytes(8, "little")
 
 
-def forget_count(string: bytearray) -> None:
+def invalidate_count(string: bytearray) -> None:
     """Mark the cached cardinality as out of date."""
     string[15] |= _OUT_OF_DATE
 
@@ -109,7 +109,7 @@ def estimate(values: bytes) -> int:
     return int(exact) + (exact - int(exact) >= 0.5)
 
 
-def place(element: bytes) -> tuple[int, int]:
+def register_for(element: bytes) -> tuple[int, int]:
     """Return the index of an element's register, and the element's value for it."""
     value = hash64(element)
     rest = (value >> _INDEX_BITS) | (1 << _RANK_BITS)
@@ -157,12 +157,12 @@ def raise_register(string: bytearray, index: int, value: int, sparse_max_bytes: 
         return _raise_dense(string, index, value)
     string[run.at : run.at + run.size] = pieces
     _merge(string, before_at)
-    forget_count(string)
+    invalidate_count(string)
     return True
 
 
 def raise_registers(
-    string: bytearray, wanted: Iterable[tuple[int, int]], sparse_max_bytes: int
+    string: bytearray, updates: Iterable[tuple[int, int]], sparse_max_bytes: int
 ) -> int:
     """Apply `raise_register` to many (index, value) pairs; return how many registers changed.
 
@@ -172,27 +172,27 @@ def raise_registers(
     Raises:
         CorruptedError: No run covers one of these registers.
     """
-    rest = iter(wanted)
+    rest = iter(updates)
     raised = 0
     if string[4] == SPARSE:
         try:
-            taken = _Runs(string)
+            decoded = _Runs(string)
         except CorruptedError:
             return sum([raise_register(string, *each, sparse_max_bytes) for each in rest])
         for index, value in rest:
-            changed = taken.raise_register(index, value, sparse_max_bytes)
+            changed = decoded.raise_register(index, value, sparse_max_bytes)
             if changed is None:
-                string[HEADER:] = b"".join(taken.codes)
+                string[HEADER:] = b"".join(decoded.codes)
                 make_dense(string)
                 raised += _raise_dense(string, index, value)
                 break
             raised += changed
         else:
-            string[HEADER:] = b"".join(taken.codes)
+            string[HEADER:] = b"".join(decoded.codes)
     for index, value in rest:
         raised += _raise_dense(string, index, value)
     if raised:
-        forget_count(string)
+        invalidate_count(string)
     return raised
 
 
@@ -201,7 +201,7 @@ def set_registers(string: bytearray, values: bytes) -> None:
     string[HEADER:] = _pack(values)
 
 
-def greatest(left: bytes, right: bytes) -> bytes:
+def max_registers(left: bytes, right: bytes) -> bytes:
     """Return the elementwise maximum of two register arrays."""
     # All bytes are below 128, so that a difference with the top bit set in front borrows from no
     # neighbor, and keeps that bit where the left byte is not the smaller one.
@@ -284,26 +284,26 @@ class _Runs:
         """Like the module's `raise_register`; return None if it must become dense first."""
         if value > _RUN_VALUE_MAX:
             return None
-        place = bisect_right(self.firsts, index) - 1
-        first, code = self.firsts[place], self.codes[place]
-        after = self.firsts[place + 1] if place + 1 < len(self.firsts) else REGISTERS
-        held = (code[0] >> 2 & 0x1F) + 1 if code[0] & 0x80 else 0
-        if held >= value:
+        run_index = bisect_right(self.firsts, index) - 1
+        first, code = self.firsts[run_index], self.codes[run_index]
+        after = self.firsts[run_index + 1] if run_index + 1 < len(self.firsts) else REGISTERS
+        current = (code[0] >> 2 & 0x1F) + 1 if code[0] & 0x80 else 0
+        if current >= value:
             return False
-        fill = _zeros if not held else partial(_ones, held)
+        fill = _zeros if not current else partial(_value_run, current)
         pieces = [
             (first, fill(index - first)),
-            (index, _ones(value, 1)),
+            (index, _value_run(value, 1)),
             (index + 1, fill(after - 1 - index)),
         ]
         pieces = [piece for piece in pieces if piece[1]]
         growth = sum(len(piece[1]) for piece in pieces) - len(code)
         if growth > 0 and self.size + growth > sparse_max_bytes:
             return None
-        self.firsts[place : place + 1] = [piece[0] for piece in pieces]
-        self.codes[place : place + 1] = [piece[1] for piece in pieces]
+        self.firsts[run_index : run_index + 1] = [piece[0] for piece in pieces]
+        self.codes[run_index : run_index + 1] = [piece[1] for piece in pieces]
         self.size += growth
-        self._merge(max(place - 1, 0))
+        self._merge(max(run_index - 1, 0))
         return True
 
     def _merge(self, at: int) -> None:
@@ -354,7 +354,7 @@ def _zeros(length: int) -> bytes:
     return bytes((length - 1,)) if length else b""
 
 
-def _ones(value: int, length: int) -> bytes:
+def _value_run(value: int, length: int) -> bytes:
     """A run of registers that hold a value."""
     return bytes((0x80 | (value - 1) << 2 | (length - 1),)) if length else b""
 
@@ -362,9 +362,9 @@ def _ones(value: int, length: int) -> bytes:
 def _split(run: Run, index: int, value: int) -> bytes:
     """Return the runs that replace `run` when one of its registers gets a new value."""
     left, right = index - run.first, run.first + run.length - 1 - index
-    middle = _ones(value, 1)
+    middle = _value_run(value, 1)
     if run.value:
-        return _ones(run.value, left) + middle + _ones(run.value, right)
+        return _value_run(run.value, left) + middle + _value_run(run.value, right)
     return _zeros(left) + middle + _zeros(right)
 
 
@@ -413,8 +413,8 @@ def _unpack(packed: bytes) -> bytes:
     first, second, third = packed[0::3], packed[1::3], packed[2::3]
     values = bytearray(REGISTERS)
     values[0::4] = first.translate(_LOW6)
-    values[1::4] = _either(first.translate(_TOP2), second.translate(_LOW4))
-    values[2::4] = _either(second.translate(_TOP4), third.translate(_LOW2))
+    values[1::4] = _bitwise_or(first.translate(_TOP2), second.translate(_LOW4))
+    values[2::4] = _bitwise_or(second.translate(_TOP4), third.translate(_LOW2))
     values[3::4] = third.translate(_TOP6)
     return bytes(values)
 
@@ -422,13 +422,13 @@ def _unpack(packed: bytes) -> bytes:
 def _pack(values: bytes) -> bytes:
     first, second, third, fourth = (values[at::4] for at in range(4))
     packed = bytearray(REGISTERS * 6 // 8)
-    packed[0::3] = _either(first, second.translate(_UP6))
-    packed[1::3] = _either(second.translate(_TOP6), third.translate(_UP4))
-    packed[2::3] = _either(third.translate(_TOP4), fourth.translate(_UP2))
+    packed[0::3] = _bitwise_or(first, second.translate(_UP6))
+    packed[1::3] = _bitwise_or(second.translate(_TOP6), third.translate(_UP4))
+    packed[2::3] = _bitwise_or(third.translate(_TOP4), fourth.translate(_UP2))
     return bytes(packed)
 
 
-def _either(left: bytes, right: bytes) -> bytes:
+def _bitwise_or(left: bytes, right: bytes) -> bytes:
     """The bitwise or of two strings of one length."""
     both = int.from_bytes(left, "little") | int.from_bytes(right, "little")
     return both.to_bytes(len(left), "little")

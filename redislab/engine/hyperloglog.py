@@ -7,13 +7,13 @@ Follows the commands of `src/hyperloglog.c` in Redis 7.0.
 from __future__ import annotations
 
 from redislab.engine import hll
-from redislab.engine.errors import CommandError, shown, wrong_type
+from redislab.engine.errors import CommandError, format_error_argument, wrong_type
 from redislab.engine.strings import String, writable_string
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import OK, ONE, ZERO, array, bulk, integer, simple
 
 _CORRUPTED = "INVALIDOBJ Corrupted HLL object detected"
-_NOT_ONE = "WRONGTYPE Key is not a valid HyperLogLog string value."
+_NOT_HLL = "WRONGTYPE Key is not a valid HyperLogLog string value."
 _NO_KEY = "ERR The specified key does not exist"
 _FEW_ELEMENTS = 8  # for fewer, decoding all runs does not pay off
 _NOT_SPARSE = "ERR HLL encoding is not sparse"
@@ -24,7 +24,7 @@ _SELF_TEST_ELEMENTS = 1000
 def pfadd(c: Caller, args: list[bytes]) -> Reply:
     """PFADD key [element ...]: 1 if the estimate may have changed or the key is new."""
     db, key = c.db, args[1]
-    value = _existing(db.lookup(key))
+    value = _check_hll(db.lookup(key))
     changes = 0
     if value is None:
         string = db.values[key] = hll.empty()
@@ -34,15 +34,15 @@ def pfadd(c: Caller, args: list[bytes]) -> Reply:
     sparse_max = c.engine.limits.hll_sparse_max_bytes
     try:
         if len(args) > _FEW_ELEMENTS:
-            changes += hll.raise_registers(string, map(hll.place, args[2:]), sparse_max)
+            changes += hll.raise_registers(string, map(hll.register_for, args[2:]), sparse_max)
         else:
             for element in args[2:]:
-                changes += hll.raise_register(string, *hll.place(element), sparse_max)
+                changes += hll.raise_register(string, *hll.register_for(element), sparse_max)
     except hll.CorruptedError:
         raise CommandError(_CORRUPTED) from None
     if not changes:
         return ZERO
-    hll.forget_count(string)
+    hll.invalidate_count(string)
     db.changed(key, b"pfadd", changes)
     return ONE
 
@@ -52,7 +52,7 @@ def pfcount(c: Caller, args: list[bytes]) -> Reply:
     """PFCOUNT key [key ...]: the estimated cardinality; for several keys, of their union."""
     if len(args) > 2:
         return integer(hll.estimate(_union(c, args[1:])[0]))
-    value = _existing(c.db.lookup_read(args[1]))
+    value = _check_hll(c.db.lookup_read(args[1]))
     if value is None:
         return ZERO
     count = hll.cached_count(value)
@@ -80,11 +80,11 @@ def pfmerge(c: Caller, args: list[bytes]) -> Reply:
             hll.make_dense(string)
             hll.set_registers(string, values)
         else:
-            wanted = (pair for pair in enumerate(values) if pair[1])
-            hll.raise_registers(string, wanted, sparse_max)
+            updates = (pair for pair in enumerate(values) if pair[1])
+            hll.raise_registers(string, updates, sparse_max)
     except hll.CorruptedError:
         raise CommandError(_CORRUPTED) from None
-    hll.forget_count(string)
+    hll.invalidate_count(string)
     db.changed(key, b"pfadd")
     return OK
 
@@ -93,7 +93,7 @@ def pfmerge(c: Caller, args: list[bytes]) -> Reply:
 def pfdebug(c: Caller, args: list[bytes]) -> Reply:
     """PFDEBUG GETREG|DECODE|ENCODING|TODENSE key."""
     name, key = args[1].lower(), args[2]
-    value = _existing(c.db.lookup(key))
+    value = _check_hll(c.db.lookup(key))
     if value is None:
         raise CommandError(_NO_KEY)
     string = writable_string(c, key, value)
@@ -112,7 +112,7 @@ def pfdebug(c: Caller, args: list[bytes]) -> Reply:
         if name == b"todense":
             return ONE if is_sparse else ZERO
         return array([integer(register) for register in values])
-    raise CommandError(f"ERR Unknown PFDEBUG subcommand '{shown(args[1])}'")
+    raise CommandError(f"ERR Unknown PFDEBUG subcommand '{format_error_argument(args[1])}'")
 
 
 @command("pfselftest")
@@ -124,7 +124,9 @@ def pfselftest(c: Caller, args: list[bytes]) -> Reply:
     for number in range(1, _SELF_TEST_ELEMENTS + 1):
         element = (number ^ salt).to_bytes(8, "little")
         for string in (sparse, dense):
-            hll.raise_register(string, *hll.place(element), c.engine.limits.hll_sparse_max_bytes)
+            hll.raise_register(
+                string, *hll.register_for(element), c.engine.limits.hll_sparse_max_bytes
+            )
     count = hll.estimate(hll.registers(dense))
     if hll.registers(sparse) != hll.registers(dense):
         raise CommandError("TESTFAILED dense/sparse disagree")
@@ -137,7 +139,7 @@ def pfselftest(c: Caller, args: list[bytes]) -> Reply:
 # -- helpers ------------------------------------------------------------------------------------
 
 
-def _existing(value: object) -> String | None:
+def _check_hll(value: object) -> String | None:
     """The value, if it is a HyperLogLog or missing.
 
     Raises:
@@ -148,7 +150,7 @@ def _existing(value: object) -> String | None:
     if not isinstance(value, bytes | bytearray):
         raise wrong_type()
     if not hll.is_valid(value):
-        raise CommandError(_NOT_ONE)
+        raise CommandError(_NOT_HLL)
     return value
 
 
@@ -164,10 +166,10 @@ def _union(c: Caller, keys: list[bytes]) -> tuple[bytes, bool]:
     union = bytes(hll.REGISTERS)
     is_dense = False
     for key in keys:
-        value = _existing(c.db.lookup_read(key))
+        value = _check_hll(c.db.lookup_read(key))
         if value is not None:
             is_dense |= value[4] == hll.DENSE
-            union = hll.greatest(union, _registers(value))
+            union = hll.max_registers(union, _registers(value))
     return union, is_dense
 
 

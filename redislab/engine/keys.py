@@ -13,7 +13,7 @@ from redislab.engine.arguments import parse_int
 from redislab.engine.errors import NO_SUCH_KEY, CommandError, syntax_error
 from redislab.engine.glob import compiled
 from redislab.engine.keyspace import Engine, Keyspace
-from redislab.engine.memory import pieces
+from redislab.engine.memory import free_effort
 from redislab.engine.scan_index import draw
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import (
@@ -38,7 +38,7 @@ _NO_IDLE_TIME = f"ERR An LFU maxmemory policy is selected, idle time not tracked
 _NO_FREQUENCY = (
     f"ERR An LFU maxmemory policy is not selected, access frequency not tracked. {_POLICY_CHANGE}"
 )
-_PIECES = 64  # Redis frees a value with more allocations in another thread
+_LAZYFREE_THRESHOLD = 64  # Redis frees a value with more allocations in another thread
 _SHARED_INTEGERS = 10_000  # Redis keeps one object for each integer below this
 _SHARED_REFERENCES = 2**31 - 1  # the reference count such an object shows
 
@@ -78,10 +78,12 @@ def unlink(c: Caller, args: list[bytes]) -> Reply:
     """UNLINK key [key ...]: like DEL, but Redis frees large values in another thread."""
     values = c.db.values
     large = [
-        key for key in dict.fromkeys(args[1:]) if key in values and pieces(values[key]) > _PIECES
+        key
+        for key in dict.fromkeys(args[1:])
+        if key in values and free_effort(values[key]) > _LAZYFREE_THRESHOLD
     ]
     reply = del_(c, args)
-    c.engine.freed_aside += len([key for key in large if key not in values])
+    c.engine.lazyfreed_objects += len([key for key in large if key not in values])
     return reply
 
 
@@ -127,7 +129,7 @@ def move(c: Caller, args: list[bytes]) -> Reply:
     if value is None or target.lookup(key) is not None:
         return ZERO
     _store(target, key, value, source.expires.get(key))
-    c.engine.uses.move(source, key, target, key)
+    c.engine.access_tracker.move(source, key, target, key)
     source.remove(key)
     source.changed(key, b"move_from", 0)
     target.changed(key, b"move_to")
@@ -162,8 +164,8 @@ def keys(c: Caller, args: list[bytes]) -> Reply:
     """KEYS pattern."""
     if args[1] == b"*":
         return bulks(list(c.db.keys()))
-    fits = compiled(args[1]).fullmatch
-    return bulks(list(filter(fits, c.db.keys())))
+    matches = compiled(args[1]).fullmatch
+    return bulks(list(filter(matches, c.db.keys())))
 
 
 @command("randomkey")
@@ -190,7 +192,7 @@ def flushdb(c: Caller, args: list[bytes]) -> Reply:
     """FLUSHDB [ASYNC|SYNC]."""
     _check_flush(args)
     _count_flushed(c, args, c.db.clear())
-    _tell_flushed(c)
+    _notify_flushed(c)
     _propagate_always(c, args)
     return OK
 
@@ -200,7 +202,7 @@ def flushall(c: Caller, args: list[bytes]) -> Reply:
     """FLUSHALL [ASYNC|SYNC]."""
     _check_flush(args)
     _count_flushed(c, args, sum(database.clear() for database in c.engine.databases))
-    _tell_flushed(c)
+    _notify_flushed(c)
     if c.engine.on_emptied is not None:
         c.engine.on_emptied()
     _propagate_always(c, args)
@@ -210,10 +212,10 @@ def flushall(c: Caller, args: list[bytes]) -> Reply:
 def _count_flushed(c: Caller, args: list[bytes], keys: int) -> None:
     c.engine.dirty += keys
     if args[-1].lower() == b"async":
-        c.engine.freed_aside += keys
+        c.engine.lazyfreed_objects += keys
 
 
-def _tell_flushed(c: Caller) -> None:
+def _notify_flushed(c: Caller) -> None:
     if c.engine.on_flushed is not None:
         c.engine.on_flushed()
 
@@ -264,7 +266,7 @@ def object_idletime(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     if "lfu" in c.engine.maxmemory_policy:
         raise CommandError(_NO_IDLE_TIME)
-    return integer(c.engine.uses.idle_ms(c.db, args[2]) // 1000)
+    return integer(c.engine.access_tracker.idle_ms(c.db, args[2]) // 1000)
 
 
 @command("object|freq")
@@ -274,7 +276,7 @@ def object_freq(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     if "lfu" not in c.engine.maxmemory_policy:
         raise CommandError(_NO_FREQUENCY)
-    return integer(c.engine.uses.frequency(c.db, args[2]))
+    return integer(c.engine.access_tracker.frequency(c.db, args[2]))
 
 
 @command("object|help")
@@ -321,7 +323,7 @@ def _rename(c: Caller, args: list[bytes], *, only_if_free: bool) -> bool:
             return False
         db.remove(new_key)
     _store(db, new_key, value, at_ms)
-    c.engine.uses.move(db, key, db, new_key)
+    c.engine.access_tracker.move(db, key, db, new_key)
     db.remove(key)
     db.changed(key, b"rename_from", 0)
     db.changed(new_key, b"rename_to")

@@ -19,7 +19,7 @@ from typing import Any, Protocol, TypeVar
 from redislab.engine.errors import wrong_type
 from redislab.engine.expires import Expires
 from redislab.engine.ledger import Ledger
-from redislab.engine.uses import Uses
+from redislab.engine.uses import AccessTracker
 from redislab.engine.values import (
     EncodingLimits,
     HashValue,
@@ -32,7 +32,7 @@ from redislab.wire.rdb.strings import Compress
 
 V = TypeVar("V")
 
-_WAITED_FOR = frozenset({b"list", b"zset", b"stream"})  # the types that clients can block on
+_BLOCKING_TYPES = frozenset({b"list", b"zset", b"stream"})  # the types that clients can block on
 # The event for a change caused by replacing a whole database (FLUSHALL, SWAPDB).
 REPLACED = b"\0replaced"
 
@@ -66,7 +66,7 @@ class Engine:
         self.hits = 0
         self.misses = 0
         self.expired_keys = 0
-        self.freed_aside = 0  # values that Redis would have freed in another thread
+        self.lazyfreed_objects = 0  # values that Redis would have freed in another thread
         # State of the active expire cycle: the next database, and its statistics for INFO.
         self.next_expiring = 0
         self.expired_stale_fraction = 0.0
@@ -83,7 +83,7 @@ class Engine:
         # On a writable replica, client writes must not see expired keys.
         self.is_writable_replica = False
         # The (database, key) pairs given a TTL by a replica's own clients, which no master deletes.
-        self.own_expiring: dict[tuple[int, bytes], None] = {}
+        self.replica_expiring_keys: dict[tuple[int, bytes], None] = {}
         # Called with (database, event, key) on a change. The server registers them only while
         # needed.
         self.observers: list[Callable[[Keyspace, bytes, bytes], None]] = []
@@ -104,7 +104,7 @@ class Engine:
         # Keys that blocked clients wait for and that have just received data, in order.
         self.ready: dict[tuple[int, bytes], None] = {}
         self.databases = [Keyspace(self, index) for index in range(databases)]
-        self.uses = Uses(self)
+        self.access_tracker = AccessTracker(self)
 
     @property
     def maxmemory_policy(self) -> str:
@@ -114,7 +114,7 @@ class Engine:
     @maxmemory_policy.setter
     def maxmemory_policy(self, policy: str) -> None:
         self._maxmemory_policy = policy
-        self.uses.switch(counting=policy.endswith("lfu"))
+        self.access_tracker.switch(is_lfu=policy.endswith("lfu"))
 
     @property
     def must_obey(self) -> bool:
@@ -127,7 +127,7 @@ class Engine:
         self.saved_changes += changes
 
 
-class ToldValues(dict[bytes, Any]):
+class ObservedDict(dict[bytes, Any]):
     """A database's values dictionary that calls `on_new` for every key added.
 
     It slows down every write, so a database uses it only while there is a listener.
@@ -147,7 +147,7 @@ class ToldValues(dict[bytes, Any]):
             self.on_new(self.database, key)
 
 
-class Preserving(Protocol):
+class CopyOnWrite(Protocol):
     """A snapshot that saves values before they change (`snapshot.py`)."""
 
     def preserve(self, key: bytes, value: Any) -> None:
@@ -160,11 +160,11 @@ class Keyspace:
     __slots__ = (
         "accessed",
         "average_ttl_ms",
-        "awaited",
-        "counting",
+        "blocking_keys",
         "engine",
         "expires",
         "index",
+        "is_lfu",
         "ledger",
         "snapshots",
         "to_sample",
@@ -183,14 +183,14 @@ class Keyspace:
         # Each key's LRU or LFU data (`access.py`), and a copy of `AccessTracker.is_lfu` for the
         # fast paths.
         self.accessed: dict[bytes, int] = {}
-        self.counting = False
+        self.is_lfu = False
         # Keys that may have changed since the ledger measured them, with the time of that use.
         self.unsettled: dict[bytes, int] = {}
         self.ledger = Ledger()
         # How many clients are blocked on each key.
-        self.awaited: dict[bytes, int] = {}
+        self.blocking_keys: dict[bytes, int] = {}
         # The snapshots that are being written of these values, or None.
-        self.snapshots: tuple[Preserving, ...] | None = None
+        self.snapshots: tuple[CopyOnWrite, ...] | None = None
 
     def __len__(self) -> int:
         return len(self.values)
@@ -207,21 +207,21 @@ class Keyspace:
         value = self.values.get(key)
         if value is None:
             return None
-        if self.counting:
-            self.engine.uses.count(self, key)
+        if self.is_lfu:
+            self.engine.access_tracker.count(self, key)
         if type(value) is not bytes:  # the caller may change it in place
             self.unsettled[key] = self.engine.lru_clock
             if self.snapshots is not None:
                 for snapshot in self.snapshots:
                     snapshot.preserve(key, value)
-        elif not self.counting:
+        elif not self.is_lfu:
             self.accessed[key] = self.engine.lru_clock
         return value
 
     def count_use(self, key: bytes) -> None:
         """Count one more use of a key that was just looked up, where Redis looks it up again."""
-        if self.counting:
-            self.engine.uses.count(self, key)
+        if self.is_lfu:
+            self.engine.access_tracker.count(self, key)
 
     def peek(self, key: bytes) -> Any:
         """The value of a key, or None, without counting as a use of it (LOOKUP_NOTOUCH)."""
@@ -270,7 +270,7 @@ class Keyspace:
             CommandError: WRONGTYPE, when the key holds another type.
         """
         value = self.values.get(key)
-        if type(value) is kind and not (self.counting or self.snapshots or key in self.expires):
+        if type(value) is kind and not (self.is_lfu or self.snapshots or key in self.expires):
             self.unsettled[key] = self.engine.lru_clock  # all that `lookup` would do
             return value
         value = self.lookup(key)
@@ -318,7 +318,7 @@ class Keyspace:
         in Redis, they are not served if the value replaces one of a type that they cannot use.
         """
         is_new = self.lookup(key) is None
-        self.signal_gone(key)
+        self.signal_deleted(key)
         self.values[key] = value
         if is_new:
             self.signal_ready(key)
@@ -358,7 +358,7 @@ class Keyspace:
     def remove(self, key: bytes) -> bool:
         """Delete a key and return whether it existed. Report with `changed(key, b"del")`."""
         self.expires.pop(key, None)
-        self.signal_gone(key)
+        self.signal_deleted(key)
         if self.values.pop(key, None) is None:
             return False
         self.accessed.pop(key, None)
@@ -378,9 +378,9 @@ class Keyspace:
         engine.dirty += count
         self.unsettled[key] = engine.lru_clock
         if engine.observers:
-            self.tell(key, event)
+            self.notify(key, event)
 
-    def tell(self, key: bytes, event: bytes) -> None:
+    def notify(self, key: bytes, event: bytes) -> None:
         """Notify the observers of a change that is already counted."""
         for observer in self.engine.observers:
             observer(self, event, key)
@@ -401,12 +401,15 @@ class Keyspace:
 
     def signal_ready(self, key: bytes) -> None:
         """A key received elements: remember it if blocked clients wait for it."""
-        if key in self.awaited and type_names.get(type(self.values.get(key))) in _WAITED_FOR:
+        if (
+            key in self.blocking_keys
+            and type_names.get(type(self.values.get(key))) in _BLOCKING_TYPES
+        ):
             self.engine.ready[self.index, key] = None
 
-    def signal_gone(self, key: bytes) -> None:
+    def signal_deleted(self, key: bytes) -> None:
         """Wake the consumer group readers blocked on a stream about to be removed or replaced."""
-        if key in self.awaited and type_names.get(type(self.values.get(key))) == b"stream":
+        if key in self.blocking_keys and type_names.get(type(self.values.get(key))) == b"stream":
             self.engine.ready[self.index, key] = None
 
     def clear(self) -> int:
@@ -416,9 +419,9 @@ class Keyspace:
             self.engine.before_clear()
         if self.engine.observers:
             for key in list(self.values):
-                self.tell(key, REPLACED)
-        for key in self.awaited:
-            self.signal_gone(key)
+                self.notify(key, REPLACED)
+        for key in self.blocking_keys:
+            self.signal_deleted(key)
         self.values.clear()
         self.engine.scan_indexes.clear()
         self.expires.clear()
@@ -434,10 +437,10 @@ class Keyspace:
         if self.engine.observers:
             for database in (self, other):
                 for key in {**self.values, **other.values}:
-                    database.tell(key, REPLACED)
+                    database.notify(key, REPLACED)
         self.values, other.values = other.values, self.values
         for database in (self, other):
-            if isinstance(database.values, ToldValues):
+            if isinstance(database.values, ObservedDict):
                 database.values.database = database
         self.expires, other.expires = other.expires, self.expires
         self.snapshots, other.snapshots = other.snapshots, self.snapshots
@@ -447,12 +450,12 @@ class Keyspace:
         self.to_sample, other.to_sample = other.to_sample, self.to_sample
         self.average_ttl_ms, other.average_ttl_ms = other.average_ttl_ms, self.average_ttl_ms
         for database in (self, other):
-            for key in database.awaited:
+            for key in database.blocking_keys:
                 database.signal_ready(key)
 
-    def tell_new(self, on_new: Callable[[Keyspace, bytes], None] | None) -> None:
+    def observe_new_keys(self, on_new: Callable[[Keyspace, bytes], None] | None) -> None:
         """Call `on_new` for every key added from now on; None removes the callback."""
-        self.values = dict(self.values) if on_new is None else ToldValues(self, on_new)
+        self.values = dict(self.values) if on_new is None else ObservedDict(self, on_new)
 
     # -- expiry --------------------------------------------------------------------------------
 
@@ -460,7 +463,7 @@ class Keyspace:
         """Let an existing key expire at a time in milliseconds since the epoch."""
         self.expires[key] = at_ms
         if self.engine.is_writable_replica and not self.engine.obeys_master:
-            self.engine.own_expiring[self.index, key] = None
+            self.engine.replica_expiring_keys[self.index, key] = None
 
     def expire_if_due(self, key: bytes, *, to_write: bool = False) -> bool:
         """Return whether the key has expired, and if so remove it, except on a replica.

@@ -38,7 +38,9 @@ def lcs(c: Caller, args: list[bytes]) -> Reply:
     length = len(right) - rows[-1].bit_count()
     if options.positions:
         found = [
-            _shown(match, options) for match in matches(left, right, rows) if options.wants(match)
+            _match_reply(match, options)
+            for match in matches(left, right, rows)
+            if options.wants(match)
         ]
         return map_([bulk(b"matches"), array(found), bulk(b"len"), integer(length)], c.resp)
     if options.length_only:
@@ -90,13 +92,13 @@ def _rows(left: bytes, right: bytes) -> list[int]:
     the one with j bytes.
     """
     everything = (1 << len(right)) - 1
-    places = dict.fromkeys(right, 0)
-    for place, byte in enumerate(right):
-        places[byte] |= 1 << place
+    masks = dict.fromkeys(right, 0)
+    for index, byte in enumerate(right):
+        masks[byte] |= 1 << index
     row = everything
     rows = [row]
     for byte in left:
-        hits = row & places.get(byte, 0)
+        hits = row & masks.get(byte, 0)
         row = ((row + hits) | (row - hits)) & everything
         rows.append(row)
     return rows
@@ -107,11 +109,11 @@ class _Options:
     length_only: bool = False
     positions: bool = False
     with_lengths: bool = False
-    least: int = 0
+    min_length: int = 0
 
     def wants(self, match: Match) -> bool:
         """Whether MINMATCHLEN lets this match through."""
-        return match.length >= self.least
+        return match.length >= self.min_length
 
 
 def _parse(args: list[bytes]) -> _Options:
@@ -126,13 +128,13 @@ def _parse(args: list[bytes]) -> _Options:
         elif name == b"withmatchlen":
             options.with_lengths = True
         elif name == b"minmatchlen" and (value := next(words, None)) is not None:
-            options.least = parse_int(value)
+            options.min_length = parse_int(value)
         else:
             raise syntax_error()
     return options
 
 
-def _shown(match: Match, options: _Options) -> bytes:
+def _match_reply(match: Match, options: _Options) -> bytes:
     ranges = [
         array([integer(start), integer(start + match.length - 1)])
         for start in (match.left, match.right)

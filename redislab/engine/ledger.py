@@ -47,12 +47,12 @@ class Ledger:
         self.candidates: KeySampler | None = None
         self._volatile = False
 
-    def settle(self, db: Keyspace, most: int | None = None) -> None:
+    def settle(self, db: Keyspace, limit: int | None = None) -> None:
         """Measure the keys that may have changed, or at most this many of them."""
         unsettled, values, sizes, accessed = db.unsettled, db.values, self._sizes, db.accessed
-        uses, candidates = db.engine.uses, self.candidates
-        counting, total = uses.counting, self._keys_bytes
-        for _ in range(len(unsettled) if most is None else min(most, len(unsettled))):
+        tracker, candidates = db.engine.access_tracker, self.candidates
+        is_lfu, total = tracker.is_lfu, self._keys_bytes
+        for _ in range(len(unsettled) if limit is None else min(limit, len(unsettled))):
             key, used_ms = unsettled.popitem()
             value = values.get(key)
             if candidates is not None:
@@ -74,9 +74,9 @@ class Ledger:
                 size = key_bytes(key, value)
             total += size - sizes.get(key, 0)
             sizes[key] = size
-            if counting:
+            if is_lfu:
                 if key not in accessed:
-                    accessed[key] = uses.of_new_key(used_ms)
+                    accessed[key] = tracker.initial_value(used_ms)
             elif accessed.get(key, 0) < used_ms:
                 accessed[key] = used_ms
         if not unsettled:
@@ -97,37 +97,37 @@ class Ledger:
 
     def _resize(self, db: Keyspace, buckets: int, keys: int) -> int:
         """Fit a hash table to its keys, unless growing it would exceed `maxmemory`."""
-        wanted = table_bytes(keys)
-        can_wait = wanted > buckets and keys <= buckets * _KEYS_PER_BUCKET_BYTE
-        if can_wait and not db.engine.may_allocate(wanted):
+        needed = table_bytes(keys)
+        can_wait = needed > buckets and keys <= buckets * _KEYS_PER_BUCKET_BYTE
+        if can_wait and not db.engine.may_allocate(needed):
             return buckets
-        self.total += wanted - buckets
-        return wanted
+        self.total += needed - buckets
+        return needed
 
 
 class KeySampler:
     """A set of keys that adds, removes and draws in constant time."""
 
-    __slots__ = ("_places", "keys")
+    __slots__ = ("_indexes", "keys")
 
     def __init__(self, keys: Iterable[bytes]) -> None:
         self.keys = list(keys)
-        self._places = dict(zip(self.keys, range(len(self.keys)), strict=True))
+        self._indexes = dict(zip(self.keys, range(len(self.keys)), strict=True))
 
     def add(self, key: bytes) -> None:
         """Add a key, unless it is there."""
-        if key not in self._places:
-            self._places[key] = len(self.keys)
+        if key not in self._indexes:
+            self._indexes[key] = len(self.keys)
             self.keys.append(key)
 
     def discard(self, key: bytes) -> None:
         """Remove a key, if it is there."""
-        place = self._places.pop(key, None)
-        if place is not None:
+        index = self._indexes.pop(key, None)
+        if index is not None:
             last = self.keys.pop()
-            if place < len(self.keys):
-                self.keys[place] = last
-                self._places[last] = place
+            if index < len(self.keys):
+                self.keys[index] = last
+                self._indexes[last] = index
 
     def draw(self, random: Random, count: int) -> list[bytes]:
         """Draw keys independently at random; all of them if there are no more than `count`."""

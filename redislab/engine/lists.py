@@ -104,10 +104,10 @@ def linsert(c: Caller, args: list[bytes]) -> Reply:
     if values is None:
         return ZERO
     try:
-        place = values.index(args[3])
+        index = values.index(args[3])
     except ValueError:
         return integer(-1)
-    values.insert(place + (where == b"after"), args[4])
+    values.insert(index + (where == b"after"), args[4])
     values.weight += element_bytes(args[4])
     c.db.changed(args[1], b"linsert")
     return integer(len(values))
@@ -144,7 +144,7 @@ def lpop(c: Caller, args: list[bytes]) -> Reply:
     values.weight -= element_bytes(value)
     c.engine.dirty += 1  # `changed`, without the call
     if c.engine.observers:
-        db.tell(key, b"lpop")
+        db.notify(key, b"lpop")
     if not values:
         db.remove_if_empty(key)
     return bulk(value)
@@ -163,7 +163,7 @@ def rpop(c: Caller, args: list[bytes]) -> Reply:
     values.weight -= element_bytes(value)
     c.engine.dirty += 1  # `changed`, without the call
     if c.engine.observers:
-        db.tell(key, b"rpop")
+        db.notify(key, b"rpop")
     if not values:
         db.remove_if_empty(key)
     return bulk(value)
@@ -227,7 +227,7 @@ def parse_pop_options(
     where = at + number + 1
     if where >= len(args):
         raise syntax_error()
-    first = end_of(args[where], ends)
+    first = parse_end(args[where], ends)
     count = 0
     for option in range(where + 1, len(args), 2):
         if count or args[option].lower() != b"count" or option + 1 == len(args):
@@ -281,9 +281,9 @@ def lrem(c: Caller, args: list[bytes]) -> Reply:
     return integer(removed)
 
 
-def _remove(values: ListValue, element: bytes, most: int) -> int:
+def _remove(values: ListValue, element: bytes, limit: int) -> int:
     """Remove up to `limit` occurrences of an element from the head; return the number removed."""
-    found = min(values.count(element), most)
+    found = min(values.count(element), limit)
     if found <= 1:
         if found:
             values.remove(element)
@@ -306,7 +306,7 @@ def _remove(values: ListValue, element: bytes, most: int) -> int:
 @command("lmove")
 def lmove(c: Caller, args: list[bytes]) -> Reply:
     """LMOVE source destination LEFT|RIGHT LEFT|RIGHT."""
-    from_left, to_left = end_of(args[3]), end_of(args[4])
+    from_left, to_left = parse_end(args[3]), parse_end(args[4])
     return _move_now(c, args, from_left=from_left, to_left=to_left)
 
 
@@ -353,7 +353,7 @@ def move(
     return bulk(value)
 
 
-def end_of(text: bytes, ends: tuple[bytes, bytes] = ENDS) -> bool:
+def parse_end(text: bytes, ends: tuple[bytes, bytes] = ENDS) -> bool:
     """Return whether the text names the first of two ends: LEFT rather than RIGHT.
 
     Raises:
@@ -424,20 +424,20 @@ def elements(values: ListValue, start: int, stop: int) -> list[bytes]:
 @command("lpos")
 def lpos(c: Caller, args: list[bytes]) -> Reply:
     """LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len]."""
-    rank, count, most = _parse_lpos(args)
+    rank, count, limit = _parse_lpos(args)
     values = c.db.typed_read(args[1], ListValue)
     if values is None:
         return NULL[c.resp] if count is None else EMPTY_ARRAY
-    wanted = len(values) if count == 0 else min(count or 1, len(values))
-    places = _places(values, args[2], rank, wanted, most or len(values))
+    max_matches = len(values) if count == 0 else min(count or 1, len(values))
+    indexes = _find_matches(values, args[2], rank, max_matches, limit or len(values))
     if count is not None:
-        return array([integer(place) for place in places])
-    return integer(places[0]) if places else NULL[c.resp]
+        return array([integer(index) for index in indexes])
+    return integer(indexes[0]) if indexes else NULL[c.resp]
 
 
 def _parse_lpos(args: list[bytes]) -> tuple[int, int | None, int]:
     """RANK, COUNT (None if it is left out) and MAXLEN (0 for no limit)."""
-    rank, count, most = 1, None, 0
+    rank, count, limit = 1, None, 0
     for at in range(3, len(args), 2):
         option = args[at].lower()
         if at + 1 == len(args):
@@ -449,23 +449,25 @@ def _parse_lpos(args: list[bytes]) -> tuple[int, int | None, int]:
         elif option == b"count":
             count = parse_ranged(args[at + 1], 0, INT64_MAX, "ERR COUNT can't be negative")
         elif option == b"maxlen":
-            most = parse_ranged(args[at + 1], 0, INT64_MAX, "ERR MAXLEN can't be negative")
+            limit = parse_ranged(args[at + 1], 0, INT64_MAX, "ERR MAXLEN can't be negative")
         else:
             raise syntax_error()
     if rank == INT64_MIN:
         # This rank cannot be negated in 64 bits. Redis then accepts every match and never detects
         # that it has reached COUNT.
-        return -1, None if count is None else 0, most
-    return rank, count, most
+        return -1, None if count is None else 0, limit
+    return rank, count, limit
 
 
-def _places(values: ListValue, element: bytes, rank: int, wanted: int, most: int) -> list[int]:
+def _find_matches(
+    values: ListValue, element: bytes, rank: int, max_matches: int, limit: int
+) -> list[int]:
     """Return an element's indexes from the rank-th match on, within the first `limit` elements.
 
     A negative rank searches from the tail, but the indexes still count from the head.
     """
-    looked_at = enumerate(islice(values if rank > 0 else reversed(values), most))
-    matches = (place for place, value in looked_at if value == element)
+    looked_at = enumerate(islice(values if rank > 0 else reversed(values), limit))
+    matches = (index for index, value in looked_at if value == element)
     skipped = min(abs(rank) - 1, len(values))
-    places = list(islice(matches, skipped, skipped + wanted))
-    return places if rank > 0 else [len(values) - 1 - place for place in places]
+    indexes = list(islice(matches, skipped, skipped + max_matches))
+    return indexes if rank > 0 else [len(values) - 1 - index for index in indexes]

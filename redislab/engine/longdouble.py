@@ -15,10 +15,10 @@ from math import inf
 LongDouble = Fraction | float  # a float only for the two infinities
 
 _MANTISSA_BITS = 64
-_LEAST_EXPONENT = -16445  # of the last bit of the smallest subnormal number
-_MOST_EXPONENT = 16384 - _MANTISSA_BITS
+_MIN_EXPONENT = -16445  # of the last bit of the smallest subnormal number
+_MAX_EXPONENT = 16384 - _MANTISSA_BITS
 _LONGEST_TEXT = 5 * 1024 - 1
-_MOST_DIGITS = 4000  # Python converts up to 4300 digits at once
+_MAX_DIGITS = 4000  # Python converts up to 4300 digits at once
 _FAR_EXPONENT = 6000  # a decimal exponent far beyond every finite value
 
 _DECIMAL = re.compile(rb"([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?", re.ASCII)
@@ -61,7 +61,7 @@ def rounded(value: Fraction) -> LongDouble:
     if not value:
         return value
     exponent = value.numerator.bit_length() - value.denominator.bit_length() - _MANTISSA_BITS
-    exponent = max(exponent, _LEAST_EXPONENT)
+    exponent = max(exponent, _MIN_EXPONENT)
     mantissa = _scaled(value, exponent)
     if abs(mantissa).bit_length() > _MANTISSA_BITS:
         exponent += 1
@@ -69,12 +69,12 @@ def rounded(value: Fraction) -> LongDouble:
         if abs(mantissa).bit_length() > _MANTISSA_BITS:  # rounding carried into one bit more
             mantissa >>= 1
             exponent += 1
-    if exponent > _MOST_EXPONENT:
+    if exponent > _MAX_EXPONENT:
         return inf if value > 0 else -inf
     return mantissa * _power(2, exponent)
 
 
-def human(value: LongDouble) -> bytes:
+def format_human(value: LongDouble) -> bytes:
     """Format a value as Redis stores and returns it: at most 17 decimals, no trailing zeros."""
     if isinstance(value, float):
         return b"inf" if value > 0 else b"-inf"
@@ -99,8 +99,8 @@ def _exact(text: bytes | bytearray) -> Fraction | None:
     digits = whole + decimals
     if not digits:
         return None
-    value: Fraction = Fraction(int(digits[:_MOST_DIGITS], base))
-    value *= base ** max(0, len(digits) - _MOST_DIGITS)
+    value: Fraction = Fraction(int(digits[:_MAX_DIGITS], base))
+    value *= base ** max(0, len(digits) - _MAX_DIGITS)
     value /= base ** len(decimals)
     power = min(max(int(exponent[:8] or b"0"), -limit), limit)
     value *= _power(exponent_base, power)
@@ -109,8 +109,8 @@ def _exact(text: bytes | bytearray) -> Fraction | None:
 
 def _digits(number: int) -> bytes:
     """Decimal digits, in two parts where Python would refuse to convert so many at once."""
-    high, low = divmod(number, 10**_MOST_DIGITS)
-    return b"%d%0*d" % (high, _MOST_DIGITS, low) if high else b"%d" % low
+    high, low = divmod(number, 10**_MAX_DIGITS)
+    return b"%d%0*d" % (high, _MAX_DIGITS, low) if high else b"%d" % low
 
 
 def _power(base: int, exponent: int) -> Fraction:

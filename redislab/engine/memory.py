@@ -18,7 +18,7 @@ from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
 from redislab.wire.resp import NULL, integer
 
-__all__ = ["MemoryMeter", "allocated", "key_bytes", "pieces"]
+__all__ = ["MemoryMeter", "allocated", "free_effort", "key_bytes"]
 
 DEFAULT_SAMPLES = 5
 STEP_KEYS = 1000  # measuring this many keys takes about a millisecond
@@ -77,7 +77,7 @@ class MemoryMeter:
         return not any(db.unsettled for db in self._engine.databases)
 
 
-def pieces(value: Any) -> int:
+def free_effort(value: Any) -> int:
     """Estimate the number of allocations in a value (`lazyfreeGetFreeEffort` in `lazyfree.c`)."""
     kind = type(value)
     if kind is ListValue:
@@ -89,4 +89,4 @@ def pieces(value: Any) -> int:
     if kind is bytes or kind is bytearray:
         return 1
     groups = list(fake.groups(value).values())
-    return fake.nodes(value) + (len(groups) * (1 + len(groups[0].pending)) if groups else 0)
+    return fake.node_count(value) + (len(groups) * (1 + len(groups[0].pending)) if groups else 0)

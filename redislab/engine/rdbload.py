@@ -56,9 +56,9 @@ class RdbLoader:
         on_expired: Callable[[Keyspace, bytes], None] | None = None,
     ) -> None:
         self.engine = engine
-        engine.uses.tick()  # the cron may not be running yet
+        engine.access_tracker.tick()  # the cron may not be running yet
         self.expired = self.empty_keys = 0
-        self.facts: dict[bytes, bytes] = {}
+        self.aux_fields: dict[bytes, bytes] = {}
         self.libraries: list[bytes] = []
         self.parsers = parsers(engine.limits)
         self.reader = RdbReader(self, checksum=checksum, databases=len(engine.databases), bulk=self)
@@ -97,7 +97,7 @@ class RdbLoader:
         self._collector = None
         self.reader.finish()
 
-    def forget(self) -> None:
+    def abandon(self) -> None:
         """Abandon the load without an error, and resume garbage collection.
 
         Otherwise the collector would stay off for good: the loader and its reader form a reference
@@ -113,15 +113,15 @@ class RdbLoader:
     @property
     def stream_database(self) -> int:
         """The database that the master's stream was in when the file was made."""
-        return max(leading_integer(self.facts.get(b"repl-stream-db", b"0")), 0)
+        return max(leading_integer(self.aux_fields.get(b"repl-stream-db", b"0")), 0)
 
     @property
     def replication(self) -> tuple[str, int] | None:
         """The replication ID and offset of the data, if the file has them."""
-        name = self.facts.get(b"repl-id", b"")
+        name = self.aux_fields.get(b"repl-id", b"")
         if len(name) != REPLICATION_ID_BYTES:
             return None
-        return name.decode("latin-1"), leading_integer(self.facts.get(b"repl-offset", b"-1"))
+        return name.decode("latin-1"), leading_integer(self.aux_fields.get(b"repl-offset", b"-1"))
 
     # -- reader callbacks ------------------------------------------------------------------------
 
@@ -160,13 +160,13 @@ class RdbLoader:
         if expires_ms is not None:
             database.set_expiry(key, expires_ms)
         if idle_s is not None or frequency is not None:
-            self.engine.uses.restore(database, key, idle_s, frequency)
+            self.engine.access_tracker.restore(database, key, idle_s, frequency)
 
-    def take(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
+    def add_keys(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
         """Add many keys with engine values; return False if any of them already exists."""
         database = self._database
-        there = database.values
-        if not there.keys().isdisjoint(values):
+        existing = database.values
+        if not existing.keys().isdisjoint(values):
             return False
         oldest_ms = self._oldest_ms
         if expires and oldest_ms is not None and min(expires.values()) < oldest_ms:
@@ -175,7 +175,7 @@ class RdbLoader:
                 self.expired += 1
                 if self._on_expired is not None:
                     self._on_expired(database, key)
-        dict.update(there, values)  # bypass the new-key callback
+        dict.update(existing, values)  # bypass the new-key callback
         database.unsettled.update(dict.fromkeys(values, self.engine.lru_clock))
         for key, at_ms in expires.items():
             database.set_expiry(key, at_ms)
@@ -189,7 +189,7 @@ class RdbLoader:
 
     def aux(self, name: bytes, value: bytes) -> None:
         """Record an AUX field."""
-        self.facts[name.lower()] = value
+        self.aux_fields[name.lower()] = value
         if self._on_aux is not None:
             self._on_aux(name, value)
 

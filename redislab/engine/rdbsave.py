@@ -13,7 +13,7 @@ from redislab.engine.snapshot import DatabaseSnapshot, Snapshot
 from redislab.wire.rdb import writer
 from redislab.wire.rdb.libraries import write_library
 from redislab.wire.rdb.opcodes import Type
-from redislab.wire.rdb.strings import LONG, long_string, writing
+from redislab.wire.rdb.strings import LONG_STRING_BYTES, long_string, make_string_writer
 
 
 class RdbImage:
@@ -30,18 +30,18 @@ class RdbImage:
     def __init__(
         self,
         engine: Engine,
-        facts: Mapping[str, object],
+        aux_fields: Mapping[str, object],
         libraries: Iterable[bytes] = (),
         *,
         with_data: bool = True,
         checksum: bool = True,
     ) -> None:
         self._engine = engine
-        self._facts = dict(facts)
+        self._aux_fields = dict(aux_fields)
         self._libraries = list(libraries)
         self._checksum = checksum
         self._compress = engine.compress  # fixed for the whole save, as in a forked child
-        self._write = writing(engine.compress)
+        self._write = make_string_writer(engine.compress)
         self._snapshot = Snapshot(engine) if with_data else None
 
     @property
@@ -71,8 +71,8 @@ class RdbImage:
 
     def _pieces(self) -> Iterator[bytes]:
         yield writer.header()
-        for name, fact in self._facts.items():
-            yield writer.aux(name.encode(), str(fact).encode(), self._write)
+        for name, value in self._aux_fields.items():
+            yield writer.aux(name.encode(), str(value).encode(), self._write)
         for source in self._libraries:
             yield write_library(source, self._write)
         if self._snapshot is not None:
@@ -81,20 +81,20 @@ class RdbImage:
 
     def _database(self, part: DatabaseSnapshot) -> Iterator[bytes]:
         yield writer.database_head(part.database.index, part.keys, part.expiring)
-        uses, policy = self._engine.uses, self._engine.maxmemory_policy
+        tracker, policy = self._engine.access_tracker, self._engine.maxmemory_policy
         write = self._write
         idle_s = frequency = None
-        by_use = "lru" in policy or "lfu" in policy
+        saves_access_data = "lru" in policy or "lfu" in policy
         for key, value, expires_ms in part.entries():
-            if by_use:
+            if saves_access_data:
                 # Use the current LRU or LFU data rather than the snapshot's; it is only a hint.
                 if "lru" in policy:
-                    idle_s = uses.idle_ms(part.database, key) // 1000
+                    idle_s = tracker.idle_ms(part.database, key) // 1000
                 else:
-                    frequency = uses.frequency(part.database, key)
+                    frequency = tracker.frequency(part.database, key)
             if type(value) is bytes:
                 head = writer.key_head(Type.STRING, key, expires_ms, idle_s, frequency, write)
-                if len(value) < LONG:
+                if len(value) < LONG_STRING_BYTES:
                     yield head + write(value)
                 else:
                     yield head
@@ -107,12 +107,12 @@ class RdbImage:
 
 def rdb_chunks(
     engine: Engine,
-    facts: Mapping[str, object],
+    aux_fields: Mapping[str, object],
     libraries: Iterable[bytes] = (),
     *,
     with_data: bool = True,
     checksum: bool = True,
 ) -> Iterator[bytes]:
     """Create an `RdbImage` immediately and return an iterator over its chunks."""
-    image = RdbImage(engine, facts, libraries, with_data=with_data, checksum=checksum)
+    image = RdbImage(engine, aux_fields, libraries, with_data=with_data, checksum=checksum)
     return iter(image)

@@ -91,13 +91,13 @@ def decode(kind: int, value: Any, limits: EncodingLimits) -> Any:
     return pairs
 
 
-def _decode_set(kind: int, places: dict[bytes, int], limits: EncodingLimits) -> SetValue:
+def _decode_set(kind: int, indexes: dict[bytes, int], limits: EncodingLimits) -> SetValue:
     members = SetValue.__new__(SetValue)
     members.weight = UNWEIGHED
-    members.members = list(places)
-    members.places = places
-    members.integers = len(places) <= limits.set_max_intset_entries and (
-        kind == Type.SET_INTSET or all(map(is_integer, places))
+    members.members = list(indexes)
+    members.indexes = indexes
+    members.integers = len(indexes) <= limits.set_max_intset_entries and (
+        kind == Type.SET_INTSET or all(map(is_integer, indexes))
     )
     return members
 
@@ -122,7 +122,7 @@ def _decode_sorted_set(
 
 def _encode_stream(stream: fake.Stream, write: WriteString) -> Iterator[bytes]:
     groups = fake.groups(stream)
-    facts = StreamData(
+    metadata = StreamData(
         nodes=[],
         length=len(stream),
         last=fake.last_id(stream),
@@ -131,14 +131,14 @@ def _encode_stream(stream: fake.Stream, write: WriteString) -> Iterator[bytes]:
         entries_added=fake.entries_added(stream),
         groups=[_encode_group(name, groups[name]) for name in sorted(groups)],
     )
-    return write_stream(facts, _encode_nodes(stream), fake.nodes(stream), write)
+    return write_stream(metadata, _encode_nodes(stream), fake.node_count(stream), write)
 
 
 def _encode_nodes(stream: fake.Stream) -> Iterator[NodeData]:
     entries = iter(fake.ids(stream))
-    for node in fake.packing(stream):
+    for node in fake.packed_nodes(stream):
         inside = [(entry, fake.fields(stream, entry) or []) for entry in islice(entries, node.live)]
-        yield NodeData(node.master, node.fields, inside, node.gone)
+        yield NodeData(node.master, node.fields, inside, node.tombstones)
 
 
 def _encode_group(name: bytes, group: Group) -> GroupData:
@@ -146,7 +146,7 @@ def _encode_group(name: bytes, group: Group) -> GroupData:
         name,
         group.last_id,
         group.entries_read,
-        {entry: (held.delivered_ms, held.times) for entry, held in group.pending.items()},
+        {entry: (held.delivered_ms, held.delivery_count) for entry, held in group.pending.items()},
         [
             ConsumerData(each, group.consumers[each].seen_ms, list(group.consumers[each].pending))
             for each in sorted(group.consumers)
@@ -158,7 +158,7 @@ def _decode_stream(data: StreamData, *, counts_reads: bool) -> fake.Stream:
     """Build a stream. Before 7.0, its groups had no entries-read count."""
     known = Counters(data.length, data.entries_added, data.first, data.last, data.max_deleted)
     nodes = [
-        fake.Node(node.master, node.fields, node.last, len(node.entries), node.gone, node.size)
+        fake.Node(node.master, node.fields, node.last, len(node.entries), node.deleted, node.size)
         for node in data.nodes
     ]
     stream = fake.assemble(nodes, [entry for node in data.nodes for entry in node.entries])
@@ -175,5 +175,5 @@ def _decode_group(data: GroupData) -> Group:
     for each in data.consumers:
         consumer = group.add_consumer(each.name, each.seen_ms)
         for entry in each.pending:
-            group.give(entry, Pending(None, *data.pending[entry]), consumer)
+            group.assign(entry, Pending(None, *data.pending[entry]), consumer)
     return group

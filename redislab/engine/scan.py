@@ -25,7 +25,7 @@ from redislab.engine.values import HashValue, SetValue, SortedSetValue
 from redislab.wire.resp import array, bulk, bulks
 
 _CURSOR_MAX = 2**64 - 1
-_WHOLE_MAX = 2.0**62  # beyond this Redis does not try to see a score as an integer
+_INTEGER_SCORE_MAX = 2.0**62  # beyond this Redis does not try to see a score as an integer
 _DEFAULT_COUNT = 10
 _EMPTY = array([bulk(b"0"), bulks([])])
 
@@ -42,7 +42,7 @@ def scan(c: Caller, args: list[bytes]) -> Reply:
     cursor, found = _step(c.engine, db.values, cursor, options.count)
     kept = []
     for key in found:
-        if key not in db.values or not options.fits(key):
+        if key not in db.values or not options.matches(key):
             continue
         if options.type_name is not None and type_name(db.peek_read(key)) != options.type_name:
             continue
@@ -60,8 +60,8 @@ def sscan(c: Caller, args: list[bytes]) -> Reply:
     if value.integers:
         cursor, found = 0, sorted(value, key=int)
     else:
-        cursor, found = _step(c.engine, value.places, cursor, options.count)
-    return _reply(cursor, [each for each in found if each in value and options.fits(each)])
+        cursor, found = _step(c.engine, value.indexes, cursor, options.count)
+    return _reply(cursor, [each for each in found if each in value and options.matches(each)])
 
 
 @command("hscan")
@@ -76,7 +76,7 @@ def hscan(c: Caller, args: list[bytes]) -> Reply:
         cursor, found = _step(c.engine, value, cursor, options.count)
     pairs: list[bytes] = []
     for field in found:
-        if field in value and options.fits(field):
+        if field in value and options.matches(field):
             pairs += (field, value[field])
     return _reply(cursor, pairs)
 
@@ -87,16 +87,16 @@ def zscan(c: Caller, args: list[bytes]) -> Reply:
     cursor, value, options = _prepare(c, args, SortedSetValue)
     if value is None:
         return _EMPTY
-    shown: Callable[[float], bytes]
+    format_score: Callable[[float], bytes]
     if value.packed:
-        cursor, found, shown = 0, list(value), _listpack_format
+        cursor, found, format_score = 0, list(value), _listpack_format
     else:
         cursor, found = _step(c.engine, value.scores, cursor, options.count)
-        shown = _general_format
+        format_score = _general_format
     pairs: list[bytes] = []
     for member in found:
-        if member in value and options.fits(member):
-            pairs += (member, shown(value.scores[member]))
+        if member in value and options.matches(member):
+            pairs += (member, format_score(value.scores[member]))
     return _reply(cursor, pairs)
 
 
@@ -139,7 +139,7 @@ class _Options:
             at += 2
         self._fullmatch = None if pattern == b"*" else compiled(pattern).fullmatch
 
-    def fits(self, name: bytes) -> bool:
+    def matches(self, name: bytes) -> bool:
         """Whether MATCH lets a name through."""
         return self._fullmatch is None or self._fullmatch(name) is not None
 
@@ -173,7 +173,7 @@ def _reply(cursor: int, items: list[bytes]) -> bytes:
 
 def _listpack_format(score: float) -> bytes:
     """A score as a listpack holds it: whole numbers are stored as integers."""
-    if abs(score) <= _WHOLE_MAX and score == int(score):
+    if abs(score) <= _INTEGER_SCORE_MAX and score == int(score):
         return b"%d" % int(score)
     return b"%.17g" % score
 

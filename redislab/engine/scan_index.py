@@ -19,9 +19,9 @@ from zlib import crc32
 from redislab.engine.keyspace import Engine
 
 INDEXES_KEPT = 16
-LARGE = 1024  # with fewer keys, random draws use a plain list
+INDEXED_KEYS_MIN = 1024  # with fewer keys, random draws use a plain list
 KEYS_PER_BUCKET = 4
-LOOKS_PER_KEY = 10  # buckets that a step visits per requested key
+BUCKETS_PER_KEY_MAX = 10  # buckets that a step visits per requested key
 _CHECKSUM_BITS = 32
 
 Keys = dict[bytes, Any]
@@ -52,7 +52,7 @@ def index_of(engine: Engine, keys: Keys, *, fresh: bool) -> Index:
 def draw(engine: Engine, keys: Keys, count: int) -> list[bytes]:
     """Return `count` random keys of a nonempty dictionary, with possible repeats."""
     random = engine.random
-    if len(keys) < LARGE:
+    if len(keys) < INDEXED_KEYS_MIN:
         names = list(keys)
         return [names[int(random.random() * len(names))] for _ in range(count)]
     index = index_of(engine, keys, fresh=True)
@@ -63,7 +63,7 @@ def draw_distinct(engine: Engine, keys: Keys, count: int) -> list[bytes]:
     """Return `count` distinct random keys, or all keys if there are no more than that."""
     if count >= len(keys):
         return list(keys)
-    if len(keys) < LARGE or count > len(keys) // 3:
+    if len(keys) < INDEXED_KEYS_MIN or count > len(keys) // 3:
         return engine.random.sample(list(keys), count)
     index = index_of(engine, keys, fresh=True)
     drawn: dict[bytes, None] = {}
@@ -119,9 +119,9 @@ class Index:
         """
         found: list[bytes] = []
         first = cursor >> self._shift
-        last = min(first + count * LOOKS_PER_KEY, len(self._buckets))
-        for place in range(first, last):
-            for key in self._sorted(place):
+        last = min(first + count * BUCKETS_PER_KEY_MAX, len(self._buckets))
+        for position in range(first, last):
+            for key in self._sorted(position):
                 checksum = crc32(key)
                 if checksum < cursor:
                     continue
@@ -130,11 +130,11 @@ class Index:
                 found.append(key)
         return (last << self._shift if last < len(self._buckets) else 0), found
 
-    def _sorted(self, place: int) -> list[bytes]:
+    def _sorted(self, position: int) -> list[bytes]:
         """The keys of a bucket by their checksum, without those that are gone."""
-        bucket = [key for key in self._buckets[place] if key in self.keys]
+        bucket = [key for key in self._buckets[position] if key in self.keys]
         bucket.sort(key=_order)
-        self._buckets[place] = bucket
+        self._buckets[position] = bucket
         return bucket
 
     def draw(self, random: Random) -> bytes:
@@ -142,12 +142,12 @@ class Index:
         buckets = self._buckets
         while True:
             bucket = buckets[int(random.random() * len(buckets))]
-            place = int(random.random() * self._longest)
-            if place >= len(bucket):
+            position = int(random.random() * self._longest)
+            if position >= len(bucket):
                 continue
-            if bucket[place] in self.keys:
-                return bucket[place]
-            del bucket[place]
+            if bucket[position] in self.keys:
+                return bucket[position]
+            del bucket[position]
 
 
 def _order(key: bytes) -> tuple[int, bytes]:

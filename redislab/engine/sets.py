@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from itertools import islice
 
 from redislab.engine.arguments import parse_ranged
-from redislab.engine.choice import parse_count, places
+from redislab.engine.choice import parse_count, random_indexes
 from redislab.engine.errors import CommandError, syntax_error, wrong_type
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import INT64_MAX, EncodingLimits, SetValue
@@ -64,20 +64,22 @@ def srem(c: Caller, args: list[bytes]) -> Reply:
 def smove(c: Caller, args: list[bytes]) -> Reply:
     """SMOVE source destination member."""
     db, (source, destination, member) = c.db, args[1:]
-    here, there = db.lookup(source), db.lookup(destination)
-    if here is None:
+    source_set, target_set = db.lookup(source), db.lookup(destination)
+    if source_set is None:
         return ZERO
-    if type(here) is not SetValue or (there is not None and type(there) is not SetValue):
+    if type(source_set) is not SetValue or (
+        target_set is not None and type(target_set) is not SetValue
+    ):
         raise wrong_type()
-    if here is there:
-        return ONE if member in here else ZERO
-    if not here.discard(member):
+    if source_set is target_set:
+        return ONE if member in source_set else ZERO
+    if not source_set.discard(member):
         return ZERO
     db.changed(source, b"srem")
     db.remove_if_empty(source)
-    if there is None:
-        there = db.set_for_write(destination)
-    if there.add(member, c.engine.limits):
+    if target_set is None:
+        target_set = db.set_for_write(destination)
+    if target_set.add(member, c.engine.limits):
         db.changed(destination, b"sadd")
     return ONE
 
@@ -139,7 +141,9 @@ def _pop_count(c: Caller, args: list[bytes]) -> bytes:
         c.rewrite(b"DEL", key)
         return _members(taken, c.resp)
     left = len(members) - count
-    taken = [members.members[place] for place in places(c.engine.random, len(members), count)]
+    taken = [
+        members.members[index] for index in random_indexes(c.engine.random, len(members), count)
+    ]
     for member in taken:
         members.discard(member)
         c.rewrite(b"SREM", key, member)
@@ -162,8 +166,8 @@ def srandmember(c: Caller, args: list[bytes]) -> Reply:
         return EMPTY_ARRAY
     if count >= len(members):
         return bulks(list(members))
-    chosen = places(c.engine.random, len(members), count)
-    return bulks([members.members[place] for place in chosen])
+    chosen = random_indexes(c.engine.random, len(members), count)
+    return bulks([members.members[index] for index in chosen])
 
 
 @command("smembers")

@@ -18,7 +18,7 @@ from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
 
 # From this many keys on, a snapshot is worth hiding from the garbage collector.
-_ASIDE_KEYS = 10_000
+_GC_FREEZE_KEYS_MIN = 10_000
 
 
 class SavedKey(NamedTuple):
@@ -40,20 +40,20 @@ class DatabaseSnapshot:
         keys, expiring: The number of keys in the snapshot, and the number with an expiry.
     """
 
-    __slots__ = ("_copied", "_expires", "_values", "database", "expiring", "keys")
+    __slots__ = ("_expires", "_stats", "_values", "database", "expiring", "keys")
 
-    def __init__(self, database: Keyspace, copied: Copied) -> None:
+    def __init__(self, database: Keyspace, stats: SnapshotStats) -> None:
         self.database = database
         self._values = dict(database.values)
-        self._expires = database.expires.keep()
+        self._expires = database.expires.snapshot()
         self.keys, self.expiring = len(self._values), self._expires.count
-        self._copied = copied
+        self._stats = stats
 
     def preserve(self, key: bytes, value: Any) -> None:
         """Copy a value that may be about to change, if it has not been written yet."""
         if value is not None and self._values.get(key) is value:
-            self._values[key] = _Kept(frozen(value))
-            self._copied.note(value)
+            self._values[key] = _Preserved(frozen(value))
+            self._stats.count_copy(value)
 
     def entries(self) -> Iterator[SavedKey]:
         """Yield every key in insertion order. Iterate only once."""
@@ -61,9 +61,9 @@ class DatabaseSnapshot:
         for key in values:
             value = values[key]
             values[key] = None  # it no longer needs to be preserved
-            value = value.value if type(value) is _Kept else frozen(value)
+            value = value.value if type(value) is _Preserved else frozen(value)
             yield SavedKey(key, value, expires.get(key))
-            self._copied.keys_done += 1
+            self._stats.keys_done += 1
         values.clear()
         self.close()
 
@@ -72,7 +72,7 @@ class DatabaseSnapshot:
         self._expires.close()
 
 
-class _Kept:
+class _Preserved:
     """A value that was copied before the writer reached it."""
 
     __slots__ = ("value",)
@@ -81,7 +81,7 @@ class _Kept:
         self.value = value
 
 
-class Copied:
+class SnapshotStats:
     """A snapshot's progress and copy-on-write volume.
 
     Attributes:
@@ -94,7 +94,7 @@ class Copied:
     def __init__(self) -> None:
         self.keys_done = self.size = 0
 
-    def note(self, value: Any) -> None:
+    def count_copy(self, value: Any) -> None:
         """Count a shallow copy of a value, in which only the element references are new."""
         self.size += len(value) * (1 if type(value) is bytearray else 8)
 
@@ -111,42 +111,42 @@ class Snapshot:
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
-        self._copied = Copied()
+        self._stats = SnapshotStats()
         self.databases = [
-            DatabaseSnapshot(database, self._copied)
+            DatabaseSnapshot(database, self._stats)
             for database in engine.databases
             if database.values
         ]
         self.keys_total = sum(part.keys for part in self.databases)
         for part in self.databases:
             part.database.snapshots = (*(part.database.snapshots or ()), part)
-        self._aside = _Aside(self.keys_total)
+        self._gc_freeze = _GcFreeze(self.keys_total)
 
     @property
     def keys_done(self) -> int:
         """The number of keys yielded so far."""
-        return self._copied.keys_done
+        return self._stats.keys_done
 
     @property
     def copied_bytes(self) -> int:
         """The approximate bytes copied because commands used values."""
-        return self._copied.size
+        return self._stats.size
 
     def close(self) -> None:
         """Release the snapshot. This is idempotent."""
-        self._aside.end()
+        self._gc_freeze.end()
         for part in self.databases:
             part.close()
-        mine, self.databases = set(map(id, self.databases)), []
-        for database in self._engine.databases if mine else ():
-            kept = tuple(part for part in database.snapshots or () if id(part) not in mine)
-            database.snapshots = kept or None
+        own_ids, self.databases = set(map(id, self.databases)), []
+        for database in self._engine.databases if own_ids else ():
+            remaining = tuple(part for part in database.snapshots or () if id(part) not in own_ids)
+            database.snapshots = remaining or None
 
     def __del__(self) -> None:
         self.close()
 
 
-class _Aside:
+class _GcFreeze:
     """A guard that hides all current objects from the garbage collector until `end`.
 
     The collector scans new objects periodically, and scanning a snapshot's large new containers
@@ -158,17 +158,17 @@ class _Aside:
     count = 0
 
     def __init__(self, keys: int) -> None:
-        self._is_open = keys >= _ASIDE_KEYS
+        self._is_open = keys >= _GC_FREEZE_KEYS_MIN
         if self._is_open:
-            _Aside.count += 1
+            _GcFreeze.count += 1
             gc.freeze()
 
     def end(self) -> None:
         """Return all objects to the collector. This is idempotent."""
         if self._is_open:
             self._is_open = False
-            _Aside.count -= 1
-            if not _Aside.count:
+            _GcFreeze.count -= 1
+            if not _GcFreeze.count:
                 gc.unfreeze()
 
 

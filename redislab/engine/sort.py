@@ -86,20 +86,20 @@ def _sort(c: Caller, options: _Options, key: bytes) -> Reply:
     value = db.lookup_read(key)
     if value is not None and type(value) not in {ListValue, SetValue, SortedSetValue}:
         raise wrong_type()
-    settled = c.in_script or options.store is not None
-    if options.keeps_order and type(value) is SetValue and settled:
+    must_be_deterministic = c.in_script or options.store is not None
+    if options.keeps_order and type(value) is SetValue and must_be_deterministic:
         # A set has no defined order, but a stored result or one seen by a script must be
         # deterministic.
         options.alpha, options.by = True, None
     if type(value) is SortedSetValue:
         value.unpack()  # Redis makes a skip list of it to walk along
     chosen = _selected(db, value, options)
-    shown: list[bytes | None] = list(chosen)
+    output: list[bytes | None] = list(chosen)
     if options.gets:
-        shown = [_value_of(db, each, pattern) for each in chosen for pattern in options.gets]
+        output = [_value_of(db, each, pattern) for each in chosen for pattern in options.gets]
     if options.store is None:
-        return nullable_bulks(shown, c.resp)
-    return _store(c, options.store, ListValue(each or b"" for each in shown))
+        return nullable_bulks(output, c.resp)
+    return _store(c, options.store, ListValue(each or b"" for each in output))
 
 
 def _store(c: Caller, key: bytes, result: ListValue) -> Reply:
@@ -155,17 +155,17 @@ def _ordered(db: Keyspace, value: Any, options: _Options) -> list[bytes]:
     text = _up_to_null if options.store is None else bytes
     if options.alpha and options.by is None:
         return sorted(words, key=text, reverse=backwards)
-    places = list(range(len(words)))
+    indexes = list(range(len(words)))
     if options.alpha:
         # Elements whose weights are equal stay as they were; those without one come first.
         keys = [(weight is not None, text(weight or b"")) for weight in weights]
-        places.sort(key=keys.__getitem__, reverse=backwards)
+        indexes.sort(key=keys.__getitem__, reverse=backwards)
     else:
         scores = [_parse_score(weight) for weight in weights]
         # Elements with equal scores stand in their own order, so they are sorted by that first.
-        places.sort(key=words.__getitem__, reverse=backwards)
-        places.sort(key=scores.__getitem__, reverse=backwards)
-    return [words[place] for place in places]
+        indexes.sort(key=words.__getitem__, reverse=backwards)
+        indexes.sort(key=scores.__getitem__, reverse=backwards)
+    return [words[index] for index in indexes]
 
 
 def _up_to_null(text: bytes) -> bytes:
@@ -189,8 +189,8 @@ def _parse_score(text: bytes | None) -> float:
         number = float.fromhex(digits.decode("ascii")) if is_hexadecimal else float(digits)
     except (ValueError, OverflowError):
         raise CommandError(_NOT_NUMBERS) from None
-    strange = b"_" in digits or digits[-1:].isspace()
-    if strange or isnan(number) or _is_out_of_range(number, digits.lower()):
+    is_malformed = b"_" in digits or digits[-1:].isspace()
+    if is_malformed or isnan(number) or _is_out_of_range(number, digits.lower()):
         raise CommandError(_NOT_NUMBERS)
     return number
 

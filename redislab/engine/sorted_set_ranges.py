@@ -269,17 +269,17 @@ def _by_rank(first: bytes, last: bytes, *, reverse: bool) -> Slicer:
 
 def _by_score(low: bytes, high: bytes) -> Slicer:
     """Scores from `low` to `high`; a `(` before one of them leaves that score out."""
-    least, above = _parse_score(low)
-    most, below = _parse_score(high)
+    lower, above = _parse_score(low)
+    upper, below = _parse_score(high)
 
     def find(members: SortedSetValue) -> Slice:
-        start = _place(members, least, after=above)
-        return start, max(start, _place(members, most, after=not below))
+        start = _score_index(members, lower, after=above)
+        return start, max(start, _score_index(members, upper, after=not below))
 
     return find
 
 
-def _place(members: SortedSetValue, score: float, *, after: bool) -> int:
+def _score_index(members: SortedSetValue, score: float, *, after: bool) -> int:
     """The index of the first member with this score, or of the first beyond it."""
     if after:
         if score == inf:
@@ -312,13 +312,13 @@ class Bound:
     exclusive: bool = True
     beyond: int = 0
 
-    def is_passed(self, member: bytes) -> bool:
+    def admits_as_min(self, member: bytes) -> bool:
         """Return whether the member satisfies this bound as the lower end of a range."""
         if self.beyond:
             return self.beyond < 0
         return member > self.member if self.exclusive else member >= self.member
 
-    def is_ahead(self, member: bytes) -> bool:
+    def admits_as_max(self, member: bytes) -> bool:
         """Return whether the member satisfies this bound as the upper end of a range."""
         if self.beyond:
             return self.beyond > 0
@@ -331,53 +331,53 @@ def _by_lex(low: bytes, high: bytes, *, reverse: bool) -> Slicer:
     Where they are not, a small set is searched member by member from the side the command starts
     at, as Redis searches a listpack; what comes out for a large one is not defined.
     """
-    least, most = _parse_lex(low), _parse_lex(high)
-    is_empty = least.beyond > 0 or most.beyond < 0
-    if not least.beyond and not most.beyond:
-        is_empty = least.member > most.member or (
-            least.member == most.member and (least.exclusive or most.exclusive)
+    lower, upper = _parse_lex(low), _parse_lex(high)
+    is_empty = lower.beyond > 0 or upper.beyond < 0
+    if not lower.beyond and not upper.beyond:
+        is_empty = lower.member > upper.member or (
+            lower.member == upper.member and (lower.exclusive or upper.exclusive)
         )
 
     def find(members: SortedSetValue) -> Slice:
         if is_empty:
             return 0, 0
         if not members.packed:
-            return _bisect_lex(members, least, most)
-        return _scan_lex([member for _, member in members.order], least, most, reverse=reverse)
+            return _bisect_lex(members, lower, upper)
+        return _scan_lex([member for _, member in members.order], lower, upper, reverse=reverse)
 
     return find
 
 
-def _bisect_lex(members: SortedSetValue, least: Bound, most: Bound) -> Slice:
+def _bisect_lex(members: SortedSetValue, lower: Bound, upper: Bound) -> Slice:
     order = members.order
     score = order[0][0]
     start, stop = 0, len(order)
-    if not least.beyond:
-        find = order.bisect_right if least.exclusive else order.bisect_left
-        start = int(find((score, least.member)))
-    if not most.beyond:
-        find = order.bisect_left if most.exclusive else order.bisect_right
-        stop = int(find((score, most.member)))
+    if not lower.beyond:
+        find = order.bisect_right if lower.exclusive else order.bisect_left
+        start = int(find((score, lower.member)))
+    if not upper.beyond:
+        find = order.bisect_left if upper.exclusive else order.bisect_right
+        stop = int(find((score, upper.member)))
     return start, max(start, stop)
 
 
-def _scan_lex(names: list[bytes], least: Bound, most: Bound, *, reverse: bool) -> Slice:
+def _scan_lex(names: list[bytes], lower: Bound, upper: Bound, *, reverse: bool) -> Slice:
     """The slice found by walking from one end: to the first member in range, then out of it."""
-    if not least.is_passed(names[-1]) or not most.is_ahead(names[0]):
+    if not lower.admits_as_min(names[-1]) or not upper.admits_as_max(names[0]):
         return 0, 0
     if reverse:
         stop = len(names)
-        while stop and not most.is_ahead(names[stop - 1]):
+        while stop and not upper.admits_as_max(names[stop - 1]):
             stop -= 1
         start = stop
-        while start and least.is_passed(names[start - 1]):
+        while start and lower.admits_as_min(names[start - 1]):
             start -= 1
         return start, stop
     start = 0
-    while start < len(names) and not least.is_passed(names[start]):
+    while start < len(names) and not lower.admits_as_min(names[start]):
         start += 1
     stop = start
-    while stop < len(names) and most.is_ahead(names[stop]):
+    while stop < len(names) and upper.admits_as_max(names[stop]):
         stop += 1
     return start, stop
 

@@ -13,7 +13,7 @@ from math import isnan
 
 from redislab.engine.arguments import parse_float, parse_ranged
 from redislab.engine.blocking_lists import parse_timeout, take_or_wait
-from redislab.engine.choice import parse_count_and_flag, places
+from redislab.engine.choice import parse_count_and_flag, random_indexes
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.keyspace import Keyspace
 from redislab.engine.lists import parse_pop_options
@@ -300,7 +300,7 @@ def zrandmember(c: Caller, args: list[bytes]) -> Reply:
         members = c.db.typed_read(args[1], SortedSetValue)
         if members is None:
             return NULL[c.resp]
-        return bulk(members.order[places(c.engine.random, len(members), -1)[0]][1])
+        return bulk(members.order[random_indexes(c.engine.random, len(members), -1)[0]][1])
     count, scores_too = parse_count_and_flag(args, b"withscores")
     members = c.db.typed_read(args[1], SortedSetValue)
     if members is None or not count:
@@ -308,6 +308,6 @@ def zrandmember(c: Caller, args: list[bytes]) -> Reply:
     if count >= len(members) > 1:
         chosen = list(reversed(members.order))  # where all are asked for, the highest comes first
     else:
-        drawn = places(c.engine.random, len(members), count)
-        chosen = [members.order[place] for place in drawn]
+        drawn = random_indexes(c.engine.random, len(members), count)
+        chosen = [members.order[index] for index in drawn]
     return with_scores(chosen, c.resp) if scores_too else bulks([member for _, member in chosen])

@@ -10,18 +10,18 @@ from itertools import islice
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int, parse_ranged
-from redislab.engine.errors import CommandError, shown, syntax_error, wrong_type
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error, wrong_type
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Group, Pending
 from redislab.engine.stream_ids import StreamId
-from redislab.engine.stream_reads import add_consumer, send_on, send_on_place
+from redislab.engine.stream_reads import add_consumer, propagate_claim, propagate_group_id
 from redislab.engine.streams import encode_entry
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import NULL, NULL_ARRAY, OK, ONE, ZERO, array, bulk, bulks, integer
 
 AUTOCLAIM_COUNT_DEFAULT = 100
 AUTOCLAIM_COUNT_MAX = (2**63 - 1) // 16
-AUTOCLAIM_LOOKS = 10  # entries that XAUTOCLAIM examines per entry it may claim
+AUTOCLAIM_ATTEMPTS_FACTOR = 10  # entries that XAUTOCLAIM examines per entry it may claim
 
 _NO_KEY = (
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use "
@@ -35,21 +35,21 @@ _NO_KEY = (
 @command("xgroup|create")
 def xgroup_create(c: Caller, args: list[bytes]) -> Reply:
     """XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD n]."""
-    make, entries_read = _parse_place(args, makes=True)
+    make, entries_read = _parse_group_options(args, allows_mkstream=True)
     db, key = c.db, args[2]
     stream = db.typed(key, Stream)
     if stream is None and not make:
         raise CommandError(_NO_KEY)
     if len(args) > 8:
-        raise _wrong_form(args)
-    place = _place(args[4], stream)
+        raise _subcommand_syntax_error(args)
+    last_id = _parse_last_id(args[4], stream)
     if stream is None:
         stream = db.values[key] = Stream()
         db.touched(key, 0)
     groups = fake.groups(stream)
     if args[3] in groups:
         raise CommandError("BUSYGROUP Consumer Group name already exists")
-    groups[args[3]] = Group(place, entries_read)
+    groups[args[3]] = Group(last_id, entries_read)
     db.announce(key, b"xgroup-create")
     return OK
 
@@ -57,24 +57,24 @@ def xgroup_create(c: Caller, args: list[bytes]) -> Reply:
 @command("xgroup|setid")
 def xgroup_setid(c: Caller, args: list[bytes]) -> Reply:
     """XGROUP SETID key group id|$ [ENTRIESREAD n]."""
-    _, entries_read = _parse_place(args, makes=False)
+    _, entries_read = _parse_group_options(args, allows_mkstream=False)
     stream, group = _existing_group(c, args)
     if len(args) not in {5, 7}:
-        raise _wrong_form(args)
-    group.last_id = _place(args[4], stream, ends_too=True)
+        raise _subcommand_syntax_error(args)
+    group.last_id = _parse_last_id(args[4], stream, allow_min_max=True)
     group.entries_read = entries_read
     c.db.announce(args[2], b"xgroup-setid")
     return OK
 
 
-def _parse_place(args: list[bytes], *, makes: bool) -> tuple[bool, int | None]:
+def _parse_group_options(args: list[bytes], *, allows_mkstream: bool) -> tuple[bool, int | None]:
     """Parse MKSTREAM and ENTRIESREAD; the latter is None if it is -1 or omitted."""
     make = False
     entries_read: int | None = None
     at = 5
     while at < len(args):
         word = args[at].lower()
-        if word == b"mkstream" and makes:
+        if word == b"mkstream" and allows_mkstream:
             make = True
             at += 1
         elif word == b"entriesread" and at + 1 < len(args):
@@ -84,21 +84,21 @@ def _parse_place(args: list[bytes], *, makes: bool) -> tuple[bool, int | None]:
             entries_read = None if number == -1 else number
             at += 2
         else:
-            raise _wrong_form(args)
+            raise _subcommand_syntax_error(args)
     return make, entries_read
 
 
-def _place(text: bytes, stream: Stream | None, *, ends_too: bool = False) -> StreamId:
+def _parse_last_id(text: bytes, stream: Stream | None, *, allow_min_max: bool = False) -> StreamId:
     """Parse a group's last delivered ID; `$` means the stream's last ID."""
     if text.partition(b"\0")[0] == b"$":
-        return stream_ids.LEAST if stream is None else fake.last_id(stream)
-    return stream_ids.parse(text, ends_too=ends_too)
+        return stream_ids.MIN_ID if stream is None else fake.last_id(stream)
+    return stream_ids.parse(text, allow_min_max=allow_min_max)
 
 
-def _wrong_form(args: list[bytes]) -> CommandError:
+def _subcommand_syntax_error(args: list[bytes]) -> CommandError:
     return CommandError(
-        f"ERR unknown subcommand or wrong number of arguments for '{shown(args[1])}'. Try "
-        f"{shown(args[0]).upper()} HELP."
+        f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. Try "
+        f"{format_error_argument(args[0]).upper()} HELP."
     )
 
 
@@ -129,11 +129,11 @@ def xgroup_createconsumer(c: Caller, args: list[bytes]) -> Reply:
 def xgroup_delconsumer(c: Caller, args: list[bytes]) -> Reply:
     """XGROUP DELCONSUMER key group consumer: how many entries it still had to acknowledge."""
     _, group = _existing_group(c, args)
-    had = group.remove_consumer(args[4])
-    if had is None:
+    pending_count = group.remove_consumer(args[4])
+    if pending_count is None:
         return ZERO
     c.db.announce(args[2], b"xgroup-delconsumer")
-    return integer(had)
+    return integer(pending_count)
 
 
 def _existing_group(c: Caller, args: list[bytes]) -> tuple[Stream, Group]:
@@ -144,7 +144,7 @@ def _existing_group(c: Caller, args: list[bytes]) -> tuple[Stream, Group]:
     group = fake.groups(stream).get(args[3])
     if group is None:
         raise CommandError(
-            f"NOGROUP No such consumer group '{shown(args[3])}' for key name '{shown(args[2])}'"
+            f"NOGROUP No such consumer group '{format_error_argument(args[3])}' for key name '{format_error_argument(args[2])}'"
         )
     return stream, group
 
@@ -170,7 +170,7 @@ def _group(stream: Stream | None, args: list[bytes]) -> tuple[Stream, Group]:
     group = None if stream is None else fake.groups(stream).get(args[2])
     if stream is None or group is None:
         raise CommandError(
-            f"NOGROUP No such key '{shown(args[1])}' or consumer group '{shown(args[2])}'"
+            f"NOGROUP No such key '{format_error_argument(args[1])}' or consumer group '{format_error_argument(args[2])}'"
         )
     return stream, group
 
@@ -201,19 +201,26 @@ def xpending(c: Caller, args: list[bytes]) -> Reply:
         pending = consumer.pending
     now_ms = c.engine.now_ms()
     idle_enough = (
-        (entry, held)
+        (entry, pending_entry)
         for entry in pending.irange(first, last)
-        if now_ms - (held := pending[entry]).delivered_ms >= idle_ms or not idle_ms
+        if now_ms - (pending_entry := pending[entry]).delivered_ms >= idle_ms or not idle_ms
     )
-    most = min(count, len(pending))
-    return array([_show_pending(*found, now_ms) for found in islice(idle_enough, most)])
+    limit = min(count, len(pending))
+    return array([_show_pending(*found, now_ms) for found in islice(idle_enough, limit)])
 
 
-def _show_pending(entry: StreamId, held: Pending, now_ms: int) -> bytes:
-    assert held.consumer is not None
-    idle_ms = max(now_ms - held.delivered_ms, 0)
-    name = bulk(held.consumer.name)
-    return array([bulk(stream_ids.show(entry)), name, integer(idle_ms), integer(held.times)])
+def _show_pending(entry: StreamId, pending_entry: Pending, now_ms: int) -> bytes:
+    assert pending_entry.consumer is not None
+    idle_ms = max(now_ms - pending_entry.delivered_ms, 0)
+    name = bulk(pending_entry.consumer.name)
+    return array(
+        [
+            bulk(stream_ids.format_id(entry)),
+            name,
+            integer(idle_ms),
+            integer(pending_entry.delivery_count),
+        ]
+    )
 
 
 def _pending_summary(group: Group, resp: int) -> bytes:
@@ -225,7 +232,7 @@ def _pending_summary(group: Group, resp: int) -> bytes:
         for name, consumer in sorted(group.consumers.items())
         if consumer.pending
     ]
-    ends = [bulk(stream_ids.show(pending.peekitem(place)[0])) for place in (0, -1)]
+    ends = [bulk(stream_ids.format_id(pending.peekitem(index)[0])) for index in (0, -1)]
     return array([integer(len(pending)), *ends, array(consumers)])
 
 
@@ -238,7 +245,7 @@ def xclaim(c: Caller, args: list[bytes]) -> Reply:
     stream, group = _group(c.db.typed_read(args[1], Stream), args)
     min_idle_ms = max(parse_int(args[4], "ERR Invalid min-idle-time argument for XCLAIM"), 0)
     at = 5
-    while at < len(args) and stream_ids.is_one(args[at]):
+    while at < len(args) and stream_ids.is_valid(args[at]):
         at += 1
     ids = [stream_ids.parse(text) for text in args[5:at]]
     claim = _Claim(c, args, stream, group, min_idle_ms)
@@ -249,21 +256,21 @@ def xclaim(c: Caller, args: list[bytes]) -> Reply:
     c.rewrite_nothing()
     replies = []
     for entry in ids:
-        held = group.pending.get(entry)
+        pending_entry = group.pending.get(entry)
         if fake.fields(stream, entry) is None:
-            if held is not None:
-                claim.forget(entry, held)
+            if pending_entry is not None:
+                claim.drop_deleted(entry, pending_entry)
                 moved = False
             continue
-        is_new = held is None and claim.force
+        is_new = pending_entry is None and claim.force
         if is_new:
-            held = Pending(None, claim.now_ms)
-        if held is None or not (is_new or claim.is_idle(held)):
+            pending_entry = Pending(None, claim.now_ms)
+        if pending_entry is None or not (is_new or claim.is_idle(pending_entry)):
             continue
-        replies.append(claim.take(entry, held))
+        replies.append(claim.take(entry, pending_entry))
         moved = False
     if moved:
-        send_on_place(c, args[1], args[2], group)
+        propagate_group_id(c, args[1], args[2], group)
         c.engine.dirty += 1
     return array(replies)
 
@@ -294,22 +301,22 @@ def xautoclaim(c: Caller, args: list[bytes]) -> Reply:
     claim = _Claim(c, args, stream, group, min_idle_ms)
     claim.just_ids = just_ids
     c.rewrite_nothing()
-    looks = count * AUTOCLAIM_LOOKS
-    candidates = list(islice(group.pending.irange(start), looks + 1))
+    attempts = count * AUTOCLAIM_ATTEMPTS_FACTOR
+    candidates = list(islice(group.pending.irange(start), attempts + 1))
     replies: list[bytes] = []
     deleted: list[bytes] = []
-    place = 0
-    while place < min(looks, len(candidates)) and len(replies) + len(deleted) < count:
-        entry = candidates[place]
-        held = group.pending[entry]
-        place += 1
+    index = 0
+    while index < min(attempts, len(candidates)) and len(replies) + len(deleted) < count:
+        entry = candidates[index]
+        pending_entry = group.pending[entry]
+        index += 1
         if fake.fields(stream, entry) is None:
-            claim.forget(entry, held)
-            deleted.append(stream_ids.show(entry))
-        elif claim.is_idle(held):
-            replies.append(claim.take(entry, held))
-    cursor = candidates[place] if place < len(candidates) else stream_ids.LEAST
-    return array([bulk(stream_ids.show(cursor)), array(replies), bulks(deleted)])
+            claim.drop_deleted(entry, pending_entry)
+            deleted.append(stream_ids.format_id(entry))
+        elif claim.is_idle(pending_entry):
+            replies.append(claim.take(entry, pending_entry))
+    cursor = candidates[index] if index < len(candidates) else stream_ids.MIN_ID
+    return array([bulk(stream_ids.format_id(cursor)), array(replies), bulks(deleted)])
 
 
 class _Claim:
@@ -331,7 +338,7 @@ class _Claim:
         self.min_idle_ms = min_idle_ms
         self.now_ms = self.delivered_ms = c.engine.now_ms()
         self.retry_count = -1
-        self.last_id = stream_ids.LEAST
+        self.last_id = stream_ids.MIN_ID
         self.force = self.just_ids = False
         self.consumer: Consumer | None = None
 
@@ -352,7 +359,9 @@ class _Claim:
                 at += 1
                 continue
             if value is None or word not in {b"idle", b"time", b"retrycount", b"lastid"}:
-                raise CommandError(f"ERR Unrecognized XCLAIM option '{shown(args[at])}'")
+                raise CommandError(
+                    f"ERR Unrecognized XCLAIM option '{format_error_argument(args[at])}'"
+                )
             if word == b"lastid":
                 self.last_id = stream_ids.parse(value)
             else:
@@ -366,11 +375,11 @@ class _Claim:
         if 0 <= delivered_ms <= self.now_ms:  # a negative or future time means now
             self.delivered_ms = delivered_ms
 
-    def is_idle(self, held: Pending) -> bool:
+    def is_idle(self, pending_entry: Pending) -> bool:
         """Whether an entry was left alone for long enough to be claimed."""
-        return not self.min_idle_ms or self.now_ms - held.delivered_ms >= self.min_idle_ms
+        return not self.min_idle_ms or self.now_ms - pending_entry.delivered_ms >= self.min_idle_ms
 
-    def take(self, entry: StreamId, held: Pending) -> bytes:
+    def take(self, entry: StreamId, pending_entry: Pending) -> bytes:
         """Assign an existing entry to the consumer and return its reply."""
         c, key = self.c, self.args[1]
         if self.consumer is None:
@@ -378,20 +387,20 @@ class _Claim:
             known = self.group.consumers.get(name)
             self.consumer = known or add_consumer(c, key, self.group, name)
             self.consumer.seen_ms = self.now_ms
-        held.delivered_ms = self.delivered_ms
+        pending_entry.delivered_ms = self.delivered_ms
         if self.retry_count >= 0:
-            held.times = self.retry_count
+            pending_entry.delivery_count = self.retry_count
         elif not self.just_ids:
-            held.times += 1
-        self.group.give(entry, held, self.consumer)
-        send_on(c, key, self.args[2], self.group, entry, held)
+            pending_entry.delivery_count += 1
+        self.group.assign(entry, pending_entry, self.consumer)
+        propagate_claim(c, key, self.args[2], self.group, entry, pending_entry)
         c.engine.dirty += 1
         if self.just_ids:
-            return bulk(stream_ids.show(entry))
+            return bulk(stream_ids.format_id(entry))
         return encode_entry((entry, fake.fields(self.stream, entry) or []))
 
-    def forget(self, entry: StreamId, held: Pending) -> None:
+    def drop_deleted(self, entry: StreamId, pending_entry: Pending) -> None:
         """Drop a pending entry that was deleted from the stream."""
-        send_on(self.c, self.args[1], self.args[2], self.group, entry, held)
+        propagate_claim(self.c, self.args[1], self.args[2], self.group, entry, pending_entry)
         self.c.engine.dirty += 1
         self.group.drop(entry)

@@ -12,20 +12,20 @@ from redislab.engine.errors import CommandError
 StreamId = tuple[int, int]
 
 PART_MAX = 2**64 - 1
-LEAST: StreamId = (0, 0)
-GREATEST: StreamId = (PART_MAX, PART_MAX)
+MIN_ID: StreamId = (0, 0)
+MAX_ID: StreamId = (PART_MAX, PART_MAX)
 INVALID = "ERR Invalid stream ID specified as stream command argument"
 
 _LONGEST_TEXT = 127
 _DIGITS = re.compile(rb"[ \t\n\v\f\r]*([+-]?)(\d+)", re.ASCII)  # as C's strtoull takes them
 
 
-def show(entry: StreamId) -> bytes:
+def format_id(entry: StreamId) -> bytes:
     """The text of an id."""
     return b"%d-%d" % entry
 
 
-def parse(text: bytes, missing: int = 0, *, ends_too: bool = False) -> StreamId:
+def parse(text: bytes, missing_seq: int = 0, *, allow_min_max: bool = False) -> StreamId:
     """Parse an ID `ms-seq`, or `ms` with `missing_seq` as its sequence number.
 
     With `allow_min_max`, also accept `-` and `+`, the smallest and the greatest ID.
@@ -33,17 +33,17 @@ def parse(text: bytes, missing: int = 0, *, ends_too: bool = False) -> StreamId:
     Raises:
         CommandError: The text is not a valid ID.
     """
-    entry, number_given = _parse(text, missing, ends_too=ends_too, star=False)
+    entry, number_given = _parse(text, missing_seq, allow_min_max=allow_min_max, star=False)
     assert number_given
     return entry
 
 
 def parse_new(text: bytes) -> tuple[StreamId, bool]:
     """Parse XADD's ID; return it and whether it has a sequence number (`ms-*` gives 0, False)."""
-    return _parse(text, 0, ends_too=False, star=True)
+    return _parse(text, 0, allow_min_max=False, star=True)
 
 
-def is_one(text: bytes) -> bool:
+def is_valid(text: bytes) -> bool:
     """Whether a text is an id."""
     try:
         parse(text)
@@ -61,11 +61,11 @@ def parse_bound(text: bytes, *, is_end: bool) -> StreamId:
     Raises:
         CommandError: The text is not a valid ID, or it excludes the last possible one.
     """
-    missing = PART_MAX if is_end else 0
+    missing_seq = PART_MAX if is_end else 0
     if text[:1] != b"(" or len(text) == 1:
-        return parse(text, missing, ends_too=True)
-    excluded = parse(text[1:], missing)
-    if excluded == (LEAST if is_end else GREATEST):
+        return parse(text, missing_seq, allow_min_max=True)
+    excluded = parse(text[1:], missing_seq)
+    if excluded == (MIN_ID if is_end else MAX_ID):
         side = "end" if is_end else "start"
         raise CommandError(f"ERR invalid {side} ID for the interval")
     return preceding(excluded) if is_end else following(excluded)
@@ -76,7 +76,7 @@ def following(entry: StreamId) -> StreamId:
     milliseconds, number = entry
     if number < PART_MAX:
         return milliseconds, number + 1
-    return (milliseconds + 1, 0) if milliseconds < PART_MAX else LEAST
+    return (milliseconds + 1, 0) if milliseconds < PART_MAX else MIN_ID
 
 
 def preceding(entry: StreamId) -> StreamId:
@@ -85,18 +85,20 @@ def preceding(entry: StreamId) -> StreamId:
     return (milliseconds, number - 1) if number else (milliseconds - 1, PART_MAX)
 
 
-def _parse(text: bytes, missing: int, *, ends_too: bool, star: bool) -> tuple[StreamId, bool]:
+def _parse(
+    text: bytes, missing_seq: int, *, allow_min_max: bool, star: bool
+) -> tuple[StreamId, bool]:
     if len(text) > _LONGEST_TEXT:
         raise CommandError(INVALID)
     text = text.partition(b"\0")[0]
     if text in {b"-", b"+"}:
-        if not ends_too:
+        if not allow_min_max:
             raise CommandError(INVALID)
-        return (LEAST if text == b"-" else GREATEST), True
+        return (MIN_ID if text == b"-" else MAX_ID), True
     milliseconds, dash, number = text.partition(b"-")
     if star and number == b"*":
         return (_unsigned(milliseconds), 0), False
-    return (_unsigned(milliseconds), _unsigned(number) if dash else missing), True
+    return (_unsigned(milliseconds), _unsigned(number) if dash else missing_seq), True
 
 
 def _unsigned(text: bytes) -> int:

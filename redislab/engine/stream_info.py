@@ -10,7 +10,7 @@ from itertools import islice
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import NO_SUCH_KEY, CommandError, shown
+from redislab.engine.errors import NO_SUCH_KEY, CommandError, format_error_argument
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Counters, Group
 from redislab.engine.streams import counters, encode, encode_entry
@@ -26,16 +26,16 @@ def xinfo_stream(c: Caller, args: list[bytes]) -> Reply:
     stream = _stream(c, args[2])
     count = _full_count(args)
     known = counters(stream)
-    nodes = fake.nodes(stream)
+    nodes = fake.node_count(stream)
     groups = sorted(fake.groups(stream).items())
     fields: list[tuple[str, bytes]] = [
         ("length", integer(known.length)),
         ("radix-tree-keys", integer(nodes)),
         ("radix-tree-nodes", integer(nodes + 1)),
-        ("last-generated-id", bulk(stream_ids.show(known.last_id))),
-        ("max-deleted-entry-id", bulk(stream_ids.show(known.max_deleted_id))),
+        ("last-generated-id", bulk(stream_ids.format_id(known.last_id))),
+        ("max-deleted-entry-id", bulk(stream_ids.format_id(known.max_deleted_id))),
         ("entries-added", integer(known.added)),
-        ("recorded-first-entry-id", bulk(stream_ids.show(known.first_id))),
+        ("recorded-first-entry-id", bulk(stream_ids.format_id(known.first_id))),
     ]
     if count is not None:
         shown_groups = [_full_group(known, name, group, count, c.resp) for name, group in groups]
@@ -62,7 +62,7 @@ def _full_count(args: list[bytes]) -> int | None:
         or (counted and options[1].lower() != b"count")
     ):
         raise CommandError(
-            f"ERR unknown subcommand or wrong number of arguments for '{shown(args[1])}'. "
+            f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. "
             "Try XINFO HELP."
         )
     count = parse_int(options[2]) if counted else FULL_COUNT_DEFAULT
@@ -81,7 +81,7 @@ def xinfo_groups(c: Caller, args: list[bytes]) -> Reply:
                     ("name", bulk(name)),
                     ("consumers", integer(len(group.consumers))),
                     ("pending", integer(len(group.pending))),
-                    *_place(known, group, c.resp),
+                    *_progress_fields(known, group, c.resp),
                 ],
                 c.resp,
             )
@@ -96,7 +96,7 @@ def xinfo_consumers(c: Caller, args: list[bytes]) -> Reply:
     group = fake.groups(_stream(c, args[2])).get(args[3])
     if group is None:
         raise CommandError(
-            f"NOGROUP No such consumer group '{shown(args[3])}' for key name '{shown(args[2])}'"
+            f"NOGROUP No such consumer group '{format_error_argument(args[3])}' for key name '{format_error_argument(args[2])}'"
         )
     now_ms = c.engine.now_ms()
     return array(
@@ -129,10 +129,10 @@ def _optional(number: int | None, resp: int) -> bytes:
     return NULL[resp] if number is None else integer(number)
 
 
-def _place(known: Counters, group: Group, resp: int) -> list[tuple[str, bytes]]:
+def _progress_fields(known: Counters, group: Group, resp: int) -> list[tuple[str, bytes]]:
     """Return the fields that show how far a group has read."""
     return [
-        ("last-delivered-id", bulk(stream_ids.show(group.last_id))),
+        ("last-delivered-id", bulk(stream_ids.format_id(group.last_id))),
         ("entries-read", _optional(group.entries_read, resp)),
         ("lag", _optional(known.lag_of(group), resp)),
     ]
@@ -142,13 +142,13 @@ def _full_group(known: Counters, name: bytes, group: Group, count: int, resp: in
     pending = [
         array(
             [
-                bulk(stream_ids.show(entry)),
-                bulk(held.consumer.name),
-                integer(held.delivered_ms),
-                integer(held.times),
+                bulk(stream_ids.format_id(entry)),
+                bulk(pending_entry.consumer.name),
+                integer(pending_entry.delivered_ms),
+                integer(pending_entry.delivery_count),
             ]
         )
-        for entry, held in islice(group.pending.items(), count or None)
+        for entry, pending_entry in islice(group.pending.items(), count or None)
     ]
     consumers = [
         _full_consumer(consumer, count, resp) for _, consumer in sorted(group.consumers.items())
@@ -156,7 +156,7 @@ def _full_group(known: Counters, name: bytes, group: Group, count: int, resp: in
     return _fields(
         [
             ("name", bulk(name)),
-            *_place(known, group, resp),
+            *_progress_fields(known, group, resp),
             ("pel-count", integer(len(group.pending))),
             ("pending", array(pending)),
             ("consumers", array(consumers)),
@@ -168,9 +168,13 @@ def _full_group(known: Counters, name: bytes, group: Group, count: int, resp: in
 def _full_consumer(consumer: Consumer, count: int, resp: int) -> bytes:
     pending = [
         array(
-            [bulk(stream_ids.show(entry)), integer(held.delivered_ms), integer(held.times)],
+            [
+                bulk(stream_ids.format_id(entry)),
+                integer(pending_entry.delivered_ms),
+                integer(pending_entry.delivery_count),
+            ],
         )
-        for entry, held in islice(consumer.pending.items(), count or None)
+        for entry, pending_entry in islice(consumer.pending.items(), count or None)
     ]
     return _fields(
         [

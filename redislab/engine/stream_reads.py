@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, shown, syntax_error
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Group, Pending
 from redislab.engine.stream_ids import StreamId
@@ -20,7 +20,7 @@ from redislab.engine.table import Block, Caller, Reply, command
 from redislab.wire.resp import NULL_ARRAY, array, bulk, map_
 
 BLOCKED_COUNT_DEFAULT = 1000  # entries that a client gets at once after it had to wait
-NEW = stream_ids.GREATEST  # the pseudo-ID that stands for `>`
+NEW = stream_ids.MAX_ID  # the pseudo-ID that stands for `>`
 
 _UNBALANCED = (
     "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
@@ -143,14 +143,14 @@ def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
     grouped = read.group is not None
     if grouped and (stream is None or read.group not in fake.groups(stream)):
         raise CommandError(
-            f"NOGROUP No such key '{shown(key)}' or consumer group '{shown(read.group or b'')}' in "
+            f"NOGROUP No such key '{format_error_argument(key)}' or consumer group '{format_error_argument(read.group or b'')}' in "
             "XREADGROUP with GROUP option"
         )
     text = text.partition(b"\0")[0] if text[:1] in {b"$", b">"} else text
     if text == b"$":
         if grouped:
             raise CommandError(_NO_DOLLAR)
-        return stream_ids.LEAST if stream is None else fake.last_id(stream)
+        return stream_ids.MIN_ID if stream is None else fake.last_id(stream)
     if text == b">":
         if not grouped:
             raise CommandError(_ONLY_GROUPS)
@@ -166,7 +166,7 @@ def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
     stream = c.db.lookup_read(key)
     if stream is None:
         return None
-    last = fake.ids(stream)[-1] if len(stream) else stream_ids.LEAST
+    last = fake.ids(stream)[-1] if len(stream) else stream_ids.MIN_ID
     if read.group is None:
         if not len(stream) or last <= after:
             return None
@@ -235,11 +235,11 @@ def _deliver(
         if pending is None:
             pending = Pending(None, now_ms)
         else:  # after XGROUP SETID it may be pending already
-            pending.delivered_ms, pending.times = now_ms, 1
-        group.give(entry, pending, consumer)
-        send_on(c, key, read.group, group, entry, pending)
+            pending.delivered_ms, pending.delivery_count = now_ms, 1
+        group.assign(entry, pending, consumer)
+        propagate_claim(c, key, read.group, group, entry, pending)
     if read.noack and entries:
-        send_on_place(c, key, read.group, group)
+        propagate_group_id(c, key, read.group, group)
     return encode(entries)
 
 
@@ -252,11 +252,11 @@ def _history(c: Caller, stream: Stream, consumer: Consumer, first: StreamId, cou
             break
         words = fake.fields(stream, entry)
         if words is None:
-            parts.append(array([bulk(stream_ids.show(entry)), NULL_ARRAY[c.resp]]))
+            parts.append(array([bulk(stream_ids.format_id(entry)), NULL_ARRAY[c.resp]]))
             continue
         pending = consumer.pending[entry]
         pending.delivered_ms = now_ms
-        pending.times += 1
+        pending.delivery_count += 1
         parts.append(encode_entry((entry, words)))
     return array(parts)
 
@@ -264,20 +264,20 @@ def _history(c: Caller, stream: Stream, consumer: Consumer, first: StreamId, cou
 # -- propagation -----------------------------------------------------------------------------------
 
 
-def send_on(
+def propagate_claim(
     c: Caller, key: bytes, name: bytes, group: Group, entry: StreamId, pending: Pending
 ) -> None:
     """Propagate an entry's current owner as an equivalent XCLAIM."""
     if not c.engine.propagating:
         return
     assert pending.consumer is not None
-    words = [b"XCLAIM", key, name, pending.consumer.name, b"0", stream_ids.show(entry)]
-    words += [b"TIME", b"%d" % pending.delivered_ms, b"RETRYCOUNT", b"%d" % pending.times]
-    c.rewrite(*words, b"FORCE", b"JUSTID", b"LASTID", stream_ids.show(group.last_id))
+    words = [b"XCLAIM", key, name, pending.consumer.name, b"0", stream_ids.format_id(entry)]
+    words += [b"TIME", b"%d" % pending.delivered_ms, b"RETRYCOUNT", b"%d" % pending.delivery_count]
+    c.rewrite(*words, b"FORCE", b"JUSTID", b"LASTID", stream_ids.format_id(group.last_id))
 
 
-def send_on_place(c: Caller, key: bytes, name: bytes, group: Group) -> None:
+def propagate_group_id(c: Caller, key: bytes, name: bytes, group: Group) -> None:
     """Propagate a group's last delivered ID as XGROUP SETID."""
     read = -1 if group.entries_read is None else group.entries_read
-    words = [b"XGROUP", b"SETID", key, name, stream_ids.show(group.last_id)]
+    words = [b"XGROUP", b"SETID", key, name, stream_ids.format_id(group.last_id)]
     c.rewrite(*words, b"ENTRIESREAD", b"%d" % read)

@@ -20,7 +20,7 @@ NODES_PER_TRIM = 100  # an approximate trimming without LIMIT looks at no more o
 LIMIT_WITHOUT_NODES = 10_000
 LIMIT_MAX = 1_000_000
 
-_BOTH_WAYS = "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"
+_MAXLEN_AND_MINID = "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"
 _NOT_GREATER = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
 _EXHAUSTED = "ERR The stream has exhausted the last possible ID, unable to add more items"
 
@@ -35,7 +35,7 @@ def xadd(c: Caller, args: list[bytes]) -> Reply:
     words = args[options.end + 1 :]
     if len(words) < 2 or len(words) % 2:
         raise wrong_arity("xadd")
-    if options.id == stream_ids.LEAST and options.number_given:
+    if options.id == stream_ids.MIN_ID and options.number_given:
         raise CommandError("ERR The ID specified in XADD must be greater than 0-0")
     db, key = c.db, args[1]
     stream = db.typed(key, Stream)
@@ -48,7 +48,7 @@ def xadd(c: Caller, args: list[bytes]) -> Reply:
     db.changed(key, b"xadd")
     if options.trims and options.trim(stream):
         db.changed(key, b"xtrim", 0)
-    shown = stream_ids.show(entry)
+    shown = stream_ids.format_id(entry)
     if c.engine.propagating:
         sent = options.exact_request(args, stream)
         if options.id is None or not options.number_given:
@@ -65,7 +65,7 @@ def _new_id(c: Caller, stream: Stream, options: _Options) -> StreamId:
         CommandError: the one asked for, or any other, would not be greater than all before.
     """
     last = fake.last_id(stream)
-    if last == stream_ids.GREATEST:
+    if last == stream_ids.MAX_ID:
         raise CommandError(_EXHAUSTED)
     if options.id is None:
         now = c.engine.now_ms()
@@ -105,7 +105,7 @@ class _Options:
 
     def __init__(self, c: Caller, args: list[bytes], *, adds: bool) -> None:
         self.length: int | None = None
-        self.least: StreamId | None = None
+        self.min_id: StreamId | None = None
         self.only_existing = False
         self.id: StreamId | None = None
         self.number_given = True
@@ -148,18 +148,18 @@ class _Options:
             )
         self._limit = 0 if self._is_exact else limit
         if self._limit is None:
-            wanted = NODES_PER_TRIM * c.engine.limits.stream_node_max_entries
-            self._limit = min(wanted or LIMIT_WITHOUT_NODES, LIMIT_MAX)
+            default_limit = NODES_PER_TRIM * c.engine.limits.stream_node_max_entries
+            self._limit = min(default_limit or LIMIT_WITHOUT_NODES, LIMIT_MAX)
 
     @property
     def trims(self) -> bool:
         """Whether MAXLEN or MINID was given."""
-        return self.length is not None or self.least is not None
+        return self.length is not None or self.min_id is not None
 
     def _read_threshold(self, args: list[bytes], at: int, word: bytes) -> int:
         """Read MAXLEN or MINID with what follows; return where the threshold stands."""
         if self.trims:
-            raise CommandError(_BOTH_WAYS)
+            raise CommandError(_MAXLEN_AND_MINID)
         at += 1
         self._is_exact = True
         if at + 1 < len(args) and args[at] in {b"~", b"="}:
@@ -167,7 +167,7 @@ class _Options:
             at += 1
         self._threshold_at = at
         if word == b"minid":
-            self.least = stream_ids.parse(args[at])
+            self.min_id = stream_ids.parse(args[at])
             return at
         self.length = parse_int(args[at])
         if self.length < 0:
@@ -177,7 +177,7 @@ class _Options:
     def trim(self, stream: Stream) -> int:
         """Trim a stream; how many entries are gone."""
         assert self._limit is not None
-        return fake.trim(stream, self.length, self.least, self._limit, exactly=self._is_exact)
+        return fake.trim(stream, self.length, self.min_id, self._limit, exactly=self._is_exact)
 
     def exact_request(self, args: list[bytes], stream: Stream) -> list[bytes]:
         """Return the request with an approximate trim rewritten as the equivalent exact one."""
@@ -187,7 +187,7 @@ class _Options:
             if self.length is not None:
                 words[self._threshold_at] = b"%d" % len(stream)
             else:
-                words[self._threshold_at] = stream_ids.show(fake.first_of_nodes(stream))
+                words[self._threshold_at] = stream_ids.format_id(fake.first_master_id(stream))
         return words
 
 
@@ -197,8 +197,8 @@ def xdel(c: Caller, args: list[bytes]) -> Reply:
     stream = c.db.typed(args[1], Stream)
     if stream is None:
         return ZERO
-    wanted = [stream_ids.parse(text) for text in args[2:]]
-    deleted = sum([fake.delete(stream, entry) for entry in wanted])
+    entry_ids = [stream_ids.parse(text) for text in args[2:]]
+    deleted = sum([fake.delete(stream, entry) for entry in entry_ids])
     if deleted:
         c.db.changed(args[1], b"xdel", deleted)
     return integer(deleted)
@@ -209,7 +209,7 @@ def xsetid(c: Caller, args: list[bytes]) -> Reply:
     """XSETID key last-id [ENTRIESADDED entries] [MAXDELETEDID id]."""
     last = stream_ids.parse(args[2])
     added: int | None = None
-    deleted = stream_ids.LEAST
+    deleted = stream_ids.MIN_ID
     for at in range(3, len(args), 2):
         word = args[at].lower()
         if at + 1 == len(args) or word not in {b"entriesadded", b"maxdeletedid"}:
@@ -236,7 +236,7 @@ def xsetid(c: Caller, args: list[bytes]) -> Reply:
         raise CommandError(
             "ERR The entries_added specified in XSETID is smaller than the target stream length"
         )
-    fake.set_counters(stream, last, added, None if deleted == stream_ids.LEAST else deleted)
+    fake.set_counters(stream, last, added, None if deleted == stream_ids.MIN_ID else deleted)
     c.db.announce(args[1], b"xsetid")
     return OK
 
@@ -289,7 +289,7 @@ def encode(entries: list[fake.Entry]) -> bytes:
 
 def encode_entry(entry: fake.Entry) -> bytes:
     """One entry: its id, and fields and values in turn."""
-    return array([bulk(stream_ids.show(entry[0])), bulks(entry[1])])
+    return array([bulk(stream_ids.format_id(entry[0])), bulks(entry[1])])
 
 
 def counters(stream: Stream) -> Counters:

@@ -44,7 +44,7 @@ def get(c: Caller, args: list[bytes]) -> Reply:
     """GET key."""
     db = c.db
     key = args[1]
-    if db.expires or db.counting:
+    if db.expires or db.is_lfu:
         value = db.lookup_read(key)
     else:
         value = db.values.get(key)
@@ -70,7 +70,7 @@ def set_(c: Caller, args: list[bytes]) -> Reply:
         return _set_with_options(c, args)
     db = c.db
     key = args[1]
-    if db.expires or db.awaited or db.counting:
+    if db.expires or db.blocking_keys or db.is_lfu:
         _overwrite(c, key, args[2])
     else:
         db.values[key] = args[2]
@@ -78,7 +78,7 @@ def set_(c: Caller, args: list[bytes]) -> Reply:
     engine.dirty += 1  # `changed`, without the call
     db.unsettled[key] = engine.lru_clock
     if engine.observers:
-        db.tell(key, b"set")
+        db.notify(key, b"set")
     return OK
 
 
@@ -136,8 +136,8 @@ def getex(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     if options.time is not None:
         at_ms = _deadline(c.engine, "getex", options.unit, options.time)
-        gone = options.unit not in _RELATIVE and at_ms <= c.engine.now_ms()
-        if gone and c.engine.expires_by_itself:
+        is_past = options.unit not in _RELATIVE and at_ms <= c.engine.now_ms()
+        if is_past and c.engine.expires_by_itself:
             db.remove(key)
             db.changed(key, b"del")
             c.rewrite(b"DEL", key)
@@ -260,7 +260,7 @@ def incr(c: Caller, args: list[bytes]) -> Reply:
     if (
         type(value) is bytes
         and not db.expires
-        and not db.counting
+        and not db.is_lfu
         and value.isdigit()
         and len(value) < _SAFE_DIGITS
         and value[0] != _ZERO_DIGIT
@@ -270,7 +270,7 @@ def incr(c: Caller, args: list[bytes]) -> Reply:
         engine.dirty += 1
         db.unsettled[key] = engine.lru_clock
         if engine.observers:
-            db.tell(key, b"incrby")
+            db.notify(key, b"incrby")
         return b":%b\r\n" % text
     return _increase(c, key, 1)
 
@@ -309,7 +309,7 @@ def incrbyfloat(c: Caller, args: list[bytes]) -> Reply:
     total = longdouble.add(number, by)
     if total is None or isinstance(total, float):
         raise CommandError(_NOT_FINITE)
-    text = longdouble.human(total)
+    text = longdouble.format_human(total)
     db.values[key] = text
     db.changed(key, b"incrbyfloat")
     c.rewrite(b"SET", key, text, b"KEEPTTL")
@@ -419,7 +419,7 @@ def _overwrite(c: Caller, key: bytes, value: bytes, *, keep_ttl: bool = False) -
     """Set a key whatever it held, as Redis' `setKey` does."""
     db = c.db
     db.lookup(key)  # removes the key first if it has expired
-    db.signal_gone(key)
+    db.signal_deleted(key)
     db.values[key] = value
     if not keep_ttl:
         db.expires.pop(key, None)
@@ -430,7 +430,7 @@ def _set_all(c: Caller, args: list[bytes]) -> None:
     db = c.db
     words = iter(args)
     next(words)
-    if db.expires or db.awaited or db.counting or c.engine.observers:
+    if db.expires or db.blocking_keys or db.is_lfu or c.engine.observers:
         for key, value in zip(words, words, strict=True):
             _overwrite(c, key, value)
             db.changed(key, b"set")

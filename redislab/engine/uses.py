@@ -20,7 +20,7 @@ _MINUTES = 2**16  # the minute of the last update is kept in 16 bits
 _IDLE_MAX_S = 2**24 - 1  # LRU_CLOCK_MAX
 
 
-class Uses:
+class AccessTracker:
     """The LRU or LFU bookkeeping for the keys of one engine.
 
     Attributes:
@@ -32,7 +32,7 @@ class Uses:
 
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
-        self.counting = False
+        self.is_lfu = False
         self.log_factor = 10
         self.decay_minutes = 1
         self.tick()
@@ -42,18 +42,18 @@ class Uses:
         engine = self._engine
         engine.lru_clock = engine.now_ms()
 
-    def switch(self, *, counting: bool) -> None:
+    def switch(self, *, is_lfu: bool) -> None:
         """Switch between LFU and LRU. After a change, all keys start as new."""
-        if counting != self.counting:
-            self.counting = counting
-            fresh = self.of_new_key(self._engine.lru_clock)
+        if is_lfu != self.is_lfu:
+            self.is_lfu = is_lfu
+            fresh = self.initial_value(self._engine.lru_clock)
             for database in self._engine.databases:
                 database.accessed = dict.fromkeys(database.values, fresh)
-                database.counting = counting
+                database.is_lfu = is_lfu
 
-    def of_new_key(self, at_ms: int) -> int:
+    def initial_value(self, at_ms: int) -> int:
         """Return the LRU or LFU number of a key created at this time."""
-        return _minute(at_ms) << 8 | NEW_KEY_FREQUENCY if self.counting else at_ms
+        return _minute(at_ms) << 8 | NEW_KEY_FREQUENCY if self.is_lfu else at_ms
 
     def count(self, database: Keyspace, key: bytes) -> None:
         """Count one use of a key (LFU)."""
@@ -71,22 +71,22 @@ class Uses:
         As in Redis, the clock has whole seconds, so keys used within one second are equally old.
         """
         last = max(database.accessed.get(key, 0), database.unsettled.get(key, 0))
-        if self.counting or not last:
+        if self.is_lfu or not last:
             return 0
         return 1000 * max(self._engine.lru_clock // 1000 - last // 1000, 0)
 
     def frequency(self, database: Keyspace, key: bytes) -> int:
         """Return a key's LFU counter (0 to 255), minus one for every idle `decay_minutes`."""
-        if not self.counting:
+        if not self.is_lfu:
             return NEW_KEY_FREQUENCY
         now = self._engine.lru_clock
-        kept = database.accessed.get(key)
-        if kept is None:
-            kept = self.of_new_key(database.unsettled.get(key, now))
-        counter = kept & FREQUENCY_MAX
+        stored = database.accessed.get(key)
+        if stored is None:
+            stored = self.initial_value(database.unsettled.get(key, now))
+        counter = stored & FREQUENCY_MAX
         if not self.decay_minutes:
             return counter
-        periods = (_minute(now) - (kept >> 8)) % _MINUTES // self.decay_minutes
+        periods = (_minute(now) - (stored >> 8)) % _MINUTES // self.decay_minutes
         return counter - periods if periods < counter else 0
 
     def restore(
@@ -94,9 +94,9 @@ class Uses:
     ) -> None:
         """Apply the idle time or frequency from RESTORE or an RDB file (`objectSetLRUOrLFU`)."""
         now = self._engine.lru_clock
-        if self.counting and frequency is not None:
+        if self.is_lfu and frequency is not None:
             database.accessed[key] = _minute(now) << 8 | frequency
-        elif not self.counting and idle_s is not None:
+        elif not self.is_lfu and idle_s is not None:
             used_ms = now - 1000 * min(idle_s, _IDLE_MAX_S)
             database.accessed[key] = database.unsettled[key] = used_ms
 

@@ -127,11 +127,11 @@ class SetValue:
     in Redis. The weight of an intset is the width of one member.
     """
 
-    __slots__ = ("integers", "members", "places", "weight")
+    __slots__ = ("indexes", "integers", "members", "weight")
 
     def __init__(self) -> None:
         self.members: list[bytes] = []
-        self.places: dict[bytes, int] = {}
+        self.indexes: dict[bytes, int] = {}
         self.integers = True  # an intset, in Redis
         self.weight = UNWEIGHED
 
@@ -139,7 +139,7 @@ class SetValue:
         return len(self.members)
 
     def __contains__(self, member: object) -> bool:
-        return member in self.places
+        return member in self.indexes
 
     def __iter__(self) -> Iterator[bytes]:
         return iter(sorted(self.members, key=int) if self.integers else self.members)
@@ -150,10 +150,10 @@ class SetValue:
 
     def add(self, member: bytes, limits: EncodingLimits) -> bool:
         """Add a member; return whether it was new."""
-        places = self.places
-        if member in places:
+        indexes = self.indexes
+        if member in indexes:
             return False
-        places[member] = len(self.members)
+        indexes[member] = len(self.members)
         self.members.append(member)
         if not self.integers:
             self.weight += string_bytes(member)
@@ -165,15 +165,15 @@ class SetValue:
 
     def discard(self, member: bytes) -> bool:
         """Remove a member; return whether it was there."""
-        place = self.places.pop(member, None)
-        if place is None:
+        index = self.indexes.pop(member, None)
+        if index is None:
             return False
         if not self.integers:
             self.weight -= string_bytes(member)
         last = self.members.pop()
-        if place < len(self.members):
-            self.members[place] = last
-            self.places[last] = place
+        if index < len(self.members):
+            self.members[index] = last
+            self.indexes[last] = index
         return True
 
     def choose(self, random: Random) -> bytes:
@@ -184,7 +184,7 @@ class SetValue:
         """Return an independent copy of the set."""
         twin = SetValue()
         twin.members = self.members.copy()
-        twin.places = self.places.copy()
+        twin.indexes = self.indexes.copy()
         twin.integers, twin.weight = self.integers, self.weight
         return twin
 

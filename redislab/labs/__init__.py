@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ReplicationLab", "RingLab", "SentinelLab", "SingleLab", "StackLab"]
 
-_HOMES = {
+_MODULES = {
     "ReplicationLab": "replication",
     "RingLab": "ring",
     "SentinelLab": "sentinel",
@@ -48,6 +48,6 @@ _HOMES = {
 
 def __getattr__(name: str) -> Any:
     """Import a lab class on first use; raise AttributeError for any other name."""
-    if name not in _HOMES:
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
+    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)

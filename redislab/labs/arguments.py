@@ -67,22 +67,22 @@ class WorldOptions(TypedDict, total=False):
     program: str | None
 
 
-def meant(told: object, known: Collection[str]) -> str:
+def did_you_mean(value: object, known: Collection[str]) -> str:
     """Return a "; did you mean ...?" suffix for an error message, or "" if no name is close."""
-    if not isinstance(told, str):
+    if not isinstance(value, str):
         return ""
-    word = told.strip().lower().replace("-", "_")
+    word = value.strip().lower().replace("-", "_")
     likely = [name for name in known if len(word) > 1 and name in word] if word else []
     found = get_close_matches(word, known, 1, 0.6) or likely
     return f"; did you mean {found[0]!r}?" if found else ""
 
 
-def meant_node(lab: Lab, name: str) -> str:
+def did_you_mean_node(lab: Lab, name: str) -> str:
     """Return a hint for an unknown node name, or for a lab attribute such as "master"."""
     attributes = {"master", "replicas", "sentinels", "shards", "proxies"}
     if name in attributes and hasattr(type(lab), name):
         return f"; did you mean lab.{name}?"
-    return meant(name, lab.nodes)
+    return did_you_mean(name, lab.nodes)
 
 
 def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -> None:
@@ -93,26 +93,30 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
         TypeError: Neither the lab nor the world accepts one of the options.
     """
     if world not in WORLDS:
-        there = ", ".join(WORLDS)
-        raise ValueError(f"there is no world {world!r}, only {there}{meant(world, WORLDS)}")
+        available = ", ".join(WORLDS)
+        raise ValueError(
+            f"there is no world {world!r}, only {available}{did_you_mean(world, WORLDS)}"
+        )
     name = str(world)
     own_process = bool(options.get("own_process"))
     # The lab, not the caller, decides whether links go through a relay.
-    takes = [each for each in options_of(name, own_process=own_process) if each != "relayed"]
-    own = [
+    world_options = [
+        each for each in options_of(name, own_process=own_process) if each != "relayed"
+    ]
+    lab_options = [
         each.name
         for each in signature(lab).parameters.values()
         if each.kind in {Parameter.KEYWORD_ONLY, Parameter.POSITIONAL_OR_KEYWORD}
     ]
     for option in options:
-        if option in takes:
+        if option in world_options:
             continue
         others = [each for each in WORLDS if option in options_of(each)]
         if others and option != "relayed":
             where = " and ".join(map(repr, others))
             raise TypeError(f"{option} is an option of {where}, and this lab is in {name!r}")
-        known = [*own, *takes]
-        hint = meant(option, known) or f"; it takes {', '.join(known)}"
+        known = [*lab_options, *world_options]
+        hint = did_you_mean(option, known) or f"; it takes {', '.join(known)}"
         raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
 
 
@@ -132,10 +136,10 @@ def check_writable(config: Mapping[str, Any] | None, replicas: int) -> None:
         )
 
 
-def check_number(told: object, what: str) -> None:
+def check_number(value: object, message: str) -> None:
     """Raise TypeError, starting with `message`, if the value is not a real number."""
-    if isinstance(told, bool) or not isinstance(told, Real):
-        raise TypeError(f"{what}, not {told!r}")
+    if isinstance(value, bool) or not isinstance(value, Real):
+        raise TypeError(f"{message}, not {value!r}")
 
 
 def check_moment(moment: object) -> None:
@@ -158,15 +162,15 @@ def check_files(files: object) -> None:
             raise ValueError(f"a path must stay inside the node's dir, not {path!r}")
 
 
-def directives_of(config: Mapping[str, Any] | None) -> dict[str, str]:
+def config_directives(config: Mapping[str, Any] | None) -> dict[str, str]:
     """Validate redis.conf directives and convert them to strings for a `NodeSpec`.
 
     Raises:
         TypeError: The config is not a mapping.
         ValueError: A directive exceeds a lab limit.
     """
-    told: Any = {} if config is None else config
-    if not isinstance(told, Mapping):
-        raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {told!r}")
-    check_config(told)
-    return {str(name): str(value) for name, value in told.items()}
+    directives: Any = {} if config is None else config
+    if not isinstance(directives, Mapping):
+        raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {directives!r}")
+    check_config(directives)
+    return {str(name): str(value) for name, value in directives.items()}

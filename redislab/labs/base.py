@@ -25,14 +25,14 @@ from redislab.labs.arguments import (
     WorldName,
     check_arguments,
     check_files,
-    meant_node,
+    did_you_mean_node,
 )
 from redislab.labs.events import EventTable
 from redislab.labs.limits import MAX_NODES, check_benchmark, check_duration, check_nodes
 from redislab.labs.snapshot import NodeSnapshot, node_snapshot
 from redislab.labs.table import table_html
-from redislab.labs.talk import SILENCE_S, answer_once, exchange
-from redislab.labs.timing import LOOK_SECONDS as LOOK_SECONDS  # noqa: PLC0414
+from redislab.labs.talk import SILENCE_S, exchange, run_cli_command
+from redislab.labs.timing import POLL_SECONDS as POLL_SECONDS  # noqa: PLC0414
 from redislab.labs.timing import TimedLab
 from redislab.worlds import make_world, progress
 from redislab.worlds.base import (
@@ -42,11 +42,11 @@ from redislab.worlds.base import (
     Journal,
     NodeHandle,
     NodeSpec,
-    Record,
     World,
-    check_span,
+    WorldRecord,
+    check_seconds,
 )
-from redislab.worlds.forks import Origin
+from redislab.worlds.forks import ForkGuard
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
@@ -54,10 +54,10 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.disk import SimDisk
 
 T = TypeVar("T")
-Named = NodeHandle | str
+NodeRef = NodeHandle | str
 
 # Socket timeout for the lab's own queries to a node.
-ASK_SECONDS = 1.0
+QUERY_TIMEOUT_SECONDS = 1.0
 
 
 class Lab(TimedLab):
@@ -79,7 +79,7 @@ class Lab(TimedLab):
     """
 
     relayed: bool = True
-    _sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
+    _info_sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
     keys_prefix: str = ""
     keys_expire_s: int | None = None
     _make_world: Callable[..., World] = staticmethod(make_world)
@@ -92,11 +92,11 @@ class Lab(TimedLab):
         self.__world = self._make_world(world, seed=seed, relayed=self.relayed, **options)
         self.seed = seed
         self._password = password
-        self._origin = Origin()
+        self._origin = ForkGuard()
         # A fork copies the whole simulation, so the child can safely close its copy.
         close = self.__world.close
         if world != "sim":
-            close = partial(self._origin.end, close)
+            close = partial(self._origin.run_cleanup, close)
         self._closer = weakref.finalize(self, close)
         self._observers: dict[str, redis.Redis] = {}
 
@@ -117,7 +117,7 @@ class Lab(TimedLab):
         Raises:
             RuntimeError: It was called from a coroutine on the lab's own event loop.
         """
-        if not self.closed and self._origin.is_here:
+        if not self.closed and self._origin.in_owner_process:
             self._world.check_idle()
         self._closer()
         self._observers.clear()
@@ -130,9 +130,9 @@ class Lab(TimedLab):
     @property
     def nodes(self) -> dict[str, NodeHandle]:
         """The node handles by name, in start order."""
-        return self._record.nodes
+        return self._world_record.nodes
 
-    def find(self, node: Named | None = None) -> NodeHandle:
+    def find(self, node: NodeRef | None = None) -> NodeHandle:
         """Return the handle of a node.
 
         Args:
@@ -142,19 +142,21 @@ class Lab(TimedLab):
             KeyError: The lab has no such node. The message lists the existing nodes.
             TypeError: The argument is neither a name nor a handle.
         """
-        told: Any = node
-        if not isinstance(told, str | NodeHandle | None):
-            raise TypeError(f"one node at a time, by its name or its handle, not {told!r}")
+        argument: Any = node
+        if not isinstance(argument, str | NodeHandle | None):
+            raise TypeError(f"one node at a time, by its name or its handle, not {argument!r}")
         name = next(iter(self.nodes)) if node is None else str(node)
         if name not in self.nodes:
-            there = ", ".join(self.nodes)
-            raise KeyError(f"no node {name!r} in this lab, only {there}{meant_node(self, name)}")
+            available = ", ".join(self.nodes)
+            raise KeyError(
+                f"no node {name!r} in this lab, only {available}{did_you_mean_node(self, name)}"
+            )
         return self.nodes[name]
 
     @property
     def world(self) -> WorldName:
         """The name of the world: "sim", "live" or "redis"."""
-        return cast("WorldName", self._record.name)
+        return cast("WorldName", self._world_record.name)
 
     @property
     def server(self) -> Server:
@@ -163,10 +165,10 @@ class Lab(TimedLab):
         Its string form is "Valkey 9.1.2", for example. Use `lab.server.version >= (7, 0)` to check
         for Redis 7.0 features. Nodes selected with `real_servers` may run the other implementation.
         """
-        return self._record.server
+        return self._world_record.server
 
     @property
-    def place(self) -> World:
+    def backend(self) -> World:
         """The underlying `World` object, for operations that the lab has no method for.
 
         Raises:
@@ -180,76 +182,78 @@ class Lab(TimedLab):
 
     # Every operation goes through `_world`, so it fails once the lab is closed. Data that stays
     # readable after that comes from `_world_record`.
-    _world = place
+    _world = backend
 
     @property
-    def _record(self) -> Record:
+    def _world_record(self) -> WorldRecord:
         """The world's read-only state, which is still available after the lab is closed."""
         return self.__world
 
     def __repr__(self) -> str:
         if self.closed:
             return f"<{type(self).__name__} in {self.world}, closed>"
-        nodes = ", ".join(f"{name} ({self._record.state(name)})" for name in self.nodes)
+        nodes = ", ".join(f"{name} ({self._world_record.state(name)})" for name in self.nodes)
         seed = f" seed {self.seed}," if self.world == "sim" else ""
         return (
-            f"<{type(self).__name__} in {self.world} with {self._served_by},{seed}"
+            f"<{type(self).__name__} in {self.world} with {self._server_versions},{seed}"
             f" at {self.now:.3f} s: {nodes}>"
         )
 
     def _repr_html_(self) -> str:
-        name, served = type(self).__name__, escape(self._served_by)
+        name, served = type(self).__name__, escape(self._server_versions)
         return table_html(
             f"{name} in <code>{self.world}</code> with {served}, at {self.now:.3f} s",
             [
-                (handle, "closed" if self.closed else self._record.state(handle.name))
+                (handle, "closed" if self.closed else self._world_record.state(handle.name))
                 for handle in self.nodes.values()
             ],
         )
 
     @property
-    def _served_by(self) -> str:
+    def _server_versions(self) -> str:
         """The distinct server implementations of the nodes, as text."""
-        kinds = dict.fromkeys(self._record.server_of(name) for name in self.nodes)
+        kinds = dict.fromkeys(self._world_record.server_of(name) for name in self.nodes)
         return " and ".join(str(each) for each in kinds if each) or str(self.server)
 
     # -- fault injection -------------------------------------------------------------------------
 
-    def kill(self, node: Named | None = None) -> None:
+    def kill(self, node: NodeRef | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
-        self._world.kill(self._one(node))
+        self._world.kill(self._node_name(node))
 
-    def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
+    def power_off(
+        self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
+    ) -> None:
         """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
             node: The node.
-            kept: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
                 it at random.
 
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
         """
-        self._world.power_off(self._one(node), kept)
+        self._world.power_off(self._node_name(node), unsynced_fraction)
 
-    def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
+    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
         """Restart a node at the same address, with its existing files.
 
         Args:
             node: The node.
             wipe: Delete the files first.
         """
-        self._world.restart(self._one(node), wipe=wipe)
+        self._world.restart(self._node_name(node), wipe=wipe)
 
-    def pause(self, node: Named | None = None) -> None:
+    def pause(self, node: NodeRef | None = None) -> None:
         """Suspend a node, like `kill -STOP`. Its connections stay open."""
-        self._world.pause(self._one(node))
+        self._world.pause(self._node_name(node))
 
-    def resume(self, node: Named | None = None) -> None:
+    def resume(self, node: NodeRef | None = None) -> None:
         """Resume a paused node, like `kill -CONT`."""
-        self._world.resume(self._one(node))
+        self._world.resume(self._node_name(node))
 
-    def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
+    def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
         """Block all traffic between two hosts.
 
         Each node runs on its own host, which has the node's name. The lab's clients and all other
@@ -262,7 +266,7 @@ class Lab(TimedLab):
         """
         self._world.cut(str(a), str(b), direction)
 
-    def delay(self, a: Named, b: Named, seconds: float, jitter: float = 0.0) -> None:
+    def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
         """Add latency between two hosts.
 
         Args:
@@ -273,14 +277,14 @@ class Lab(TimedLab):
         """
         self._world.delay(str(a), str(b), seconds, jitter)
 
-    def drop(self, a: Named, b: Named) -> None:
+    def drop(self, a: NodeRef, b: NodeRef) -> None:
         """Reset the open connections between two hosts.
 
         Data in flight is lost, and both ends see a reset. New connections work.
         """
         self._world.drop(str(a), str(b))
 
-    def heal(self, a: Named | None = None, b: Named | None = None) -> None:
+    def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
@@ -298,17 +302,17 @@ class Lab(TimedLab):
     @property
     def journal(self) -> Journal:
         """The world's journal: all events and, in "sim", all network messages."""
-        return self._record.journal
+        return self._world_record.journal
 
-    def log(self, node: Named | None = None) -> str:
+    def log(self, node: NodeRef | None = None) -> str:
         """Return the text of a node's log."""
-        return self._record.log(self._one(node))
+        return self._world_record.log(self._node_name(node))
 
-    def files(self, node: Named | None = None) -> dict[str, bytes]:
+    def files(self, node: NodeRef | None = None) -> dict[str, bytes]:
         """Return the contents of a node's files, by path relative to the node's `dir`."""
-        return self._world.files(self._one(node))
+        return self._world.files(self._node_name(node))
 
-    def put_files(self, files: Mapping[str, bytes], node: Named | None = None) -> None:
+    def put_files(self, files: Mapping[str, bytes], node: NodeRef | None = None) -> None:
         """Write files into a node's `dir`, overwriting existing ones.
 
         Args:
@@ -320,15 +324,15 @@ class Lab(TimedLab):
             TypeError: The files are not a mapping from path to bytes.
         """
         check_files(files)
-        self._world.put_files(self._one(node), files)
+        self._world.put_files(self._node_name(node), files)
 
-    def disk(self, node: Named | None = None) -> SimDisk:
+    def disk(self, node: NodeRef | None = None) -> SimDisk:
         """Return a node's simulated disk, which supports fault injection.
 
         Raises:
             WorldError: The world is not "sim".
         """
-        return self._world.disk(self._one(node))
+        return self._world.disk(self._node_name(node))
 
     @abstractmethod
     def snapshot(self) -> Any:
@@ -336,7 +340,9 @@ class Lab(TimedLab):
 
     # -- clients and commands --------------------------------------------------------------------
 
-    def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
         """Return a blocking redis-py client for a node.
 
         Args:
@@ -344,10 +350,10 @@ class Lab(TimedLab):
             at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
-        return self._world.client(self._one(node), at, **options)
+        return self._world.client(self._node_name(node), at, **options)
 
     def async_client(
-        self, node: Named | None = None, *, at: str = CLIENT, **options: Any
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
         """Return an asyncio redis-py client for a node.
 
@@ -358,9 +364,9 @@ class Lab(TimedLab):
             at: The host that the client runs on.
             options: Arguments for `redis.asyncio.Redis`.
         """
-        return self._world.async_client(self._one(node), at, **options)
+        return self._world.async_client(self._node_name(node), at, **options)
 
-    def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
+    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return the reply as redis-cli would print it.
 
         Args:
@@ -370,12 +376,12 @@ class Lab(TimedLab):
         """
         if not isinstance(command, str):
             raise TypeError(f"a command is text, such as 'SET a 1', not {command!r}")
-        return self.run(answer_once(self.find(self._one(node)), password, command))
+        return self.run(run_cli_command(self.find(self._node_name(node)), password, command))
 
     def exchange(
         self,
         data: bytes,
-        node: Named | None = None,
+        node: NodeRef | None = None,
         *,
         wait_s: float = 1.0,
         silence_s: float = SILENCE_S,
@@ -390,13 +396,13 @@ class Lab(TimedLab):
         """
         check_duration(silence_s, "silence_s")
         if wait_s is not None:
-            check_span(wait_s, "wait_s")
-        return self.run(exchange(self.find(self._one(node)), data, wait_s, silence_s))
+            check_seconds(wait_s, "wait_s")
+        return self.run(exchange(self.find(self._node_name(node)), data, wait_s, silence_s))
 
     def measure(
         self,
         test: str | Sequence[str | bytes] = "GET",
-        node: Named | None = None,
+        node: NodeRef | None = None,
         **options: Any,
     ) -> Result:
         """Benchmark a node and return the throughput and latencies.
@@ -413,33 +419,33 @@ class Lab(TimedLab):
         """
         from redislab import benchmark
 
-        host, port = self._world.direct(self._one(node))
-        where: dict[str, Any] = {"host": host, "port": port, "password": self._password}
-        settings = check_benchmark(benchmark.settings_for(test, **(where | options)))
+        host, port = self._world.direct(self._node_name(node))
+        target: dict[str, Any] = {"host": host, "port": port, "password": self._password}
+        settings = check_benchmark(benchmark.settings_for(test, **(target | options)))
         if self.world == "sim":
-            return self.run(benchmark.coroutine(settings))
+            return self.run(benchmark.run_async(settings))
         return benchmark.run(settings)
 
-    def benchmark(self, *words: str, node: Named | None = None) -> str:
+    def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
         """Run `redislab benchmark` against a node and return its output.
 
         In "sim", the benchmark runs in virtual time, so the figures are computed, not measured.
 
         Args:
-            words: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
+            args: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
             node: The node.
 
         Raises:
             RuntimeError: The benchmark failed. The message contains its error output.
         """
-        from redislab.labs.reports import report
+        from redislab.labs.reports import benchmark_report
 
-        return report(self, self._one(node), words, self._password)
+        return benchmark_report(self, self._node_name(node), args, self._password)
 
     # -- helpers for subclasses ------------------------------------------------------------------
 
     @contextmanager
-    def _making(self) -> Iterator[None]:
+    def _starting_up(self) -> Iterator[None]:
         """Show progress while the nodes start, and close the lab if startup fails."""
         try:
             with progress.Progress(self._describe_start):
@@ -452,7 +458,7 @@ class Lab(TimedLab):
         name = type(self).__name__
         return f"starting {name}, {len(self.nodes)} nodes up, {self.now:.1f} s of lab time"
 
-    def _check_room(self, limit: int = MAX_NODES) -> None:
+    def _check_node_limit(self, limit: int = MAX_NODES) -> None:
         """Raise ValueError if one more node would exceed the limit."""
         states = [self._world.state(name) for name in self.nodes]
         check_nodes(1 + sum(state in {"running", "paused"} for state in states), limit)
@@ -465,7 +471,7 @@ class Lab(TimedLab):
             self.close()
             raise
 
-    def _one(self, node: Named | None) -> str:
+    def _node_name(self, node: NodeRef | None) -> str:
         """Resolve a node argument to a name. None means the lab's only node.
 
         Raises:
@@ -475,7 +481,7 @@ class Lab(TimedLab):
             raise KeyError(f"which node? There are {', '.join(self.nodes) or 'none'}")
         return self.find(node).name
 
-    def _ask(self, name: str) -> Mapping[str, Any] | None:
+    def _fetch_info(self, name: str) -> Mapping[str, Any] | None:
         """Return a node's INFO fields, or None if it does not respond."""
         if self._world.state(name) != "running":
             return None
@@ -483,7 +489,7 @@ class Lab(TimedLab):
         # The pooled connection may predate a restart of the node, so retry once.
         for _ in range(2):
             try:
-                return cast("Mapping[str, Any]", client.info(*self._sections))
+                return cast("Mapping[str, Any]", client.info(*self._info_sections))
             except redis.ConnectionError:
                 client.connection_pool.disconnect()
             except redis.RedisError:
@@ -499,7 +505,7 @@ class Lab(TimedLab):
                 name,
                 OBSERVER,
                 password=self._password_of(name),
-                socket_timeout=ASK_SECONDS,
+                socket_timeout=QUERY_TIMEOUT_SECONDS,
                 retry=Retry(NoBackoff(), 0),
                 decode_responses=True,
             )
@@ -510,6 +516,6 @@ class Lab(TimedLab):
         return self._password
 
     def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
-        info = self._ask(handle.name)
+        info = self._fetch_info(handle.name)
         state = self._world.state(handle.name)
         return node_snapshot(handle.name, handle.host, handle.port, state, info)

@@ -19,18 +19,18 @@ import redis
 from redislab.labs.arguments import WorldName
 from redislab.labs.single import SingleLab
 
-Kind = Literal["list", "sorted set"]
+ValueType = Literal["list", "sorted set"]
 
 KEY = "big"
 ELEMENT_BYTES = 20
-_BATCH = 10_000
+_ELEMENTS_PER_COMMAND = 10_000
 _TIMEOUT_SECONDS = 60
-_PAUSE_SECONDS = 0.001
+_PING_INTERVAL_SECONDS = 0.001
 _SETTLE_SECONDS = 0.05
 
 
 @dataclass(frozen=True, slots=True)
-class Stall:
+class MigrationStall:
     """The timings of one key migration, in seconds.
 
     Attributes:
@@ -44,7 +44,7 @@ class Stall:
     """
 
     world: WorldName
-    kind: Kind
+    kind: ValueType
     elements: int
     payload: int
     took: float
@@ -52,7 +52,7 @@ class Stall:
     target: float
 
 
-class Pair:
+class ServerPair:
     """Two servers between which a large key is migrated.
 
     Args:
@@ -86,7 +86,7 @@ class Pair:
         for lab in self._labs:
             lab.close()
 
-    def move(self, kind: Kind, elements: int, *, times: int = 1) -> Stall:
+    def move(self, kind: ValueType, elements: int, *, times: int = 1) -> MigrationStall:
         """Create a large key, migrate it, and measure the client latency on both servers.
 
         Args:
@@ -95,37 +95,37 @@ class Pair:
             times: The number of migrations, back and forth, to filter out noise from other
                 processes. The run with the median latency on the source is returned.
         """
-        here, there = self._labs
-        client: Any = here.client(socket_timeout=_TIMEOUT_SECONDS)
-        for words in _filling(kind, elements):
+        source, target = self._labs
+        client: Any = source.client(socket_timeout=_TIMEOUT_SECONDS)
+        for words in _fill_commands(kind, elements):
             client.execute_command(*words)
         payload = len(client.dump(KEY))
         runs = []
         for _ in range(times):
-            times_of_it = _moved(here, there)
-            runs.append(Stall(self.world, kind, elements, payload, *times_of_it))
-            here, there = there, here
-        here.client(socket_timeout=_TIMEOUT_SECONDS).unlink(KEY)
-        return sorted(runs, key=lambda one: one.source)[times // 2]
+            timings = _time_migration(source, target)
+            runs.append(MigrationStall(self.world, kind, elements, payload, *timings))
+            source, target = target, source
+        source.client(socket_timeout=_TIMEOUT_SECONDS).unlink(KEY)
+        return sorted(runs, key=lambda run: run.source)[times // 2]
 
 
-def _moved(here: SingleLab, there: SingleLab) -> tuple[float, float, float]:
+def _time_migration(source_lab: SingleLab, target_lab: SingleLab) -> tuple[float, float, float]:
     """Return the duration of MIGRATE and the worst source and target latencies, in seconds."""
-    client = here.client(socket_timeout=_TIMEOUT_SECONDS)
-    with _Asker(here) as source, _Asker(there) as target:
+    client = source_lab.client(socket_timeout=_TIMEOUT_SECONDS)
+    with _LatencyProbe(source_lab) as source, _LatencyProbe(target_lab) as target:
         time.sleep(_SETTLE_SECONDS)
         source.worst = target.worst = 0.0
         began = time.perf_counter()
-        client.migrate(there.node.host, there.node.port, KEY, 0, _TIMEOUT_SECONDS * 1000)
+        client.migrate(target_lab.node.host, target_lab.node.port, KEY, 0, _TIMEOUT_SECONDS * 1000)
         took = time.perf_counter() - began
         time.sleep(_SETTLE_SECONDS)
     return took, source.worst, target.worst
 
 
-def _filling(kind: Kind, elements: int) -> Iterator[list[Any]]:
+def _fill_commands(kind: ValueType, elements: int) -> Iterator[list[Any]]:
     """Yield the commands that create the key."""
-    for begin in range(0, elements, _BATCH):
-        numbers = range(begin, min(elements, begin + _BATCH))
+    for begin in range(0, elements, _ELEMENTS_PER_COMMAND):
+        numbers = range(begin, min(elements, begin + _ELEMENTS_PER_COMMAND))
         names = [f"{number:0{ELEMENT_BYTES}d}" for number in numbers]
         if kind == "list":
             yield ["RPUSH", KEY, *names]
@@ -134,7 +134,7 @@ def _filling(kind: Kind, elements: int) -> Iterator[list[Any]]:
             yield ["ZADD", KEY, *scored]
 
 
-class _Asker:
+class _LatencyProbe:
     """A background thread that sends PING about 1,000 times per second.
 
     Attributes:
@@ -145,7 +145,7 @@ class _Asker:
         self.worst = 0.0
         self._client = redis.Redis(lab.node.host, lab.node.port, socket_timeout=_TIMEOUT_SECONDS)
         self._stopped = threading.Event()
-        self._thread = threading.Thread(target=self._ask, daemon=True)
+        self._thread = threading.Thread(target=self._ping_loop, daemon=True)
 
     def __enter__(self) -> Self:
         self._thread.start()
@@ -156,8 +156,8 @@ class _Asker:
         self._thread.join(_TIMEOUT_SECONDS)
         self._client.close()
 
-    def _ask(self) -> None:
-        while not self._stopped.wait(_PAUSE_SECONDS):
+    def _ping_loop(self) -> None:
+        while not self._stopped.wait(_PING_INTERVAL_SECONDS):
             began = time.perf_counter()
             self._client.ping()
             self.worst = max(self.worst, time.perf_counter() - began)

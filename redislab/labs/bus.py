@@ -26,17 +26,17 @@ from redislab.worlds.ports import BUS_PORT_OFFSET, LOCALHOST, free_port
 from redislab.worlds.redis import RedisWorld
 
 SLOTS = 16384
-_LETTERS = b"RCmb"
-_KINDS = {0: "ping", 1: "pong", 2: "meet", 3: "fail"}
-_HEAD_BYTES = 16
+_SIGNATURE = b"RCmb"
+_MESSAGE_TYPES = {0: "ping", 1: "pong", 2: "meet", 3: "fail"}
+_PREFIX_BYTES = 16
 _READY_SECONDS = 10.0
-_LOOK_SECONDS = 0.02
-_LOOKS_A_TIMEOUT = 100
-_LOOK_SECONDS_MAX = 60.0
+_POLL_SECONDS = 0.02
+_POLLS_PER_TIMEOUT = 100
+_POLL_TIMEOUT_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class _Known:
+class _PeerOpinions:
     """Counts of how the other nodes see one node at a point in time.
 
     Attributes:
@@ -52,7 +52,7 @@ class _Known:
     failing: int
 
 
-class Meter:
+class BusMeter:
     """A TCP proxy in front of a node's bus port that counts the traffic in both directions.
 
     Attributes:
@@ -67,115 +67,115 @@ class Meter:
         self.bytes = 0
         self.sizes: Counter[tuple[str, int]] = Counter()
         self.first: dict[str, bytes] = {}
-        self.connections: dict[_Near, None] = {}
+        self.connections: dict[_Downstream, None] = {}
         self._server: asyncio.Server | None = None
 
     async def listen(self, port: int) -> None:
         """Accept connections on a port."""
         host, _ = self.target
         loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(lambda: _Near(self), host, port)
+        self._server = await loop.create_server(lambda: _Downstream(self), host, port)
 
     async def close(self) -> None:
         """Stop listening and abort all open connections."""
         if self._server is not None:
             self._server.close()
-        for near in list(self.connections):
-            near.abort()
+        for connection in list(self.connections):
+            connection.abort()
         # A transport closes in the next iteration of the event loop.
         await asyncio.sleep(0)
 
     def count(self, message: bytes) -> None:
         """Count a complete bus message."""
         number = int.from_bytes(message[12:14])
-        kind = _KINDS.get(number, f"type {number}")
+        kind = _MESSAGE_TYPES.get(number, f"type {number}")
         self.sizes[kind, len(message)] += 1
         self.first.setdefault(kind, message)
 
 
-class _Reader:
+class _MessageSplitter:
     """Splits one direction of a connection into bus messages and counts them."""
 
-    def __init__(self, meter: Meter) -> None:
+    def __init__(self, meter: BusMeter) -> None:
         self._meter = meter
-        self._held = bytearray()
+        self._buffer = bytearray()
 
-    def take(self, data: bytes) -> None:
+    def feed(self, data: bytes) -> None:
         self._meter.bytes += len(data)
-        self._held += data
-        while len(self._held) >= _HEAD_BYTES and self._held[:4] == _LETTERS:
-            size = int.from_bytes(self._held[4:8])
-            if len(self._held) < size:
+        self._buffer += data
+        while len(self._buffer) >= _PREFIX_BYTES and self._buffer[:4] == _SIGNATURE:
+            size = int.from_bytes(self._buffer[4:8])
+            if len(self._buffer) < size:
                 break
-            self._meter.count(bytes(self._held[:size]))
-            del self._held[:size]
+            self._meter.count(bytes(self._buffer[:size]))
+            del self._buffer[:size]
 
 
-class _Far(asyncio.Protocol):
+class _Upstream(asyncio.Protocol):
     """The connection from a meter to the node."""
 
-    def __init__(self, near: _Near) -> None:
-        self._near = near
-        self._reader = _Reader(near.meter)
+    def __init__(self, downstream: _Downstream) -> None:
+        self._downstream = downstream
+        self._reader = _MessageSplitter(downstream.meter)
 
     def data_received(self, data: bytes) -> None:
-        self._reader.take(data)
-        self._near.transport.write(data)
+        self._reader.feed(data)
+        self._downstream.transport.write(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
         del exc
-        self._near.transport.close()
+        self._downstream.transport.close()
 
 
-class _Near(asyncio.Protocol):
+class _Downstream(asyncio.Protocol):
     """The connection from a peer to the meter."""
 
     transport: asyncio.Transport
 
-    def __init__(self, meter: Meter) -> None:
+    def __init__(self, meter: BusMeter) -> None:
         self.meter = meter
-        self._reader = _Reader(meter)
-        self._far: asyncio.Transport | None = None
-        self._waiting = bytearray()
-        self._dialing: asyncio.Task[None] | None = None
+        self._reader = _MessageSplitter(meter)
+        self._upstream: asyncio.Transport | None = None
+        self._pending = bytearray()
+        self._connect_task: asyncio.Task[None] | None = None
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
         self.meter.connections[self] = None
-        self._dialing = asyncio.get_running_loop().create_task(self._dial())
+        self._connect_task = asyncio.get_running_loop().create_task(self._connect_upstream())
 
     def data_received(self, data: bytes) -> None:
-        self._reader.take(data)
-        if self._far is None:
-            self._waiting += data
+        self._reader.feed(data)
+        if self._upstream is None:
+            self._pending += data
         else:
-            self._far.write(data)
+            self._upstream.write(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
         del exc
         self.meter.connections.pop(self, None)
-        if self._far is not None:
-            self._far.close()
+        if self._upstream is not None:
+            self._upstream.close()
 
     def abort(self) -> None:
         """Abort both connections."""
-        if self._dialing is not None:
-            self._dialing.cancel()
-        for end in (self.transport, self._far):
+        if self._connect_task is not None:
+            self._connect_task.cancel()
+        for end in (self.transport, self._upstream):
             if end is not None:
                 end.abort()
 
-    async def _dial(self) -> None:
+    async def _connect_upstream(self) -> None:
         loop = asyncio.get_running_loop()
         try:
-            far, _ = await loop.create_connection(lambda: _Far(self), *self.meter.target)
+            upstream, _ = await loop.create_connection(lambda: _Upstream(self), *self.meter.target)
         except OSError:
             self.transport.close()
             return
-        self._far = far
-        far.write(bytes(self._waiting))
+        self._upstream = upstream
+        upstream.write(bytes(self._pending))
         if self.transport.is_closing():
-            far.close()
+            upstream.close()
 
 
 class BusLab(Lab):
@@ -201,11 +201,11 @@ class BusLab(Lab):
         check_duration(timeout, "timeout")
         super().__init__("redis", seed)
         self.timeout = timeout
-        self._founders = nodes
-        self.meters: list[Meter] = []
-        self._asked: dict[str, Any] = {}
-        with self._making():
-            self._begin(nodes, metered=metered)
+        self._initial_nodes = nodes
+        self.meters: list[BusMeter] = []
+        self._clients: dict[str, Any] = {}
+        with self._starting_up():
+            self._start_cluster(nodes, metered=metered)
 
     def close(self) -> None:
         """Stop all nodes and meters. This method is idempotent."""
@@ -230,17 +230,17 @@ class BusLab(Lab):
         self.run_for(seconds)
         return self.traffic_since(*before)
 
-    def traffic_since(self, sent: Mapping[str, int], passed: int, began: float) -> Traffic:
+    def traffic_since(self, sent: Mapping[str, int], metered_bytes: int, began: float) -> Traffic:
         """Return the bus traffic since an earlier time. Messages must have been sent since then.
 
         Args:
             sent: The result of `snapshot` at that time.
-            passed: The byte count at that time. Without meters, no bytes are counted.
+            metered_bytes: The byte count at that time. Without meters, no bytes are counted.
             began: The value of `now` at that time.
         """
         now = self.snapshot()
         pings, pongs = (now.get(kind, 0) - sent.get(kind, 0) for kind in ("ping", "pong"))
-        size = self.metered_bytes - passed
+        size = self.metered_bytes - metered_bytes
         return Traffic(len(self.nodes), self.timeout, self.now - began, pings, pongs, size)
 
     @property
@@ -265,7 +265,7 @@ class BusLab(Lab):
                 found.setdefault(kind, []).append(message)
         return found
 
-    def news(self) -> list[float]:
+    def discovery_times(self) -> list[float]:
         """Add a node, and return the times at which the other nodes learn about it.
 
         CLUSTER MEET introduces the new node to the first node only, as `redis-cli --cluster
@@ -276,13 +276,13 @@ class BusLab(Lab):
         """
         first, others = self.find(), len(self.nodes)
         node = self._start(NodeSpec(config=self._config()))
-        self._command(first.name, "MEET", node.host, node.port)
-        heard: list[float] = []
-        for known in self._looks(node.name):
-            heard += [known.seconds] * (known.aware - len(heard))
-            if len(heard) == others:
+        self._cluster_command(first.name, "MEET", node.host, node.port)
+        times: list[float] = []
+        for known in self._poll_opinions(node.name):
+            times += [known.seconds] * (known.aware - len(times))
+            if len(times) == others:
                 break
-        return [round(at - heard[0], 3) for at in heard]
+        return [round(at - times[0], 3) for at in times]
 
     def detection(self) -> Detection:
         """Pause a node, measure when the others detect the failure, and resume it.
@@ -292,13 +292,13 @@ class BusLab(Lab):
         Raises:
             TimeoutError: The other nodes had not all flagged it FAIL after a minute.
         """
-        name, others = list(self.nodes)[self._founders - 1], len(self.nodes) - 1
+        name, others = list(self.nodes)[self._initial_nodes - 1], len(self.nodes) - 1
         began = self.now
         self.pause(name)
         first = last = 0.0
         suspecting = 0
         try:
-            for known in self._looks(name):
+            for known in self._poll_opinions(name):
                 if known.suspecting > suspecting or (known.failing and not suspecting):
                     first, last = first or known.seconds, known.seconds
                 suspecting = known.suspecting
@@ -311,7 +311,7 @@ class BusLab(Lab):
 
     # -- internals -----------------------------------------------------------------------------
 
-    def _begin(self, nodes: int, *, metered: bool) -> None:
+    def _start_cluster(self, nodes: int, *, metered: bool) -> None:
         assert isinstance(self._world, RedisWorld), "BusLab always uses the redis world"
         random = Random(f"bus/{self.seed}")
         ids = [f"{random.getrandbits(160):040x}" for _ in range(nodes)]
@@ -321,9 +321,9 @@ class BusLab(Lab):
             config = {**self._config(), "port": str(port)}
             if metered:
                 config["cluster-announce-bus-port"] = str(bus)
-                self.meters.append(Meter((LOCALHOST, port + BUS_PORT_OFFSET)))
+                self.meters.append(BusMeter((LOCALHOST, port + BUS_PORT_OFFSET)))
                 self.run(self.meters[-1].listen(bus))
-            directory = self._world.workspace.make(f"redis-{port}")
+            directory = self._world.workspace.ensure_directory(f"redis-{port}")
             text = _nodes_conf(ids, ports, buses, number)
             (directory / "nodes.conf").write_text(text, encoding="ascii")
             self._start(NodeSpec(config=config))
@@ -331,11 +331,11 @@ class BusLab(Lab):
         while not all(self._is_linked(name) for name in self.nodes):
             if self.now > ends:
                 raise TimeoutError(f"the cluster did not come up in {_READY_SECONDS:g} s")
-            self.run_for(_LOOK_SECONDS)
+            self.run_for(_POLL_SECONDS)
 
     def _is_linked(self, name: str) -> bool:
         """Return whether a node is connected to all others and has received their first pongs."""
-        lines = [line.split() for line in self._command(name, "NODES").splitlines()]
+        lines = [line.split() for line in self._cluster_command(name, "NODES").splitlines()]
         others = [words for words in lines if "myself" not in words[2]]
         return all(words[4] == "0" and words[7] == "connected" for words in others)
 
@@ -346,40 +346,40 @@ class BusLab(Lab):
             "save": "",
         }
 
-    def _looks(self, name: str) -> Iterator[_Known]:
+    def _poll_opinions(self, name: str) -> Iterator[_PeerOpinions]:
         """Repeatedly yield how the other nodes see a node, for at most a minute."""
-        ends = self.now + _LOOK_SECONDS_MAX
+        ends = self.now + _POLL_TIMEOUT_SECONDS
         while self.now < ends:
-            yield self._known(name)
-            self.run_for(max(_LOOK_SECONDS, self.timeout / _LOOKS_A_TIMEOUT))
-        raise TimeoutError(f"{name} was not known to all in {_LOOK_SECONDS_MAX:g} s")
+            yield self._peer_opinions(name)
+            self.run_for(max(_POLL_SECONDS, self.timeout / _POLLS_PER_TIMEOUT))
+        raise TimeoutError(f"{name} was not known to all in {_POLL_TIMEOUT_SECONDS:g} s")
 
-    def _known(self, name: str) -> _Known:
+    def _peer_opinions(self, name: str) -> _PeerOpinions:
         node = self.find(name)
         aware = suspecting = failing = 0
         for other in self.nodes:
             if other == node.name:
                 continue
-            for line in self._command(other, "NODES").splitlines():
+            for line in self._cluster_command(other, "NODES").splitlines():
                 _, address, flags, *_ = line.split()
                 if address.split("@")[0].endswith(f":{node.port}"):
                     words = flags.split(",")
                     aware += "handshake" not in words
                     suspecting += "fail?" in words
                     failing += "fail" in words
-        return _Known(self.now, aware, suspecting, failing)
+        return _PeerOpinions(self.now, aware, suspecting, failing)
 
-    def _command(self, name: str, *words: str | int) -> str:
+    def _cluster_command(self, name: str, *words: str | int) -> str:
         """Send a CLUSTER subcommand and return the raw reply."""
-        if name not in self._asked:
-            self._asked[name] = self.client(name, at=OBSERVER, decode_responses=True)
+        if name not in self._clients:
+            self._clients[name] = self.client(name, at=OBSERVER, decode_responses=True)
         # Otherwise redis-py's callbacks would parse the reply.
-        self._asked[name].response_callbacks.clear()
-        return str(self._asked[name].execute_command("CLUSTER", *words))
+        self._clients[name].response_callbacks.clear()
+        return str(self._clients[name].execute_command("CLUSTER", *words))
 
     def _info(self, name: str) -> dict[str, str]:
         """Return the fields of CLUSTER INFO."""
-        lines = self._command(name, "INFO").splitlines()
+        lines = self._cluster_command(name, "INFO").splitlines()
         return dict(line.split(":", 1) for line in lines if ":" in line)
 
 

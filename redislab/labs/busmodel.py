@@ -32,29 +32,29 @@ from random import Random
 from typing import Literal
 
 from redislab.cluster.rhythm import (
-    DRAWN,
-    LOOKS_A_SECOND,
-    REPORT_TIMEOUTS,
-    UNDO_TIMEOUTS,
-    entries,
+    CRON_HZ,
+    FAIL_REPORT_VALIDITY_MULT,
+    FAIL_UNDO_TIME_MULT,
+    PING_SAMPLE_SIZE,
+    gossip_entry_count,
 )
 
 NEVER = -inf
 """The pong time of a node from which no pong has been received."""
 
 # Cron ticks are slightly more than a tenth of a second apart.
-_LATE = 0.001
-_ORDERS = 100
+_TICK_SLACK_SECONDS = 0.001
+_PERMUTATION_COUNT = 100
 
-Why = Literal["random", "due", "fail"]
+SendReason = Literal["random", "due", "fail"]
 """The reason for a message: the random ping, an outdated pong, or a FAIL broadcast."""
 
-What = Literal["hears", "fail?", "fail", "well"]
+EventKind = Literal["hears", "fail?", "fail", "well"]
 """The change in a node's view of a peer: discovered, PFAIL, FAIL or recovered."""
 
 
 @dataclass(frozen=True, slots=True)
-class Sent:
+class SentMessage:
     """A ping together with its pong, or a FAIL broadcast.
 
     Attributes:
@@ -66,12 +66,12 @@ class Sent:
 
     sender: int
     receiver: int
-    why: Why
+    reason: SendReason
     answered: bool
 
 
 @dataclass(frozen=True, slots=True)
-class Happened:
+class BusEvent:
     """A change in one node's view of another node.
 
     Attributes:
@@ -84,7 +84,7 @@ class Happened:
 
     time: float
     node: int
-    what: What
+    kind: EventKind
     about: int
     source: int
 
@@ -110,12 +110,12 @@ class Node:
     """
 
     number: int
-    moment: float
-    tenth: int
+    tick_offset: float
+    random_ping_phase: int
     known: list[int]
     knows: list[bool]
     pongs: list[float]
-    told: list[float]
+    gossip_pongs: list[float]
     source: list[int]
     pinged: dict[int, float] = field(default_factory=dict)
     suspects: dict[int, float] = field(default_factory=dict)
@@ -149,72 +149,72 @@ class Bus:
     """
 
     timeout: float
-    trusts: bool
+    trust_gossip: bool
     random: Random
     nodes: list[Node] = field(default_factory=list)
     masters: int = 0
     now: float = 0.0
-    looks: int = 0
+    ticks: int = 0
     silent: dict[int, float] = field(default_factory=dict)
     pings: int = 0
     pongs: int = 0
     believed: int = 0
-    events: list[Happened] = field(default_factory=list)
-    sent: list[Sent] | None = None
-    turns: list[Node] = field(default_factory=list)
-    orders: list[list[int]] = field(default_factory=list)
-    calm: bool = True
+    events: list[BusEvent] = field(default_factory=list)
+    sent: list[SentMessage] | None = None
+    tick_order: list[Node] = field(default_factory=list)
+    permutations: list[list[int]] = field(default_factory=list)
+    healthy: bool = True
 
 
-def make_bus(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) -> Bus:
+def make_bus(nodes: int, timeout: float, *, seed: int = 0, trust_gossip: bool = True) -> Bus:
     """Create a cluster whose nodes know each other and have recently exchanged pongs.
 
     Args:
         nodes: The number of nodes, at least 2.
         timeout: `cluster-node-timeout`.
         seed: The seed for all random choices.
-        trusts: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
 
     Raises:
         ValueError: There are fewer than two nodes.
     """
     if nodes < 2:
         raise ValueError(f"a bus needs at least two nodes, not {nodes}")
-    bus = Bus(timeout, trusts, Random(f"bus/{nodes}/{timeout}/{seed}"), masters=nodes)
+    bus = Bus(timeout, trust_gossip, Random(f"bus/{nodes}/{timeout}/{seed}"), masters=nodes)
     # Start late enough that all earlier pongs have positive times.
-    bus.looks = ceil(timeout) * LOOKS_A_SECOND
-    bus.now = bus.looks / LOOKS_A_SECOND
+    bus.ticks = ceil(timeout) * CRON_HZ
+    bus.now = bus.ticks / CRON_HZ
     draw = bus.random.random
     for number in range(nodes):
         pongs = [bus.now - draw() * timeout / 2 for _ in range(nodes)]
-        bus.nodes.append(_node(bus, number, pongs))
+        bus.nodes.append(_make_node(bus, number, pongs))
     for node in bus.nodes:
         for other in node.known:
             if other != node.number:
-                _plan(bus, node, other)
+                _schedule_check(bus, node, other)
     _members_changed(bus)
     return bus
 
 
 def run(bus: Bus, seconds: float) -> None:
     """Advance the model by the given time, but at least by one tick."""
-    for _ in range(max(1, round(seconds * LOOKS_A_SECOND))):
+    for _ in range(max(1, round(seconds * CRON_HZ))):
         step(bus)
 
 
 def step(bus: Bus) -> None:
     """Advance the model by a tenth of a second, running every responsive node's cron once."""
-    bus.calm = bus.calm or _is_calm(bus)
-    began = bus.looks / LOOKS_A_SECOND
-    for node in bus.turns:
+    bus.healthy = bus.healthy or _is_healthy(bus)
+    began = bus.ticks / CRON_HZ
+    for node in bus.tick_order:
         if node.number not in bus.silent:
-            bus.now = began + node.moment
-            _look(bus, node)
-    bus.looks += 1
-    bus.now = bus.looks / LOOKS_A_SECOND
+            bus.now = began + node.tick_offset
+            _cron(bus, node)
+    bus.ticks += 1
+    bus.now = bus.ticks / CRON_HZ
 
 
-def add(bus: Bus, known_to: int = 0) -> int:
+def add_node(bus: Bus, known_to: int = 0) -> int:
     """Add a node, as after CLUSTER MEET with the node `known_to`, and return its number.
 
     There is no broadcast: the new node learns about the others from that node's gossip.
@@ -223,18 +223,18 @@ def add(bus: Bus, known_to: int = 0) -> int:
     for node in bus.nodes:
         node.knows.append(False)
         node.pongs.append(NEVER)
-        node.told.append(NEVER)
+        node.gossip_pongs.append(NEVER)
         node.source.append(node.number)
-    new = _node(bus, number, [NEVER] * count)
+    new = _make_node(bus, number, [NEVER] * count)
     new.known, new.knows = [number], [other == number for other in range(count)]
     bus.nodes.append(new)
-    friend = bus.nodes[known_to]
+    seed_node = bus.nodes[known_to]
     _members_changed(bus)
-    _meet(bus, new, known_to, new)
-    _meet(bus, friend, number, friend)
+    _discover(bus, new, known_to, new)
+    _discover(bus, seed_node, number, seed_node)
     # The handshake is complete.
-    _has_pong(bus, new, known_to)
-    _has_pong(bus, friend, number)
+    _receive_pong(bus, new, known_to)
+    _receive_pong(bus, seed_node, number)
     return number
 
 
@@ -244,7 +244,7 @@ def silence(bus: Bus, number: int) -> None:
     Its peers do not see a broken connection.
     """
     bus.silent.setdefault(number, bus.now)
-    bus.calm = False
+    bus.healthy = False
 
 
 def wake(bus: Bus, number: int) -> None:
@@ -253,33 +253,33 @@ def wake(bus: Bus, number: int) -> None:
         return
     # Reschedule the checks that were due while it was silent.
     due = bus.nodes[number].due
-    missed = [other for look in sorted(due) if look <= bus.looks for other in due.pop(look)]
-    due.setdefault(bus.looks + 1, []).extend(missed)
+    missed = [other for tick in sorted(due) if tick <= bus.ticks for other in due.pop(tick)]
+    due.setdefault(bus.ticks + 1, []).extend(missed)
     for node in bus.nodes:
         if number in node.pinged and node.number not in bus.silent:
             bus.pongs += 1
-            _tell(bus, bus.nodes[number], node)
-            _has_pong(bus, node, number)
+            _process_gossip(bus, bus.nodes[number], node)
+            _receive_pong(bus, node, number)
 
 
-def _node(bus: Bus, number: int, pongs: list[float]) -> Node:
+def _make_node(bus: Bus, number: int, pongs: list[float]) -> Node:
     """Create a node that knows all others and has the given pong times."""
     count = len(pongs)
     pongs[number] = inf
     return Node(
         number,
         # Nodes are not synchronized: each has its own tick offset and random-ping phase.
-        moment=bus.random.random() / LOOKS_A_SECOND,
-        tenth=bus.random.randrange(LOOKS_A_SECOND),
+        tick_offset=bus.random.random() / CRON_HZ,
+        random_ping_phase=bus.random.randrange(CRON_HZ),
         known=list(range(count)),
         knows=[True] * count,
         pongs=pongs,
-        told=[_whole(pong) for pong in pongs],
+        gossip_pongs=[_truncate_to_seconds(pong) for pong in pongs],
         source=[number] * count,
     )
 
 
-def _whole(pong: float) -> float:
+def _truncate_to_seconds(pong: float) -> float:
     """Truncate a pong time to whole seconds, as a gossip entry does."""
     return pong if abs(pong) == inf else float(int(pong))
 
@@ -287,17 +287,17 @@ def _whole(pong: float) -> float:
 def _members_changed(bus: Bus) -> None:
     """Rebuild the tick order and the permutations after the set of nodes has changed."""
     count = len(bus.nodes)
-    bus.turns = sorted(bus.nodes, key=lambda node: node.moment)
-    bus.orders = []
+    bus.tick_order = sorted(bus.nodes, key=lambda node: node.tick_offset)
+    bus.permutations = []
     # A message's entries are a window into one of these lists, doubled so that it can wrap around.
     # Sampling each entry separately would dominate the run time of a large cluster.
-    for _ in range(_ORDERS):
+    for _ in range(_PERMUTATION_COUNT):
         order = list(range(count))
         bus.random.shuffle(order)
-        bus.orders.append(order + order)
+        bus.permutations.append(order + order)
 
 
-def _is_calm(bus: Bus) -> bool:
+def _is_healthy(bus: Bus) -> bool:
     """Return whether all nodes know each other and respond, with no failure reports left."""
     count = len(bus.nodes)
     return not bus.silent and all(
@@ -308,67 +308,69 @@ def _is_calm(bus: Bus) -> bool:
     )
 
 
-def _note(bus: Bus, node: Node, what: What, about: int, source: Node) -> None:
-    bus.events.append(Happened(bus.now, node.number, what, about, source.number))
+def _add_event(bus: Bus, node: Node, kind: EventKind, about: int, source: Node) -> None:
+    bus.events.append(BusEvent(bus.now, node.number, kind, about, source.number))
 
 
 # -- cron ------------------------------------------------------------------------------------------
 
 
-def _look(bus: Bus, node: Node) -> None:
+def _cron(bus: Bus, node: Node) -> None:
     """Run one cron tick: ping a random node and all overdue ones, and flag timeouts as PFAIL."""
     pongs, pinged = node.pongs, node.pinged
-    if (bus.looks + node.tenth) % LOOKS_A_SECOND == 0:
-        drawn = bus.random.choices(node.known, k=DRAWN)
-        able = [one for one in drawn if one != node.number and one not in pinged]
-        if able:
-            _ping(bus, node, [min(able, key=pongs.__getitem__)], "random")
+    if (bus.ticks + node.random_ping_phase) % CRON_HZ == 0:
+        drawn = bus.random.choices(node.known, k=PING_SAMPLE_SIZE)
+        candidates = [peer for peer in drawn if peer != node.number and peer not in pinged]
+        if candidates:
+            _ping(bus, node, [min(candidates, key=pongs.__getitem__)], "random")
     # These checks were scheduled from older pong times; a newer pong postpones the ping.
-    due = node.due.pop(bus.looks, None)
+    due = node.due.pop(bus.ticks, None)
     if due:
-        limit = bus.now - bus.timeout / 2 + _LATE
-        _ping(bus, node, [one for one in due if pongs[one] <= limit and one not in pinged], "due")
+        limit = bus.now - bus.timeout / 2 + _TICK_SLACK_SECONDS
+        _ping(
+            bus, node, [peer for peer in due if pongs[peer] <= limit and peer not in pinged], "due"
+        )
         for other in due:
-            _plan(bus, node, other)
+            _schedule_check(bus, node, other)
     if pinged:
         for other, since in pinged.items():
             known = other in node.suspects or other in node.failed
             if not known and bus.now - since > bus.timeout:
                 node.suspects[other] = bus.now
-                _note(bus, node, "fail?", other, node)
+                _add_event(bus, node, "fail?", other, node)
 
 
-def _plan(bus: Bus, node: Node, other: int) -> None:
+def _schedule_check(bus: Bus, node: Node, other: int) -> None:
     """Schedule a check for the tick at which a peer's pong gets too old, or for the next tick."""
     old = node.pongs[other] + bus.timeout / 2
-    wait = 0 if old == NEVER else ceil((old - node.moment) * LOOKS_A_SECOND - _LATE)
-    node.due.setdefault(max(bus.looks + 1, wait), []).append(other)
+    wait = 0 if old == NEVER else ceil((old - node.tick_offset) * CRON_HZ - _TICK_SLACK_SECONDS)
+    node.due.setdefault(max(bus.ticks + 1, wait), []).append(other)
 
 
-def _ping(bus: Bus, node: Node, others: Iterable[int], why: Why) -> None:
+def _ping(bus: Bus, node: Node, others: Iterable[int], reason: SendReason) -> None:
     """Ping several nodes. All pings go out before the gossip in any pong is processed."""
     answering = []
     for other in others:
         bus.pings += 1
-        answers = bus.calm or other not in bus.silent
+        answers = bus.healthy or other not in bus.silent
         if bus.sent is not None:
-            bus.sent.append(Sent(node.number, other, why, answers))
+            bus.sent.append(SentMessage(node.number, other, reason, answers))
         if answers:
             answering.append(other)
         else:
             node.pinged[other] = bus.now
     for other in answering:
-        _tell(bus, node, bus.nodes[other])
+        _process_gossip(bus, node, bus.nodes[other])
     for other in answering:
         bus.pongs += 1
-        _tell(bus, bus.nodes[other], node)
-        _has_pong(bus, node, other)
+        _process_gossip(bus, bus.nodes[other], node)
+        _receive_pong(bus, node, other)
 
 
-def _has_pong(bus: Bus, node: Node, other: int) -> None:
+def _receive_pong(bus: Bus, node: Node, other: int) -> None:
     """Record a pong and clear the sender's failure flags, except a recent FAIL of a master."""
     node.pongs[other] = bus.now
-    node.told[other] = float(int(bus.now))
+    node.gossip_pongs[other] = float(int(bus.now))
     node.source[other] = node.number
     if node.pinged:
         node.pinged.pop(other, None)
@@ -376,100 +378,108 @@ def _has_pong(bus: Bus, node: Node, other: int) -> None:
     since = node.failed.get(other)
     if since is not None:
         is_master = other < bus.masters
-        if not is_master or bus.now - since > UNDO_TIMEOUTS * bus.timeout:
+        if not is_master or bus.now - since > FAIL_UNDO_TIME_MULT * bus.timeout:
             del node.failed[other]
             was_suspect = True
     if was_suspect:
-        _note(bus, node, "well", other, node)
+        _add_event(bus, node, "well", other, node)
 
 
 # -- gossip processing -----------------------------------------------------------------------------
 
 
-def _tell(bus: Bus, sender: Node, receiver: Node) -> None:
+def _process_gossip(bus: Bus, sender: Node, receiver: Node) -> None:
     """Apply the gossip section of a ping or pong to the receiver."""
-    if not bus.calm:
-        _tell_all(bus, sender, receiver)
-    elif bus.trusts:
+    if not bus.healthy:
+        _process_gossip_slow(bus, sender, receiver)
+    elif bus.trust_gossip:
         # Fast path for a healthy cluster, where the model spends nearly all of its time.
-        told, held, mine = sender.told, receiver.pongs, receiver.told
-        for about in _drawn_for(bus, sender):
-            pong = told[about]
-            if pong > held[about]:
-                held[about] = mine[about] = pong
+        sender_pongs, receiver_pongs, receiver_gossip = (
+            sender.gossip_pongs,
+            receiver.pongs,
+            receiver.gossip_pongs,
+        )
+        for about in _sample_gossip_nodes(bus, sender):
+            pong = sender_pongs[about]
+            if pong > receiver_pongs[about]:
+                receiver_pongs[about] = receiver_gossip[about] = pong
                 receiver.source[about] = sender.number
                 bus.believed += 1
 
 
-def _tell_all(bus: Bus, sender: Node, receiver: Node) -> None:
+def _process_gossip_slow(bus: Bus, sender: Node, receiver: Node) -> None:
     """Apply a gossip section while some node is new or unresponsive."""
     if not receiver.knows[sender.number]:
         return  # gossip from an unknown sender is ignored
-    for about in _drawn_for(bus, sender):
+    for about in _sample_gossip_nodes(bus, sender):
         if about in sender.failed:
-            _report(bus, sender, receiver, about)
+            _add_failure_report(bus, sender, receiver, about)
             continue
         if not receiver.knows[about]:
-            _meet(bus, receiver, about, sender)
+            _discover(bus, receiver, about, sender)
             continue
         reports = receiver.reports.get(about)
         if reports:
             reports.pop(sender.number, None)
-        trusted = bus.trusts and about not in receiver.pinged and not _voices(bus, receiver, about)
-        if trusted and sender.told[about] > receiver.pongs[about]:
-            receiver.pongs[about] = receiver.told[about] = sender.told[about]
+        trusted = (
+            bus.trust_gossip
+            and about not in receiver.pinged
+            and not _count_failure_reports(bus, receiver, about)
+        )
+        if trusted and sender.gossip_pongs[about] > receiver.pongs[about]:
+            receiver.pongs[about] = receiver.gossip_pongs[about] = sender.gossip_pongs[about]
             receiver.source[about] = sender.number
             bus.believed += 1
     # Iterate over a copy: a FAIL broadcast by the receiver removes the suspect.
     for about, since in list(sender.suspects.items()):
         # PFAIL nodes are counted at the start of a tick, and only then included in messages.
-        if bus.now - since > 1 / LOOKS_A_SECOND - _LATE:
-            _report(bus, sender, receiver, about)
+        if bus.now - since > 1 / CRON_HZ - _TICK_SLACK_SECONDS:
+            _add_failure_report(bus, sender, receiver, about)
 
 
-def _drawn_for(bus: Bus, sender: Node) -> list[int]:
+def _sample_gossip_nodes(bus: Bus, sender: Node) -> list[int]:
     """Choose the nodes that a message gossips about."""
     draw, size = bus.random.random, len(bus.nodes)
-    order = bus.orders[int(draw() * _ORDERS)]
+    order = bus.permutations[int(draw() * _PERMUTATION_COUNT)]
     start = int(draw() * size)
-    count = entries(len(sender.known))
-    if bus.calm:
+    count = gossip_entry_count(len(sender.known))
+    if bus.healthy:
         drawn = order[start : start + count + 1]
         drawn.remove(sender.number if sender.number in drawn else drawn[-1])
         return drawn
     # Skip the sender, nodes that never answered it, and PFAIL nodes, which are sent separately.
     left_out = {sender.number, *sender.suspects}
-    told = sender.told
+    pongs = sender.gossip_pongs
     for width in (count + len(left_out) + 1, size):
         drawn = [
-            one
-            for one in order[start : start + width]
-            if one not in left_out and told[one] != NEVER
+            peer
+            for peer in order[start : start + width]
+            if peer not in left_out and pongs[peer] != NEVER
         ]
         if len(drawn) >= count:
             break
     return drawn[:count]
 
 
-def _meet(bus: Bus, node: Node, other: int, source: Node) -> None:
+def _discover(bus: Bus, node: Node, other: int, source: Node) -> None:
     """Add a newly discovered peer to a node's table, and ping it on the next tick."""
-    _note(bus, node, "hears", other, source)
+    _add_event(bus, node, "hears", other, source)
     node.known.append(other)
     node.knows[other] = True
-    bus.calm = False
-    _plan(bus, node, other)
+    bus.healthy = False
+    _schedule_check(bus, node, other)
 
 
-def _voices(bus: Bus, node: Node, about: int) -> int:
+def _count_failure_reports(bus: Bus, node: Node, about: int) -> int:
     """Return the number of unexpired failure reports that a node has about a peer."""
     reports = node.reports.get(about)
     if not reports:
         return 0
-    limit = bus.now - REPORT_TIMEOUTS * bus.timeout
+    limit = bus.now - FAIL_REPORT_VALIDITY_MULT * bus.timeout
     return sum(when >= limit for when in reports.values())
 
 
-def _report(bus: Bus, sender: Node, receiver: Node, about: int) -> None:
+def _add_failure_report(bus: Bus, sender: Node, receiver: Node, about: int) -> None:
     """Record a failure report, and broadcast FAIL if it completes a majority."""
     if about == receiver.number or not receiver.knows[about]:
         return
@@ -477,18 +487,18 @@ def _report(bus: Bus, sender: Node, receiver: Node, about: int) -> None:
     # Only a node that has flagged the peer PFAIL itself acts. A master counts its own vote.
     if about in receiver.suspects:
         own = int(receiver.number < bus.masters)
-        if _voices(bus, receiver, about) + own >= bus.masters // 2 + 1:
-            _broadcast(bus, receiver, about)
+        if _count_failure_reports(bus, receiver, about) + own >= bus.masters // 2 + 1:
+            _broadcast_fail(bus, receiver, about)
 
 
-def _broadcast(bus: Bus, judge: Node, about: int) -> None:
+def _broadcast_fail(bus: Bus, sender: Node, about: int) -> None:
     """Send FAIL to every node that the sender knows; receivers accept it without checking."""
     for node in bus.nodes:
-        told = judge.knows[node.number] and node.knows[about] and node.knows[judge.number]
-        if not told or node.number in bus.silent or node.number == about or about in node.failed:
+        accepts = sender.knows[node.number] and node.knows[about] and node.knows[sender.number]
+        if not accepts or node.number in bus.silent or node.number == about or about in node.failed:
             continue
         node.suspects.pop(about, None)
         node.failed[about] = bus.now
-        _note(bus, node, "fail", about, judge)
-        if bus.sent is not None and node is not judge:
-            bus.sent.append(Sent(judge.number, node.number, "fail", answered=False))
+        _add_event(bus, node, "fail", about, sender)
+        if bus.sent is not None and node is not sender:
+            bus.sent.append(SentMessage(sender.number, node.number, "fail", answered=False))

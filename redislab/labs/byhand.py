@@ -20,17 +20,17 @@ import redis.asyncio
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.base import Named
-from redislab.labs.numbered import NumberedWriter, Write, missing_at
+from redislab.labs.base import NodeRef
+from redislab.labs.numbered import NumberedWriter, Write, find_missing_writes
 from redislab.labs.replication import ReplicationLab
 from redislab.worlds.base import OBSERVER, check_rate
 
 TIMEOUT_SECONDS = 0.5  # the client's read and connect timeout
-SETTLE_SECONDS = 30.0  # how long the replicas may take to catch up
+SYNC_TIMEOUT_SECONDS = 30.0  # how long the replicas may take to catch up
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class OperatorStep:
     """One action of the operator during a manual failover.
 
     Attributes:
@@ -47,7 +47,7 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class ManualFailoverResult:
     """The outcome of a manual failover, as the client saw it.
 
     Attributes:
@@ -68,23 +68,23 @@ class Run:
     acknowledged: int
     failures: Mapping[str, int]
     lost: tuple[str, ...]
-    steps: tuple[Step, ...] = ()
+    steps: tuple[OperatorStep, ...] = ()
 
     @property
     def failed(self) -> int:
         """The number of failed writes."""
         return sum(self.failures.values())
 
-    def seconds_to(self, what: str) -> float:
+    def seconds_to(self, action: str) -> float:
         """Return the seconds from the start of the failover to the first step with this action.
 
         Raises:
             LookupError: There is no such step.
         """
         for step in self.steps:
-            if step.what == what:
+            if step.what == action:
                 return step.time - self.began
-        raise LookupError(f"this run has no step {what!r}")
+        raise LookupError(f"this run has no step {action!r}")
 
 
 class FixedWriter(NumberedWriter):
@@ -106,22 +106,22 @@ class FixedWriter(NumberedWriter):
     is_listed = False
 
     def __init__(
-        self, lab: ReplicationLab, node: Named, *, name: str = "order", rate: float = 25.0
+        self, lab: ReplicationLab, node: NodeRef, *, name: str = "order", rate: float = 25.0
     ) -> None:
         self.address = lab.find(node).name
         check_rate(rate, "writes")
-        super().__init__(lab, client_of(lab, self.address), name=name, rate=rate)
+        super().__init__(lab, fail_fast_client(lab, self.address), name=name, rate=rate)
 
     @property
     def failures(self) -> Counter[str]:
         """The number of failed writes, by error. A server may still have applied them."""
-        return failures_of(self.writes)
+        return count_failures(self.writes)
 
-    def point_at(self, node: Named) -> None:
+    def point_at(self, node: NodeRef) -> None:
         """Send all further writes to another server."""
         self._lab.run(self._point_at(self._lab.find(node).name))
 
-    def missing(self, node: Named | None = None, *, since: float = 0.0) -> list[Write]:
+    def missing(self, node: NodeRef | None = None, *, since: float = 0.0) -> list[Write]:
         """Return the acknowledged writes that a server does not have.
 
         Args:
@@ -131,13 +131,13 @@ class FixedWriter(NumberedWriter):
         Raises:
             redis.RedisError: The server does not respond.
         """
-        where = self.address if node is None else node
-        wanted = [write for write in self.acknowledged if write.sent >= since]
-        with self._lab.client(where, at=OBSERVER, decode_responses=True) as client:
-            return missing_at(client, wanted)
+        server = self.address if node is None else node
+        expected = [write for write in self.acknowledged if write.sent >= since]
+        with self._lab.client(server, at=OBSERVER, decode_responses=True) as client:
+            return find_missing_writes(client, expected)
 
     async def _point_at(self, node: str) -> None:
-        before, self._client = self._client, client_of(self._lab, node)
+        before, self._client = self._client, fail_fast_client(self._lab, node)
         self.address = node
         await before.aclose()
 
@@ -147,11 +147,11 @@ class FixedWriter(NumberedWriter):
         return address
 
     @staticmethod
-    def _worded(failure: Exception) -> str:
-        return what_failed(failure)
+    def _error_text(failure: Exception) -> str:
+        return classify_error(failure)
 
 
-def client_of(lab: ReplicationLab, node: str) -> redis.asyncio.Redis:
+def fail_fast_client(lab: ReplicationLab, node: str) -> redis.asyncio.Redis:
     """Return an asyncio client for one server, with short timeouts and no retries."""
     return lab.async_client(
         node,
@@ -161,7 +161,7 @@ def client_of(lab: ReplicationLab, node: str) -> redis.asyncio.Redis:
     )
 
 
-def settle(lab: ReplicationLab, master: Named) -> None:
+def wait_for_replication(lab: ReplicationLab, master: NodeRef) -> None:
     """Write a key to the master, and wait until every other server has it.
 
     A link that has just come up carries no writes yet: the master starts streaming only after the
@@ -174,21 +174,21 @@ def settle(lab: ReplicationLab, master: Named) -> None:
         client.set("settled", f"{lab.now:.3f}")
     lab.wait_until(
         lambda now: now.in_sync and all(each.master == str(master) for each in now.followers),
-        timeout=SETTLE_SECONDS,
+        timeout=SYNC_TIMEOUT_SECONDS,
     )
 
 
-_CODES: dict[type[Exception], str] = {
+_ERROR_CODES: dict[type[Exception], str] = {
     redis.ReadOnlyError: "READONLY",
     redis.exceptions.NoPermissionError: "NOPERM",
     redis.OutOfMemoryError: "OOM",
 }
 
 
-def what_failed(failure: BaseException) -> str:
+def classify_error(failure: BaseException) -> str:
     """Return a short label for a write error that does not depend on addresses."""
     text = str(failure)
-    for kind, code in _CODES.items():  # redis-py strips these codes from the message
+    for kind, code in _ERROR_CODES.items():  # redis-py strips these codes from the message
         if isinstance(failure, kind):
             return code
     if isinstance(failure, redis.TimeoutError | TimeoutError):
@@ -200,14 +200,14 @@ def what_failed(failure: BaseException) -> str:
     return "connection broken"
 
 
-def failures_of(writes: Sequence[Write]) -> Counter[str]:
+def count_failures(writes: Sequence[Write]) -> Counter[str]:
     """Count the failed writes by error."""
     return Counter(
         write.error for write in writes if write.ended is not None and not write.acknowledged
     )
 
 
-def longest_silence(writes: Sequence[Write], now: float) -> tuple[float, float]:
+def longest_outage(writes: Sequence[Write], now: float) -> tuple[float, float]:
     """Return the start and end of the longest gap between acknowledged writes, in seconds.
 
     An ongoing gap ends at `now`, and counts only if the last write has failed.
@@ -225,7 +225,7 @@ def longest_silence(writes: Sequence[Write], now: float) -> tuple[float, float]:
     return max(pairs, key=lambda pair: pair[1] - pair[0], default=(ended[0], ended[0]))
 
 
-def silent_since(writes: Sequence[Write]) -> float | None:
+def outage_start(writes: Sequence[Write]) -> float | None:
     """Return the time of the last acknowledgment if the latest completed write failed, or None."""
     done = [write for write in writes if write.ended is not None]
     if not done or done[-1].acknowledged:
@@ -233,14 +233,14 @@ def silent_since(writes: Sequence[Write]) -> float | None:
     return next((write.ended for write in reversed(done) if write.acknowledged), done[0].sent)
 
 
-def run_of(
+def summarize_failover(
     writer: FixedWriter,
-    master: Named,
+    master: NodeRef,
     *,
     began: float,
     since: float = 0.0,
-    steps: Sequence[Step] = (),
-) -> Run:
+    steps: Sequence[OperatorStep] = (),
+) -> ManualFailoverResult:
     """Summarize a manual failover, checking for lost writes on the writer's current server.
 
     Args:
@@ -253,15 +253,19 @@ def run_of(
     Raises:
         redis.RedisError: The writer's current server does not respond.
     """
-    mine = [write for write in writer.writes if write.sent >= since and write.ended is not None]
-    begin, end = longest_silence(mine, mine[-1].ended or 0.0) if mine else (began, began)
-    return Run(
+    completed = [
+        write for write in writer.writes if write.sent >= since and write.ended is not None
+    ]
+    begin, end = (
+        longest_outage(completed, completed[-1].ended or 0.0) if completed else (began, began)
+    )
+    return ManualFailoverResult(
         began=began,
         master=str(master),
         heir=writer.address,
         downtime=end - begin,
-        acknowledged=sum(write.acknowledged for write in mine),
-        failures=dict(failures_of(mine)),
+        acknowledged=sum(write.acknowledged for write in completed),
+        failures=dict(count_failures(completed)),
         lost=tuple(write.key for write in writer.missing(since=since)),
         steps=tuple(steps),
     )

@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Unpack
 
-from redislab.labs.arguments import WorldName, WorldOptions, directives_of
+from redislab.labs.arguments import WorldName, WorldOptions, config_directives
 from redislab.labs.base import Lab
 from redislab.labs.scenarios.kinds import NODES_MAX
-from redislab.labs.scenarios.reading import whole
+from redislab.labs.scenarios.reading import require_int
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.worlds.base import NodeHandle, NodeSpec
 
@@ -65,11 +65,11 @@ class CacheLab(Lab):
         seed: int = 0,
         **options: Unpack[WorldOptions],
     ) -> None:
-        whole(caches, "caches", 1, NODES_MAX)
-        directives = directives_of(config)
+        require_int(caches, "caches", 1, NODES_MAX)
+        directives = config_directives(config)
         password = directives.get("requirepass") or None
         super().__init__(world, seed, password=password, **options)
-        with self._making():
+        with self._starting_up():
             for number in range(1, caches + 1):
                 self._start(NodeSpec(f"cache-{number}", directives))
 

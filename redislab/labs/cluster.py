@@ -11,28 +11,28 @@ import redis.asyncio
 from redislab.cluster.slots import ALL, key_slot
 from redislab.labs import clusterplans as plans
 from redislab.labs.arguments import WorldName, WorldOptions, warn
-from redislab.labs.base import Named
-from redislab.labs.clusterevents import event_in
-from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight, read_sights
-from redislab.labs.clusterwriter import ClusterWriter, reigns_over
+from redislab.labs.base import NodeRef
+from redislab.labs.clusterevents import parse_cluster_event
+from redislab.labs.clusterstate import ClusterSnapshot, Member, NodeView, parse_cluster_nodes
+from redislab.labs.clusterwriter import ClusterWriter, shard_master_history
 from redislab.labs.failover import FailoverLab
 from redislab.labs.limits import MAX_CLUSTER_NODES, check_nodes
-from redislab.labs.network import Which, is_real
+from redislab.labs.network import RealNodes, is_real
 from redislab.labs.scenarios.kinds import CLUSTER
-from redislab.labs.scenarios.reading import number
+from redislab.labs.scenarios.reading import require_number
 from redislab.labs.slotclient import Address, SlotClient
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
 from redislab.worlds.clusters import async_cluster_client, cluster_client
 
 if TYPE_CHECKING:
-    from redislab.labs.writer import Reign
+    from redislab.labs.writer import MasterTerm
 
 _READY_SECONDS = 60.0
-_LOOK_SECONDS = 0.25
-KEYS_A_MOVE = 10
+_POLL_SECONDS = 0.25
+MIGRATE_BATCH_SIZE = 10
 """The number of keys per MIGRATE, as in `redis-cli --cluster reshard`."""
-MOVE_SECONDS = 60.0
+MIGRATE_TIMEOUT_SECONDS = 60.0
 """The default timeout of one MIGRATE."""
 CLIENT_TIMEOUT_SECONDS = 1.0
 _TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
@@ -84,7 +84,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         node_timeout_ms: int = 15_000,
         password: str | None = None,
         config: Mapping[str, Any] | None = None,
-        real_servers: Which = None,
+        real_servers: RealNodes = None,
         ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
@@ -95,7 +95,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 " replica; an automatic failover needs masters=3 or more"
             )
         self._ids: dict[str, str] = {}
-        self._movers: dict[tuple[str, float], redis.Redis] = {}
+        self._migrate_clients: dict[tuple[str, float], redis.Redis] = {}
         self.node_timeout = node_timeout_ms / 1000
         directives: dict[str, Any] = {
             "cluster-enabled": "yes",
@@ -105,19 +105,19 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         if password is not None:
             directives |= {"requirepass": password, "masterauth": password}
         self._directives = directives | dict(config or {})
-        with self._making():
+        with self._starting_up():
             check_nodes(masters * (1 + replicas), MAX_CLUSTER_NODES)
-            for place in range(masters * (1 + replicas)):
-                self._add(real=is_real(real_servers, place))
+            for index in range(masters * (1 + replicas)):
+                self._start_node(real=is_real(real_servers, index))
             if ready:
-                self._found(masters)
+                self._create_cluster(masters)
 
     # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def masters(self) -> list[NodeHandle]:
         """The nodes that currently report serving slots."""
-        return [self.nodes[name] for name in self.ask().claims()]
+        return [self.nodes[name] for name in self.topology().claims()]
 
     def owner(self, key: str | bytes | int) -> NodeHandle:
         """Return the node that serves a key, or a slot given by its number.
@@ -129,30 +129,30 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         if isinstance(key, str | bytes | bytearray | memoryview):
             slot = key_slot(key.encode() if isinstance(key, str) else bytes(key))
         else:
-            slot = plans.slot_number(key)
-        name = self.ask().owner(slot)
+            slot = plans.validate_slot(key)
+        name = self.topology().owner(slot)
         if not name:
             raise LookupError(f"no node that answers serves slot {slot}")
         return self.nodes[name]
 
-    def replicas_of(self, master: Named) -> list[NodeHandle]:
+    def replicas_of(self, master: NodeRef) -> list[NodeHandle]:
         """Return the nodes that currently report being replicas of a master."""
         name = self.find(master).name
         return [
             self.nodes[each.node.name]
-            for each in self.ask().members
-            if each.self_sight is not None and each.self_sight.master == name
+            for each in self.topology().members
+            if each.myself is not None and each.myself.master == name
         ]
 
     # -- cluster administration ------------------------------------------------------------------
 
     def reshard(
         self,
-        target: Named,
+        target: NodeRef,
         slots: int | Iterable[int],
-        source: Named | None = None,
+        source: NodeRef | None = None,
         *,
-        timeout: float = MOVE_SECONDS,
+        timeout: float = MIGRATE_TIMEOUT_SECONDS,
     ) -> None:
         """Migrate slots and their keys while the cluster runs, like `redis-cli --cluster reshard`.
 
@@ -168,20 +168,20 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             redis.RedisError: A node returns an error or times out. Migrated slots stay migrated.
         """
         to, origin = self.find(target).name, None if source is None else self.find(source).name
-        wanted = plans.slots_wanted(slots)
-        number(timeout, "timeout")
-        more = {} if timeout == MOVE_SECONDS else {"timeout": timeout}
-        with self.done("reshard", to, slots=wanted, source=origin, **more):
-            now = self.ask()
+        requested = plans.validate_slots(slots)
+        require_number(timeout, "timeout")
+        extra = {} if timeout == MIGRATE_TIMEOUT_SECONDS else {"timeout": timeout}
+        with self._record_after("reshard", to, slots=requested, source=origin, **extra):
+            now = self.topology()
             plans.check_master(now, to, "take slots")
             if origin is not None:
                 plans.check_master(now, origin, "give slots")
             owned = now.claims()
             others = [name for name in owned if name != to]
-            plan = plans.reshard_plan(wanted, to, origin, owned)
-            plans.check_agreed(now, plan, to)
+            plan = plans.reshard_plan(requested, to, origin, owned)
+            plans.check_ownership_agreed(now, plan, to)
             for slot, owner in plan:
-                self._move(slot, owner, to, others, timeout)
+                self._migrate_slot(slot, owner, to, others, timeout)
 
     def rebalance(
         self,
@@ -209,8 +209,8 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             raise TypeError(f"weights go by master, such as {{'redis-1': 2}}, not {weights!r}")
         counts = {
             own.name: own.count
-            for each in self.ask().members
-            if (own := each.self_sight) and (own.slots or (use_empty_masters and not own.master))
+            for each in self.topology().members
+            if (own := each.myself) and (own.slots or (use_empty_masters and not own.master))
         }
         named = {self.find(node).name: weight for node, weight in (weights or {}).items()}
         moves = plans.rebalance_plan(counts, named, threshold)
@@ -218,22 +218,22 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             self.reshard(target, slots, source)
         return moves
 
-    def _move(
+    def _migrate_slot(
         self, slot: int, source: str, target: str, masters: list[str], timeout: float
     ) -> None:
         """Mark a slot as migrating at both ends, move its keys, and notify all masters."""
         origin, to = self.nodes[source], self.nodes[target]
-        self.tell(to, "SETSLOT", slot, "IMPORTING", self.id_of(origin))
-        self.tell(origin, "SETSLOT", slot, "MIGRATING", self.id_of(to))
+        self.cluster_command(to, "SETSLOT", slot, "IMPORTING", self.id_of(origin))
+        self.cluster_command(origin, "SETSLOT", slot, "MIGRATING", self.id_of(to))
         credentials = () if self._password is None else ("AUTH", self._password)
-        client: Any = self._mover(source, timeout)
-        while keys := self.tell(origin, "GETKEYSINSLOT", slot, KEYS_A_MOVE):
+        client: Any = self._migrate_client(source, timeout)
+        while keys := self.cluster_command(origin, "GETKEYSINSLOT", slot, MIGRATE_BATCH_SIZE):
             where = (to.host, to.port, "", 0, round(1000 * timeout))
             client.execute_command("MIGRATE", *where, *credentials, "KEYS", *keys)
         # Notify the new owner first, so that no client is redirected to it before it knows.
         for each in dict.fromkeys([target, source, *masters]):
             try:
-                self.tell(each, "SETSLOT", slot, "NODE", self.id_of(to))
+                self.cluster_command(each, "SETSLOT", slot, "NODE", self.id_of(to))
             except redis.ResponseError as refusal:
                 # A master that gave away its last slot may already be the new owner's replica.
                 if each == target or "only with masters" not in str(refusal):
@@ -241,23 +241,23 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     def add_master(self, *, real: bool | None = None) -> NodeHandle:
         """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
-        with self.done("add_master"):
-            handle = self._join(self.ask(), real=real)
-            self._until_it_serves(handle.name)
+        with self._record_after("add_master"):
+            handle = self._add_to_cluster(self.topology(), real=real)
+            self._wait_until_serving(handle.name)
         return handle
 
-    def add_replica(self, master: Named, *, real: bool | None = None) -> NodeHandle:
+    def add_replica(self, master: NodeRef, *, real: bool | None = None) -> NodeHandle:
         """Add a replica, like `redis-cli --cluster add-node --cluster-slave`."""
         name = self.find(master).name
-        with self.done("add_replica", name):
-            now = self.ask()
+        with self._record_after("add_replica", name):
+            now = self.topology()
             plans.check_master(now, name, "get a replica")
-            handle = self._join(now, real=real)
-            self.tell(handle, "REPLICATE", self.id_of(name))
-            self._until_settled()
+            handle = self._add_to_cluster(now, real=real)
+            self.cluster_command(handle, "REPLICATE", self.id_of(name))
+            self._wait_until_settled()
         return handle
 
-    def remove(self, node: Named) -> None:
+    def remove(self, node: NodeRef) -> None:
         """Remove a node from the cluster, like `redis-cli --cluster del-node`, and stop it.
 
         Its replicas move to the master with the fewest replicas. A down node is only forgotten.
@@ -266,25 +266,25 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             ValueError: The node still has slots, or has already been removed.
         """
         name = self.find(node).name
-        with self.done("remove", name):
-            before = self.ask()
+        with self._record_after("remove", name):
+            before = self.topology()
             plans.check_removable(before, name)
-            gone = self.id_of(name)
+            node_id = self.id_of(name)
             for replica in self.replicas_of(name):
-                now = self.ask()
-                followed = [own.master for each in now.members if (own := each.self_sight)]
+                now = self.topology()
+                followed = [own.master for each in now.members if (own := each.myself)]
                 neediest = min(now.claims(), key=followed.count)
-                self.tell(replica, "REPLICATE", self.id_of(neediest))
-            knowing = [each.node.name for each in before.members if name in each.sights]
-            for other in knowing:
+                self.cluster_command(replica, "REPLICATE", self.id_of(neediest))
+            peers = [each.node.name for each in before.members if name in each.sights]
+            for other in peers:
                 if other != name:
-                    self.tell(other, "FORGET", gone)
-            if name in knowing:
-                self.tell(name, "RESET")
+                    self.cluster_command(other, "FORGET", node_id)
+            if name in peers:
+                self.cluster_command(name, "RESET")
             if self._world.state(name) in {"running", "paused"}:
                 super().kill(name)
 
-    def failover(self, replica: Named, how: str = "") -> None:
+    def failover(self, replica: NodeRef, how: str = "") -> None:
         """Promote a replica with `CLUSTER FAILOVER`. Without `how`, no write is lost.
 
         Args:
@@ -299,9 +299,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         name = self.find(replica).name
         if how and str(how).lower() not in {"force", "takeover"}:
             raise ValueError(f"how is 'force' or 'takeover', or left out, not {how!r}")
-        with self.doing("failover", name, options={"how": how} if how else {}):
+        with self._record_before("failover", name, options={"how": how} if how else {}):
             try:
-                self.tell(name, "FAILOVER", *([how] if how else []))
+                self.cluster_command(name, "FAILOVER", *([how] if how else []))
             except redis.RedisError as refusal:
                 if advice := plans.failover_advice(name, self._world.state(name), str(refusal)):
                     raise type(refusal)(advice) from refusal
@@ -311,9 +311,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     def client(
         self,
-        node: Named | None = None,
+        node: NodeRef | None = None,
         *,
-        first: Named | None = None,
+        first: NodeRef | None = None,
         at: str = CLIENT,
         **options: Any,
     ) -> Any:
@@ -325,20 +325,20 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             at: The host that the client runs on.
             options: Arguments for redis-py.
         """
-        self.settle_at(at)
+        self._register_host(at)
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.client(self.find(node).name, at, **options)
-        start, options = self._entrance(first), _TIMEOUTS | options
+        start, options = self._seed_node(first), _TIMEOUTS | options
         retry = options.pop("retry", None)
-        connection = self._world.connections(at, options)
+        connection = self._world.connection_class(at, options)
         return cluster_client(connection, start.host, start.port, options, retry)
 
     def async_client(
         self,
-        node: Named | None = None,
+        node: NodeRef | None = None,
         *,
-        first: Named | None = None,
+        first: NodeRef | None = None,
         at: str = CLIENT,
         **options: Any,
     ) -> Any:
@@ -347,17 +347,17 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
         it only in coroutines that you pass to `run`.
         """
-        self.settle_at(at)
+        self._register_host(at)
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.async_client(self.find(node).name, at, **options)
-        start, options = self._entrance(first), _TIMEOUTS | options
-        connection = self._world.async_connections(at, options)
+        start, options = self._seed_node(first), _TIMEOUTS | options
+        connection = self._world.async_connection_class(at, options)
         client = async_cluster_client(connection, start.host, start.port, options, self.seed)
-        self._world.keep(client)
+        self._world.register_client(client)
         return client
 
-    def _entrance(self, first: Named | None) -> NodeHandle:
+    def _seed_node(self, first: NodeRef | None) -> NodeHandle:
         """Return the node from which a client fetches its initial slot map."""
         running = [name for name in self.nodes if self._world.state(name) == "running"]
         return self.find(first or next(iter(running or self.nodes)))
@@ -367,10 +367,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         options = {"password": self._password, **_TIMEOUTS, **options}
         names = {(each.host, each.port): each.name for each in self.nodes.values()}
 
-        def connect(where: Address) -> redis.asyncio.Redis:
-            if where not in names:
+        def connect(address: Address) -> redis.asyncio.Redis:
+            if address not in names:
                 names.update({(each.host, each.port): each.name for each in self.nodes.values()})
-            return self._world.async_client(names[where], at, **options)
+            return self._world.async_client(names[address], at, **options)
 
         return SlotClient(connect, list(names))
 
@@ -386,51 +386,51 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         finally:
             await client.aclose()
 
-    def reigns(self, slot: int) -> list[Reign]:
+    def master_history(self, slot: int) -> list[MasterTerm]:
         """Return the successive masters of a slot, reconstructed from the logs.
 
         Only the shard that owns the slot now is covered, not those that it migrated from.
         """
         logs = {name: self.log_lines(name) for name in self.nodes}
         names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
-        return reigns_over(self.snapshot().owner(slot), logs, names)
+        return shard_master_history(self.snapshot().owner(slot), logs, names)
 
     # -- inspection ------------------------------------------------------------------------------
 
-    def told(self) -> list[Event]:
+    def log_events(self) -> list[Event]:
         """Return the failure detection and failover events from the nodes' logs."""
         names = {node_id: name for name, node_id in self._ids.items()}
         found = []
         for name in self.nodes:
             for line in self.log_lines(name):
-                if (told := event_in(line.text)) is not None:
-                    kind, about, words = told
+                if (parsed := parse_cluster_event(line.text)) is not None:
+                    kind, about, words = parsed
                     found.append(Event(line.time, name, kind, names.get(about, words)))
         return found
 
     def snapshot(self) -> ClusterSnapshot:
         """Return the current state of every node and its view of the cluster."""
-        with self.looking("look"):
+        with self._record_poll("look"):
             members = tuple(self._member(handle) for handle in self.nodes.values())
             return ClusterSnapshot(self.now, members, self.cuts, self.delays)
 
-    def ask(self) -> ClusterSnapshot:
+    def topology(self) -> ClusterSnapshot:
         """Return every node's current view of the cluster (CLUSTER NODES), without INFO."""
-        with self.looking("ask"):
+        with self._record_poll("ask"):
             members = tuple(
-                Member(self._known(handle), None, self._sights(handle.name))
+                Member(self._local_snapshot(handle), None, self._node_views(handle.name))
                 for handle in self.nodes.values()
             )
             return ClusterSnapshot(self.now, members)
 
-    def id_of(self, node: Named) -> str:
+    def id_of(self, node: NodeRef) -> str:
         """Return a node's cluster ID, 40 hexadecimal digits."""
         name = self.find(node).name
         if name not in self._ids:
-            self._ids[name] = self.tell(name, "MYID")
+            self._ids[name] = self.cluster_command(name, "MYID")
         return self._ids[name]
 
-    def tell(self, node: Named, *words: Any) -> Any:
+    def cluster_command(self, node: NodeRef, *args: Any) -> Any:
         """Send a CLUSTER subcommand to a node: `lab.cluster_command("redis-1", "MYID")`.
 
         The call is not recorded in the scenario. Use `cli` for a change that a fork should include.
@@ -442,10 +442,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             redis.RedisError: The node returns an error or does not respond.
         """
         client: Any = self._observer(self.find(node).name)
-        return client.execute_command("CLUSTER", *words)
+        return client.execute_command("CLUSTER", *args)
 
     def wait_until(
-        self, condition: Callable[[Any], bool], timeout: float, *, every: float = _LOOK_SECONDS
+        self, condition: Callable[[Any], bool], timeout: float, *, every: float = _POLL_SECONDS
     ) -> Any:
         """Run the lab until a condition holds; see `Lab.wait_until`."""
         return super().wait_until(condition, timeout, every=every)
@@ -464,50 +464,50 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 del callbacks[words]
         return client
 
-    def _mover(self, name: str, timeout: float) -> redis.Redis:
+    def _migrate_client(self, name: str, timeout: float) -> redis.Redis:
         """Return a cached client whose socket timeout is long enough for MIGRATE."""
-        client = self._movers.get((name, timeout))
+        client = self._migrate_clients.get((name, timeout))
         if client is None:
-            client = self._movers[name, timeout] = self._world.client(
-                name, OBSERVER, password=self._password, socket_timeout=timeout + _LOOK_SECONDS
+            client = self._migrate_clients[name, timeout] = self._world.client(
+                name, OBSERVER, password=self._password, socket_timeout=timeout + _POLL_SECONDS
             )
         return client
 
-    def _add(self, *, real: bool | None) -> NodeHandle:
+    def _start_node(self, *, real: bool | None) -> NodeHandle:
         name = f"redis-{len(self.nodes) + 1}"
         handle = self._start(NodeSpec(name, self._directives, real=real))
         self.id_of(handle)  # cache the ID, which the logs use instead of the name
         return handle
 
-    def _found(self, masters: int) -> None:
+    def _create_cluster(self, masters: int) -> None:
         """Form the cluster with the commands that `redis-cli --cluster create` sends."""
         names = list(self.nodes)
         for epoch, name in enumerate(names, 1):
-            self.tell(name, "SET-CONFIG-EPOCH", epoch)
+            self.cluster_command(name, "SET-CONFIG-EPOCH", epoch)
         count = ALL.bit_length()
-        for place, name in enumerate(names[:masters]):
-            first, end = (round(count * at / masters) for at in (place, place + 1))
+        for index, name in enumerate(names[:masters]):
+            first, end = (round(count * at / masters) for at in (index, index + 1))
             try:
-                self.tell(name, "ADDSLOTSRANGE", first, end - 1)
+                self.cluster_command(name, "ADDSLOTSRANGE", first, end - 1)
             except redis.ResponseError:  # Redis 6.2 has no ranges
-                self.tell(name, "ADDSLOTS", *range(first, end))
+                self.cluster_command(name, "ADDSLOTS", *range(first, end))
         first_node = self.nodes[names[0]]
         for name in names[1:]:
-            self.tell(name, "MEET", first_node.host, first_node.port)
-        self._until_known()
-        for place, name in enumerate(names[masters:]):
-            self.tell(name, "REPLICATE", self.id_of(names[place % masters]))
-        self._until_settled()
+            self.cluster_command(name, "MEET", first_node.host, first_node.port)
+        self._wait_until_meshed()
+        for index, name in enumerate(names[masters:]):
+            self.cluster_command(name, "REPLICATE", self.id_of(names[index % masters]))
+        self._wait_until_settled()
 
-    def _join(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
-        self._check_room(MAX_CLUSTER_NODES)
-        friend = self.nodes[plans.friend_for_newcomer(now)]
-        handle = self._add(real=real)
-        self.tell(handle, "MEET", friend.host, friend.port)
-        self._until_known()
+    def _add_to_cluster(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
+        self._check_node_limit(MAX_CLUSTER_NODES)
+        seed_node = self.nodes[plans.choose_seed_node(now)]
+        handle = self._start_node(real=real)
+        self.cluster_command(handle, "MEET", seed_node.host, seed_node.port)
+        self._wait_until_meshed()
         return handle
 
-    def _until_each(self, holds: Callable[[str], bool], what: str) -> None:
+    def _wait_for_each_node(self, predicate: Callable[[str], bool], problem: str) -> None:
         """Wait until a predicate holds for every running node.
 
         Nodes are checked one at a time and not rechecked, which is much cheaper than snapshots.
@@ -515,45 +515,47 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         Raises:
             TimeoutError: The predicate does not hold within 60 seconds.
         """
-        ends = self.now + _READY_SECONDS
+        deadline = self.now + _READY_SECONDS
         for name in self.nodes:
-            while self._world.state(name) == "running" and not holds(name):
-                if self.now >= ends:
-                    raise TimeoutError(f"{name} {what} within {_READY_SECONDS:g} s")
-                self.run_for(_LOOK_SECONDS)
+            while self._world.state(name) == "running" and not predicate(name):
+                if self.now >= deadline:
+                    raise TimeoutError(f"{name} {problem} within {_READY_SECONDS:g} s")
+                self.run_for(_POLL_SECONDS)
 
-    def _until_known(self) -> None:
+    def _wait_until_meshed(self) -> None:
         """Wait until all running nodes know each other."""
         running = [name for name in self.nodes if self._world.state(name) == "running"]
         ids = {self.id_of(name) for name in running}
 
         def knows_all(name: str) -> bool:
-            return ids <= {sight.id for sight in self._sights(name).values()}
+            return ids <= {view.id for view in self._node_views(name).values()}
 
-        self._until_each(knows_all, "does not know all others")
+        self._wait_for_each_node(knows_all, "does not know all others")
 
-    def _until_it_serves(self, name: str) -> None:
+    def _wait_until_serving(self, name: str) -> None:
         """Wait until a new master reports `cluster_state:ok`, or another node reports `fail`."""
 
         def serves(now: ClusterSnapshot) -> bool:
-            told = {each.node.name: each.ok for each in now.members}
-            return told.pop(name) is True or False in told.values()
+            states = {each.node.name: each.ok for each in now.members}
+            return states.pop(name) is True or False in states.values()
 
         self.wait_until(serves, _READY_SECONDS)
 
-    def _until_settled(self) -> None:
-        told = {each.node.name: each.self_sight for each in self.ask().members}
-        roles = {name: (own.slots, own.master) for name, own in told.items() if own is not None}
+    def _wait_until_settled(self) -> None:
+        own_views = {each.node.name: each.myself for each in self.topology().members}
+        roles = {
+            name: (own.slots, own.master) for name, own in own_views.items() if own is not None
+        }
 
         def agrees(name: str) -> bool:
-            sights = self._sights(name)
-            seen = {each: (sight.slots, sight.master) for each, sight in sights.items()}
+            views = self._node_views(name)
+            seen = {each: (view.slots, view.master) for each, view in views.items()}
             return seen.items() >= roles.items() and self._is_ok(name) is True
 
-        self._until_each(agrees, "did not agree with the other nodes on their roles")
+        self._wait_for_each_node(agrees, "did not agree with the other nodes on their roles")
         self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
-    def _sights(self, name: str) -> dict[str, Sight]:
+    def _node_views(self, name: str) -> dict[str, NodeView]:
         """Return a node's parsed CLUSTER NODES, or an empty dict if it does not respond."""
         if self._world.state(name) != "running":
             return {}
@@ -562,7 +564,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         client: Any = self._observer(name)
         for _ in range(2):
             try:
-                return read_sights(client.execute_command("CLUSTER", "NODES"), names)
+                return parse_cluster_nodes(client.execute_command("CLUSTER", "NODES"), names)
             except redis.ConnectionError:
                 # The connection may predate a restart of the node.
                 client.connection_pool.disconnect()
@@ -570,7 +572,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 break
         return {}
 
-    def _known(self, handle: NodeHandle) -> NodeSnapshot:
+    def _local_snapshot(self, handle: NodeHandle) -> NodeSnapshot:
         """Return a snapshot from the lab's own records, without querying the node."""
         state = self._world.state(handle.name)
         return NodeSnapshot(handle.name, handle.host, handle.port, state == "running", state)
@@ -579,12 +581,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         node = self._snapshot_of(handle)
         if not node.up:
             return Member(node, None, {})
-        sights = self._sights(handle.name)
-        return Member(node, self._is_ok(handle.name), sights)
+        views = self._node_views(handle.name)
+        return Member(node, self._is_ok(handle.name), views)
 
     def _is_ok(self, name: str) -> bool | None:
         """Return whether a node reports `cluster_state:ok`, or None if it does not respond."""
         try:
-            return "cluster_state:ok" in str(self.tell(name, "INFO"))
+            return "cluster_state:ok" in str(self.cluster_command(name, "INFO"))
         except redis.RedisError:
             return None

@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.cluster import ClusterLab
 from redislab.labs.gossip import Traffic
 from redislab.wire.bus import BusReader, Kind
 from redislab.worlds.base import WorldError
 from redislab.worlds.sim.journal import Message
 
-_KIND_AT = 12  # of the two-byte type field in a bus message
-_LOOK_SECONDS = 0.1
-_TIMEOUTS_MAX = 6
+_TYPE_OFFSET = 12  # of the two-byte type field in a bus message
+_POLL_SECONDS = 0.1
+_MAX_NODE_TIMEOUTS = 6
 
 
 def traffic(lab: ClusterLab, seconds: float) -> Traffic:
@@ -43,25 +43,25 @@ def traffic(lab: ClusterLab, seconds: float) -> Traffic:
             continue
         if message.source in lab.nodes and message.data.startswith(b"RCmb"):
             for raw in BusReader().feed(message.data):
-                counts[int.from_bytes(raw[_KIND_AT : _KIND_AT + 2], "big")] += 1
+                counts[int.from_bytes(raw[_TYPE_OFFSET : _TYPE_OFFSET + 2], "big")] += 1
                 size += len(raw)
     return Traffic(
         len(lab.nodes), lab.node_timeout, seconds, counts[Kind.PING], counts[Kind.PONG], size
     )
 
 
-def seconds_to_fail(lab: ClusterLab, node: Named) -> float:
+def seconds_to_fail(lab: ClusterLab, node: NodeRef) -> float:
     """Isolate a node, and return the seconds until a majority agrees that it has failed.
 
     Raises:
         TimeoutError: There was no agreement within six times `cluster-node-timeout`.
     """
     name = lab.find(node).name
-    began, ends = lab.now, lab.now + _TIMEOUTS_MAX * lab.node_timeout
+    began, deadline = lab.now, lab.now + _MAX_NODE_TIMEOUTS * lab.node_timeout
     lab.partition([name])
-    while lab.now < ends:
-        lab.run_for(_LOOK_SECONDS)
-        for event in lab.told():
+    while lab.now < deadline:
+        lab.run_for(_POLL_SECONDS)
+        for event in lab.log_events():
             if event.kind == "failed" and event.detail == name and event.time > began:
                 return event.time - began
-    raise TimeoutError(f"no majority agreed about {name} in {ends - began:.0f} s")
+    raise TimeoutError(f"no majority agreed about {name} in {deadline - began:.0f} s")

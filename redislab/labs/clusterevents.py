@@ -6,7 +6,7 @@ import re
 from functools import lru_cache
 
 # The name of each event, and the pattern of its log line.
-_TOLD = (
+_EVENT_PATTERNS = (
     ("failed", re.compile(r"Marking node (?P<id>\w{40}) as failing")),
     ("back", re.compile(r"Clear FAIL state for node (?P<id>\w{40})")),
     ("election", re.compile(r"Starting a failover election for epoch \d+")),
@@ -19,9 +19,9 @@ _TOLD = (
 
 
 @lru_cache(maxsize=4096)  # every read of a lab's events parses all of its logs
-def event_in(text: str) -> tuple[str, str, str] | None:
+def parse_cluster_event(text: str) -> tuple[str, str, str] | None:
     """Return (event kind, subject node ID or "", matched text) for a log line, or None."""
-    for kind, pattern in _TOLD:
-        if (told := pattern.search(text)) is not None:
-            return kind, told.groupdict().get("id", ""), told[0]
+    for kind, pattern in _EVENT_PATTERNS:
+        if (match := pattern.search(text)) is not None:
+            return kind, match.groupdict().get("id", ""), match[0]
     return None

@@ -35,16 +35,16 @@ KEYS = 20_000
 MEMBERS = 500_000
 WRITES_PER_SECOND = 300.0
 SLOT_BY_SLOT = "slot by slot"
-AS_A_WHOLE = "as a whole"
+ATOMIC = "as a whole"
 
-_BATCH = 10_000
-_PATIENCE_SECONDS = 120.0
-_LOOK_SECONDS = 0.05
-_CALM_SECONDS = 1.0
+_MEMBERS_PER_COMMAND = 10_000
+_TIMEOUT_SECONDS = 120.0
+_POLL_SECONDS = 0.05
+_SETTLE_SECONDS = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class SlotMove:
+class MigrationResult:
     """The duration of one slot migration and its effect on a continuously writing client.
 
     Attributes:
@@ -65,7 +65,7 @@ class SlotMove:
 
 
 @dataclass(frozen=True, slots=True)
-class TwoWays:
+class MigrationComparison:
     """The results of both migration methods, and the conditions of the measurement.
 
     Attributes:
@@ -88,7 +88,7 @@ class TwoWays:
     members: int
     rate: float
     rounds: int
-    moves: tuple[SlotMove, ...]
+    moves: tuple[MigrationResult, ...]
 
     @property
     def method(self) -> str:
@@ -113,15 +113,15 @@ class TwoWays:
             OSError: The file cannot be read.
             ValueError: The file does not contain such results.
         """
-        told: Any = json.loads(Path(path).read_text(encoding="utf-8"))
+        data: Any = json.loads(Path(path).read_text(encoding="utf-8"))
         try:
-            moves = tuple(SlotMove(**each) for each in told.pop("moves"))
-            return cls(**told, moves=moves)
+            moves = tuple(MigrationResult(**each) for each in data.pop("moves"))
+            return cls(**data, moves=moves)
         except (AttributeError, KeyError, TypeError) as failure:
             raise ValueError(f"{path} has no figures of slots that moved: {failure}") from None
 
 
-def moves_whole(server: Server | None) -> bool:
+def supports_atomic_migration(server: Server | None) -> bool:
     """Return whether a server supports atomic slot migration (Valkey 9 or later)."""
     return server is not None and server.name == "Valkey" and server.release >= (9,)
 
@@ -133,7 +133,7 @@ def measure(
     members: int = MEMBERS,
     rounds: int = 1,
     seed: int = 0,
-) -> TwoWays:
+) -> MigrationComparison:
     """Migrate the same slots with both methods, each time in a new cluster of real servers.
 
     Args:
@@ -147,20 +147,20 @@ def measure(
         ProgramMissingError: No real server is installed.
         WorldError: The server does not support atomic slot migration.
     """
-    server, machine = real_server(), _machine()  # before the experiment adds load
-    if not moves_whole(server):
+    server, machine = real_server(), _describe_machine()  # before the experiment adds load
+    if not supports_atomic_migration(server):
         raise WorldError(
             f"{server} cannot move slots as a whole; Valkey can since version 9, which"
             " `make book SERVER=pip` installs"
         )
-    ways = {SLOT_BY_SLOT: _slot_by_slot, AS_A_WHOLE: _as_a_whole}
-    found: dict[str, list[SlotMove]] = {way: [] for way in ways}
+    methods = {SLOT_BY_SLOT: _migrate_slot_by_slot, ATOMIC: _migrate_atomically}
+    found: dict[str, list[MigrationResult]] = {method: [] for method in methods}
     for number in range(rounds):
-        for way, move in ways.items():
+        for method, move in methods.items():
             with ClusterLab(world="redis", replicas=0, seed=seed + number) as lab:
                 _fill(lab, slots, keys, members)
-                found[way].append(_moved(lab, way, move, slots))
-    return TwoWays(
+                found[method].append(_measure_migration(lab, method, move, slots))
+    return MigrationComparison(
         str(server),
         datetime.now(UTC).date().isoformat(),
         machine,
@@ -169,11 +169,11 @@ def measure(
         members,
         WRITES_PER_SECOND,
         rounds,
-        tuple(_middle(each) for each in found.values()),
+        tuple(_median_result(each) for each in found.values()),
     )
 
 
-def _machine() -> str:
+def _describe_machine() -> str:
     """Describe the processor count and whether the machine is busy."""
     processors = os.cpu_count() or 1
     load = os.getloadavg()[0] if hasattr(os, "getloadavg") else 0.0
@@ -184,8 +184,8 @@ def _fill(lab: ClusterLab, slots: int, keys: int, members: int) -> None:
     """Write small keys to all slots, and one large key to a slot that will migrate."""
     nodes = {node.name: lab.client(node) for node in lab.masters}
     owners = {name: nodes[name].pipeline(transaction=False) for name in nodes}
-    now = lab.ask()
-    names = [name for first, last, name in now.shares() for _ in range(first, last + 1)]
+    now = lab.topology()
+    names = [name for first, last, name in now.slot_ranges() for _ in range(first, last + 1)]
     for number in range(keys):
         key = f"user:{number}"
         owners[names[key_slot(key.encode())]].set(key, number)
@@ -193,59 +193,59 @@ def _fill(lab: ClusterLab, slots: int, keys: int, members: int) -> None:
         pipe.execute()
     large = next(f"board:{n}" for n in range(10**6) if key_slot(f"board:{n}".encode()) < slots)
     client = nodes[names[key_slot(large.encode())]]
-    for begin in range(0, members, _BATCH):
-        some = range(begin, min(begin + _BATCH, members))
-        client.zadd(large, {f"player:{number}": number for number in some})
+    for begin in range(0, members, _MEMBERS_PER_COMMAND):
+        batch = range(begin, min(begin + _MEMBERS_PER_COMMAND, members))
+        client.zadd(large, {f"player:{number}": number for number in batch})
 
 
-def _moved(
-    lab: ClusterLab, way: str, move: Callable[[ClusterLab, int], None], slots: int
-) -> SlotMove:
+def _measure_migration(
+    lab: ClusterLab, method: str, move: Callable[[ClusterLab, int], None], slots: int
+) -> MigrationResult:
     # With a long client timeout, any error is the cluster's fault.
-    writer = lab.writer(rate=WRITES_PER_SECOND, socket_timeout=_PATIENCE_SECONDS)
-    lab.run_for(_CALM_SECONDS)
-    first, told, began = len(writer.writes), writer.told, lab.now
-    before = told.moved + told.asked
+    writer = lab.writer(rate=WRITES_PER_SECOND, socket_timeout=_TIMEOUT_SECONDS)
+    lab.run_for(_SETTLE_SECONDS)
+    first, stats, began = len(writer.writes), writer.redirects, lab.now
+    before = stats.moved + stats.asked
     move(lab, slots)
     seconds = lab.now - began
-    lab.run_for(_CALM_SECONDS)
+    lab.run_for(_SETTLE_SECONDS)
     writer.stop()
     writes = [write for write in writer.writes[first:] if write.ended is not None]
-    return SlotMove(
-        way,
+    return MigrationResult(
+        method,
         seconds,
         len(writes),
         sum(not write.acknowledged for write in writes),
-        told.moved + told.asked - before,
+        stats.moved + stats.asked - before,
         max((write.ended or write.sent) - write.sent for write in writes),
     )
 
 
-def _slot_by_slot(lab: ClusterLab, slots: int) -> None:
+def _migrate_slot_by_slot(lab: ClusterLab, slots: int) -> None:
     lab.reshard("redis-2", range(slots), "redis-1")
 
 
-def _as_a_whole(lab: ClusterLab, slots: int) -> None:
+def _migrate_atomically(lab: ClusterLab, slots: int) -> None:
     target = lab.id_of("redis-2")
-    lab.tell("redis-1", "MIGRATESLOTS", "SLOTSRANGE", 0, slots - 1, "NODE", target)
-    ends = lab.now + _PATIENCE_SECONDS
-    while (state := _state(lab)) != "success":
-        if state in {"failed", "cancelled"} or lab.now > ends:
+    lab.cluster_command("redis-1", "MIGRATESLOTS", "SLOTSRANGE", 0, slots - 1, "NODE", target)
+    deadline = lab.now + _TIMEOUT_SECONDS
+    while (state := _migration_state(lab)) != "success":
+        if state in {"failed", "cancelled"} or lab.now > deadline:
             raise WorldError(f"the slots have not moved: {state}")
-        lab.run_for(_LOOK_SECONDS)
+        lab.run_for(_POLL_SECONDS)
 
 
-def _state(lab: ClusterLab) -> str:
+def _migration_state(lab: ClusterLab) -> str:
     """Return the state of the latest migration, as the source node reports it."""
-    told = lab.tell("redis-1", "GETSLOTMIGRATIONS")[0]
-    if not isinstance(told, dict):  # RESP2 returns a flat list
-        told = dict(zip(told[::2], told[1::2], strict=True))
-    return str(told["state"])
+    reply = lab.cluster_command("redis-1", "GETSLOTMIGRATIONS")[0]
+    if not isinstance(reply, dict):  # RESP2 returns a flat list
+        reply = dict(zip(reply[::2], reply[1::2], strict=True))
+    return str(reply["state"])
 
 
-def _middle(moves: list[SlotMove]) -> SlotMove:
+def _median_result(moves: list[MigrationResult]) -> MigrationResult:
     """Combine several rounds into one result with the median of each figure."""
-    return SlotMove(
+    return MigrationResult(
         moves[0].way,
         median(each.seconds for each in moves),
         round(median(each.writes for each in moves)),

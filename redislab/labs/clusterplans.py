@@ -10,10 +10,10 @@ from collections.abc import Iterable, Mapping
 from itertools import cycle, islice
 from numbers import Integral
 
-from redislab.cluster.slots import lowest, numbers
-from redislab.labs.clusterstate import ClusterSnapshot, Sight
+from redislab.cluster.slots import iter_slots, lowest
+from redislab.labs.clusterstate import ClusterSnapshot, NodeView
 from redislab.labs.refusals import refusal
-from redislab.labs.scenarios.reading import number
+from redislab.labs.scenarios.reading import require_number
 from redislab.wire.bus import SLOTS
 
 THRESHOLD_PERCENT = 2.0
@@ -35,12 +35,12 @@ def rebalance_plan(
     Raises:
         ValueError: A number is invalid, or not every slot has exactly one responding master.
     """
-    number(threshold, "threshold")
+    require_number(threshold, "threshold")
     for name, given in weights.items():
-        number(given, f"the weight of {name}")
-    if strangers := [name for name in weights if name not in counts]:
+        require_number(given, f"the weight of {name}")
+    if unknown := [name for name in weights if name not in counts]:
         raise ValueError(
-            f"{strangers[0]} has a weight, but only {', '.join(counts)} take part; a master"
+            f"{unknown[0]} has a weight, but only {', '.join(counts)} take part; a master"
             " without slots does with use_empty_masters=True"
         )
     if (served := sum(counts.values())) != SLOTS:
@@ -51,23 +51,23 @@ def rebalance_plan(
     weight = {name: weights.get(name, 1.0) for name in counts}
     if not (total := sum(weight.values())):
         raise ValueError("all weights are 0: give one master a weight above that")
-    due = {name: int(SLOTS * weight[name] / total) for name in counts}
-    if all(100 * abs(count - due[name]) <= threshold * count for name, count in counts.items()):
+    quota = {name: int(SLOTS * weight[name] / total) for name in counts}
+    if all(100 * abs(count - quota[name]) <= threshold * count for name, count in counts.items()):
         return []
     # Slots left over by rounding go to masters that receive slots anyway.
     weighted = [name for name in counts if weight[name]]
-    takers = [name for name in weighted if counts[name] <= due[name]] or weighted
-    for name in islice(cycle(takers), SLOTS - sum(due.values())):
-        due[name] += 1
-    spare = {name: counts[name] - due[name] for name in counts}
-    order = sorted(spare, key=spare.__getitem__)
+    receivers = [name for name in weighted if counts[name] <= quota[name]] or weighted
+    for name in islice(cycle(receivers), SLOTS - sum(quota.values())):
+        quota[name] += 1
+    surplus = {name: counts[name] - quota[name] for name in counts}
+    order = sorted(surplus, key=surplus.__getitem__)
     moves = []
     for target in order:
         for source in reversed(order):
-            if (many := min(spare[source], -spare[target])) > 0:
-                moves.append((source, target, many))
-                spare[source] -= many
-                spare[target] += many
+            if (amount := min(surplus[source], -surplus[target])) > 0:
+                moves.append((source, target, amount))
+                surplus[source] -= amount
+                surplus[target] += amount
     return moves
 
 
@@ -87,19 +87,19 @@ def reshard_plan(
     """
     if source == target:
         raise ValueError(f"{target} is both source and target: name another source, or none")
-    givers = {name: some for name, some in owned.items() if name != target}
+    sources = {name: mask for name, mask in owned.items() if name != target}
     if source is not None:
-        givers = {source: givers.get(source, 0)}
-    owners = {slot: name for name, some in givers.items() for slot in numbers(some)}
+        sources = {source: sources.get(source, 0)}
+    owners = {slot: name for name, mask in sources.items() for slot in iter_slots(mask)}
     if not isinstance(slots, int):
         for slot in slots:
             if slot not in owners:
-                raise ValueError(_why_not(slot, target, source, owned))
+                raise ValueError(_unmovable_reason(slot, target, source, owned))
         return [(slot, owners[slot]) for slot in dict.fromkeys(slots)]
     if not 0 < slots <= len(owners):
         if not owners:
-            who = f"{source} has no slots" if source else f"no master but {target} has slots"
-            raise refusal(ValueError(f"{who} to give"))
+            problem = f"{source} has no slots" if source else f"no master but {target} has slots"
+            raise refusal(ValueError(f"{problem} to give"))
         error = ValueError(
             f"you can move 1 to {len(owners):,} slots, not {slots:,}; to move certain slots, give a"
             " list of their numbers"
@@ -107,14 +107,16 @@ def reshard_plan(
         raise refusal(error, f"The other masters that answer have only {len(owners):,} slots.")
     found: list[tuple[int, str]] = []
     left, rest = slots, len(owners)
-    for name, some in givers.items():
-        share = round(left * some.bit_count() / rest) if rest else 0
-        found += [(slot, name) for slot in numbers(some)][:share]
-        left, rest = left - share, rest - some.bit_count()
+    for name, mask in sources.items():
+        share = round(left * mask.bit_count() / rest) if rest else 0
+        found += [(slot, name) for slot in iter_slots(mask)][:share]
+        left, rest = left - share, rest - mask.bit_count()
     return found
 
 
-def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str) -> None:
+def check_ownership_agreed(
+    snapshot: ClusterSnapshot, plan: list[tuple[int, str]], target: str
+) -> None:
     """Reject a plan that would strand keys, as `redis-cli` does.
 
     A master that does not know yet that it was replaced would migrate stale keys. The real owner
@@ -125,15 +127,15 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
             be on a third node.
     """
     sources = dict(plan)
-    for slot, _, to in now.moving():
+    for slot, _, to in snapshot.migrations():
         if slot in sources and to not in {target, sources[slot]}:
             raise refusal(ValueError(f"slot {slot} is migrating to {to}: finish that move first"))
-    masters = now.claims()
+    masters = snapshot.claims()
     for source in dict.fromkeys(sources.values()):
-        some = sum(1 << slot for slot, owner in plan if owner == source)
-        for each in now.members:
+        mask = sum(1 << slot for slot, owner in plan if owner == source)
+        for each in snapshot.members:
             seen = each.sights.get(source)
-            if each.node.name in masters and (disputed := some & ~(seen.bits if seen else 0)):
+            if each.node.name in masters and (disputed := mask & ~(seen.bits if seen else 0)):
                 error = ValueError(
                     f"{each.node.name} does not agree that {source} owns slot {lowest(disputed)}:"
                     " wait until the cluster has settled"
@@ -141,74 +143,74 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
                 raise refusal(error)
 
 
-def slot_number(told: object) -> int:
+def validate_slot(value: object) -> int:
     """Return a slot number as an int; raise ValueError if it is invalid."""
-    if isinstance(told, bool) or not isinstance(told, Integral) or not 0 <= int(told) < SLOTS:
-        raise ValueError(f"a slot is a whole number from 0 to {SLOTS - 1}, not {told!r}")
-    return int(told)
+    if isinstance(value, bool) or not isinstance(value, Integral) or not 0 <= int(value) < SLOTS:
+        raise ValueError(f"a slot is a whole number from 0 to {SLOTS - 1}, not {value!r}")
+    return int(value)
 
 
-def slots_wanted(told: object) -> int | list[int]:
+def validate_slots(value: object) -> int | list[int]:
     """Return a slot count or a list of slot numbers; raise TypeError or ValueError otherwise."""
-    if isinstance(told, Integral):
-        return int(told)
-    if isinstance(told, str | bytes) or not isinstance(told, Iterable):
+    if isinstance(value, Integral):
+        return int(value)
+    if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         raise TypeError(
-            f"slots is how many to move, such as 100, or which, such as [7, 8], not {told!r}"
+            f"slots is how many to move, such as 100, or which, such as [7, 8], not {value!r}"
         )
-    return [slot_number(each) for each in told]
+    return [validate_slot(each) for each in value]
 
 
-def check_master(now: ClusterSnapshot, name: str, deed: str) -> None:
+def check_master(snapshot: ClusterSnapshot, name: str, action: str) -> None:
     """Raise ValueError unless a node is a responding master; `action` goes into the message."""
-    own = _own_sight(now, name)
+    own = _own_view(snapshot, name)
     if own is None:
         error = ValueError(
-            f"{name} does not answer, so it cannot {deed}: bring it back with restart, resume or"
+            f"{name} does not answer, so it cannot {action}: bring it back with restart, resume or"
             " heal, or name another master"
         )
-        raise refusal(error, f"{name} does not answer, so it cannot {deed}.")
+        raise refusal(error, f"{name} does not answer, so it cannot {action}.")
     if own.master:
         error = ValueError(
-            f"{name} is a replica, so it cannot {deed}: name its master, {own.master}"
+            f"{name} is a replica, so it cannot {action}: name its master, {own.master}"
         )
         raise refusal(error, f"{name} is a replica. Choose its master, {own.master}.")
 
 
-def check_removable(now: ClusterSnapshot, name: str) -> None:
+def check_removable(snapshot: ClusterSnapshot, name: str) -> None:
     """Raise ValueError if a node serves slots or is not part of the cluster."""
-    if name in now.claims():
+    if name in snapshot.claims():
         raise ValueError(f"{name} serves slots: move them away first, with reshard")
-    seen = _seen_by_others(now, name)
+    seen = _peer_views(snapshot, name)
     if not seen:
         raise ValueError(f"no other node knows {name}: it has been removed, or was never added")
-    if _own_sight(now, name) is None and any(sight.slots for sight in seen):
+    if _own_view(snapshot, name) is None and any(view.slots for view in seen):
         raise ValueError(
             f"{name} does not answer, and still has slots: wait until a replica has taken them"
             " over, or bring it back and reshard"
         )
 
 
-def friend_for_newcomer(now: ClusterSnapshot) -> str:
+def choose_seed_node(snapshot: ClusterSnapshot) -> str:
     """Return the master that a new node should MEET.
 
     Raises:
         ValueError: There is none, or a running node is outside the cluster, so the new node would
             never discover it.
     """
-    friend = next(iter(now.claims()), None)
-    if friend is None:
+    seed_node = next(iter(snapshot.claims()), None)
+    if seed_node is None:
         raise ValueError(
             "no node that answers serves slots, so there is no cluster to join: bring a master"
             " back, or make the lab with ready=True"
         )
-    for each in now.members:
+    for each in snapshot.members:
         name = each.node.name
-        if name != friend and list(each.sights) == [name] and not _seen_by_others(now, name):
+        if name != seed_node and list(each.sights) == [name] and not _peer_views(snapshot, name):
             raise ValueError(
                 f"{name} runs outside the cluster: kill it, or introduce it with CLUSTER MEET"
             )
-    return friend
+    return seed_node
 
 
 def failover_advice(name: str, state: str, reply: str) -> str:
@@ -220,18 +222,18 @@ def failover_advice(name: str, state: str, reply: str) -> str:
     return f"{reply} (in the lab: how='force')" if "FORCE" in reply else ""
 
 
-def _own_sight(now: ClusterSnapshot, name: str) -> Sight | None:
-    return next(each.self_sight for each in now.members if each.node.name == name)
+def _own_view(snapshot: ClusterSnapshot, name: str) -> NodeView | None:
+    return next(each.myself for each in snapshot.members if each.node.name == name)
 
 
-def _seen_by_others(now: ClusterSnapshot, name: str) -> list[Sight]:
-    others = [each.sights for each in now.members if each.node.name != name]
-    return [sights[name] for sights in others if name in sights]
+def _peer_views(snapshot: ClusterSnapshot, name: str) -> list[NodeView]:
+    others = [each.sights for each in snapshot.members if each.node.name != name]
+    return [views[name] for views in others if name in views]
 
 
-def _why_not(slot: int, target: str, source: str | None, owned: Mapping[str, int]) -> str:
+def _unmovable_reason(slot: int, target: str, source: str | None, owned: Mapping[str, int]) -> str:
     """Return an error message that explains why a slot cannot be migrated."""
-    owner = next((name for name, some in owned.items() if some >> slot & 1), None)
+    owner = next((name for name, mask in owned.items() if mask >> slot & 1), None)
     if owner is None:
         return f"no node that answers serves slot {slot}: wait for a failover, or bring it back"
     if owner == target:

@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from redislab.cluster.model import is_name
+from redislab.cluster.model import is_node_id
 from redislab.labs.snapshot import NodeSnapshot
 
-Range = tuple[int, int]
-Share = tuple[int, int, str]
+SlotRange = tuple[int, int]
+OwnedRange = tuple[int, int, str]
 """A contiguous slot range and its owner: (first slot, last slot, node name)."""
 
 
 @dataclass(frozen=True, slots=True)
-class Sight:
+class NodeView:
     """One line of CLUSTER NODES: a node as another node, or the node itself, sees it.
 
     Attributes:
@@ -35,7 +35,7 @@ class Sight:
     master: str
     epoch: int
     linked: bool
-    slots: tuple[Range, ...]
+    slots: tuple[SlotRange, ...]
     migrating: tuple[tuple[int, str], ...] = ()
     importing: tuple[tuple[int, str], ...] = ()
 
@@ -72,10 +72,10 @@ class Member:
 
     node: NodeSnapshot
     ok: bool | None
-    sights: Mapping[str, Sight]
+    sights: Mapping[str, NodeView]
 
     @property
-    def self_sight(self) -> Sight | None:
+    def myself(self) -> NodeView | None:
         """The node's own line of CLUSTER NODES, or None if it does not respond."""
         return self.sights.get(self.node.name)
 
@@ -99,22 +99,22 @@ class ClusterSnapshot:
     @property
     def ok(self) -> bool:
         """Whether at least one node responds, and all that do report `cluster_state:ok`."""
-        told = [each.ok for each in self.members if each.ok is not None]
-        return bool(told) and all(told)
+        states = [each.ok for each in self.members if each.ok is not None]
+        return bool(states) and all(states)
 
     @property
-    def acquainted(self) -> bool:
+    def fully_meshed(self) -> bool:
         """Whether all running nodes respond and know each other."""
         up = [each for each in self.members if each.node.up]
-        ids = {each.self_sight.id for each in up if each.self_sight is not None}
-        known = [{sight.id for sight in each.sights.values()} for each in up]
-        return len(ids) == len(up) and all(ids <= some for some in known)
+        ids = {each.myself.id for each in up if each.myself is not None}
+        known = [{view.id for view in each.sights.values()} for each in up]
+        return len(ids) == len(up) and all(ids <= known_ids for known_ids in known)
 
     @property
     def settled(self) -> bool:
         """Whether the cluster is up, all views agree, and all replication links are up."""
         views = {
-            tuple(sorted((name, sight.slots, sight.master) for name, sight in each.sights.items()))
+            tuple(sorted((name, view.slots, view.master) for name, view in each.sights.items()))
             for each in self.members
             if each.ok is not None
         }
@@ -128,40 +128,40 @@ class ClusterSnapshot:
     def owner(self, slot: int) -> str:
         """Return the master that claims a slot with the highest epoch, or "" if none does."""
         claims = [
-            (sight.epoch, each.node.name)
+            (view.epoch, each.node.name)
             for each in self.members
-            if (sight := each.self_sight) is not None and "master" in sight.flags
-            for first, last in sight.slots
+            if (view := each.myself) is not None and "master" in view.flags
+            for first, last in view.slots
             if first <= slot <= last
         ]
         return max(claims, default=(0, ""))[1]
 
-    def shares(self) -> tuple[Share, ...]:
+    def slot_ranges(self) -> tuple[OwnedRange, ...]:
         """Return the slot ranges with their owners, in slot order, omitting unserved slots."""
         claims = [
-            (sight.epoch, each.node.name, sight.slots)
+            (view.epoch, each.node.name, view.slots)
             for each in self.members
-            if (sight := each.self_sight) is not None and "master" in sight.flags
+            if (view := each.myself) is not None and "master" in view.flags
         ]
         owners: dict[int, str] = {}
         for _, name, slots in sorted(claims):  # the highest epoch comes last and wins
             for first, last in slots:
                 owners |= dict.fromkeys(range(first, last + 1), name)
-        return in_shares(owners)
+        return to_slot_ranges(owners)
 
     def claims(self) -> dict[str, int]:
         """Return the slots that each master claims for itself, as bitmasks by name."""
         return {
             each.node.name: own.bits
             for each in self.members
-            if (own := each.self_sight) is not None and "master" in own.flags and own.slots
+            if (own := each.myself) is not None and "master" in own.flags and own.slots
         }
 
-    def moving(self) -> tuple[tuple[int, str, str], ...]:
+    def migrations(self) -> tuple[tuple[int, str, str], ...]:
         """Return the migrations that either end reports, as (slot, source, target)."""
         found = set()
         for each in self.members:
-            if (own := each.self_sight) is not None:
+            if (own := each.myself) is not None:
                 found |= {(slot, own.name, target) for slot, target in own.migrating}
                 found |= {(slot, source, own.name) for slot, source in own.importing}
         return tuple(sorted(found))
@@ -171,9 +171,9 @@ class ClusterSnapshot:
         return asdict(self)
 
 
-def in_shares(owners: Mapping[int, str]) -> tuple[Share, ...]:
+def to_slot_ranges(owners: Mapping[int, str]) -> tuple[OwnedRange, ...]:
     """Compress a slot map into contiguous ranges, in slot order."""
-    found: list[Share] = []
+    found: list[OwnedRange] = []
     for slot in sorted(owners):
         name = owners[slot]
         if found and found[-1][1:] == (slot - 1, name):
@@ -183,7 +183,7 @@ def in_shares(owners: Mapping[int, str]) -> tuple[Share, ...]:
     return tuple(found)
 
 
-def read_sights(text: str, names: Mapping[str, str]) -> dict[str, Sight]:
+def parse_cluster_nodes(text: str, names: Mapping[str, str]) -> dict[str, NodeView]:
     """Parse a CLUSTER NODES reply into views by node name.
 
     Args:
@@ -191,20 +191,20 @@ def read_sights(text: str, names: Mapping[str, str]) -> dict[str, Sight]:
         names: The lab's node names by address, such as "127.0.0.1:7001".
     """
     rows = [line.split() for line in text.splitlines()]
-    rows = [row for row in rows if len(row) >= 8 and is_name(row[0])]
+    rows = [row for row in rows if len(row) >= 8 and is_node_id(row[0])]
     by_id = {row[0]: names.get(_address(row[1]), _address(row[1])) for row in rows}
-    return {sight.name: sight for sight in (_sight(row, by_id) for row in rows)}
+    return {view.name: view for view in (_parse_node_line(row, by_id) for row in rows)}
 
 
 def _address(field: str) -> str:
     return field.partition("@")[0]
 
 
-def _sight(row: list[str], by_id: Mapping[str, str]) -> Sight:
-    shares = [word for word in row[8:] if not word.startswith("[")]
-    ways = [word.strip("[]") for word in row[8:] if word.startswith("[")]
-    ends = [share.partition("-") for share in shares]
-    return Sight(
+def _parse_node_line(row: list[str], by_id: Mapping[str, str]) -> NodeView:
+    ranges = [word for word in row[8:] if not word.startswith("[")]
+    markers = [word.strip("[]") for word in row[8:] if word.startswith("[")]
+    ends = [item.partition("-") for item in ranges]
+    return NodeView(
         id=row[0],
         name=by_id[row[0]],
         flags=tuple(row[2].split(",")),
@@ -212,13 +212,13 @@ def _sight(row: list[str], by_id: Mapping[str, str]) -> Sight:
         epoch=int(row[6]),
         linked=row[7] == "connected",
         slots=tuple((int(first), int(last or first)) for first, _, last in ends),
-        migrating=_on_their_way(ways, "->-", by_id),
-        importing=_on_their_way(ways, "-<-", by_id),
+        migrating=_parse_migrations(markers, "->-", by_id),
+        importing=_parse_migrations(markers, "-<-", by_id),
     )
 
 
-def _on_their_way(
-    ways: list[str], arrow: str, by_id: Mapping[str, str]
+def _parse_migrations(
+    markers: list[str], arrow: str, by_id: Mapping[str, str]
 ) -> tuple[tuple[int, str], ...]:
-    parts = [way.split(arrow) for way in ways if arrow in way]
+    parts = [marker.split(arrow) for marker in markers if arrow in marker]
     return tuple((int(slot), by_id.get(other, other)) for slot, other in parts)

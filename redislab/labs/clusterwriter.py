@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.numbered import NumberedWriter, Write
-from redislab.labs.slotclient import SlotClient, Told
-from redislab.labs.writer import Lost, Reign, explain
+from redislab.labs.slotclient import RedirectStats, SlotClient
+from redislab.labs.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import CLIENT, LogLine
 
 if TYPE_CHECKING:
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 
 _ELECTED = re.compile(r"Failover election won|Taking over the master")
-_FOLLOWS = re.compile(r"Connecting to MASTER (\S+)")
+_CONNECTING_TO_MASTER = re.compile(r"Connecting to MASTER (\S+)")
 
 
-def reigns_over(
+def shard_master_history(
     owner: str, logs: Mapping[str, Sequence[LogLine]], names: Mapping[str, str]
-) -> list[Reign]:
+) -> list[MasterTerm]:
     """Return the successive masters of a shard, oldest first.
 
     An elected node was a replica of the master that it replaced, so the logs lead from the current
@@ -37,16 +37,20 @@ def reigns_over(
         logs: The log lines of each node.
         names: The node names by address.
     """
-    found: list[Reign] = []
-    until, then = float("inf"), ""
+    found: list[MasterTerm] = []
+    until, successor = float("inf"), ""
     while owner:
         lines = [line for line in logs[owner] if line.time < until]
         elected = [line.time for line in lines if _ELECTED.search(line.text)]
         since = elected[-1] if elected else 0.0
-        found.append(Reign(since, owner, until, then))
+        found.append(MasterTerm(since, owner, until, successor))
         before = [line for line in lines if line.time < since]
-        followed = [told[1] for line in before if (told := _FOLLOWS.search(line.text)) is not None]
-        until, then = since, owner
+        followed = [
+            match[1]
+            for line in before
+            if (match := _CONNECTING_TO_MASTER.search(line.text)) is not None
+        ]
+        until, successor = since, owner
         owner = names.get(followed[-1], "") if followed else ""
     return found[::-1]
 
@@ -68,16 +72,16 @@ class ClusterWriter(NumberedWriter):
         super().__init__(lab, lab.slot_client(at=at, **options), name=name, rate=rate)
 
     @property
-    def told(self) -> Told:
+    def redirects(self) -> RedirectStats:
         """The counts of redirects, TRYAGAIN errors and slot map refreshes so far."""
         client: SlotClient = self._client
-        return client.told
+        return client.redirects
 
     @property
-    def table(self) -> dict[int, str]:
+    def slot_map(self) -> dict[int, str]:
         """The client's current slot map: node names by slot."""
         client: SlotClient = self._client
-        return {slot: self._node_at(where) for slot, where in client.table.items()}
+        return {slot: self._node_at(address) for slot, address in client.slot_map.items()}
 
     def missing(self) -> list[Write]:
         """Return the acknowledged writes that the cluster does not have.
@@ -85,23 +89,23 @@ class ClusterWriter(NumberedWriter):
         Raises:
             redis.RedisError: A slot is not served.
         """
-        wanted = self.acknowledged
-        with self._lab.doing("find_lost", self.name):
-            values = self._lab.run(self._lab.read_all([write.key for write in wanted]))
-        pairs = zip(wanted, values, strict=True)
+        expected = self.acknowledged
+        with self._lab._record_before("find_lost", self.name):
+            values = self._lab.run(self._lab.read_all([write.key for write in expected]))
+        pairs = zip(expected, values, strict=True)
         return [write for write, value in pairs if value != str(write.number)]
 
-    def lost(self) -> list[Lost]:
+    def lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost, each with the cause."""
-        return [explain(write, self._reigns(write)) for write in self.missing()]
+        return [explain_loss(write, self._master_history(write)) for write in self.missing()]
 
-    def _reigns(self, write: Write) -> Sequence[Reign]:
-        reigns: Sequence[Reign] = self._lab.reigns(key_slot(write.key.encode()))
-        return reigns
+    def _master_history(self, write: Write) -> Sequence[MasterTerm]:
+        history: Sequence[MasterTerm] = self._lab.master_history(key_slot(write.key.encode()))
+        return history
 
     async def _send(self, write: Write) -> str:
         client: SlotClient = self._client
         expiry = self._lab.keys_expire_s
-        more = () if expiry is None else ("EX", expiry)
-        _, where = await client.execute(write.key, "SET", write.key, write.number, *more)
-        return self._node_at(where)
+        expiry_args = () if expiry is None else ("EX", expiry)
+        _, address = await client.execute(write.key, "SET", write.key, write.number, *expiry_args)
+        return self._node_at(address)

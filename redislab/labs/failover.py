@@ -40,9 +40,9 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
         """
         check_rate(rate, "writes")
         at = host_name(at)
-        place = "" if at == CLIENT else at
+        host = "" if at == CLIENT else at
         self._hosts_known.add(at)
-        with self.doing("write", place, rate=rate, options=options):
+        with self._record_before("write", host, rate=rate, options=options):
             name = f"{self.keys_prefix}write-{len(self._writers) + 1}"
             writer = self._new_writer(name, rate=rate, at=at, **options)
         self._writers.append(writer)
@@ -73,13 +73,13 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
     @property
     def events(self) -> EventTable:
         """The injected faults and the events from the nodes' logs, in time order."""
-        found = [*self.journal.events, *self.told()]
+        found = [*self.journal.events, *self.log_events()]
         return EventTable(sorted(found, key=lambda event: event.time))
 
     @abstractmethod
-    def told(self) -> list[Event]:
+    def log_events(self) -> list[Event]:
         """Return the failure detection and failover events from the nodes' logs."""
 
     def log_lines(self, node: str) -> list[LogLine]:
         """Return the timestamped lines of a node's log."""
-        return self._record.log_lines(node)
+        return self._world_record.log_lines(node)

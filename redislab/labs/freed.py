@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from redislab.labs.single import SingleLab
 from redislab.worlds.programs import server_here
 
-_STORE = """
+_FILL_SCRIPT = """
 for number = 0, ARGV[1] - 1 do
   redis.call("SET", string.format("user:%07d", number), ARGV[2])
 end
 """
-_THIN = """
+_DELETE_MOST_SCRIPT = """
 for number = 0, ARGV[1] - 1 do
   if number % 10 > 0 then redis.call("DEL", string.format("user:%07d", number)) end
 end
@@ -51,7 +51,9 @@ RECORDED = (
 """Saved results from Redis 7.0.15 on Linux, with jemalloc and 100-byte values."""
 
 
-def as_keys_go(*, keys: int = 100_000, value_bytes: int = 100) -> tuple[MemoryStep, ...]:
+def measure_memory_release(
+    *, keys: int = 100_000, value_bytes: int = 100
+) -> tuple[MemoryStep, ...]:
     """Fill a real server, delete 90% of the keys, then all, and return the memory per step.
 
     Lua scripts write and delete the keys on the server. Returns `RECORDED` if no real server is
@@ -64,16 +66,16 @@ def as_keys_go(*, keys: int = 100_000, value_bytes: int = 100) -> tuple[MemorySt
 
         def step(after: str) -> MemoryStep:
             lab.run_for(_CRON_SECONDS)
-            told = client.info("memory")
-            used, resident = int(told["used_memory"]), int(told["used_memory_rss"])
+            info = client.info("memory")
+            used, resident = int(info["used_memory"]), int(info["used_memory_rss"])
             return MemoryStep(
                 after, round(used / 1e6, 1), round(resident / 1e6, 1), round(resident / used, 1)
             )
 
         steps = [step("no keys")]
-        client.eval(_STORE, 0, keys, "x" * value_bytes)
+        client.eval(_FILL_SCRIPT, 0, keys, "x" * value_bytes)
         steps.append(step(f"{keys:,} keys"))
-        client.eval(_THIN, 0, keys)
+        client.eval(_DELETE_MOST_SCRIPT, 0, keys)
         steps.append(step("nine in ten deleted"))
         client.flushall()
         steps.append(step("all deleted"))

@@ -12,16 +12,16 @@ from dataclasses import dataclass
 from functools import lru_cache
 from random import Random
 
-from redislab.cluster.rhythm import entries
-from redislab.labs.busmodel import Bus, add, make_bus, run, silence, step
+from redislab.cluster.rhythm import gossip_entry_count
+from redislab.labs.busmodel import Bus, add_node, make_bus, run, silence, step
 from redislab.wire.bus import GOSSIP_BYTES, HEADER_BYTES
 
 DEFAULT_TIMEOUT = 15.0
 """The default `cluster-node-timeout`, in seconds."""
 
 _DETECTION_TIMEOUTS_MAX = 4.0
-_NEWS_SECONDS_MAX = 600.0
-_SETTLED_MAX = 32
+_DISCOVERY_TIMEOUT_SECONDS = 600.0
+_BUS_CACHE_SIZE = 32
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ class Detection:
 
 def message_bytes(nodes: int) -> int:
     """Return the size of a ping or pong in a cluster of this size, in bytes."""
-    return HEADER_BYTES + GOSSIP_BYTES * entries(nodes)
+    return HEADER_BYTES + GOSSIP_BYTES * gossip_entry_count(nodes)
 
 
 def links(nodes: int) -> int:
@@ -98,7 +98,7 @@ def traffic(
     *,
     seconds: float | None = None,
     seed: int = 0,
-    trusts: bool = True,
+    trust_gossip: bool = True,
 ) -> Traffic:
     """Run a healthy cluster and return its bus traffic.
 
@@ -108,9 +108,9 @@ def traffic(
         seconds: How long to count; the default is `timeout`. Pings come in waves, twice per
             `timeout`, so use a multiple of half of it.
         seed: The seed for all random choices.
-        trusts: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
     """
-    bus = settled(nodes, timeout, seed=seed, trusts=trusts)
+    bus = warmed_up_bus(nodes, timeout, seed=seed, trust_gossip=trust_gossip)
     before = (bus.pings, bus.pongs, bus.believed)
     counted = timeout if seconds is None else seconds
     run(bus, counted)
@@ -120,7 +120,7 @@ def traffic(
     return Traffic(nodes, timeout, counted, pings, pongs, size, believed)
 
 
-def most_messages(nodes: int, timeout: float = DEFAULT_TIMEOUT) -> float:
+def max_messages_per_node(nodes: int, timeout: float = DEFAULT_TIMEOUT) -> float:
     """Return the upper bound of the pings and pongs that a node sends, or receives, per second.
 
     The bound applies if gossip entries do not count as pongs, as before Redis 4.0: one random ping
@@ -142,21 +142,21 @@ def detection(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) ->
     Raises:
         TimeoutError: No majority agreed within four times `timeout`.
     """
-    bus = _at_some_moment(nodes, timeout, seed)
+    bus = _bus_at_random_phase(nodes, timeout, seed)
     silence(bus, nodes - 1)
     began, seen = bus.now, len(bus.events)
-    while all(event.what != "fail" for event in bus.events[seen:]):
+    while all(event.kind != "fail" for event in bus.events[seen:]):
         if bus.now - began > _DETECTION_TIMEOUTS_MAX * timeout:
             raise TimeoutError(f"no majority of {nodes} agreed in {bus.now - began:.0f} s")
         step(bus)
     times = {
-        what: [event.time - began for event in bus.events[seen:] if event.what == what]
-        for what in ("fail?", "fail")
+        kind: [event.time - began for event in bus.events[seen:] if event.kind == kind]
+        for kind in ("fail?", "fail")
     }
     return Detection(nodes, timeout, min(times["fail?"]), max(times["fail?"]), min(times["fail"]))
 
 
-def news(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> list[float]:
+def discovery_times(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> list[float]:
     """Add a node, and return the seconds until each other node learns about it, ascending.
 
     CLUSTER MEET introduces the new node to a single node. There is no broadcast: the others learn
@@ -170,36 +170,36 @@ def news(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> list
     Raises:
         TimeoutError: Some node had not learned about it after ten minutes.
     """
-    bus = _at_some_moment(nodes, timeout, seed)
+    bus = _bus_at_random_phase(nodes, timeout, seed)
     began = bus.now
-    new = add(bus)
+    new = add_node(bus)
     while not all(node.knows[new] for node in bus.nodes):
-        if bus.now - began > _NEWS_SECONDS_MAX:
-            heard = sum(node.knows[new] for node in bus.nodes[:new])
-            raise TimeoutError(f"only {heard} of {nodes} nodes have heard of it")
+        if bus.now - began > _DISCOVERY_TIMEOUT_SECONDS:
+            aware = sum(node.knows[new] for node in bus.nodes[:new])
+            raise TimeoutError(f"only {aware} of {nodes} nodes have heard of it")
         step(bus)
     return sorted(event.time - began for event in bus.events if event.about == new)
 
 
-def settled(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) -> Bus:
+def warmed_up_bus(nodes: int, timeout: float, *, seed: int = 0, trust_gossip: bool = True) -> Bus:
     """Return a bus that has run for a full timeout, so that its initial state has no effect.
 
     The arguments are those of `make_bus`.
     """
-    bus: Bus = pickle.loads(_settled(nodes, timeout, seed, trusts))  # noqa: S301 - our own bytes
+    bus: Bus = pickle.loads(_pickled_warm_bus(nodes, timeout, seed, trust_gossip))  # noqa: S301 - our own bytes
     return bus
 
 
-@lru_cache(maxsize=_SETTLED_MAX)
-def _settled(nodes: int, timeout: float, seed: int, trusts: bool) -> bytes:
+@lru_cache(maxsize=_BUS_CACHE_SIZE)
+def _pickled_warm_bus(nodes: int, timeout: float, seed: int, trust_gossip: bool) -> bytes:
     """Return a warmed-up bus as a pickle; unpickling is much faster than running it again."""
-    bus = make_bus(nodes, timeout, seed=seed, trusts=trusts)
+    bus = make_bus(nodes, timeout, seed=seed, trust_gossip=trust_gossip)
     run(bus, timeout)
     return pickle.dumps(bus)
 
 
-def _at_some_moment(nodes: int, timeout: float, seed: int) -> Bus:
+def _bus_at_random_phase(nodes: int, timeout: float, seed: int) -> Bus:
     """Return a warmed-up bus at a random point between two waves of pings."""
-    bus = settled(nodes, timeout, seed=seed)
+    bus = warmed_up_bus(nodes, timeout, seed=seed)
     run(bus, timeout / 2 * Random(f"moment/{seed}").random())
     return bus

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from numbers import Real
 from typing import TYPE_CHECKING, Any
 
-from redislab.worlds.base import check_span
+from redislab.worlds.base import check_seconds
 
 if TYPE_CHECKING:
     from redislab.benchmark.settings import Settings
@@ -37,7 +37,7 @@ MAX_DATABASES = 100_000
 
 def check_duration(seconds: float, name: str = "seconds") -> float:
     """Return a duration as a float; raise ValueError if it exceeds `MAX_RUN_SECONDS`."""
-    if check_span(seconds, name) > MAX_RUN_SECONDS:
+    if check_seconds(seconds, name) > MAX_RUN_SECONDS:
         raise ValueError(
             f"{name} is at most {MAX_RUN_SECONDS:,.0f} (30 days), not {seconds!r}: a lab runs"
             " through every second of it"

@@ -18,15 +18,15 @@ from typing import TYPE_CHECKING, Any, Literal
 import redis
 
 from redislab.labs.limits import MAX_KEYS
-from redislab.labs.numbered import values_of
+from redislab.labs.numbered import mget_in_batches
 from redislab.worlds.base import CLIENT
-from redislab.worlds.tasks import end_task
+from redislab.worlds.tasks import cancel_task
 
 if TYPE_CHECKING:
     from redislab.labs.ringproxies import ProxyLab
 
-Kind = Literal["set", "get", "cache"]
-KINDS: tuple[Kind, ...] = ("set", "get", "cache")
+LoadKind = Literal["set", "get", "cache"]
+LOAD_KINDS: tuple[LoadKind, ...] = ("set", "get", "cache")
 VALUE = "x" * 100
 CLIENTS_MAX = 10_000
 
@@ -87,7 +87,7 @@ class Interval:
 
 
 @dataclass(frozen=True, slots=True)
-class Toll:
+class OutageImpact:
     """The impact of an outage on a client.
 
     Attributes:
@@ -126,7 +126,7 @@ class Load:
         lab: ProxyLab,
         name: str,
         *,
-        kind: Kind,
+        kind: LoadKind,
         rate: float,
         keys: Sequence[str] | None,
         zipf: float,
@@ -141,7 +141,7 @@ class Load:
         self._lab = lab
         self._rate = rate
         self._at = at
-        self._draw = _drawer(Random(f"{name}/{lab.seed}"), keys, zipf)
+        self._next_key = _key_sampler(Random(f"{name}/{lab.seed}"), keys, zipf)
         self._clients: list[Any] = [
             lab.async_client(proxy, at=at, retry=lab.no_retry(), **options) for _ in range(clients)
         ]
@@ -191,8 +191,8 @@ class Load:
             assert request.ended is not None, "pending requests were filtered out"
             groups.setdefault(int((request.ended - begin) // every), []).append(request)
         return [
-            _interval(begin + place * every, every, groups.get(place, []))
-            for place in range(max(0, min(groups)), max(groups) + 1)
+            _interval(begin + index * every, every, groups.get(index, []))
+            for index in range(max(0, min(groups)), max(groups) + 1)
         ]
 
     def lost(self, since: float = 0.0) -> list[Request]:
@@ -205,15 +205,15 @@ class Load:
             redis.RedisError: A shard does not respond.
         """
         writes = [each for each in self.answered if each.sent >= since and each.hit is None]
-        with self._lab.doing("find_lost", self.name):
+        with self._lab._record_before("find_lost", self.name):
             client = self._lab.client(at=self._at)
-            values = values_of(client, [each.key for each in writes])
+            values = mget_in_batches(client, [each.key for each in writes])
         return [each for each, value in zip(writes, values, strict=True) if value is None]
 
     # Scenario replay calls `missing` on every kind of writer.
     missing = lost
 
-    def toll(self, since: float) -> Toll:
+    def outage_impact(self, since: float) -> OutageImpact:
         """Return the errors, downtime and lost writes since a lab time, in seconds.
 
         Raises:
@@ -230,7 +230,7 @@ class Load:
             for times in answers.values()
             for before, after in pairwise([*sorted(times), max(ends, *times)])
         ]
-        return Toll(errors, max(gaps, default=ends - since), len(self.lost(since)))
+        return OutageImpact(errors, max(gaps, default=ends - since), len(self.lost(since)))
 
     @property
     def is_running(self) -> bool:
@@ -240,37 +240,37 @@ class Load:
     def stop(self) -> None:
         """Stop the client. This method is idempotent."""
         if self.is_running:
-            with self._lab.done("stop_load", self.name):
+            with self._lab._record_after("stop_load", self.name):
                 self._lab.run(self._stop())
 
     async def _start(self) -> None:
         loop = asyncio.get_running_loop()
-        pause = len(self._clients) / self._rate
+        interval = len(self._clients) / self._rate
         self._tasks = [
             loop.create_task(
-                self._run(client, pause, pause * place / len(self._clients)), name=self.name
+                self._run(client, interval, interval * index / len(self._clients)), name=self.name
             )
-            for place, client in enumerate(self._clients)
+            for index, client in enumerate(self._clients)
         ]
 
     async def _stop(self) -> None:
         tasks, self._tasks = self._tasks, []
         for task in tasks:
-            await end_task(task)
+            await cancel_task(task)
         for client in self._clients:
             await client.aclose()
 
-    async def _run(self, client: Any, pause: float, first: float) -> None:
+    async def _run(self, client: Any, interval: float, start_delay: float) -> None:
         loop = asyncio.get_running_loop()
-        await asyncio.sleep(first)
+        await asyncio.sleep(start_delay)
         due = loop.time()
         while True:
-            await self._ask(client)
-            due = max(due + pause, loop.time())
+            await self._send_request(client)
+            due = max(due + interval, loop.time())
             await asyncio.sleep(due - loop.time())
 
-    async def _ask(self, client: Any) -> None:
-        key = self._draw() or f"{self.name}:{len(self.requests)}"
+    async def _send_request(self, client: Any) -> None:
+        key = self._next_key() or f"{self.name}:{len(self.requests)}"
         request = Request(key, self._lab.shard_of(key), self._lab.now)
         self.requests.append(request)
         try:
@@ -282,13 +282,13 @@ class Load:
                     await client.set(key, VALUE)
         # redis-py can raise any exception type when a connection breaks.
         except Exception as failure:
-            request.error = _words(failure)
+            request.error = _error_text(failure)
         else:
             request.ok = True
         request.ended = self._lab.now
 
 
-def listed(keys: Iterable[str] | int | None) -> list[str] | None:
+def key_list(keys: Iterable[str] | int | None) -> list[str] | None:
     """Validate the keys of a load and return them as a list, in a deterministic order.
 
     Args:
@@ -316,15 +316,15 @@ def listed(keys: Iterable[str] | int | None) -> list[str] | None:
     return sorted(found) if isinstance(keys, set | frozenset) else found
 
 
-def _drawer(random: Random, keys: Sequence[str] | None, zipf: float) -> Callable[[], str]:
+def _key_sampler(random: Random, keys: Sequence[str] | None, zipf: float) -> Callable[[], str]:
     """Return a function that draws the next key, or that returns "" if every key is new."""
     if keys is None:
         return str
-    weights = list(accumulate(1 / (place**zipf) for place in range(1, len(keys) + 1)))
+    weights = list(accumulate(1 / (index**zipf) for index in range(1, len(keys) + 1)))
     return lambda: random.choices(keys, cum_weights=weights)[0]
 
 
-def _words(failure: BaseException) -> str:
+def _error_text(failure: BaseException) -> str:
     """Return the proxy's error reply, or the type and message of a connection error."""
     if isinstance(failure, redis.ResponseError):
         return str(failure)

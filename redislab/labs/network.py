@@ -7,12 +7,12 @@ from itertools import permutations, product
 from typing import Any
 
 from redislab.labs.arguments import WorldName
-from redislab.labs.base import Lab, Named
+from redislab.labs.base import Lab, NodeRef
 from redislab.worlds.base import BOTH, NodeHandle, WorldError, directions
 
-Side = Named | Iterable[Named]
+Side = NodeRef | Iterable[NodeRef]
 """One side of a partition: a host or several hosts."""
-Which = bool | Collection[int] | None
+RealNodes = bool | Collection[int] | None
 """The nodes that run real programs: all, none, those at these indexes, or None for the default."""
 
 
@@ -34,7 +34,7 @@ class NetworkLab(Lab):
         """The active delays, as (a, b, one-way seconds)."""
         return tuple((*pair, seconds) for pair, seconds in self._delays.items())
 
-    def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
+    def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
         """Block all traffic between two hosts.
 
         Each node runs on its own host, which has the node's name. The lab's clients and all other
@@ -61,12 +61,12 @@ class NetworkLab(Lab):
         Raises:
             ValueError: A host does not exist or is on two sides. Nothing is cut in that case.
         """
-        apart = sides_of(self._world.hosts, sides, between)
-        self._world.partition(apart)
-        for one, other in permutations(apart, 2):
-            self._cuts |= dict.fromkeys(product(one, other))
+        groups = partition_sides(self._world.hosts, sides, between)
+        self._world.partition(groups)
+        for side, other in permutations(groups, 2):
+            self._cuts |= dict.fromkeys(product(side, other))
 
-    def delay(self, a: Named, b: Named, seconds: float, jitter: float = 0.0) -> None:
+    def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
         """Add latency between two hosts.
 
         Args:
@@ -78,7 +78,7 @@ class NetworkLab(Lab):
         super().delay(a, b, seconds, jitter)
         self._delays[str(a), str(b)] = seconds
 
-    def heal(self, a: Named | None = None, b: Named | None = None) -> None:
+    def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
@@ -94,19 +94,19 @@ class NetworkLab(Lab):
             self._delays.pop(pair, None)
 
 
-def check_following(lab: Lab, node: Named, master: Named) -> None:
+def check_can_replicate(lab: Lab, node: NodeRef, master: NodeRef) -> None:
     """Raise WorldError if a server's version cannot replicate from the given master."""
-    refusal = why_not_following(lab, node, master)
-    if refusal:
-        raise WorldError(refusal)
+    reason = replication_incompatibility(lab, node, master)
+    if reason:
+        raise WorldError(reason)
 
 
-def why_not_following(lab: Lab, node: Named, master: Named) -> str:
+def replication_incompatibility(lab: Lab, node: NodeRef, master: NodeRef) -> str:
     """Return the reason why a server cannot replicate from a master, or "" if it can.
 
     redislab sends its data in the format of Redis 7.0, which older servers cannot read.
     """
-    server, other = (lab.place.server_of(str(each)) for each in (node, master))
+    server, other = (lab.backend.server_of(str(each)) for each in (node, master))
     if server is None or other is None or not server.version < (7, 0) <= other.version:
         return ""
     return (
@@ -115,7 +115,7 @@ def why_not_following(lab: Lab, node: Named, master: Named) -> str:
     )
 
 
-def sides_of(
+def partition_sides(
     hosts: Collection[str], sides: Iterable[Side], between: Side = ()
 ) -> list[Sequence[str]]:
     """Return the host names of each side of a partition, plus a side with all remaining hosts.
@@ -128,32 +128,34 @@ def sides_of(
     Raises:
         ValueError: A host does not exist or is on two sides.
     """
-    named = [names_of(side) for side in sides]
-    place: dict[str, int] = {}
-    for number, side in enumerate([*named, names_of(between)]):
+    named = [host_names(side) for side in sides]
+    side_of: dict[str, int] = {}
+    for number, side in enumerate([*named, host_names(between)]):
         for host in side:
             if host not in hosts:
                 raise ValueError(f"no host {host!r} to put on a side; there are {', '.join(hosts)}")
-            if place.setdefault(host, number) != number:
+            if side_of.setdefault(host, number) != number:
                 raise ValueError(f"{host} cannot be in two places of one partition: choose one")
-    return [*named, [host for host in hosts if host not in place]]
+    return [*named, [host for host in hosts if host not in side_of]]
 
 
-def names_of(side: Side) -> list[str]:
+def host_names(side: Side) -> list[str]:
     """Return the distinct host names of a side."""
     hosts = [side] if isinstance(side, str | NodeHandle) else side
     return list(dict.fromkeys(str(host) for host in hosts))
 
 
-def is_real(which: Which, place: int) -> bool | None:
+def is_real(selection: RealNodes, index: int) -> bool | None:
     """Return whether the node at an index runs a real program; None means the world's default.
 
     Raises:
         TypeError: The selection is not a bool, a collection of indexes, or None.
     """
-    if which is None or isinstance(which, bool):
-        return which
-    told: Any = which
-    if isinstance(told, str) or not isinstance(told, Collection):
-        raise TypeError(f"real are all (True), none (False), or places such as [0], not {which!r}")
-    return place in which
+    if selection is None or isinstance(selection, bool):
+        return selection
+    argument: Any = selection
+    if isinstance(argument, str) or not isinstance(argument, Collection):
+        raise TypeError(
+            f"real are all (True), none (False), or places such as [0], not {selection!r}"
+        )
+    return index in selection

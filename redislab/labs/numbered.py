@@ -16,9 +16,9 @@ from typing import Any
 import redis
 
 from redislab.labs.base import Lab
-from redislab.worlds.tasks import end_task
+from redislab.worlds.tasks import cancel_task
 
-_BATCH = 500
+_MGET_BATCH_SIZE = 500
 
 
 @dataclass(slots=True)
@@ -97,21 +97,21 @@ class NumberedWriter(ABC):
     def stop(self) -> None:
         """Stop the client. This method is idempotent."""
         if self.is_running:
-            with self._lab.doing("stop", self.name) if self.is_listed else nullcontext():
+            with self._lab._record_before("stop", self.name) if self.is_listed else nullcontext():
                 self._lab.run(self._stop())
 
-    def _node_at(self, where: tuple[str, int]) -> str:
+    def _node_at(self, address: tuple[str, int]) -> str:
         """Return the name of the node at an address, or "host:port" if there is none."""
-        if where not in self._names:
+        if address not in self._names:
             self._names = {(each.host, each.port): each.name for each in self._lab.nodes.values()}
-        return self._names.get(where, f"{where[0]}:{where[1]}")
+        return self._names.get(address, f"{address[0]}:{address[1]}")
 
     @abstractmethod
     async def _send(self, write: Write) -> str:
         """Send a write, and return the name of the server that acknowledged it."""
 
     @staticmethod
-    def _worded(failure: Exception) -> str:
+    def _error_text(failure: Exception) -> str:
         """Return the text to store as the `error` of a failed write."""
         return f"{type(failure).__name__}: {failure}"
 
@@ -121,7 +121,7 @@ class NumberedWriter(ABC):
     async def _stop(self) -> None:
         task, self._task = self._task, None
         if task is not None:
-            await end_task(task)
+            await cancel_task(task)
             await self._client.aclose()
 
     async def _run(self) -> None:
@@ -140,23 +140,23 @@ class NumberedWriter(ABC):
             write.node = await self._send(write)
         # redis-py can raise any exception type when a connection breaks.
         except Exception as failure:
-            write.error = self._worded(failure)
+            write.error = self._error_text(failure)
         else:
             write.acknowledged = True
         write.ended = self._lab.now
 
 
-def missing_at(client: redis.Redis, writes: Sequence[Write]) -> list[Write]:
+def find_missing_writes(client: redis.Redis, writes: Sequence[Write]) -> list[Write]:
     """Return the writes that a server does not have. The client must decode responses."""
-    found = values_of(client, [write.key for write in writes])
+    found = mget_in_batches(client, [write.key for write in writes])
     return [write for write, value in zip(writes, found, strict=True) if value != str(write.number)]
 
 
-def values_of(client: redis.Redis, keys: Sequence[str]) -> list[Any]:
+def mget_in_batches(client: redis.Redis, keys: Sequence[str]) -> list[Any]:
     """Return the values of many keys, read in batches so that no single MGET blocks for long."""
     reader: Any = client
     return [
         value
-        for begin in range(0, len(keys), _BATCH)
-        for value in reader.mget(keys[begin : begin + _BATCH])
+        for begin in range(0, len(keys), _MGET_BATCH_SIZE)
+        for value in reader.mget(keys[begin : begin + _MGET_BATCH_SIZE])
     ]

@@ -12,17 +12,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.replication import ReplicationLab, ReplicationSnapshot
 from redislab.worlds.base import NodeHandle
 
-Verdict = Literal["not noticed", "partial", "full"]
+ResyncKind = Literal["not noticed", "partial", "full"]
 
-_LOOK_SECONDS = 0.25
-_REPAIR_SECONDS_MAX = 180.0  # simulated TCP may back off for two minutes
+_POLL_SECONDS = 0.25
+_RESYNC_TIMEOUT_SECONDS = 180.0  # simulated TCP may back off for two minutes
 
 
-class TimePasser(Protocol):
+class SupportsRunFor(Protocol):
     """An object that advances lab time: a lab, or a watch that records frames meanwhile."""
 
     def run_for(self, seconds: float) -> None:
@@ -46,7 +46,7 @@ class Outage:
     seconds: float
     bytes_per_second: float
     missed: int
-    verdict: Verdict
+    verdict: ResyncKind
     sent: int
     repaired_after: float
 
@@ -56,7 +56,7 @@ def outage(
     seconds: float,
     bytes_per_second: float,
     *,
-    replica: Named | None = None,
+    replica: NodeRef | None = None,
     watch: Any = None,
     value_bytes: int = 1000,
     keys: int = 100,
@@ -77,23 +77,23 @@ def outage(
     """
     master = lab.master
     node = lab.replicas[0] if replica is None else lab.find(replica)
-    writing: dict[str, Any] = {"value_bytes": value_bytes, "keys": keys}
+    write_options: dict[str, Any] = {"value_bytes": value_bytes, "keys": keys}
     before = lab.snapshot().node(master).info
     lab.cut(master, node)
     if watch is None:
-        lab.write_for(seconds, bytes_per_second, step=_LOOK_SECONDS, **writing)
+        lab.write_for(seconds, bytes_per_second, step=_POLL_SECONDS, **write_options)
     else:
-        watch.run_for(seconds, bytes_per_second, **writing)
+        watch.run_for(seconds, bytes_per_second, **write_options)
     healing = lab.snapshot()
     missed = (
         int(healing.node(master).info["master_repl_offset"]) - lab.snapshot().follower(node).offset
     )
     lab.heal()
     healed_at = lab.now
-    _wait(lab, lab if watch is None else watch)
+    _wait_until_in_sync(lab, lab if watch is None else watch)
     repaired = lab.snapshot()
     after = repaired.node(master).info
-    verdict: Verdict = "not noticed"
+    verdict: ResyncKind = "not noticed"
     if after["sync_full"] > before["sync_full"]:
         verdict = "full"
     elif after["sync_partial_ok"] > before["sync_partial_ok"]:
@@ -102,24 +102,26 @@ def outage(
     return Outage(seconds, bytes_per_second, missed, verdict, sent, lab.now - healed_at)
 
 
-def sent_to_replicas(now: ReplicationSnapshot, master: NodeHandle) -> int:
+def sent_to_replicas(snapshot: ReplicationSnapshot, master: NodeHandle) -> int:
     """Return the bytes that the master has sent to its replicas.
 
     Before Redis 7.0, the master does not count them separately from client traffic, and Redis 8
     does not count a full sync. For those versions, this returns the bytes that the replicas
     received.
     """
-    told = now.node(master).info
-    release = int(str(told["redis_version"]).partition(".")[0])
+    info = snapshot.node(master).info
+    release = int(str(info["redis_version"]).partition(".")[0])
     if release == 7:  # Valkey also reports version 7
-        return int(told["total_net_repl_output_bytes"])
+        return int(info["total_net_repl_output_bytes"])
     counter = "total_net_input_bytes" if release < 7 else "total_net_repl_input_bytes"
-    return sum(int(now.node(each.name).info[counter]) for each in now.followers)
+    return sum(int(snapshot.node(each.name).info[counter]) for each in snapshot.followers)
 
 
-def _wait(lab: ReplicationLab, passer: TimePasser) -> None:
-    ends = lab.now + _REPAIR_SECONDS_MAX
+def _wait_until_in_sync(lab: ReplicationLab, runner: SupportsRunFor) -> None:
+    deadline = lab.now + _RESYNC_TIMEOUT_SECONDS
     while not lab.snapshot().in_sync:
-        if lab.now > ends:
-            raise TimeoutError(f"not repaired after {_REPAIR_SECONDS_MAX:g} s: {lab.snapshot()}")
-        passer.run_for(_LOOK_SECONDS)
+        if lab.now > deadline:
+            raise TimeoutError(
+                f"not repaired after {_RESYNC_TIMEOUT_SECONDS:g} s: {lab.snapshot()}"
+            )
+        runner.run_for(_POLL_SECONDS)

@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from redislab.labs.cluster import ClusterLab
-from redislab.labs.numbered import Write, missing_at
-from redislab.labs.writer import Lost, explain
+from redislab.labs.numbered import Write, find_missing_writes
+from redislab.labs.writer import LostWrite, explain_loss
 from redislab.worlds.base import OBSERVER, Event
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ def missing_program(script: Path) -> str:
     return ""
 
 
-class OutsideWriter:
+class ExternalWriter:
     """A Node.js process that writes numbered keys from when it connects until it is stopped.
 
     Args:
@@ -76,7 +76,7 @@ class OutsideWriter:
         self.writes: list[Write] = []
         self.events: list[Event] = []
         self._lab = lab
-        settings = {**_where(lab), "prefix": name, **(options or {})}
+        settings = {**_connection_settings(lab), "prefix": name, **(options or {})}
         # The program reports wall-clock times; lab time starts at zero.
         self._began = time.time() - lab.now
         self._ports = {each.port: each.name for each in lab.nodes.values()}
@@ -88,7 +88,7 @@ class OutsideWriter:
             text=True,
         )
         self._is_ready = threading.Event()
-        self._reader = threading.Thread(target=self._listen, name=name, daemon=True)
+        self._reader = threading.Thread(target=self._read_output, name=name, daemon=True)
         self._reader.start()
         self._is_ready.wait(_READY_SECONDS)
         if not any(event.kind == "ready" for event in self.events):
@@ -122,10 +122,10 @@ class OutsideWriter:
             process.wait(_STOP_SECONDS)
         process.kill()
         self._reader.join()
-        with process.stderr as told:
-            complaints = told.read()
+        with process.stderr as stderr:
+            errors = stderr.read()
         if process.wait() > 0:
-            raise RuntimeError(complaints.strip())
+            raise RuntimeError(errors.strip())
 
     def missing(self) -> list[Write]:
         """Return the acknowledged writes that were lost.
@@ -133,14 +133,14 @@ class OutsideWriter:
         Raises:
             redis.RedisError: The master does not respond, or a slot is not served.
         """
-        wanted = self.acknowledged
+        expected = self.acknowledged
         if isinstance(self._lab, ClusterLab):
-            values = self._lab.run(self._lab.read_all([write.key for write in wanted]))
-            pairs = zip(wanted, values, strict=True)
+            values = self._lab.run(self._lab.read_all([write.key for write in expected]))
+            pairs = zip(expected, values, strict=True)
             return [write for write, value in pairs if value != str(write.number)]
-        return missing_at(self._lab.client(at=OBSERVER, decode_responses=True), wanted)
+        return find_missing_writes(self._lab.client(at=OBSERVER, decode_responses=True), expected)
 
-    def lost(self) -> list[Lost]:
+    def lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost, each with the cause (Sentinel only).
 
         Raises:
@@ -152,41 +152,43 @@ class OutsideWriter:
                 "the client does not report which cluster node had a write: use missing()"
             )
         missing = self.missing()
-        reigns = self._lab.reigns()
-        return [explain(write, reigns) for write in missing]
+        history = self._lab.master_history()
+        return [explain_loss(write, history) for write in missing]
 
-    def _listen(self) -> None:
+    def _read_output(self) -> None:
         """Read the program's output until it exits."""
         assert self._process.stdout is not None, "stdout is a pipe"
         with self._process.stdout as lines:
             for line in lines:
                 # A killed process may leave an incomplete last line.
                 with contextlib.suppress(json.JSONDecodeError):
-                    self._read(json.loads(line))
+                    self._handle_record(json.loads(line))
         self._is_ready.set()
 
-    def _read(self, told: Mapping[str, Any]) -> None:
-        at = told["at"] / 1000 - self._began
-        where = self._ports.get(told.get("port", 0), "")
-        if "event" in told:
-            self.events.append(Event(at, where or self.name, told["event"], told.get("detail", "")))
-            if told["event"] == "ready":
+    def _handle_record(self, record: Mapping[str, Any]) -> None:
+        at = record["at"] / 1000 - self._began
+        node = self._ports.get(record.get("port", 0), "")
+        if "event" in record:
+            self.events.append(
+                Event(at, node or self.name, record["event"], record.get("detail", ""))
+            )
+            if record["event"] == "ready":
                 self._is_ready.set()
             return
         self.writes.append(
             Write(
-                f"{self.name}:{told['number']}",
-                told["number"],
-                told["sent"] / 1000 - self._began,
+                f"{self.name}:{record['number']}",
+                record["number"],
+                record["sent"] / 1000 - self._began,
                 at,
-                acknowledged=told["ok"],
-                node=where,
-                error=told.get("detail", ""),
+                acknowledged=record["ok"],
+                node=node,
+                error=record.get("detail", ""),
             )
         )
 
 
-def _where(lab: SentinelLab | ClusterLab) -> dict[str, Any]:
+def _connection_settings(lab: SentinelLab | ClusterLab) -> dict[str, Any]:
     """Return the addresses that the program needs to find its master."""
     if isinstance(lab, ClusterLab):
         return {"nodes": [{"host": each.host, "port": each.port} for each in lab.nodes.values()]}

@@ -22,15 +22,15 @@ from redislab.wire.rdb.faults import RdbError
 from redislab.wire.rdb.opcodes import MAGICS
 from redislab.wire.rdb.reader import RdbReader
 from redislab.wire.resp import bulks
-from redislab.worlds.base import check_rate, check_span
+from redislab.worlds.base import check_rate, check_seconds
 
 Fault = Literal["kill -9", "power failure"]
 
 COUNTER = b"writes"
-_ONE = bulks((b"INCRBY", COUNTER, b"1"))
-_LOOK_SECONDS = 0.25
+_INCR_COMMAND = bulks((b"INCRBY", COUNTER, b"1"))
+_SAMPLE_SECONDS = 0.25
 # Every five seconds, the kernel writes back pages that have been dirty for thirty.
-_KERNEL_SECONDS = 35.0
+_WRITEBACK_SECONDS = 35.0
 # `appendfsync everysec`: up to a second, plus the next cron tick, plus the fsync itself.
 _EVERYSEC_SECONDS = 1.2
 # While an fsync is in progress, Redis postpones the write this long but still acknowledges.
@@ -38,7 +38,7 @@ _POSTPONED_SECONDS = 2.0
 
 
 @dataclass(frozen=True, slots=True)
-class Mode:
+class PersistenceMode:
     """A persistence configuration and its durability guarantee.
 
     Attributes:
@@ -53,35 +53,37 @@ class Mode:
     killed: float
     unplugged: float
 
-    def promise(self, fault: Fault) -> float:
+    def max_loss_seconds(self, fault: Fault) -> float:
         """Return the maximum age of a write that the fault may lose; infinity means no bound."""
         return self.killed if fault == "kill -9" else self.unplugged
 
 
-def modes(save_seconds: int = 10) -> tuple[Mode, ...]:
+def persistence_modes(save_seconds: int = 10) -> tuple[PersistenceMode, ...]:
     """Return all persistence modes, from no persistence to an fsync for every write.
 
     Args:
         save_seconds: The snapshot interval of the RDB mode.
     """
 
-    def appending(policy: str, unplugged: float, killed: float = 0.0) -> Mode:
+    def aof_mode(policy: str, unplugged: float, killed: float = 0.0) -> PersistenceMode:
         config = {"save": "", "appendonly": "yes", "appendfsync": policy}
-        return Mode(f"AOF, {policy}", config, killed, unplugged)
+        return PersistenceMode(f"AOF, {policy}", config, killed, unplugged)
 
     # Once a snapshot is due, the next cron tick has to start it, and saving takes time.
     snapshot = save_seconds + 0.5
     return (
-        Mode("nothing", {"save": "", "appendonly": "no"}, float("inf"), float("inf")),
-        Mode("RDB", {"save": f"{save_seconds} 1", "appendonly": "no"}, snapshot, snapshot),
-        appending("no", _KERNEL_SECONDS),
-        appending("everysec", _EVERYSEC_SECONDS, _POSTPONED_SECONDS),
-        appending("always", 0.0),
+        PersistenceMode("nothing", {"save": "", "appendonly": "no"}, float("inf"), float("inf")),
+        PersistenceMode(
+            "RDB", {"save": f"{save_seconds} 1", "appendonly": "no"}, snapshot, snapshot
+        ),
+        aof_mode("no", _WRITEBACK_SECONDS),
+        aof_mode("everysec", _EVERYSEC_SECONDS, _POSTPONED_SECONDS),
+        aof_mode("always", 0.0),
     )
 
 
 @dataclass(frozen=True, slots=True)
-class Plug:
+class CrashResult:
     """The data loss from one crash.
 
     Attributes:
@@ -105,13 +107,13 @@ class Plug:
     promised: float
 
     @property
-    def kept_promise(self) -> bool:
+    def within_guarantee(self) -> bool:
         """Whether the loss is within the guarantee of the persistence mode."""
         return self.age <= self.promised
 
 
 @dataclass(frozen=True, slots=True)
-class Whereabouts:
+class DurabilityOffsets:
     """The number of the latest write that has reached each level of durability.
 
     Attributes:
@@ -125,18 +127,18 @@ class Whereabouts:
     stored: int
 
 
-def pull_the_plug(
-    mode: Mode,
+def measure_crash_loss(
+    mode: PersistenceMode,
     fault: Fault,
     moment: float,
     *,
     world: WorldName = "sim",
     seed: int = 0,
     rate: float = 20.0,
-    kept: float | None = None,
+    unsynced_fraction: float | None = None,
     sync_seconds: float | None = None,
-    on_look: Callable[[SingleLab, Whereabouts], object] | None = None,
-) -> Plug:
+    on_sample: Callable[[SingleLab, DurabilityOffsets], object] | None = None,
+) -> CrashResult:
     """Write for a while, crash the process or the machine, and count the lost writes.
 
     Args:
@@ -146,9 +148,9 @@ def pull_the_plug(
         world: The world to run in.
         seed: The seed for all random choices.
         rate: Writes per second.
-        kept: See `Lab.power_off`.
+        unsynced_fraction: See `Lab.power_off`.
         sync_seconds: In "sim", the duration of an fsync. None means a millisecond.
-        on_look: In "sim", called four times per second with the lab and its durability offsets.
+        on_sample: In "sim", called four times per second with the lab and its durability offsets.
 
     Raises:
         ValueError: The fault is unknown, or a number is invalid.
@@ -157,26 +159,28 @@ def pull_the_plug(
     if fault not in get_args(Fault):
         raise ValueError(f"there are the faults {', '.join(get_args(Fault))}, not {fault!r}")
     check_rate(rate, "writes")
-    check_span(moment, "moment")
+    check_seconds(moment, "moment")
     with SingleLab(world, seed=seed, config=dict(mode.config)) as lab:
         if sync_seconds is not None:
             lab.disk().sync_seconds = sync_seconds
         times: list[float] = []
-        lab.run(_write(lab, times, moment, rate, on_look), timeout=moment + 60)
-        if on_look is not None:
-            on_look(lab, where_writes_are(lab, len(times)))
+        lab.run(_write(lab, times, moment, rate, on_sample), timeout=moment + 60)
+        if on_sample is not None:
+            on_sample(lab, durability_offsets(lab, len(times)))
         died_at = lab.now
         if fault == "kill -9":
             lab.kill()
         else:
-            lab.power_off(kept=kept)
+            lab.power_off(unsynced_fraction=unsynced_fraction)
         lab.restart()
         recovered = int(lab.client().get(COUNTER) or 0)
-        if on_look is not None:
-            on_look(lab, Whereabouts(recovered, recovered, recovered))
+        if on_sample is not None:
+            on_sample(lab, DurabilityOffsets(recovered, recovered, recovered))
     lost = max(0, len(times) - recovered)
     age = died_at - times[recovered] if lost else 0.0
-    return Plug(mode.name, fault, moment, len(times), recovered, lost, age, mode.promise(fault))
+    return CrashResult(
+        mode.name, fault, moment, len(times), recovered, lost, age, mode.max_loss_seconds(fault)
+    )
 
 
 async def _write(
@@ -184,13 +188,17 @@ async def _write(
     times: list[float],
     seconds: float,
     rate: float,
-    on_look: Callable[[SingleLab, Whereabouts], object] | None,
+    on_sample: Callable[[SingleLab, DurabilityOffsets], object] | None,
 ) -> None:
     """Increment the counter at a steady rate, appending each acknowledgment time to `times`."""
     loop = asyncio.get_running_loop()
     client: Any = lab.async_client()
     begun = loop.time()
-    look = asyncio.ensure_future(_look(lab, times, on_look)) if on_look is not None else None
+    sampler = (
+        asyncio.ensure_future(_sample_offsets(lab, times, on_sample))
+        if on_sample is not None
+        else None
+    )
     try:
         while (due := len(times) / rate) < seconds:
             await asyncio.sleep(max(0.0, begun + due - loop.time()))
@@ -198,26 +206,28 @@ async def _write(
             times.append(lab.now)
         await asyncio.sleep(max(0.0, begun + seconds - loop.time()))
     finally:
-        if look is not None:
-            look.cancel()
+        if sampler is not None:
+            sampler.cancel()
         await client.aclose()
 
 
-async def _look(
-    lab: SingleLab, times: list[float], on_look: Callable[[SingleLab, Whereabouts], object]
+async def _sample_offsets(
+    lab: SingleLab, times: list[float], on_sample: Callable[[SingleLab, DurabilityOffsets], object]
 ) -> None:
     while True:
-        on_look(lab, where_writes_are(lab, len(times)))
-        await asyncio.sleep(_LOOK_SECONDS)
+        on_sample(lab, durability_offsets(lab, len(times)))
+        await asyncio.sleep(_SAMPLE_SECONDS)
 
 
-def where_writes_are(lab: SingleLab, acknowledged: int) -> Whereabouts:
+def durability_offsets(lab: SingleLab, acknowledged: int) -> DurabilityOffsets:
     """Return the durability offsets of a lab in "sim", given the acknowledged write count."""
     disk = lab.disk()
-    return Whereabouts(acknowledged, counted(disk.files()), counted(disk.medium()))
+    return DurabilityOffsets(
+        acknowledged, counter_in_files(disk.files()), counter_in_files(disk.medium())
+    )
 
 
-def counted(files: Mapping[str, bytes]) -> int:
+def counter_in_files(files: Mapping[str, bytes]) -> int:
     """Return the counter value that a server would load from these files.
 
     That is the value in the AOF base file or in `dump.rdb`, plus one for each write in the
@@ -226,31 +236,31 @@ def counted(files: Mapping[str, bytes]) -> int:
     manifest = next((data for path, data in files.items() if path.endswith(".manifest")), None)
     by_name = {basename(path): data for path, data in files.items()}
     if manifest is None:
-        return _in_file(by_name.get("appendonly.aof") or by_name.get("dump.rdb", b""))
+        return _counter_in_file(by_name.get("appendonly.aof") or by_name.get("dump.rdb", b""))
     value = 0
     for name in re.findall(rb"^file (\S+) seq", manifest, re.MULTILINE):
-        value += _in_file(by_name.get(name.decode(), b""))
+        value += _counter_in_file(by_name.get(name.decode(), b""))
     return value
 
 
-def _in_file(data: bytes) -> int:
+def _counter_in_file(data: bytes) -> int:
     """Return a file's part of the counter: the RDB value plus one for each appended write.
 
     A truncated or corrupt RDB counts as 0.
     """
     if not data.startswith(MAGICS):
-        return data.count(_ONE)
-    found = _Counter()
+        return data.count(_INCR_COMMAND)
+    found = _CounterFinder()
     try:
         reader = RdbReader(found)
         reader.feed(data)
         reader.finish()
     except RdbError:
         return 0
-    return found.value + reader.rest.count(_ONE)
+    return found.value + reader.rest.count(_INCR_COMMAND)
 
 
-class _Counter:
+class _CounterFinder:
     """An RDB handler that extracts the counter's value and ignores everything else."""
 
     def __init__(self) -> None:

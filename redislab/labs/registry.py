@@ -14,51 +14,51 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-_APART: ContextVar[bool] = ContextVar("redislab_apart", default=False)
+_UNTRACKED: ContextVar[bool] = ContextVar("redislab_apart", default=False)
 _labs: dict[str, list[tuple[int, weakref.ref[Any]]]] = {}
 
 
-_ask: Callable[[], tuple[str, int]] | None = None
+_cell_provider: Callable[[], tuple[str, int]] | None = None
 
 
-def follow(ask: Callable[[], tuple[str, int]]) -> None:
+def set_cell_provider(provider: Callable[[], tuple[str, int]]) -> None:
     """Set the function that returns the current cell ID and run number, without IPython."""
-    global _ask  # noqa: PLW0603 - there is one notebook
-    _ask = ask
+    global _cell_provider  # noqa: PLW0603 - there is one notebook
+    _cell_provider = provider
 
 
 def register(lab: Any) -> None:
     """Register a lab for the current cell, and close the labs from the cell's earlier runs."""
-    place = None if _APART.get() else _cell()
-    if place is None:
+    current = None if _UNTRACKED.get() else _cell()
+    if current is None:
         return
-    cell, run = place
-    kept = []
-    for its_run, reference in _labs.get(cell, []):
+    cell, run = current
+    alive = []
+    for earlier_run, reference in _labs.get(cell, []):
         earlier = reference()
         if earlier is None:
             continue
-        if its_run == run:
-            kept.append((its_run, reference))
+        if earlier_run == run:
+            alive.append((earlier_run, reference))
         else:
             earlier.close()
-    _labs[cell] = [*kept, (run, weakref.ref(lab))]
+    _labs[cell] = [*alive, (run, weakref.ref(lab))]
 
 
 @contextmanager
-def apart() -> Iterator[None]:
+def untracked() -> Iterator[None]:
     """Skip registration in this block: new labs replace none, and the caller closes them."""
-    token = _APART.set(True)
+    token = _UNTRACKED.set(True)
     try:
         yield
     finally:
-        _APART.reset(token)
+        _UNTRACKED.reset(token)
 
 
 def _cell() -> tuple[str, int] | None:
     """Return the current cell's ID (or code filename) and run number; None outside notebooks."""
-    if _ask is not None:
-        return _ask()
+    if _cell_provider is not None:
+        return _cell_provider()
     # If another thread is still importing IPython, the function may not exist yet.
     get_shell = getattr(sys.modules.get("IPython"), "get_ipython", None)
     shell = get_shell() if get_shell is not None else None

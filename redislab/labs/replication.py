@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import redis
 
-from redislab.labs.arguments import WorldName, WorldOptions, check_writable, directives_of
-from redislab.labs.base import Named
+from redislab.labs.arguments import WorldName, WorldOptions, check_writable, config_directives
+from redislab.labs.base import NodeRef
 from redislab.labs.limits import MAX_REQUESTS, MAX_VALUE_BYTES, check_amount, check_duration
-from redislab.labs.network import Which, check_following, is_real
+from redislab.labs.network import RealNodes, check_can_replicate, is_real
 from redislab.labs.refusals import refusal
 from redislab.labs.router import Router
-from redislab.labs.scenarios.history import whole_thing
-from redislab.labs.scenarios.kinds import NODES_MAX, REPLICATION, unusual
-from redislab.labs.scenarios.reading import whole
+from redislab.labs.scenarios.history import suppress_recording
+from redislab.labs.scenarios.kinds import NODES_MAX, REPLICATION, non_default_arguments
+from redislab.labs.scenarios.reading import require_int
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.wire.resp import bulks
-from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_span
+from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_seconds
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
@@ -36,11 +36,11 @@ _STEP_SECONDS = 0.1
 KEYS_MAX = 100_000_000
 # The approximate size of a SET from `write_for`, excluding its value.
 _SET_OVERHEAD_BYTES = 40
-NO_MASTER = "No master is running, so writes fail. Restart or resume the master."
+NO_MASTER_MESSAGE = "No master is running, so writes fail. Restart or resume the master."
 
 
 @dataclass(frozen=True, slots=True)
-class Follower:
+class ReplicaStatus:
     """The replication state of a replica, combined from its own INFO and its master's.
 
     Attributes:
@@ -78,7 +78,7 @@ class ReplicationSnapshot:
     time: float
     nodes: tuple[NodeSnapshot, ...]
     master: str
-    followers: tuple[Follower, ...]
+    followers: tuple[ReplicaStatus, ...]
     cuts: tuple[tuple[str, str], ...] = ()
     delays: tuple[tuple[str, str, float], ...] = ()
 
@@ -96,7 +96,7 @@ class ReplicationSnapshot:
             each.link == "up" for each in self.followers
         )
 
-    def node(self, name: Named) -> NodeSnapshot:
+    def node(self, name: NodeRef) -> NodeSnapshot:
         """Return the state of a node, given its name or handle.
 
         Raises:
@@ -107,7 +107,7 @@ class ReplicationSnapshot:
                 return each
         raise KeyError(str(name))
 
-    def follower(self, name: Named) -> Follower:
+    def follower(self, name: NodeRef) -> ReplicaStatus:
         """Return the status of a replica, given its name or handle.
 
         Raises:
@@ -157,14 +157,14 @@ class ReplicationLab(RecordedLab):
         seed: int = 0,
         config: Mapping[str, Any] | None = None,
         chain: bool = False,
-        real_servers: Which = None,
+        real_servers: RealNodes = None,
         sync: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         arguments = {**locals(), **options}
-        whole(replicas, "replicas", 0, NODES_MAX)
+        require_int(replicas, "replicas", 0, NODES_MAX)
         is_real(real_servers, 0)  # raises TypeError for an invalid selection
-        directives = directives_of(config)
+        directives = config_directives(config)
         # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives.setdefault("repl-diskless-sync-delay", "0")
         password = directives.get("requirepass") or None
@@ -175,16 +175,18 @@ class ReplicationLab(RecordedLab):
         self._directives = directives
         self._writers: dict[str, redis.Redis] = {}
         self._written = 0
-        with self._making():
-            before: NodeHandle | None = None
-            for place in range(replicas + 1):
-                where = {} if before is None else {"replicaof": f"{before.host} {before.port}"}
-                real = is_real(real_servers, place)
-                handle = self._start(NodeSpec(config=directives | where, real=real))
-                if before is not None:
-                    check_following(self, handle, before)
-                if before is None or chain:
-                    before = handle
+        with self._starting_up():
+            upstream: NodeHandle | None = None
+            for index in range(replicas + 1):
+                replicaof = (
+                    {} if upstream is None else {"replicaof": f"{upstream.host} {upstream.port}"}
+                )
+                real = is_real(real_servers, index)
+                handle = self._start(NodeSpec(config=directives | replicaof, real=real))
+                if upstream is not None:
+                    check_can_replicate(self, handle, upstream)
+                if upstream is None or chain:
+                    upstream = handle
             if sync:
                 self.wait_until(lambda now: now.linked, timeout=_SYNC_SECONDS)
 
@@ -199,7 +201,9 @@ class ReplicationLab(RecordedLab):
         """
         name = self.snapshot().master
         if not name:
-            raise refusal(LookupError("no node of this lab says that it is the master"), NO_MASTER)
+            raise refusal(
+                LookupError("no node of this lab says that it is the master"), NO_MASTER_MESSAGE
+            )
         return self.nodes[name]
 
     @property
@@ -208,40 +212,42 @@ class ReplicationLab(RecordedLab):
         master = self.snapshot().master
         return [handle for name, handle in self.nodes.items() if name != master]
 
-    def add_replica(self, of: Named | None = None) -> NodeHandle:
+    def add_replica(self, of: NodeRef | None = None) -> NodeHandle:
         """Start another replica and return its handle.
 
         Args:
             of: The server to replicate from. None means the master.
         """
         master = self.master if of is None else self.find(of)
-        where = {"replicaof": f"{master.host} {master.port}"}
-        self._check_room()
-        with self.done("add_replica", master.name):
-            handle = self._start(NodeSpec(config=self._directives | where))
-        check_following(self, handle, master)
+        replicaof = {"replicaof": f"{master.host} {master.port}"}
+        self._check_node_limit()
+        with self._record_after("add_replica", master.name):
+            handle = self._start(NodeSpec(config=self._directives | replicaof))
+        check_can_replicate(self, handle, master)
         return handle
 
-    def promote(self, node: Named) -> None:
+    def promote(self, node: NodeRef) -> None:
         """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
-        with self.doing("promote", self.find(node).name):
-            self._control(node, "REPLICAOF", "NO", "ONE")
+        with self._record_before("promote", self.find(node).name):
+            self._admin_command(node, "REPLICAOF", "NO", "ONE")
 
-    def follow(self, node: Named, master: Named) -> None:
+    def follow(self, node: NodeRef, master: NodeRef) -> None:
         """Make a server a replica of another one with `REPLICAOF`."""
         handle = self.find(master)
-        check_following(self, node, handle)
-        with self.doing("follow", self.find(node).name, b=handle.name):
-            self._control(node, "REPLICAOF", handle.host, str(handle.port))
+        check_can_replicate(self, node, handle)
+        with self._record_before("follow", self.find(node).name, b=handle.name):
+            self._admin_command(node, "REPLICAOF", handle.host, str(handle.port))
 
-    def _control(self, node: Named, *words: str) -> None:
+    def _admin_command(self, node: NodeRef, *words: str) -> None:
         """Send a command from the observer host, which injected faults do not affect."""
         client: Any = self._observer(self.find(node).name)
         client.execute_command(*words)
 
     # -- clients ---------------------------------------------------------------------------------
 
-    def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
         """Return a blocking redis-py client for a server.
 
         Args:
@@ -250,7 +256,7 @@ class ReplicationLab(RecordedLab):
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         server = self.master if node is None else node
-        return self._heard(super().client(server, at=at, **options), server, at)
+        return self._record_traffic(super().client(server, at=at, **options), server, at)
 
     def router(self, **options: Any) -> Router:
         """Return a client that writes to the master and reads from the replicas, round-robin."""
@@ -291,19 +297,19 @@ class ReplicationLab(RecordedLab):
         check_amount(bytes_per_second, "bytes_per_second", sys.maxsize)
         writes = seconds * bytes_per_second / (value_bytes + _SET_OVERHEAD_BYTES)
         check_amount(writes, "the number of writes", MAX_REQUESTS)
-        if seconds > check_span(step, "step") * MAX_REQUESTS or not step:
+        if seconds > check_seconds(step, "step") * MAX_REQUESTS or not step:
             raise ValueError(f"step is too short: at most {MAX_REQUESTS:,} steps fit in one call")
-        whole(keys, "keys", 1, KEYS_MAX)
-        told: dict[str, Any] = {
+        require_int(keys, "keys", 1, KEYS_MAX)
+        kwargs: dict[str, Any] = {
             "seconds": seconds,
             "bytes_per_second": bytes_per_second,
             "value_bytes": value_bytes,
             "keys": keys,
             "step": step,
         }
-        options = unusual(self.write_for, told)
-        with running, self.doing("write_for", "", options=options), whole_thing():
-            return self._write_for(on_step=on_step, **told)
+        options = non_default_arguments(self.write_for, kwargs)
+        with running, self._record_before("write_for", "", options=options), suppress_recording():
+            return self._write_for(on_step=on_step, **kwargs)
 
     def _write_for(
         self,
@@ -320,24 +326,26 @@ class ReplicationLab(RecordedLab):
         # Random digits keep the data set from compressing to almost nothing.
         digits = Random(f"values/{self.seed}").getrandbits(4 * value_bytes)
         value = f"{digits:0{value_bytes}x}".encode()
-        each = len(bulks((b"SET", b"key:%08d" % 0, value)))
+        command_bytes = len(bulks((b"SET", b"key:%08d" % 0, value)))
         began, before = self.now, self._written
         steps = max(1, round(seconds / step))
         for number in range(1, steps + 1):
-            passed = seconds * number / steps
-            if began + passed > self.horizon:
+            elapsed = seconds * number / steps
+            if began + elapsed > self.horizon:
                 break
             pipeline = self._writers[master].pipeline(transaction=False)
-            for _ in range(before + round(bytes_per_second * passed / each) - self._written):
+            for _ in range(
+                before + round(bytes_per_second * elapsed / command_bytes) - self._written
+            ):
                 pipeline.set(f"key:{self._written % keys:08d}", value)
                 self._written += 1
             pipeline.execute()
-            self.run_for(max(0.0, began + passed - self.now))
+            self.run_for(max(0.0, began + elapsed - self.now))
             if on_step is not None:
                 on_step()
         return self._written - before
 
-    def measure_together(self, loads: Mapping[Named, Mapping[str, Any]]) -> dict[str, Result]:
+    def measure_together(self, loads: Mapping[NodeRef, Mapping[str, Any]]) -> dict[str, Result]:
         """Benchmark several servers concurrently, and return the results by server name.
 
         Args:
@@ -358,9 +366,9 @@ class ReplicationLab(RecordedLab):
             runs = []
             for name, load in names.items():
                 host, port = self._world.direct(name)
-                where: dict[str, Any] = {"host": host, "port": port, "password": self._password}
+                target: dict[str, Any] = {"host": host, "port": port, "password": self._password}
                 test = load.pop("test", "GET")
-                runs.append(benchmark.coroutine(benchmark.settings_for(test, **(where | load))))
+                runs.append(benchmark.run_async(benchmark.settings_for(test, **(target | load))))
             return dict(zip(names, await gather(*runs), strict=True))
 
         return self.run(together())
@@ -392,7 +400,9 @@ class ReplicationLab(RecordedLab):
         """Return the current state of the servers. `up` is false for an unresponsive one."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
         by_address = {(each.host, each.port): each for each in nodes}
-        followers = tuple(follower(each, by_address) for each in nodes if each.role == "slave")
+        followers = tuple(
+            replica_status(each, by_address) for each in nodes if each.role == "slave"
+        )
         return ReplicationSnapshot(
             self.now,
             nodes,
@@ -403,11 +413,13 @@ class ReplicationLab(RecordedLab):
         )
 
 
-def follower(node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapshot]) -> Follower:
+def replica_status(
+    node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapshot]
+) -> ReplicaStatus:
     """Build a replica's status from its INFO and that of its master in `by_address`."""
     info = node.info
-    where = (str(info.get("master_host")), int(info.get("master_port", 0)))
-    master = by_address.get(where)
+    address = (str(info.get("master_host")), int(info.get("master_port", 0)))
+    master = by_address.get(address)
     offset = int(info.get("slave_repl_offset", 0))
     behind = lag = None
     if master is not None and master.up:
@@ -416,9 +428,9 @@ def follower(node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapsh
             row = master.info.get(f"slave{number}")
             if isinstance(row, dict) and int(row.get("port", 0)) == node.port:
                 lag = int(row.get("lag", 0))
-    return Follower(
+    return ReplicaStatus(
         name=node.name,
-        master=f"{where[0]}:{where[1]}" if master is None else master.name,
+        master=f"{address[0]}:{address[1]}" if master is None else master.name,
         link=str(info.get("master_link_status", "")),
         offset=offset,
         behind=behind,
@@ -427,7 +439,7 @@ def follower(node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapsh
     )
 
 
-def _master_of(nodes: tuple[NodeSnapshot, ...], followers: tuple[Follower, ...]) -> str:
+def _master_of(nodes: tuple[NodeSnapshot, ...], followers: tuple[ReplicaStatus, ...]) -> str:
     """Return the master with the most replicas; the first one wins a tie."""
     masters = [each.name for each in nodes if each.role == "master"]
     following = [each.master for each in followers]

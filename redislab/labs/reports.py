@@ -16,43 +16,43 @@ if TYPE_CHECKING:
     from redislab.labs.base import Lab
 
 
-def report(lab: Lab, node: str, words: Sequence[str], password: str | None) -> str:
+def benchmark_report(lab: Lab, node: str, args: Sequence[str], password: str | None) -> str:
     """Run the benchmark and return its output: in virtual time in "sim", else in a subprocess.
 
     Args:
         lab: The lab that has the node.
         node: The name of the node.
-        words: The command-line arguments.
+        args: The command-line arguments.
         password: The node's password.
 
     Raises:
         RuntimeError: The benchmark failed. The message is its error output.
     """
-    host, port = lab.place.direct(node)
-    words = ["-h", host, "-p", str(port), *words]
+    host, port = lab.backend.direct(node)
+    args = ["-h", host, "-p", str(port), *args]
     if lab.world == "sim":
-        return _virtual(lab, node, words, password)
-    line = [sys.executable, "-m", "redislab", "benchmark", *words]
-    done = subprocess.run(line, capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise RuntimeError(done.stderr.strip() or done.stdout.strip())
-    return done.stdout
+        return _run_in_virtual_time(lab, node, args, password)
+    command = [sys.executable, "-m", "redislab", "benchmark", *args]
+    process = subprocess.run(command, capture_output=True, text=True, check=False)
+    if process.returncode:
+        raise RuntimeError(process.stderr.strip() or process.stdout.strip())
+    return process.stdout
 
 
-def _virtual(lab: Lab, node: str, words: Sequence[str], password: str | None) -> str:
+def _run_in_virtual_time(lab: Lab, node: str, args: Sequence[str], password: str | None) -> str:
     from redislab import benchmark
-    from redislab.benchmark.command import virtual
+    from redislab.benchmark.command import run_virtual
     from redislab.benchmark.report import ServerConfig
 
     config = None
-    made = lab.client(node, decode_responses=True, password=password)
+    new_client = lab.client(node, decode_responses=True, password=password)
     # A proxy closes the connection on CONFIG GET; the report then omits the configuration.
-    with made as client, suppress(redis.ConnectionError):
-        told = client.config_get("save", "appendonly")
-        config = ServerConfig(told["save"], told["appendonly"])
+    with new_client as client, suppress(redis.ConnectionError):
+        values = client.config_get("save", "appendonly")
+        config = ServerConfig(values["save"], values["appendonly"])
     try:
-        return virtual(
-            words, config, lambda settings: lab.run(benchmark.coroutine(check_benchmark(settings)))
+        return run_virtual(
+            args, config, lambda settings: lab.run(benchmark.run_async(check_benchmark(settings)))
         )
-    except (benchmark.BenchmarkError, ValueError) as refusal:
-        raise RuntimeError(str(refusal)) from None
+    except (benchmark.BenchmarkError, ValueError) as error:
+        raise RuntimeError(str(error)) from None

@@ -16,12 +16,12 @@ from redislab.labs.arguments import (
     HashName,
     WorldName,
     WorldOptions,
-    directives_of,
+    config_directives,
 )
-from redislab.labs.base import Named
-from redislab.labs.network import Which, is_real
-from redislab.labs.ringpool import Changes, PoolSetup, check_weight
-from redislab.labs.ringproxies import ProxyLab, text_of
+from redislab.labs.base import NodeRef
+from redislab.labs.network import RealNodes, is_real
+from redislab.labs.ringpool import PoolChanges, PoolConfig, check_weight
+from redislab.labs.ringproxies import ProxyLab, decode_label
 from redislab.labs.ringstate import RingSnapshot, shard_state
 from redislab.labs.scenarios.kinds import RING
 from redislab.ring.servers import Server
@@ -99,8 +99,8 @@ class RingLab(ProxyLab):
         named: bool = True,
         world: WorldName = "sim",
         seed: int = 0,
-        real_servers: Which = None,
-        real_proxies: Which = None,
+        real_servers: RealNodes = None,
+        real_proxies: RealNodes = None,
         relayed: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
@@ -111,21 +111,21 @@ class RingLab(ProxyLab):
             retry_ms=server_retry_timeout_ms,
             **options,
         )
-        self._chance = Random(f"owner/{seed}")
+        self._random = Random(f"owner/{seed}")
         self._real_servers = real_servers
         self._is_named = named
-        self._numbers = count(1)
-        self._directives = directives_of(config)
+        self._shard_numbers = count(1)
+        self._directives = config_directives(config)
         if password is not None:
             self._directives["requirepass"] = password
-        with self._making():
-            weighed = list(weights) or [1] * shards
-            if len(weighed) != shards:
-                raise ValueError(f"{shards} shards have {shards} weights, not {len(weighed)}")
-            for weight in weighed:
+        with self._starting_up():
+            shard_weights = list(weights) or [1] * shards
+            if len(shard_weights) != shards:
+                raise ValueError(f"{shards} shards have {shards} weights, not {len(shard_weights)}")
+            for weight in shard_weights:
                 check_weight(weight)
-            self._pool = PoolSetup(
-                dict(self._shard(self._start, weight) for weight in weighed),
+            self._pool = PoolConfig(
+                dict(self._start_shard(self._start, weight) for weight in shard_weights),
                 distribution,
                 hash,
                 hash_tag,
@@ -136,11 +136,11 @@ class RingLab(ProxyLab):
                 password,
                 proxy_config or {},
             )
-            self.placement = self._pool.placement(self._chance)
-            lines = self._pool.lines()
-            for place in range(proxies):
-                real = is_real(real_proxies, place)
-                self._start(NodeSpec(f"proxy-{place + 1}", lines, program="proxy", real=real))
+            self.placement = self._pool.placement(self._random)
+            lines = self._pool.directives()
+            for index in range(proxies):
+                real = is_real(real_proxies, index)
+                self._start(NodeSpec(f"proxy-{index + 1}", lines, program="proxy", real=real))
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -151,7 +151,7 @@ class RingLab(ProxyLab):
         return [nodes[name] for name in self._pool.servers]
 
     @property
-    def pool(self) -> PoolSetup:
+    def pool(self) -> PoolConfig:
         """The configuration of the proxies."""
         return self._pool
 
@@ -161,7 +161,7 @@ class RingLab(ProxyLab):
 
     # -- changing the pool -----------------------------------------------------------------------
 
-    def reload(self, **changes: Unpack[Changes]) -> None:
+    def reload(self, **changes: Unpack[PoolChanges]) -> None:
         """Change the proxy configuration at run time. Either all changes apply or none.
 
         redislab proxies keep their client connections. nutcracker 0.5 has to restart, so its
@@ -175,8 +175,8 @@ class RingLab(ProxyLab):
             ValueError: A name or a number is not valid.
             WorldError: nutcracker rejects the configuration. The message contains its error.
         """
-        told = dict(changes)
-        weights = cast("Mapping[str, int]", told.pop("weights", {}))
+        settings = dict(changes)
+        weights = cast("Mapping[str, int]", settings.pop("weights", {}))
         if not isinstance(weights, Mapping):
             raise TypeError(
                 f"weights are by the names of shards, {{'redis-1': 2}}, not {weights!r}"
@@ -186,14 +186,14 @@ class RingLab(ProxyLab):
             if name not in servers:
                 raise ValueError(f"no shard {name!r} to weigh; there are {', '.join(servers)}")
             servers[name] = replace(servers[name], weight=check_weight(weight))
-        unknown = [name for name in told if name not in Changes.__annotations__]
+        unknown = [name for name in settings if name not in PoolChanges.__annotations__]
         if unknown:
-            known = ", ".join(Changes.__annotations__)
+            known = ", ".join(PoolChanges.__annotations__)
             raise ValueError(f"{', '.join(unknown)}: there is {known} to change")
-        self.kind.check(told)
-        said = ", ".join(f"{name}={value!r}" for name, value in changes.items())
-        with self.done("reload", **changes):
-            self._reload(replace(self._pool, servers=servers, **cast("Any", told)), said)
+        self.kind.check(settings)
+        description = ", ".join(f"{name}={value!r}" for name, value in changes.items())
+        with self._record_after("reload", **changes):
+            self._reload(replace(self._pool, servers=servers, **cast("Any", settings)), description)
 
     def add_shard(self, weight: int = 1) -> NodeHandle:
         """Start another shard, add it to the proxy configuration, and return its handle.
@@ -208,14 +208,14 @@ class RingLab(ProxyLab):
             ValueError: The weight is not valid.
         """
         check_weight(weight)
-        self._check_room()
-        with self.done("add_shard", weight=weight):
-            name, server = self._shard(self._world.start, weight)
+        self._check_node_limit()
+        with self._record_after("add_shard", weight=weight):
+            name, server = self._start_shard(self._world.start, weight)
             servers = {**self._pool.servers, name: server}
             self._reload(replace(self._pool, servers=servers), f"{name} is added")
         return self.nodes[name]
 
-    def remove_shard(self, shard: Named) -> None:
+    def remove_shard(self, shard: NodeRef) -> None:
         """Remove a shard from the proxy configuration, and stop it. Its data is lost.
 
         The shard stops once its pending requests have drained.
@@ -229,16 +229,16 @@ class RingLab(ProxyLab):
             raise ValueError(f"no shard {name!r} to remove; there are {', '.join(servers)}")
         if not servers:
             raise ValueError(f"{name} is the only shard, and a pool needs one")
-        with self.done("remove_shard", name):
+        with self._record_after("remove_shard", name):
             self._reload(replace(self._pool, servers=servers), f"{name} is removed")
-            self._retire(name)
+            self._drain_and_stop(name)
 
     # -- inspection ------------------------------------------------------------------------------
 
     def snapshot(self) -> RingSnapshot:
         """Return the current state of shards and proxies. `up` is false for an unresponsive one."""
-        with self.looking("look"):
-            proxies = self.ask()
+        with self._record_poll("look"):
+            proxies = self.topology()
             return RingSnapshot(
                 self.now,
                 tuple(
@@ -252,35 +252,37 @@ class RingLab(ProxyLab):
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _shard(self, start: Callable[[NodeSpec], NodeHandle], weight: int) -> tuple[str, Server]:
+    def _start_shard(
+        self, start: Callable[[NodeSpec], NodeHandle], weight: int
+    ) -> tuple[str, Server]:
         """Start another shard, and return its name and its entry for the proxy configuration."""
-        number = next(self._numbers)
+        number = next(self._shard_numbers)
         real = is_real(self._real_servers, number - 1)
         node = start(NodeSpec(f"redis-{number}", self._directives, real=real))
         server = Server(node.host, node.port, weight, node.name if self._is_named else "")
-        self._labels[text_of(server.label)] = node.name
+        self._labels[decode_label(server.label)] = node.name
         return node.name, server
 
-    def _reload(self, pool: PoolSetup, said: str) -> None:
-        placement = pool.placement(self._chance)
-        self._world.reload([proxy.name for proxy in self.proxies], pool.lines(), said)
+    def _reload(self, pool: PoolConfig, description: str) -> None:
+        placement = pool.placement(self._random)
+        self._world.reload([proxy.name for proxy in self.proxies], pool.directives(), description)
         self._pool = pool
         self.placement = placement
         for proxy in self.proxies:
-            self._ejections.forgotten(proxy.name, self.now)
+            self._ejections.reset(proxy.name, self.now)
         self._ejections.retry_s = pool.server_retry_timeout_ms / 1000
 
-    def _retire(self, name: str) -> None:
+    def _drain_and_stop(self, name: str) -> None:
         """Stop a server as soon as the proxies have disconnected from it."""
-        ends = self.now + _RETIRE_SECONDS
-        while self.now < ends and (info := self._ask(name)) is not None:
+        deadline = self.now + _RETIRE_SECONDS
+        while self.now < deadline and (info := self._fetch_info(name)) is not None:
             if info["connected_clients"] <= 1:  # the lab's own connection
                 break
             self.run_for(_RETIRE_STEP_SECONDS)
-        ends = self.now + _RETIRE_SECONDS
+        deadline = self.now + _RETIRE_SECONDS
         with suppress(redis.RedisError):
             self._observer(name).shutdown()
-        while self.now < ends and self._world.state(name) == "running":
+        while self.now < deadline and self._world.state(name) == "running":
             self.run_for(_RETIRE_STEP_SECONDS)
         if self._world.state(name) in {"running", "paused"}:
             self.kill(name)

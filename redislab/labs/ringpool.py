@@ -17,7 +17,7 @@ from redislab.ring.placement import Placement
 from redislab.ring.servers import Server
 
 
-class Changes(TypedDict, total=False):
+class PoolChanges(TypedDict, total=False):
     """The pool settings that can change while the proxies run; see `RingLab` for their meaning."""
 
     distribution: DistributionName
@@ -32,7 +32,7 @@ class Changes(TypedDict, total=False):
 
 
 @dataclass(frozen=True, slots=True)
-class PoolSetup:
+class PoolConfig:
     """The configuration of a proxy's server pool.
 
     Attributes:
@@ -57,9 +57,9 @@ class PoolSetup:
     password: str | None = None
     proxy_config: Mapping[str, Any] = field(default_factory=dict)
 
-    def lines(self) -> dict[str, str | tuple[str, ...]]:
+    def directives(self) -> dict[str, str | tuple[str, ...]]:
         """Return the settings for a proxy's `NodeSpec`, omitting empty values."""
-        told: dict[str, Any] = {
+        settings: dict[str, Any] = {
             "hash": self.hash,
             "distribution": self.distribution,
             "hash_tag": self.hash_tag,
@@ -72,13 +72,13 @@ class PoolSetup:
             "servers": tuple(str(each) for each in self.servers.values()),
             **self.proxy_config,
         }
-        return {name: value for name, value in told.items() if value != ""}
+        return {name: value for name, value in settings.items() if value != ""}
 
-    def placement(self, chance: Random) -> Placement:
+    def placement(self, rng: Random) -> Placement:
         """Return the key-to-server mapping that applies while no server is ejected.
 
         Args:
-            chance: The random source for the "random" distribution.
+            rng: The random source for the "random" distribution.
 
         Raises:
             ValueError: The hash or distribution is unknown, the hash tag is not two characters, or
@@ -89,7 +89,7 @@ class PoolSetup:
             hash=self.hash,
             distribution=self.distribution,
             hash_tag=self.hash_tag,
-            random=chance if self.distribution == "random" else None,
+            random=rng if self.distribution == "random" else None,
         )
 
 

@@ -14,17 +14,17 @@ import redis.asyncio
 from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import NoBackoff
 
-from redislab.labs.base import ASK_SECONDS, Named
+from redislab.labs.base import QUERY_TIMEOUT_SECONDS, NodeRef
 from redislab.labs.events import EventTable
-from redislab.labs.load import CLIENTS_MAX, KINDS, Kind, Load, listed
-from redislab.labs.ringstate import Ejections, ProxyState, proxy_state
-from redislab.labs.scenarios.actions import LOOKS
-from redislab.labs.scenarios.kinds import unusual
-from redislab.labs.scenarios.reading import number, whole
+from redislab.labs.load import CLIENTS_MAX, LOAD_KINDS, Load, LoadKind, key_list
+from redislab.labs.ringstate import EjectionTracker, ProxyState, proxy_state
+from redislab.labs.scenarios.actions import POLL_ACTIONS
+from redislab.labs.scenarios.kinds import non_default_arguments
+from redislab.labs.scenarios.reading import require_int, require_number
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
-from redislab.labs.talk import read_all
-from redislab.ring.sharding import encoded
+from redislab.labs.talk import read_until_eof
+from redislab.ring.sharding import encode_key
 from redislab.worlds.base import (
     CLIENT,
     OBSERVER,
@@ -33,7 +33,7 @@ from redislab.worlds.base import (
     check_rate,
     host_name,
 )
-from redislab.worlds.proxies import CLIENT_OPTIONS, refusal, stats_port
+from redislab.worlds.proxies import CLIENT_OPTIONS, rejection_reason, stats_port
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 # A reply that takes a proxy longer than this is assumed to be lost.
 CLIENT_TIMEOUT_SECONDS = 1.0
 # How often a running lab polls the statistics, which show only the latest ejection.
-_LOOK_SECONDS = 0.25
+_POLL_SECONDS = 0.25
 # Statistics younger than this are not fetched again.
 _FRESH_SECONDS = 0.05
 
@@ -72,8 +72,8 @@ class ProxyLab(RecordedLab):
     ) -> None:
         super().__init__(arguments, password=password, **options)
         self._loads: list[Load] = []
-        self._ejections = Ejections(retry_ms / 1000)
-        self._looked_at = -_FRESH_SECONDS
+        self._ejections = EjectionTracker(retry_ms / 1000)
+        self._polled_at = -_FRESH_SECONDS
         # Shard names by the label that the proxies use for them.
         self._labels: dict[str, str] = {}
 
@@ -86,15 +86,17 @@ class ProxyLab(RecordedLab):
 
     def shard_of(self, key: str | bytes) -> str:
         """Return the name of the shard that owns a key while no shard is ejected."""
-        return self._labels[text_of(self.placement.owner(encoded(key)).label)]
+        return self._labels[decode_label(self.placement.owner(encode_key(key)).label)]
 
     def explain(self, key: str | bytes) -> Explanation:
         """Explain how a key maps to its shard: the hashed part, the hash, and the ring point."""
-        return self.placement.explain(encoded(key))
+        return self.placement.explain(encode_key(key))
 
     # -- clients ---------------------------------------------------------------------------------
 
-    def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
         """Return a blocking redis-py client.
 
         Args:
@@ -103,29 +105,29 @@ class ProxyLab(RecordedLab):
             at: The host that the client runs on.
             options: Arguments for `redis.Redis`. `socket_timeout` is 1 second by default.
         """
-        name = self._reached(node, at, options)
+        name = self._prepare_client(node, at, options)
         return self._world.client(name, at, **options)
 
     def async_client(
-        self, node: Named | None = None, *, at: str = CLIENT, **options: Any
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
         """Return an asyncio redis-py client; the arguments are those of `client`."""
-        name = self._reached(node, at, options)
+        name = self._prepare_client(node, at, options)
         return self._world.async_client(name, at, **options)
 
-    def shard_client(self, shard: Named, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def shard_client(self, shard: NodeRef, *, at: str = CLIENT, **options: Any) -> redis.Redis:
         """Return a blocking client that connects directly to a shard, bypassing the proxies."""
         return self.client(shard, at=at, **options)
 
     def load(
         self,
-        kind: Kind = "set",
+        kind: LoadKind = "set",
         *,
         rate: float = 50.0,
         keys: Iterable[str] | int | None = None,
         zipf: float = 0.0,
         clients: int = 1,
-        proxy: Named | None = None,
+        proxy: NodeRef | None = None,
         at: str = CLIENT,
         **options: Any,
     ) -> Load:
@@ -145,25 +147,25 @@ class ProxyLab(RecordedLab):
             ValueError: The kind or a number is not valid.
             TypeError: The keys are not valid, or redis-py has no such argument.
         """
-        if kind not in KINDS:
-            raise ValueError(f"a client does one of {', '.join(KINDS)}, not {kind!r}")
+        if kind not in LOAD_KINDS:
+            raise ValueError(f"a client does one of {', '.join(LOAD_KINDS)}, not {kind!r}")
         check_rate(rate, "requests")
-        number(zipf, "zipf")
-        whole(clients, "clients", 1, CLIENTS_MAX)
+        require_number(zipf, "zipf")
+        require_int(clients, "clients", 1, CLIENTS_MAX)
         proxy, at = None if proxy is None else str(proxy), host_name(at)
-        asked = listed(keys)
-        keys = keys if isinstance(keys, int) else asked
+        key_names = key_list(keys)
+        keys = keys if isinstance(keys, int) else key_names
         given = {name: value for name, value in locals().items() if name != "key_names"} | options
-        with self.done("load", **unusual(ProxyLab.load, given)):
+        with self._record_after("load", **non_default_arguments(ProxyLab.load, given)):
             load = Load(
                 self,
                 f"{kind}-{len(self._loads) + 1}",
                 kind=kind,
                 rate=rate,
-                keys=asked,
+                keys=key_names,
                 zipf=zipf,
                 clients=clients,
-                proxy=str(proxy or self._front),
+                proxy=str(proxy or self._default_endpoint),
                 at=at,
                 **options,
             )
@@ -199,7 +201,7 @@ class ProxyLab(RecordedLab):
     def measure(
         self,
         test: str | Sequence[str | bytes] = "GET",
-        node: Named | None = None,
+        node: NodeRef | None = None,
         **options: Any,
     ) -> Result:
         """Benchmark a node, by default the first proxy; see `Lab.measure`.
@@ -211,68 +213,74 @@ class ProxyLab(RecordedLab):
         """
         from redislab.benchmark import settings_for
 
-        name = self._asked(node)
-        why = refusal(settings_for(test, **options).workload.request) if _is_proxy(name) else ""
-        if why:
-            raise ValueError(f"{name} hangs up: {why}")
+        name = self._node_or_proxy(node)
+        reason = (
+            rejection_reason(settings_for(test, **options).workload.request)
+            if _is_proxy(name)
+            else ""
+        )
+        if reason:
+            raise ValueError(f"{name} hangs up: {reason}")
         return super().measure(test, name, **options)
 
-    def benchmark(self, *words: str, node: Named | None = None) -> str:
+    def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
         """Run `redislab benchmark` and return its output. The default node is the first proxy."""
-        return super().benchmark(*words, node=self._asked(node))
+        return super().benchmark(*args, node=self._node_or_proxy(node))
 
-    def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
+    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return redis-cli's output. The default node is the first proxy."""
-        return super().cli(command, self._asked(node), password=password)
+        return super().cli(command, self._node_or_proxy(node), password=password)
 
     # -- fault injection -------------------------------------------------------------------------
 
-    def kill(self, node: Named | None = None) -> None:
+    def kill(self, node: NodeRef | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
-        name = self._one(node)
+        name = self._node_name(node)
         super().kill(name)
-        self._ejections.forgotten(name, self.now)
+        self._ejections.reset(name, self.now)
 
-    def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
+    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
         """Restart a node; see `Lab.restart`. A restarted proxy forgets its ejections."""
-        name = self._one(node)
-        self._ejections.forgotten(name, self.now)
+        name = self._node_name(node)
+        self._ejections.reset(name, self.now)
         super().restart(name, wipe=wipe)
 
     # -- inspection ------------------------------------------------------------------------------
 
-    def stats(self, proxy: Named | None = None) -> dict[str, Any]:
+    def stats(self, proxy: NodeRef | None = None) -> dict[str, Any]:
         """Return the statistics of a proxy. None means the first one.
 
         Raises:
             OSError: The proxy does not respond.
             ValueError: The node is not a proxy.
         """
-        handle = self.find(self._asked(proxy))
+        handle = self.find(self._node_or_proxy(proxy))
         if not _is_proxy(handle.name):
             raise ValueError(f"{handle.name} is no proxy, and has no such statistics")
-        told: dict[str, Any] = json.loads(
-            read_all(self._world, OBSERVER, (handle.host, stats_port(handle.port)), ASK_SECONDS)
+        data: dict[str, Any] = json.loads(
+            read_until_eof(
+                self._world, OBSERVER, (handle.host, stats_port(handle.port)), QUERY_TIMEOUT_SECONDS
+            )
         )
-        return told
+        return data
 
-    def ask(self) -> tuple[ProxyState, ...]:
+    def topology(self) -> tuple[ProxyState, ...]:
         """Return the current state of the proxies, without querying the shards."""
-        with self.looking("ask"):
+        with self._record_poll("ask"):
             proxies = tuple(self._proxy_state(handle) for handle in self.proxies)
-        self._ejections.take(proxies)
-        self._looked_at = self.now
+        self._ejections.update(proxies)
+        self._polled_at = self.now
         return proxies
 
     @property
     def events(self) -> EventTable:
         """The injected faults and the shard ejections, in time order."""
-        if not self.closed and self.now - self._looked_at > _FRESH_SECONDS:
-            self.ask()
-        found = [*self.journal.events, *self.told()]
+        if not self.closed and self.now - self._polled_at > _FRESH_SECONDS:
+            self.topology()
+        found = [*self.journal.events, *self.log_events()]
         return EventTable(sorted(found, key=lambda event: event.time))
 
-    def told(self) -> list[Event]:
+    def log_events(self) -> list[Event]:
         """Return the ejection and return events known from the proxy statistics read so far."""
         return self._ejections.events(self.now)
 
@@ -280,18 +288,18 @@ class ProxyLab(RecordedLab):
         """Run the lab for a number of seconds, polling for ejections; see `Lab.run_for`."""
         with self._running_for(seconds):
             ends = self.now + seconds
-            while self._ejects and seconds > _LOOK_SECONDS:
-                super().run_for(_LOOK_SECONDS)
-                self.ask()
+            while self._ejection_enabled and seconds > _POLL_SECONDS:
+                super().run_for(_POLL_SECONDS)
+                self.topology()
                 seconds = ends - self.now
             super().run_for(max(0.0, seconds))
 
     def run_until(self, moment: float) -> None:
         """Run the lab until a given lab time, polling for ejections; see `Lab.run_until`."""
         with self._running_until(moment):
-            while self._ejects and moment - self.now > _LOOK_SECONDS:
-                super().run_for(_LOOK_SECONDS)
-                self.ask()
+            while self._ejection_enabled and moment - self.now > _POLL_SECONDS:
+                super().run_for(_POLL_SECONDS)
+                self.topology()
             super().run_until(moment)
 
     def scenario(self) -> Scenario:
@@ -299,54 +307,58 @@ class ProxyLab(RecordedLab):
         if (
             self.world == "sim"
             and not self.closed
-            and not any(each.do in LOOKS for each in self.actions)
+            and not any(each.do in POLL_ACTIONS for each in self.actions)
         ):
-            self.ask()  # replay treats a scenario without polls as handwritten
+            self.topology()  # replay treats a scenario without polls as handwritten
         return super().scenario()
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _reached(self, node: Named | None, at: str, options: dict[str, Any]) -> str:
+    def _prepare_client(self, node: NodeRef | None, at: str, options: dict[str, Any]) -> str:
         """Resolve a new client's target, register its host, and add defaults to `options`."""
-        name = self._front if node is None or str(node) == self._front else self.find(node).name
-        self.settle_at(at)
+        name = (
+            self._default_endpoint
+            if node is None or str(node) == self._default_endpoint
+            else self.find(node).name
+        )
+        self._register_host(at)
         options.setdefault("password", self._password)
         options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
         options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
-        if _is_proxy(name) or name == self._front:
+        if _is_proxy(name) or name == self._default_endpoint:
             for option, value in CLIENT_OPTIONS.items():
                 options.setdefault(option, value)
         return name
 
     @property
-    def _ejects(self) -> bool:
+    def _ejection_enabled(self) -> bool:
         """Whether the proxies eject failing shards, which requires polling their statistics."""
         return True
 
     @property
-    def _front(self) -> str:
+    def _default_endpoint(self) -> str:
         """The name of the node or address that clients connect to by default."""
         return self.proxies[0].name
 
-    def _asked(self, node: Named | None) -> str:
+    def _node_or_proxy(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the first proxy if `node` is None."""
         return (self.proxies[0] if node is None else self.find(node)).name
 
     def _proxy_state(self, handle: NodeHandle) -> ProxyState:
         state = self._world.state(handle.name)
-        silent = ProxyState(handle.name, handle.host, handle.port, up=False, state=state)
+        unresponsive = ProxyState(handle.name, handle.host, handle.port, up=False, state=state)
         if state != "running":
-            return silent
+            return unresponsive
         try:
             stats = self.stats(handle)
         except (OSError, ValueError):
-            return silent
+            return unresponsive
         return proxy_state(
-            silent,
+            unresponsive,
             stats,
             lambda label: self._labels.get(label, label),
             began_at=self._world.began_at,
-            is_ejected=lambda at: self._ejections.lasts(handle.name, at, self.now),
+            is_ejected=lambda at: self._ejections.is_active(handle.name, at, self.now),
         )
 
 
@@ -354,6 +366,6 @@ def _is_proxy(name: str) -> bool:
     return name.startswith("proxy-")
 
 
-def text_of(label: bytes) -> str:
+def decode_label(label: bytes) -> str:
     """Decode the label that a proxy uses for a server."""
     return label.decode("utf-8", "replace")

@@ -84,7 +84,7 @@ class ProxyState:
 
     def server(self, name: object) -> ServerStats:
         """Return the proxy's counters for a shard; raise KeyError if it is unknown."""
-        return _named(self.servers, name)
+        return _find_by_name(self.servers, name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,11 +148,11 @@ class RingSnapshot:
 
     def shard(self, name: object) -> ShardState:
         """Return a shard's state by name or handle; raise KeyError if it is unknown."""
-        return _named(self.shards, name)
+        return _find_by_name(self.shards, name)
 
     def proxy(self, name: object) -> ProxyState:
         """Return a proxy's state by name or handle; raise KeyError if it is unknown."""
-        return _named(self.proxies, name)
+        return _find_by_name(self.proxies, name)
 
     def to_dict(self) -> dict[str, Any]:
         """Return the snapshot as JSON-serializable data."""
@@ -162,8 +162,8 @@ class RingSnapshot:
 _Named = TypeVar("_Named", ServerStats, ProxyState, ShardState)
 
 
-def _named(found: Sequence[_Named], name: object) -> _Named:
-    for each in found:
+def _find_by_name(items: Sequence[_Named], name: object) -> _Named:
+    for each in items:
         if each.name == str(name):
             return each
     raise KeyError(str(name))
@@ -188,22 +188,22 @@ def proxy_state(
     """
     pool = stats[POOL]
     servers = []
-    for label, one in pool.items():
-        if not isinstance(one, Mapping):
+    for label, counters in pool.items():
+        if not isinstance(counters, Mapping):
             continue
-        told = int(one["server_ejected_at"])
-        ejected_at = told / _SECOND_US - began_at if told else None
+        ejected_us = int(counters["server_ejected_at"])
+        ejected_at = ejected_us / _SECOND_US - began_at if ejected_us else None
         servers.append(
             ServerStats(
                 name=names(label),
-                requests=int(one["requests"]),
-                responses=int(one["responses"]),
-                errors=int(one["server_err"]),
-                timeouts=int(one["server_timedout"]),
-                ends=int(one["server_eof"]),
-                connections=int(one["server_connections"]),
-                waiting=int(one["in_queue"]),
-                under_way=int(one["out_queue"]),
+                requests=int(counters["requests"]),
+                responses=int(counters["responses"]),
+                errors=int(counters["server_err"]),
+                timeouts=int(counters["server_timedout"]),
+                ends=int(counters["server_eof"]),
+                connections=int(counters["server_connections"]),
+                waiting=int(counters["in_queue"]),
+                under_way=int(counters["out_queue"]),
                 ejected_at=ejected_at,
                 ejected=ejected_at is not None and is_ejected(ejected_at),
             )
@@ -224,7 +224,7 @@ def proxy_state(
 
 def shard_state(node: NodeSnapshot, weight: int, proxies: Sequence[ProxyState]) -> ShardState:
     """Build a shard's state from its own snapshot and the proxies' counters for it."""
-    told = [
+    stats = [
         (proxy.name, server)
         for proxy in proxies
         for server in proxy.servers
@@ -238,14 +238,14 @@ def shard_state(node: NodeSnapshot, weight: int, proxies: Sequence[ProxyState]) 
         state=node.state,
         weight=weight,
         keys=node.keys,
-        ejected=tuple(proxy for proxy, server in told if server.ejected),
-        requests=sum(server.requests for _, server in told),
-        responses=sum(server.responses for _, server in told),
-        failures=sum(server.failures for _, server in told),
+        ejected=tuple(proxy for proxy, server in stats if server.ejected),
+        requests=sum(server.requests for _, server in stats),
+        responses=sum(server.responses for _, server in stats),
+        failures=sum(server.failures for _, server in stats),
     )
 
 
-class Ejections:
+class EjectionTracker:
     """The history of shard ejections, accumulated from proxy statistics.
 
     A proxy reports only the last ejection of each server, so the statistics must be polled often
@@ -259,9 +259,9 @@ class Ejections:
         self.retry_s = retry_s
         # By proxy and shard: the start, the configured duration, and the end of each ejection.
         self._times: dict[tuple[str, str], list[tuple[float, float, float]]] = {}
-        self._forgotten: dict[str, float] = {}
+        self._reset_at: dict[str, float] = {}
 
-    def take(self, proxies: Sequence[ProxyState]) -> None:
+    def update(self, proxies: Sequence[ProxyState]) -> None:
         """Record any new ejections in the proxies' current statistics."""
         for proxy in proxies:
             for server in proxy.servers:
@@ -273,16 +273,16 @@ class Ejections:
                     at = server.ejected_at
                     times.append((at, self.retry_s, at + self.retry_s))
 
-    def forgotten(self, proxy: str, now: float) -> None:
+    def reset(self, proxy: str, now: float) -> None:
         """End a proxy's active ejections, because it was killed, restarted or reloaded."""
-        self._forgotten[proxy] = now
+        self._reset_at[proxy] = now
         for (name, _), times in self._times.items():
             if name == proxy and times and times[-1][2] > now:
                 times[-1] = (*times[-1][:2], now)
 
-    def lasts(self, proxy: str, at: float, now: float) -> bool:
+    def is_active(self, proxy: str, at: float, now: float) -> bool:
         """Return whether a proxy's latest ejection of a shard, at time `at`, is still in effect."""
-        return self._forgotten.get(proxy, -1.0) < at and now < at + self.retry_s
+        return self._reset_at.get(proxy, -1.0) < at and now < at + self.retry_s
 
     def events(self, now: float) -> list[Event]:
         """Return an "eject" event for each ejection, and a "return" event if it has ended."""

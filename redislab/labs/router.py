@@ -18,7 +18,7 @@ import redis
 
 from redislab.wire.replies import ReplyParser
 from redislab.wire.resp import bulks
-from redislab.worlds.base import NodeHandle, check_share
+from redislab.worlds.base import NodeHandle, check_fraction
 
 if TYPE_CHECKING:
     from redislab.labs.replication import ReplicationLab
@@ -44,14 +44,14 @@ class Router(redis.Redis):
         self.sent: dict[str, int] = {"master": 0}
         self.sent |= {f"replica {number}": 0 for number in range(1, len(replicas) + 1)}
         self._reads = _read_commands(self.master)
-        self._turn = 0
+        self._next_replica = 0
 
     def execute_command(self, *args: Any, **options: Any) -> Any:
         """Send a read to the next replica that responds, and any other command to the master."""
         if str(args[0]).split()[0].lower() in self._reads:
             for _ in self.replicas:
-                number = self._turn % len(self.replicas)
-                self._turn += 1
+                number = self._next_replica % len(self.replicas)
+                self._next_replica += 1
                 try:
                     reply = self.replicas[number].execute_command(*args, **options)
                 except (redis.ConnectionError, redis.TimeoutError):
@@ -125,7 +125,7 @@ def mixed_load(
         seconds: How long to count, in lab time.
         warm_up: Seconds to run before counting, so that queues build up at the bottleneck.
     """
-    check_share(writes, "writes")
+    check_fraction(writes, "writes")
     replicas = [handle.name for handle in lab.replicas]
     times = (seconds, warm_up)
     return lab.run(_mixed_load(lab, lab.master.name, replicas, writes, clients, *times))
@@ -142,7 +142,9 @@ async def _mixed_load(
 ) -> MixedLoad:
     loop = asyncio.get_running_loop()
     sent = dict.fromkeys([master, *replicas], 0)
-    lines = [{name: await _Line.open(lab.find(name)) for name in sent} for _ in range(clients)]
+    connections = [
+        {name: await _Connection.open(lab.find(name)) for name in sent} for _ in range(clients)
+    ]
     begins = loop.time() + warm_up
     ends = begins + seconds
 
@@ -152,18 +154,18 @@ async def _mixed_load(
             is_write = random.random() < writes
             name = master if is_write else replicas[random.randrange(len(replicas))]
             words = (b"SET", b"mixed", b"xxx") if is_write else (b"GET", b"mixed")
-            await lines[number][name].ask(words)
+            await connections[number][name].request(words)
             if begins <= loop.time() <= ends:
                 sent[name] += 1
 
     await asyncio.gather(*(client(number) for number in range(clients)))
-    for line in lines:
-        for each in line.values():
+    for by_node in connections:
+        for each in by_node.values():
             each.close()
     return MixedLoad(seconds, sent)
 
 
-class _Line:
+class _Connection:
     """A minimal RESP connection with one request in flight at a time."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -172,10 +174,10 @@ class _Line:
         self._parser = ReplyParser()
 
     @classmethod
-    async def open(cls, node: NodeHandle) -> _Line:
+    async def open(cls, node: NodeHandle) -> _Connection:
         return cls(*await asyncio.open_connection(node.host, node.port))
 
-    async def ask(self, words: Sequence[bytes]) -> None:
+    async def request(self, words: Sequence[bytes]) -> None:
         self._writer.write(bulks(words))
         while not self._parser.feed(await self._reader.read(65536)):
             continue

@@ -12,14 +12,24 @@ import redis.asyncio.sentinel
 import redis.sentinel
 
 from redislab.labs.arguments import WorldName, WorldOptions, check_writable, warn
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.failover import FailoverLab
-from redislab.labs.network import Which, check_following, is_real, why_not_following
+from redislab.labs.network import (
+    RealNodes,
+    check_can_replicate,
+    is_real,
+    replication_incompatibility,
+)
 from redislab.labs.refusals import refusal
-from redislab.labs.replication import follower
+from redislab.labs.replication import replica_status
 from redislab.labs.scenarios.kinds import SENTINEL
-from redislab.labs.sentinelstate import Opinion, SentinelSnapshot, log_event, opinion
-from redislab.labs.writer import Reign, Writer, reigns_of
+from redislab.labs.sentinelstate import (
+    SentinelSnapshot,
+    SentinelStatus,
+    parse_sentinel_event,
+    parse_sentinel_status,
+)
+from redislab.labs.writer import MasterTerm, SentinelWriter, master_history_from_logs
 from redislab.worlds.base import (
     CLIENT,
     Event,
@@ -29,17 +39,17 @@ from redislab.worlds.base import (
 
 # How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
-_READY_STEP = 0.25
+_READY_POLL_SECONDS = 0.25
 # Without a timeout, a client would wait on a hung master and never query the Sentinels again.
 CLIENT_TIMEOUT_SECONDS = 1.0
 SENTINEL_TIMEOUT_SECONDS = 0.5
 
 # These redis-py classes have no type annotations.
-_BLOCKING: Any = redis.sentinel.Sentinel
-_ASYNC: Any = redis.asyncio.sentinel.Sentinel
+_BLOCKING_SENTINEL: Any = redis.sentinel.Sentinel
+_ASYNC_SENTINEL: Any = redis.asyncio.sentinel.Sentinel
 
 
-class SentinelLab(FailoverLab[Writer]):
+class SentinelLab(FailoverLab[SentinelWriter]):
     """A master with replicas, and Sentinels that monitor them, in any world.
 
     The servers are named `redis-1` (the initial master), `redis-2`, and so on. The Sentinels are
@@ -102,8 +112,8 @@ class SentinelLab(FailoverLab[Writer]):
         service: str = "mymaster",
         config: Mapping[str, Any] | None = None,
         sentinel_config: Mapping[str, Any] | None = None,
-        real_servers: Which = None,
-        real_sentinels: Which = None,
+        real_servers: RealNodes = None,
+        real_sentinels: RealNodes = None,
         ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
@@ -120,34 +130,37 @@ class SentinelLab(FailoverLab[Writer]):
         self._ids: dict[str, str] = {}
         self._names: dict[str, str] = {}
         # The master address that each Sentinel last reported.
-        self._told_of: dict[str, tuple[str, str]] = {}
+        self._reported_masters: dict[str, tuple[str, str]] = {}
         # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives: dict[str, Any] = {"repl-diskless-sync-delay": "0"}
         if password is not None:
             directives |= {"requirepass": password, "masterauth": password}
         # Applied last, because replicas may use their own user and password.
         directives |= config or {}
-        with self._making():
+        with self._starting_up():
             first: NodeHandle | None = None
-            for place in range(replicas + 1):
-                where = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
-                real = is_real(real_servers, place)
-                handle = self._start(NodeSpec(f"redis-{place + 1}", directives | where, real=real))
+            for index in range(replicas + 1):
+                replicaof = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
+                real = is_real(real_servers, index)
+                handle = self._start(
+                    NodeSpec(f"redis-{index + 1}", directives | replicaof, real=real)
+                )
                 first = first or handle
             assert first is not None, "there is a master"
             self._first = first
             for server in self.servers[1:]:
-                check_following(self, server, first)
+                check_can_replicate(self, server, first)
             for server in self.servers[1:]:
-                if refusal := why_not_following(self, first, server):
-                    warnings.warn(f"after a failover, {refusal}", stacklevel=2)
+                if reason := replication_incompatibility(self, first, server):
+                    warnings.warn(f"after a failover, {reason}", stacklevel=2)
             if ready:
                 # A Sentinel polls the master for its replicas only every ten seconds.
                 self.wait_until(
-                    lambda now: len(now.followers) == replicas == _up(now), _READY_SECONDS
+                    lambda now: len(now.followers) == replicas == _linked_replicas(now),
+                    _READY_SECONDS,
                 )
-            watched = dict(sentinel_config or {})
-            lines = monitoring(
+            sentinel_directives = dict(sentinel_config or {})
+            lines = monitor_directives(
                 service,
                 first,
                 quorum,
@@ -157,16 +170,20 @@ class SentinelLab(FailoverLab[Writer]):
                 parallel_syncs=parallel_syncs,
             )
             if sentinel_password is not None:
-                watched["requirepass"] = sentinel_password
+                sentinel_directives["requirepass"] = sentinel_password
                 lines.append(f"sentinel-pass {sentinel_password}")
-            watched["sentinel"] = (*lines, *watched.get("sentinel", ()))
-            for place in range(sentinels):
-                real = is_real(real_sentinels, place)
+            sentinel_directives["sentinel"] = (*lines, *sentinel_directives.get("sentinel", ()))
+            for index in range(sentinels):
+                real = is_real(real_sentinels, index)
                 self._start(
-                    NodeSpec(f"sentinel-{place + 1}", watched, program="sentinel", real=real)
+                    NodeSpec(
+                        f"sentinel-{index + 1}", sentinel_directives, program="sentinel", real=real
+                    )
                 )
             if ready:
-                self.wait_until(lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_STEP)
+                self.wait_until(
+                    lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+                )
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -187,7 +204,7 @@ class SentinelLab(FailoverLab[Writer]):
         Raises:
             LookupError: No Sentinel responds, or they report a server outside the lab.
         """
-        name = self.ask().named
+        name = self.topology().master_name
         if not name:
             raise refusal(LookupError("no Sentinel answers, and only they name the master"))
         if name not in self.nodes:
@@ -197,10 +214,10 @@ class SentinelLab(FailoverLab[Writer]):
     @property
     def replicas(self) -> list[NodeHandle]:
         """All servers except the master that the Sentinels report."""
-        named = self.ask().named
-        return [handle for handle in self.servers if handle.name != named]
+        master_name = self.topology().master_name
+        return [handle for handle in self.servers if handle.name != master_name]
 
-    def failover(self, sentinel: Named | None = None) -> None:
+    def failover(self, sentinel: NodeRef | None = None) -> None:
         """Force a failover with `SENTINEL FAILOVER`, which needs no election.
 
         Args:
@@ -212,15 +229,17 @@ class SentinelLab(FailoverLab[Writer]):
         """
         name = self.sentinels[0].name if sentinel is None else self.find(sentinel).name
         if not _is_sentinel(name):
-            there = ", ".join(each.name for each in self.sentinels)
-            raise ValueError(f"{name} is a server, and a Sentinel does a failover: {there}")
+            available = ", ".join(each.name for each in self.sentinels)
+            raise ValueError(f"{name} is a server, and a Sentinel does a failover: {available}")
         client: Any = self._observer(name)
-        with self.doing("failover", name):
+        with self._record_before("failover", name):
             client.execute_command("SENTINEL", "FAILOVER", self.service)
 
     # -- clients ---------------------------------------------------------------------------------
 
-    def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
         """Return a blocking redis-py client that discovers the master through the Sentinels.
 
         Args:
@@ -230,161 +249,166 @@ class SentinelLab(FailoverLab[Writer]):
                 by default), the client queries the Sentinels again.
         """
         if node is not None:
-            return self._client_of(node, at, options)
-        return self._follow(at, options, is_master=True)
+            return self._direct_client(node, at, options)
+        return self._discovering_client(at, options, is_master=True)
 
     def replica_client(self, *, at: str = CLIENT, **options: Any) -> redis.Redis:
         """Return a blocking client for the replicas that the Sentinels report, round-robin."""
-        return self._follow(at, options, is_master=False)
+        return self._discovering_client(at, options, is_master=False)
 
     def sentinel_client(
-        self, sentinel: Named | None = None, *, at: str = CLIENT, **options: Any
+        self, sentinel: NodeRef | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.Redis:
         """Return a blocking client for a Sentinel. None means the first one."""
-        return self._client_of(self.sentinels[0] if sentinel is None else sentinel, at, options)
+        return self._direct_client(self.sentinels[0] if sentinel is None else sentinel, at, options)
 
     def async_client(
-        self, node: Named | None = None, *, at: str = CLIENT, **options: Any
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
         """Return an asyncio redis-py client; the arguments are those of `client`."""
-        self.settle_at(at)
+        self._register_host(at)
         if node is not None:
             options.setdefault("password", self._password_of(str(node)))
             return self._world.async_client(str(self.find(node)), at, **options)
-        finder: Any = _ASYNC([])
-        finder.sentinels = [
-            self._world.async_client(each.name, at, **self._asking()) for each in self.sentinels
+        manager: Any = _ASYNC_SENTINEL([])
+        manager.sentinels = [
+            self._world.async_client(each.name, at, **self._sentinel_options())
+            for each in self.sentinels
         ]
-        self._complete(options)
-        connection = self._world.async_connections(at, options)
+        self._add_default_options(options)
+        connection = self._world.async_connection_class(at, options)
         managed = type(
             "Followed", (redis.asyncio.sentinel.SentinelManagedConnection, connection), {}
         )
-        client: redis.asyncio.Redis = finder.master_for(
+        client: redis.asyncio.Redis = manager.master_for(
             self.service, connection_class=managed, **options
         )
-        self._world.keep(client)
+        self._world.register_client(client)
         return client
 
     # -- inspection ------------------------------------------------------------------------------
 
-    def told(self) -> list[Event]:
+    def log_events(self) -> list[Event]:
         """Return the events from the Sentinels' logs, such as `+sdown` and `+switch-master`."""
         lines = [(each.name, line) for each in self.sentinels for line in self.log_lines(each.name)]
-        found = (log_event(name, line) for name, line in lines)
+        found = (parse_sentinel_event(name, line) for name, line in lines)
         return [event for event in found if event is not None]
 
-    def reigns(self) -> list[Reign]:
+    def master_history(self) -> list[MasterTerm]:
         """Return the successive masters, reconstructed from the logs."""
         logs = {each.name: self.log_lines(each.name) for each in self.servers}
         promotions = [
-            (event.time, self.name_in(event.detail))
-            for event in self.told()
+            (event.time, self.event_server(event.detail))
+            for event in self.log_events()
             if event.kind == "+promoted-slave"
         ]
-        return reigns_of(self._first.name, logs, promotions, self._addresses())
+        return master_history_from_logs(
+            self._first.name, logs, promotions, self._names_by_address()
+        )
 
-    def name_in(self, detail: str) -> str:
+    def event_server(self, detail: str) -> str:
         """Return the server name for a Sentinel event detail such as "slave 127.0.0.1:6380 ..."."""
         address = detail.split(" ")[1]
-        return self._addresses().get(address, address)
+        return self._names_by_address().get(address, address)
 
-    def _addresses(self) -> dict[str, str]:
+    def _names_by_address(self) -> dict[str, str]:
         """Return the server names by "host:port"."""
         return {f"{each.host}:{each.port}": each.name for each in self.servers}
 
     def snapshot(self) -> SentinelSnapshot:
         """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""
-        with self.looking("look"):
+        with self._record_poll("look"):
             nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
             by_address = {(each.host, each.port): each for each in nodes}
             return SentinelSnapshot(
                 self.now,
                 nodes,
-                tuple(follower(each, by_address) for each in nodes if each.role == "slave"),
-                self._opinions(),
+                tuple(replica_status(each, by_address) for each in nodes if each.role == "slave"),
+                self._sentinel_statuses(),
                 self.cuts,
                 self.delays,
             )
 
-    def ask(self) -> SentinelSnapshot:
+    def topology(self) -> SentinelSnapshot:
         """Return the Sentinels' current view of the master, without querying the servers."""
-        with self.looking("ask"):
-            return SentinelSnapshot(self.now, (), (), self._opinions())
+        with self._record_poll("ask"):
+            return SentinelSnapshot(self.now, (), (), self._sentinel_statuses())
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _new_writer(self, name: str, **options: Any) -> Writer:
-        return Writer(self, name, **options)
+    def _new_writer(self, name: str, **options: Any) -> SentinelWriter:
+        return SentinelWriter(self, name, **options)
 
-    def _opinions(self) -> tuple[Opinion, ...]:
-        return tuple(self._opinion(handle) for handle in self.sentinels)
+    def _sentinel_statuses(self) -> tuple[SentinelStatus, ...]:
+        return tuple(self._sentinel_status(handle) for handle in self.sentinels)
 
-    def _opinion(self, handle: NodeHandle) -> Opinion:
+    def _sentinel_status(self, handle: NodeHandle) -> SentinelStatus:
         state = self._world.state(handle.name)
-        silent = Opinion(handle.name, handle.host, handle.port, up=False, state=state)
+        unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
         if state != "running":
-            return silent
+            return unresponsive
         client: Any = self._observer(handle.name)
         for _ in range(2):
             try:
-                return self._ask_opinion(client, silent)
+                return self._query_sentinel(client, unresponsive)
             except redis.ConnectionError:
                 # The connection may predate a restart of the Sentinel.
                 client.connection_pool.disconnect()
             except redis.RedisError:
                 break
-        return silent
+        return unresponsive
 
-    def _ask_opinion(self, client: Any, known: Opinion) -> Opinion:
+    def _query_sentinel(self, client: Any, known: SentinelStatus) -> SentinelStatus:
         names = {(each.host, each.port): each.name for each in self.servers}
         own_id = self._ids.get(known.name)
         if own_id is None:
             own_id = self._ids[known.name] = client.execute_command("SENTINEL", "MYID")
             self._names[own_id] = known.name
         # Pipeline three queries, assuming the master address that this Sentinel last reported.
-        before = self._told_of.get(known.name, ("127.0.0.1", "0"))
-        with client.pipeline(transaction=False) as questions:
-            questions.sentinel_master(self.service)
-            questions.execute_command(*_vote_of(before, own_id))
-            questions.info("sentinel")
-            master, vote, info = questions.execute()
-        where = self._told_of[known.name] = (str(master["ip"]), str(master["port"]))
-        if where != before:
-            vote = client.execute_command(*_vote_of(where, own_id))
-        answering = Opinion(
+        before = self._reported_masters.get(known.name, ("127.0.0.1", "0"))
+        with client.pipeline(transaction=False) as pipe:
+            pipe.sentinel_master(self.service)
+            pipe.execute_command(*_vote_query(before, own_id))
+            pipe.info("sentinel")
+            master, vote, info = pipe.execute()
+        address = self._reported_masters[known.name] = (str(master["ip"]), str(master["port"]))
+        if address != before:
+            vote = client.execute_command(*_vote_query(address, own_id))
+        answering = SentinelStatus(
             known.name, known.host, known.port, up=True, state=known.state, id=own_id
         )
-        return opinion(answering, master, vote, info, names, self._names)
+        return parse_sentinel_status(answering, master, vote, info, names, self._names)
 
-    def _client_of(self, node: Named, at: str, options: dict[str, Any]) -> redis.Redis:
-        self.settle_at(at)
+    def _direct_client(self, node: NodeRef, at: str, options: dict[str, Any]) -> redis.Redis:
+        self._register_host(at)
         options.setdefault("password", self._password_of(str(node)))
         return self._world.client(str(self.find(node)), at, **options)
 
-    def _follow(self, at: str, options: dict[str, Any], *, is_master: bool) -> redis.Redis:
-        self.settle_at(at)
-        finder: Any = _BLOCKING([])
-        finder.sentinels = [
-            self._world.client(each.name, at, **self._asking()) for each in self.sentinels
+    def _discovering_client(
+        self, at: str, options: dict[str, Any], *, is_master: bool
+    ) -> redis.Redis:
+        self._register_host(at)
+        manager: Any = _BLOCKING_SENTINEL([])
+        manager.sentinels = [
+            self._world.client(each.name, at, **self._sentinel_options()) for each in self.sentinels
         ]
-        self._complete(options)
-        connection = self._world.connections(at, options)
+        self._add_default_options(options)
+        connection = self._world.connection_class(at, options)
         managed = type("Followed", (redis.sentinel.SentinelManagedConnection, connection), {})
-        find: Any = finder.master_for if is_master else finder.slave_for
+        find: Any = manager.master_for if is_master else manager.slave_for
         client: redis.Redis = find(self.service, connection_class=managed, **options)
         pool: Any = client.connection_pool
         # redis-py would pick the first replica with the global RNG, which breaks determinism.
         pool.proxy.slave_rr_counter = -1
-        self._world.keep(client)
+        self._world.register_client(client)
         return client
 
-    def _complete(self, options: dict[str, Any]) -> None:
+    def _add_default_options(self, options: dict[str, Any]) -> None:
         options.setdefault("password", self._password)
         options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
         options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
 
-    def _asking(self) -> dict[str, Any]:
+    def _sentinel_options(self) -> dict[str, Any]:
         """Return the options for a client's connections to the Sentinels."""
         return {
             "password": self._sentinel_password,
@@ -397,12 +421,12 @@ class SentinelLab(FailoverLab[Writer]):
         return self._sentinel_password if _is_sentinel(name) else self._password
 
 
-def _vote_of(master: tuple[str, str], own_id: str) -> tuple[object, ...]:
+def _vote_query(master: tuple[str, str], own_id: str) -> tuple[object, ...]:
     """Return a command that reads a Sentinel's last vote. Epoch 0 never triggers a new vote."""
     return ("SENTINEL", "IS-MASTER-DOWN-BY-ADDR", *master, 0, own_id)
 
 
-def monitoring(
+def monitor_directives(
     service: str, master: NodeHandle, quorum: int, password: str | None, **settings: object
 ) -> list[str]:
     """Return the `sentinel` lines of sentinel.conf that monitor one master.
@@ -419,7 +443,7 @@ def monitoring(
     return lines if password is None else [*lines, f"auth-pass {service} {password}"]
 
 
-def _up(now: SentinelSnapshot) -> int:
+def _linked_replicas(now: SentinelSnapshot) -> int:
     """Return the number of replicas whose replication link is up."""
     return sum(each.link == "up" for each in now.followers)
 

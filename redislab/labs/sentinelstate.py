@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from redislab.labs.base import Named
-from redislab.labs.replication import Follower
+from redislab.labs.base import NodeRef
+from redislab.labs.replication import ReplicaStatus
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.worlds.base import Event, LogLine
 
@@ -18,7 +18,7 @@ _VOTE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (.*)")
 
 
 @dataclass(frozen=True, slots=True)
-class Opinion:
+class SentinelStatus:
     """A Sentinel's state and its view of the master at a point in time.
 
     Attributes:
@@ -83,13 +83,13 @@ class SentinelSnapshot:
 
     time: float
     nodes: tuple[NodeSnapshot, ...]
-    followers: tuple[Follower, ...]
-    sentinels: tuple[Opinion, ...]
+    followers: tuple[ReplicaStatus, ...]
+    sentinels: tuple[SentinelStatus, ...]
     cuts: tuple[tuple[str, str], ...] = ()
     delays: tuple[tuple[str, str, float], ...] = ()
 
     @property
-    def named(self) -> str:
+    def master_name(self) -> str:
         """The master that most responding Sentinels report; the higher epoch wins a tie."""
         answering = [each for each in self.sentinels if each.up]
         epochs = {each.master: each.config_epoch for each in answering}
@@ -101,9 +101,9 @@ class SentinelSnapshot:
     @property
     def master(self) -> NodeSnapshot:
         """The master that the Sentinels report, or a nameless placeholder if none responds."""
-        named = self.named
+        master_name = self.master_name
         for each in self.nodes:
-            if each.name == named:
+            if each.name == master_name:
                 return each
         return NodeSnapshot("", "", 0, up=False, state="")
 
@@ -129,9 +129,11 @@ class SentinelSnapshot:
         """
         return (
             self.agreed
-            and self.masters == (self.named,)
+            and self.masters == (self.master_name,)
             and len(self.followers) == len(self.nodes) - 1
-            and all(each.link == "up" and each.master == self.named for each in self.followers)
+            and all(
+                each.link == "up" and each.master == self.master_name for each in self.followers
+            )
             and all(
                 each.replicas == len(self.nodes) - 1
                 and not (each.s_down or each.o_down or each.failover or each.tilt)
@@ -139,14 +141,14 @@ class SentinelSnapshot:
             )
         )
 
-    def node(self, name: Named) -> NodeSnapshot:
+    def node(self, name: NodeRef) -> NodeSnapshot:
         """Return a server's state by name or handle; raise KeyError if it is unknown."""
         for each in self.nodes:
             if each.name == str(name):
                 return each
         raise KeyError(str(name))
 
-    def sentinel(self, name: Named) -> Opinion:
+    def sentinel(self, name: NodeRef) -> SentinelStatus:
         """Return a Sentinel's status by name or handle; raise KeyError if it is unknown."""
         for each in self.sentinels:
             if each.name == str(name):
@@ -158,14 +160,14 @@ class SentinelSnapshot:
         return asdict(self)
 
 
-def opinion(
-    known: Opinion,
+def parse_sentinel_status(
+    known: SentinelStatus,
     master: Mapping[str, Any],
     vote: Sequence[Any],
     info: Mapping[str, Any],
     names: Mapping[tuple[str, int], str],
     ids: Mapping[str, str],
-) -> Opinion:
+) -> SentinelStatus:
     """Build a Sentinel's status from its replies.
 
     Args:
@@ -176,16 +178,16 @@ def opinion(
         names: The server names by address.
         ids: The Sentinel names by ID.
     """
-    where = (str(master["ip"]), int(master["port"]))
+    address = (str(master["ip"]), int(master["port"]))
     leader = str(vote[1])
-    return Opinion(
+    return SentinelStatus(
         known.name,
         known.host,
         known.port,
         up=True,
         state=known.state,
         id=known.id,
-        master=names.get(where, f"{where[0]}:{where[1]}"),
+        master=names.get(address, f"{address[0]}:{address[1]}"),
         flags=tuple(str(master["flags"]).split(",")),
         config_epoch=int(master["config-epoch"]),
         leader="" if leader == "*" else ids.get(leader, leader),
@@ -198,7 +200,7 @@ def opinion(
     )
 
 
-def log_event(name: str, line: LogLine) -> Event | None:
+def parse_sentinel_event(name: str, line: LogLine) -> Event | None:
     """Parse a Sentinel log line into an event such as "+sdown", or return None.
 
     A vote that the Sentinel received from another one becomes an event of kind "voted".

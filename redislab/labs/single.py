@@ -7,8 +7,8 @@ from typing import Any, Unpack
 
 import redis
 
-from redislab.labs.arguments import WorldName, WorldOptions, directives_of
-from redislab.labs.base import Named
+from redislab.labs.arguments import WorldName, WorldOptions, config_directives
+from redislab.labs.base import NodeRef
 from redislab.labs.scenarios.kinds import SINGLE
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.snapshot import Snapshot
@@ -52,11 +52,11 @@ class SingleLab(RecordedLab):
         **options: Unpack[WorldOptions],
     ) -> None:
         arguments = {**locals(), **options}
-        directives = directives_of(config)
+        directives = config_directives(config)
         if port is not None:
             directives["port"] = str(port)
         super().__init__(arguments, password=directives.get("requirepass") or None, **options)
-        with self._making():
+        with self._starting_up():
             self._handle = self._start(NodeSpec(config=directives))
 
     @property
@@ -64,7 +64,9 @@ class SingleLab(RecordedLab):
         """The handle of the server: its name, host and port."""
         return self._handle
 
-    def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
         """Return a blocking redis-py client for the server.
 
         Args:
@@ -72,7 +74,7 @@ class SingleLab(RecordedLab):
             at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
-        return self._heard(super().client(node, at=at, **options), self.node, at)
+        return self._record_traffic(super().client(node, at=at, **options), self.node, at)
 
     def snapshot(self) -> Snapshot:
         """Return the current state of the server. `up` is false if it does not respond."""

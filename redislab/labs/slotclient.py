@@ -27,11 +27,11 @@ REDIRECTIONS_MAX = 16
 """The maximum number of redirects per request, the same as in redis-py."""
 MOVED_UNTIL_REFRESH = 5
 """A MOVED updates one slot; after this many, the whole slot map is reloaded, as in redis-py."""
-_AGAIN_SECONDS = 0.1
+_TRYAGAIN_DELAY_SECONDS = 0.1
 
 
 @dataclass(slots=True)
-class Told:
+class RedirectStats:
     """Counters of the redirects and retries of a cluster client.
 
     Attributes:
@@ -60,27 +60,27 @@ class SlotClient:
     """
 
     def __init__(
-        self, connect: Callable[[Address], redis.asyncio.Redis], first: list[Address]
+        self, connect: Callable[[Address], redis.asyncio.Redis], seed_nodes: list[Address]
     ) -> None:
         self._connect = connect
-        self._known = list(first)
+        self._known_nodes = list(seed_nodes)
         self._clients: dict[Address, redis.asyncio.Redis] = {}
         # The slot ranges as last loaded, in slot order, and the single-slot updates since then.
         # None marks a slot whose owner does not respond.
-        self._shares: list[tuple[int, int, Address]] = []
-        self._corrected: dict[int, Address | None] = {}
-        self.told = Told()
+        self._ranges: list[tuple[int, int, Address]] = []
+        self._overrides: dict[int, Address | None] = {}
+        self.redirects = RedirectStats()
 
     @property
-    def table(self) -> dict[int, Address]:
+    def slot_map(self) -> dict[int, Address]:
         """The cached slot map: node addresses by slot."""
         found: dict[int, Address | None] = {}
-        for first, last, owner in self._shares:
+        for first, last, owner in self._ranges:
             found |= dict.fromkeys(range(first, last + 1), owner)
-        found |= self._corrected
+        found |= self._overrides
         return {slot: owner for slot, owner in found.items() if owner is not None}
 
-    async def execute(self, key: str, *words: Any) -> tuple[Any, Address]:
+    async def execute(self, key: str, *args: Any) -> tuple[Any, Address]:
         """Send a command to the node that owns a key, following redirects.
 
         Returns:
@@ -90,29 +90,29 @@ class SlotClient:
             redis.RedisError: No node could serve the command.
         """
         slot = key_slot(key.encode())
-        where, asking = self._owner(slot), False
+        address, asking = self._owner(slot), False
         for _ in range(REDIRECTIONS_MAX):
-            if where is None:
+            if address is None:
                 await self.refresh()
-                where = self._owner(slot)
-                if where is None:
+                address = self._owner(slot)
+                if address is None:
                     raise refusal(ClusterDownError(f"no node is known to serve slot {slot}"))
             try:
-                return await self._ask(where, words, asking=asking), where
-            except MovedError as told:  # must come first: it subclasses AskError
-                self.told.moved += 1
-                where, asking = (told.host, told.port), False
-                if self.told.moved % MOVED_UNTIL_REFRESH == 0:
+                return await self._send(address, args, asking=asking), address
+            except MovedError as redirect:  # must come first: it subclasses AskError
+                self.redirects.moved += 1
+                address, asking = (redirect.host, redirect.port), False
+                if self.redirects.moved % MOVED_UNTIL_REFRESH == 0:
                     await self.refresh()
-                self._corrected[slot] = where
-            except AskError as told:
-                self.told.asked += 1
-                where, asking = (told.host, told.port), True
+                self._overrides[slot] = address
+            except AskError as redirect:
+                self.redirects.asked += 1
+                address, asking = (redirect.host, redirect.port), True
             except TryAgainError:
-                self.told.refused += 1
-                await asyncio.sleep(_AGAIN_SECONDS)
+                self.redirects.refused += 1
+                await asyncio.sleep(_TRYAGAIN_DELAY_SECONDS)
             except (redis.ConnectionError, redis.TimeoutError):
-                await self._forget(where)
+                await self._forget(address)
                 raise
         error = redis.RedisError(f"too many MOVED/ASK redirects ({REDIRECTIONS_MAX})")
         raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
@@ -123,26 +123,26 @@ class SlotClient:
         Raises:
             redis.ConnectionError: No node responds.
         """
-        last: Exception = redis.ConnectionError("no node of the cluster answers")
-        owners = [owner for _, _, owner in self._shares]
-        for where in [*dict.fromkeys([*owners, *self._known])]:
+        last_error: Exception = redis.ConnectionError("no node of the cluster answers")
+        owners = [owner for _, _, owner in self._ranges]
+        for address in [*dict.fromkeys([*owners, *self._known_nodes])]:
             try:
-                client: Any = self._client(where)
+                client: Any = self._client(address)
                 rows: Any = await client.execute_command("CLUSTER SLOTS")
             except redis.RedisError as failure:
-                last = failure
-                await self._forget(where)
+                last_error = failure
+                await self._forget(address)
                 continue
-            self._shares = sorted(
-                (int(first), int(last), (_text(owner[0]) or where[0], int(owner[1])))
-                for first, last, owner, *_ in _rows(rows)
+            self._ranges = sorted(
+                (int(first), int(last_error), (_text(owner[0]) or address[0], int(owner[1])))
+                for first, last_error, owner, *_ in _rows(rows)
             )
-            self._corrected.clear()
-            owners = [owner for _, _, owner in self._shares]
-            self._known = [*dict.fromkeys([*self._known, *owners])]
-            self.told.refreshed += 1
+            self._overrides.clear()
+            owners = [owner for _, _, owner in self._ranges]
+            self._known_nodes = [*dict.fromkeys([*self._known_nodes, *owners])]
+            self.redirects.refreshed += 1
             return
-        raise last
+        raise last_error
 
     async def aclose(self) -> None:
         """Close the connections to all nodes."""
@@ -152,35 +152,35 @@ class SlotClient:
 
     def _owner(self, slot: int) -> Address | None:
         """Return the cached owner of a slot, or None if it is unknown."""
-        if slot in self._corrected:
-            return self._corrected[slot]
-        place = bisect_right(self._shares, slot, key=lambda share: share[0])
-        first, last, owner = self._shares[place - 1] if place else (0, -1, ("", 0))
+        if slot in self._overrides:
+            return self._overrides[slot]
+        index = bisect_right(self._ranges, slot, key=lambda entry: entry[0])
+        first, last, owner = self._ranges[index - 1] if index else (0, -1, ("", 0))
         return owner if first <= slot <= last else None
 
-    async def _ask(self, where: Address, words: tuple[Any, ...], *, asking: bool) -> Any:
-        client: Any = self._client(where)
+    async def _send(self, address: Address, args: tuple[Any, ...], *, asking: bool) -> Any:
+        client: Any = self._client(address)
         if not asking:
-            return await client.execute_command(*words)
+            return await client.execute_command(*args)
         async with client.pipeline(transaction=False) as pipe:
             pipe.execute_command("ASKING")
-            pipe.execute_command(*words)
+            pipe.execute_command(*args)
             answers = await pipe.execute()
         return answers[-1]
 
-    def _client(self, where: Address) -> redis.asyncio.Redis:
-        client = self._clients.get(where)
+    def _client(self, address: Address) -> redis.asyncio.Redis:
+        client = self._clients.get(address)
         if client is None:
-            client = self._clients[where] = self._connect(where)
+            client = self._clients[address] = self._connect(address)
             client.response_callbacks.pop("CLUSTER SLOTS", None)
         return client
 
-    async def _forget(self, where: Address) -> None:
+    async def _forget(self, address: Address) -> None:
         """Drop an unresponsive node from the slot map, so that its slots trigger a refresh."""
-        self._shares = [share for share in self._shares if share[2] != where]
-        for slot in [slot for slot, owner in self._corrected.items() if owner == where]:
-            self._corrected[slot] = None
-        client: Any = self._clients.get(where)
+        self._ranges = [entry for entry in self._ranges if entry[2] != address]
+        for slot in [slot for slot, owner in self._overrides.items() if owner == address]:
+            self._overrides[slot] = None
+        client: Any = self._clients.get(address)
         if client is not None:
             await client.connection_pool.disconnect()
 
@@ -189,6 +189,6 @@ def _text(value: bytes | str | None) -> str:
     return value.decode() if isinstance(value, bytes) else value or ""
 
 
-def _rows(told: Any) -> list[list[Any]]:
-    assert isinstance(told, list), "CLUSTER SLOTS returns a list"
-    return told
+def _rows(reply: Any) -> list[list[Any]]:
+    assert isinstance(reply, list), "CLUSTER SLOTS returns a list"
+    return reply

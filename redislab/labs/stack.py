@@ -24,28 +24,28 @@ from redislab.labs.arguments import (
     WorldName,
     WorldOptions,
     check_writable,
-    directives_of,
+    config_directives,
     warn,
 )
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.limits import check_nodes, check_sentinels
-from redislab.labs.ringpool import PoolSetup
-from redislab.labs.ringproxies import ProxyLab, text_of
+from redislab.labs.ringpool import PoolConfig
+from redislab.labs.ringproxies import ProxyLab, decode_label
 from redislab.labs.scenarios.kinds import STACK
-from redislab.labs.sentinel import monitoring
-from redislab.labs.sentinelstate import Opinion, log_event
-from redislab.labs.stackaddress import ADDRESS, Keeper
-from redislab.labs.stackstate import ShardGroup, StackSnapshot, opinions_of, shard_group
-from redislab.labs.writer import Reign, reigns_of
+from redislab.labs.sentinel import monitor_directives
+from redislab.labs.sentinelstate import SentinelStatus, parse_sentinel_event
+from redislab.labs.stackaddress import ADDRESS, VirtualIp
+from redislab.labs.stackstate import ShardGroup, StackSnapshot, parse_sentinel_masters, shard_group
+from redislab.labs.writer import MasterTerm, master_history_from_logs
 from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
 # How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
-_READY_STEP = 0.25
+_READY_POLL_SECONDS = 0.25
 # Exit codes of the reconfiguration script. After a 1, Sentinel retries in 30 seconds.
-_DONE, _TRY_AGAIN = 0, 1
+_EXIT_OK, _EXIT_RETRY = 0, 1
 
 
 class StackLab(ProxyLab):
@@ -143,20 +143,20 @@ class StackLab(ProxyLab):
                 " is down, so there will be no automatic failover"
             )
         check_writable(config, replicas)
-        self._chance = Random(f"owner/{seed}")
+        self._random = Random(f"owner/{seed}")
         self._is_named = named
         self._auto_eject = auto_eject
         # Several Sentinels may run their scripts at once, each in its own thread.
-        self._changing = RLock()
+        self._reconfig_lock = RLock()
         self._members: dict[str, list[NodeHandle]] = {}
-        self._pools: dict[str, PoolSetup] = {}
-        with self._making():
+        self._pools: dict[str, PoolConfig] = {}
+        with self._starting_up():
             servers = shards * (1 + replicas)
             check_nodes(servers + proxies + sentinels)
             check_sentinels(servers, sentinels)
-            self._start_servers(shards, replicas, directives_of(config))
-            pool = PoolSetup(
-                {name: self._server_of(name, each[0]) for name, each in self._members.items()},
+            self._start_servers(shards, replicas, config_directives(config))
+            pool = PoolConfig(
+                {name: self._pool_entry(name, each[0]) for name, each in self._members.items()},
                 distribution,
                 hash,
                 hash_tag,
@@ -167,12 +167,12 @@ class StackLab(ProxyLab):
                 password,
                 proxy_config or {},
             )
-            self.placement = pool.placement(self._chance)
-            for place in range(proxies):
-                name = f"proxy-{place + 1}"
+            self.placement = pool.placement(self._random)
+            for index in range(proxies):
+                name = f"proxy-{index + 1}"
                 self._pools[name] = pool
-                self._start(NodeSpec(name, pool.lines(), program="proxy"))
-            self._keeper = Keeper(
+                self._start(NodeSpec(name, pool.directives(), program="proxy"))
+            self._virtual_ip = VirtualIp(
                 self._world,
                 list(self._pools),
                 {**CLIENT_OPTIONS, "password": password, "retry": self.no_retry()},
@@ -190,8 +190,10 @@ class StackLab(ProxyLab):
             )
             # The virtual IP comes up last, and checking it needs no network traffic.
             while not self.holders and self.now < _READY_SECONDS:
-                self.run_silently(_READY_STEP)
-            self.wait_until(lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_STEP)
+                self.run_without_polling(_READY_POLL_SECONDS)
+            self.wait_until(
+                lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+            )
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -228,16 +230,18 @@ class StackLab(ProxyLab):
             LookupError: No Sentinel responds.
         """
         servers = self.members(shard)
-        with self.looking("ask"):
-            named = self._group(shard, [], self._opinions()).group.named
-        if not named:
+        with self._record_poll("ask"):
+            master_name = self._shard_snapshot(
+                shard, [], self._sentinel_statuses()
+            ).group.master_name
+        if not master_name:
             raise LookupError("no Sentinel answers, and only they name the master")
-        return next(each for each in servers if each.name == named)
+        return next(each for each in servers if each.name == master_name)
 
     @property
     def address(self) -> NodeHandle:
         """The virtual IP that the proxies share, as a node handle."""
-        return self._keeper.handle
+        return self._virtual_ip.handle
 
     @property
     def holder(self) -> NodeHandle:
@@ -254,67 +258,74 @@ class StackLab(ProxyLab):
     @property
     def holders(self) -> list[str]:
         """The names of the proxies that hold the virtual IP. More than one is a split brain."""
-        return list(self._keeper.holders)
+        return list(self._virtual_ip.holders)
 
     @property
-    def pool(self) -> PoolSetup:
+    def pool(self) -> PoolConfig:
         """The configuration of the first proxy. After a failure, other proxies may differ."""
         return self.pool_of(self.proxies[0])
 
-    def pool_of(self, proxy: Named) -> PoolSetup:
+    def pool_of(self, proxy: NodeRef) -> PoolConfig:
         """Return the current configuration of a proxy."""
         return self._pools[str(proxy)]
 
     # -- fault injection -------------------------------------------------------------------------
 
-    def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
+    def power_off(
+        self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
+    ) -> None:
         """Cut the power of a node's host, including its keepalived; see `Lab.power_off`."""
-        name = self._one(node)
-        super().power_off(name, kept=kept)
+        name = self._node_name(node)
+        super().power_off(name, unsynced_fraction=unsynced_fraction)
         if name in self._pools:
-            self._keeper.crash(name)
+            self._virtual_ip.crash(name)
 
-    def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
+    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
         """Restart a node, and its keepalived if the host was powered off; see `Lab.restart`."""
-        name = self._one(node)
+        name = self._node_name(node)
         super().restart(name, wipe=wipe)
         if name in self._pools:
-            self._keeper.boot(name)
+            self._virtual_ip.boot(name)
 
     # -- inspection ------------------------------------------------------------------------------
 
     def snapshot(self) -> StackSnapshot:
         """Return the current state of all nodes. `up` is false for an unresponsive one."""
-        with self.looking("look"):
-            opinions = self._opinions()
+        with self._record_poll("look"):
+            statuses = self._sentinel_statuses()
             return StackSnapshot(
                 self.now,
-                tuple(self._group(name, each, opinions) for name, each in self._members.items()),
-                self.ask(),
-                tuple(self._keeper.holders),
-                {name: state.value for name, state in self._keeper.states().items()},
+                tuple(
+                    self._shard_snapshot(name, each, statuses)
+                    for name, each in self._members.items()
+                ),
+                self.topology(),
+                tuple(self._virtual_ip.holders),
+                {name: state.value for name, state in self._virtual_ip.states().items()},
                 self.cuts,
                 self.delays,
             )
 
-    def told(self) -> list[Event]:
+    def log_events(self) -> list[Event]:
         """Return the Sentinel and keepalived log events, and the shard ejections."""
-        lines = [(e.name, line) for e in self.sentinels for line in self._record.log_lines(e.name)]
-        events = (log_event(name, line) for name, line in lines)
+        lines = [
+            (e.name, line) for e in self.sentinels for line in self._world_record.log_lines(e.name)
+        ]
+        events = (parse_sentinel_event(name, line) for name, line in lines)
         seen = [event for event in events if event is not None]
-        return [*super().told(), *self._keeper.notes, *seen]
+        return [*super().log_events(), *self._virtual_ip.events, *seen]
 
-    def reigns(self, shard: str) -> list[Reign]:
+    def master_history(self, shard: str) -> list[MasterTerm]:
         """Return the successive masters of a shard, reconstructed from the logs."""
         members = self.members(shard)
         names = {f"{each.host}:{each.port}": each.name for each in members}
-        logs = {each.name: self._record.log_lines(each.name) for each in members}
+        logs = {each.name: self._world_record.log_lines(each.name) for each in members}
         found = [
             (event.time, names[address])
-            for event in self.told()
+            for event in self.log_events()
             if event.kind == "+promoted-slave" and (address := event.detail.split(" ")[1]) in names
         ]
-        return reigns_of(members[0].name, logs, found, names)
+        return master_history_from_logs(members[0].name, logs, found, names)
 
     def targets(self, shard: str, since: float, until: float) -> list[str]:
         """Return the servers that any proxy routed a shard's keys to between two lab times."""
@@ -323,8 +334,8 @@ class StackLab(ProxyLab):
             target = self.members(shard)[0].name
             for event in self.journal.events:
                 if event.node == proxy and event.kind == "reload" and event.time <= until:
-                    told, _, name = event.detail.partition(" is at ")
-                    if told == shard:
+                    reloaded_shard, _, name = event.detail.partition(" is at ")
+                    if reloaded_shard == shard:
                         if event.time > since:
                             found[target] = None
                         target = name
@@ -334,14 +345,14 @@ class StackLab(ProxyLab):
     # -- internals -------------------------------------------------------------------------------
 
     @property
-    def _front(self) -> str:
+    def _default_endpoint(self) -> str:
         return ADDRESS
 
     @property
-    def _ejects(self) -> bool:
+    def _ejection_enabled(self) -> bool:
         return self._auto_eject
 
-    def _asked(self, node: Named | None) -> str:
+    def _node_or_proxy(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the virtual IP's holder if `node` is None."""
         holders = self.holders or list(self._pools)
         return holders[-1] if node is None else self.find(node).name
@@ -354,41 +365,41 @@ class StackLab(ProxyLab):
         directives |= config
         number = 0
         for _ in range(1 + replicas):
-            for place in range(shards):
+            for index in range(shards):
                 number += 1
-                members = self._members.setdefault(f"shard-{place + 1}", [])
+                members = self._members.setdefault(f"shard-{index + 1}", [])
                 first = members[0] if members else None
-                where = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
-                members.append(self._start(NodeSpec(f"redis-{number}", directives | where)))
+                replicaof = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
+                members.append(self._start(NodeSpec(f"redis-{number}", directives | replicaof)))
         # A Sentinel polls the master for its replicas only every ten seconds.
         self._wait_for_links(replicas)
 
     def _wait_for_links(self, replicas: int) -> None:
-        ends = self.now + _READY_SECONDS
+        deadline = self.now + _READY_SECONDS
         for members in self._members.values():
-            while (self._ask(members[0].name) or {}).get("connected_slaves", 0) < replicas:
-                if self.now > ends:
+            while (self._fetch_info(members[0].name) or {}).get("connected_slaves", 0) < replicas:
+                if self.now > deadline:
                     raise TimeoutError(f"{members[0]} has no replicas after {_READY_SECONDS:g} s")
-                self.run_silently(_READY_STEP)
+                self.run_without_polling(_READY_POLL_SECONDS)
 
-    def _start_sentinels(self, many: int, config: Mapping[str, Any], **settings: int) -> None:
+    def _start_sentinels(self, count: int, config: Mapping[str, Any], **settings: int) -> None:
         quorum = settings.pop("quorum")
-        for place in range(many):
-            name = f"sentinel-{place + 1}"
+        for index in range(count):
+            name = f"sentinel-{index + 1}"
             program = self._world.provide(
-                f"reconfigure-proxies-{place + 1}", partial(_reconfigure, ref(self), name)
+                f"reconfigure-proxies-{index + 1}", partial(_reconfigure, ref(self), name)
             )
             lines: list[str] = []
             for shard, members in self._members.items():
-                lines += monitoring(shard, members[0], quorum, self._password, **settings)
+                lines += monitor_directives(shard, members[0], quorum, self._password, **settings)
                 lines.append(f"client-reconfig-script {shard} {program}")
-            watched = {**config, "sentinel": (*lines, *config.get("sentinel", ()))}
-            self._start(NodeSpec(name, watched, program="sentinel"))
+            directives = {**config, "sentinel": (*lines, *config.get("sentinel", ()))}
+            self._start(NodeSpec(name, directives, program="sentinel"))
 
-    def _server_of(self, shard: str, node: NodeHandle) -> Server:
+    def _pool_entry(self, shard: str, node: NodeHandle) -> Server:
         """Return the proxy configuration entry for a shard with the given master."""
         server = Server(node.host, node.port, 1, shard if self._is_named else "")
-        self._labels[text_of(server.label)] = shard
+        self._labels[decode_label(server.label)] = shard
         return server
 
     def reconfigure(self, sentinel: str, arguments: Sequence[str]) -> int:
@@ -407,56 +418,56 @@ class StackLab(ProxyLab):
         """
         shard, client = arguments[1], self._observer(sentinel)
         try:
-            where: Any = client.sentinel_get_master_addr_by_name(shard)
+            address: Any = client.sentinel_get_master_addr_by_name(shard)
         except redis.RedisError:
-            return _TRY_AGAIN
-        node = next(each for each in self._members[shard] if (each.host, each.port) == where)
-        told = [self._tell(sentinel, proxy.name, shard, node) for proxy in self.proxies]
-        return _DONE if all(told) else _TRY_AGAIN
+            return _EXIT_RETRY
+        node = next(each for each in self._members[shard] if (each.host, each.port) == address)
+        reached = [self._repoint_proxy(sentinel, proxy.name, shard, node) for proxy in self.proxies]
+        return _EXIT_OK if all(reached) else _EXIT_RETRY
 
-    def _tell(self, sentinel: str, proxy: str, shard: str, node: NodeHandle) -> bool:
+    def _repoint_proxy(self, sentinel: str, proxy: str, shard: str, node: NodeHandle) -> bool:
         """Point a proxy at a shard's new master; return whether its host was reachable."""
         is_cut = not {(sentinel, proxy), (proxy, sentinel)}.isdisjoint(self.cuts)
         if is_cut or self._world.state(proxy) == "crashed":
             return False
-        with self._changing:
+        with self._reconfig_lock:
             before = self._pools[proxy]
-            server = self._server_of(shard, node)
+            server = self._pool_entry(shard, node)
             if before.servers[shard] == server:
                 return True
             pool = replace(before, servers={**before.servers, shard: server})
-            self._world.reload([proxy], pool.lines(), f"{shard} is at {node.name}")
+            self._world.reload([proxy], pool.directives(), f"{shard} is at {node.name}")
             self._pools[proxy] = pool
-            self._ejections.forgotten(proxy, self.now)
-            self.placement = pool.placement(self._chance)
+            self._ejections.reset(proxy, self.now)
+            self.placement = pool.placement(self._random)
         return True
 
-    def _opinions(self) -> dict[str, dict[str, Opinion]]:
+    def _sentinel_statuses(self) -> dict[str, dict[str, SentinelStatus]]:
         """Return each Sentinel's view of each master, by Sentinel and then by shard."""
         names = {(each.host, each.port): each.name for each in self.servers}
-        return {each.name: self._opinions_of(each, names) for each in self.sentinels}
+        return {each.name: self._query_sentinel(each, names) for each in self.sentinels}
 
-    def _opinions_of(
+    def _query_sentinel(
         self, handle: NodeHandle, names: Mapping[tuple[str, int], str]
-    ) -> dict[str, Opinion]:
+    ) -> dict[str, SentinelStatus]:
         state = self._world.state(handle.name)
-        silent = Opinion(handle.name, handle.host, handle.port, up=False, state=state)
+        unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
         if state == "running":
             client: Any = self._observer(handle.name)
             for _ in range(2):  # the connection may predate a restart
                 try:
-                    return opinions_of(silent, client.sentinel_masters(), names)
+                    return parse_sentinel_masters(unresponsive, client.sentinel_masters(), names)
                 except redis.ConnectionError:
                     client.connection_pool.disconnect()
                 except redis.RedisError:
                     break
-        return dict.fromkeys(self._members, silent)
+        return dict.fromkeys(self._members, unresponsive)
 
-    def _group(
+    def _shard_snapshot(
         self,
         shard: str,
         members: Sequence[NodeHandle],
-        opinions: Mapping[str, Mapping[str, Opinion]],
+        statuses: Mapping[str, Mapping[str, SentinelStatus]],
     ) -> ShardGroup:
         """Return a shard's current state. With no `members`, it has only the Sentinels' views."""
         by_address = {(each.host, each.port): each.name for each in self._members[shard]}
@@ -465,7 +476,7 @@ class StackLab(ProxyLab):
             shard,
             self.now,
             [self._snapshot_of(each) for each in members],
-            [each[shard] for each in opinions.values()],
+            [each[shard] for each in statuses.values()],
             {proxy: by_address[each.host, each.port] for proxy, each in servers.items()},
         )
 
@@ -477,4 +488,4 @@ class StackLab(ProxyLab):
 def _reconfigure(lab: ref[StackLab], sentinel: str, arguments: Sequence[str]) -> int:
     """Run the reconfiguration script through a weak reference, so the lab can be collected."""
     found = lab()
-    return _TRY_AGAIN if found is None or found.closed else found.reconfigure(sentinel, arguments)
+    return _EXIT_RETRY if found is None or found.closed else found.reconfigure(sentinel, arguments)

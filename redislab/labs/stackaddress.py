@@ -24,49 +24,51 @@ VIRTUAL_ADDRESS = "192.168.200.100"
 CHECK_SECONDS = 1.0
 FALL, RISE = 2, 2
 """The consecutive failed (FALL) or successful (RISE) checks that change a proxy's health."""
-_FIRST_HOST = 11
+_FIRST_HOST_OCTET = 11
 
 
-def priority_of(place: int) -> int:
+def priority_of(index: int) -> int:
     """Return the VRRP priority of the proxy at an index.
 
     The first proxy is far ahead: when two start at once, the second must receive its advertisement
     before it claims the address itself.
     """
-    return 101 - place if place else 150
+    return 101 - index if index else 150
 
 
 class _Host:
     """The interface through which a VRRP router acts on its proxy's host."""
 
-    def __init__(self, keeper: Keeper, name: str) -> None:
-        self._keeper = keeper
+    def __init__(self, virtual_ip: VirtualIp, name: str) -> None:
+        self._virtual_ip = virtual_ip
         self.name = name
 
     def send(self, data: bytes) -> None:
         """Send an advertisement to all other routers."""
-        self._keeper.spread(self.name, data)
+        self._virtual_ip.broadcast(self.name, data)
 
-    def take(self) -> None:
+    def add_address(self) -> None:
         """Assign the virtual IP to this host."""
-        self._keeper.holders[self.name] = None
-        self._keeper.world.hold(ADDRESS, self.name, holds=True)
+        self._virtual_ip.holders[self.name] = None
+        self._virtual_ip.world.hold(ADDRESS, self.name, holds=True)
 
-    def leave(self) -> None:
+    def remove_address(self) -> None:
         """Remove the virtual IP from this host."""
-        self._keeper.holders.pop(self.name, None)
-        self._keeper.world.hold(ADDRESS, self.name, holds=False)
+        self._virtual_ip.holders.pop(self.name, None)
+        self._virtual_ip.world.hold(ADDRESS, self.name, holds=False)
 
     def announce(self) -> None:
         """Send gratuitous ARP."""
-        self._keeper.world.announce(ADDRESS, self.name)
+        self._virtual_ip.world.announce(ADDRESS, self.name)
 
     def log(self, text: str) -> None:
         """Record a keepalived log line as an event."""
-        self._keeper.notes.append(Event(self._keeper.world.now, self.name, "keepalived", text))
+        self._virtual_ip.events.append(
+            Event(self._virtual_ip.world.now, self.name, "keepalived", text)
+        )
 
 
-class Keeper:
+class VirtualIp:
     """A virtual IP that fails over between proxies with VRRP.
 
     Args:
@@ -94,7 +96,7 @@ class Keeper:
         refresh: float,
     ) -> None:
         self.world = world
-        self.notes: list[Event] = []
+        self.events: list[Event] = []
         self.holders: dict[str, None] = {}
         self.handle: NodeHandle = world.add_address(ADDRESS, proxies)
         self._routers: dict[str, Router] = {}
@@ -102,12 +104,12 @@ class Keeper:
         self._crashed: dict[str, None] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._clients: dict[str, Any] = {}
-        for place, name in enumerate(proxies):
-            source = self._sources[name] = f"192.168.200.{_FIRST_HOST + place}"
+        for index, name in enumerate(proxies):
+            source = self._sources[name] = f"192.168.200.{_FIRST_HOST_OCTET + index}"
             settings = Settings(
                 source,
                 VIRTUAL_ADDRESS,
-                priority_of(place),
+                priority_of(index),
                 preempts=preempts,
                 refresh=refresh,
             )
@@ -134,44 +136,46 @@ class Keeper:
             del self._crashed[name]
             self.world.run(self._boot(name))
 
-    def spread(self, source: str, data: bytes) -> None:
+    def broadcast(self, source: str, data: bytes) -> None:
         """Send an advertisement from one router to all others."""
         for name in self._routers:
             if name != source:
-                self.world.send(source, name, data, partial(self._hear, name, source))
+                self.world.send(source, name, data, partial(self._deliver, name, source))
 
     # -- internals -------------------------------------------------------------------------------
 
     async def _start(self) -> None:
         for name, router in self._routers.items():
-            router.take(Happening.STARTED)
+            router.handle_event(Happening.STARTED)
             if name in self._clients:
-                task = asyncio.get_running_loop().create_task(self._check(name), name="check")
+                task = asyncio.get_running_loop().create_task(
+                    self._health_check_loop(name), name="check"
+                )
                 self._tasks.append(task)
 
     async def _boot(self, name: str) -> None:
-        self._routers[name].take(Happening.STARTED)
+        self._routers[name].handle_event(Happening.STARTED)
 
-    def _hear(self, name: str, source: str, data: bytes) -> None:
+    def _deliver(self, name: str, source: str, data: bytes) -> None:
         if name not in self._crashed:
-            self._routers[name].hear(data, self._sources[source])
+            self._routers[name].receive(data, self._sources[source])
 
-    async def _check(self, name: str) -> None:
+    async def _health_check_loop(self, name: str) -> None:
         """Ping a proxy periodically, and notify its router when the proxy's health changes."""
         client, router = self._clients[name], self._routers[name]
         loop = asyncio.get_running_loop()
-        due, same, is_well = loop.time(), 0, True
+        due, streak, healthy = loop.time(), 0, True
         while True:
-            answers = await self._answers(client)
-            same = same + 1 if answers != is_well else 0
-            if same >= (RISE if answers else FALL):
-                is_well, same = answers, 0
+            responded = await self._ping(client)
+            streak = streak + 1 if responded != healthy else 0
+            if streak >= (RISE if responded else FALL):
+                healthy, streak = responded, 0
                 if name not in self._crashed:
-                    router.take(Happening.RECOVERED if is_well else Happening.FAILED)
+                    router.handle_event(Happening.RECOVERED if healthy else Happening.FAILED)
             due = max(due + CHECK_SECONDS, loop.time())
             await asyncio.sleep(due - loop.time())
 
-    async def _answers(self, client: Any) -> bool:
+    async def _ping(self, client: Any) -> bool:
         try:
             async with asyncio.timeout(CHECK_SECONDS):
                 await client.ping()

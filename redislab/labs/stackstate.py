@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from redislab.labs.replication import follower
+from redislab.labs.replication import replica_status
 from redislab.labs.ringstate import ProxyState, RingSnapshot, shard_state
-from redislab.labs.sentinelstate import Opinion, SentinelSnapshot, opinion
+from redislab.labs.sentinelstate import SentinelSnapshot, SentinelStatus, parse_sentinel_status
 from redislab.labs.snapshot import NodeSnapshot
 
 _NO_VOTE = (0, "*", 0)
@@ -41,7 +41,7 @@ class ShardGroup:
     @property
     def settled(self) -> bool:
         """Whether `SentinelSnapshot.settled` holds and every proxy routes to the master."""
-        return self.group.settled and set(self.targets.values()) == {self.group.named}
+        return self.group.settled and set(self.targets.values()) == {self.group.master_name}
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ class StackSnapshot:
     delays: tuple[tuple[str, str, float], ...] = ()
 
     @property
-    def sentinels(self) -> tuple[Opinion, ...]:
+    def sentinels(self) -> tuple[SentinelStatus, ...]:
         """The status of each Sentinel, with its view of the first shard."""
         return self.shards[0].group.sentinels
 
@@ -106,9 +106,11 @@ class StackSnapshot:
         return asdict(self)
 
 
-def opinions_of(
-    known: Opinion, masters: Mapping[str, Mapping[str, Any]], names: Mapping[tuple[str, int], str]
-) -> dict[str, Opinion]:
+def parse_sentinel_masters(
+    known: SentinelStatus,
+    masters: Mapping[str, Mapping[str, Any]],
+    names: Mapping[tuple[str, int], str],
+) -> dict[str, SentinelStatus]:
     """Build a Sentinel's status for each master from its SENTINEL MASTERS reply.
 
     Args:
@@ -117,7 +119,7 @@ def opinions_of(
         names: The server names by address.
     """
     return {
-        service: opinion(known, master, _NO_VOTE, {}, names, {})
+        service: parse_sentinel_status(known, master, _NO_VOTE, {}, names, {})
         for service, master in masters.items()
     }
 
@@ -126,7 +128,7 @@ def shard_group(
     name: str,
     time: float,
     nodes: Sequence[NodeSnapshot],
-    opinions: Sequence[Opinion],
+    statuses: Sequence[SentinelStatus],
     targets: Mapping[str, str],
 ) -> ShardGroup:
     """Build a shard's state from the snapshots of its servers and Sentinels.
@@ -135,10 +137,10 @@ def shard_group(
         name: The name of the shard.
         time: The lab time, in seconds.
         nodes: The snapshots of its servers.
-        opinions: Each Sentinel's view of its master.
+        statuses: Each Sentinel's view of its master.
         targets: The server that each proxy routes its keys to.
     """
     by_address = {(each.host, each.port): each for each in nodes}
-    followers = tuple(follower(each, by_address) for each in nodes if each.role == "slave")
-    group = SentinelSnapshot(time, tuple(nodes), followers, tuple(opinions))
+    followers = tuple(replica_status(each, by_address) for each in nodes if each.role == "slave")
+    group = SentinelSnapshot(time, tuple(nodes), followers, tuple(statuses))
     return ShardGroup(name, group, targets)

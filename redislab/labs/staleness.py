@@ -19,16 +19,16 @@ from math import exp
 from random import Random
 from typing import Any
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.replication import ReplicationLab
 from redislab.worlds.base import check_rate
 
 WINDOW_SECONDS = 0.25  # the interval between `on_window` calls
-_SETTLE_MILLISECONDS = 5000  # how long the initial DELs may take to reach the replica
+_RESET_WAIT_MS = 5000  # how long the initial DELs may take to reach the replica
 
 
 @dataclass(frozen=True, slots=True)
-class Reads:
+class ReadStats:
     """Stale read statistics for a time interval.
 
     Attributes:
@@ -53,7 +53,7 @@ class Reads:
         return self.stale / self.reads if self.reads else 0.0
 
 
-def law(rate: float, lag: float) -> float:
+def expected_stale_fraction(rate: float, lag: float) -> float:
     """Return the expected fraction of stale reads.
 
     Args:
@@ -66,15 +66,15 @@ def law(rate: float, lag: float) -> float:
 def stale_reads(
     lab: ReplicationLab,
     *,
-    replica: Named | None = None,
+    replica: NodeRef | None = None,
     seconds: float = 5.0,
     write_rate: float = 20.0,
     read_rate: float = 400.0,
     keys: int = 10,
     wait: int = 0,
     settle: float = 0.0,
-    on_window: Callable[[Reads], object] | None = None,
-) -> Reads:
+    on_window: Callable[[ReadStats], object] | None = None,
+) -> ReadStats:
     """Write to the master, read from a replica, and count the stale reads.
 
     Args:
@@ -93,9 +93,9 @@ def stale_reads(
     """
     check_rate(write_rate, "writes")
     check_rate(read_rate, "reads")
-    where = lab.replicas[0] if replica is None else lab.find(replica)
+    node = lab.replicas[0] if replica is None else lab.find(replica)
     experiment = _Experiment(lab.seed, keys, wait, on_window)
-    clients = (lab.async_client(lab.master), lab.async_client(where))
+    clients = (lab.async_client(lab.master), lab.async_client(node))
     return lab.run(experiment.run(*clients, seconds, write_rate, read_rate, settle))
 
 
@@ -103,7 +103,7 @@ class _Experiment:
     """The state of one stale read experiment: the acknowledged versions and the read results."""
 
     def __init__(
-        self, seed: int, keys: int, wait: int, on_window: Callable[[Reads], object] | None
+        self, seed: int, keys: int, wait: int, on_window: Callable[[ReadStats], object] | None
     ) -> None:
         self.random = Random(f"stale reads/{seed}")
         self.keys = keys
@@ -123,69 +123,69 @@ class _Experiment:
         write_rate: float,
         read_rate: float,
         settle: float,
-    ) -> Reads:
+    ) -> ReadStats:
         loop = asyncio.get_running_loop()
-        await asyncio.gather(*(master.delete(_name(key)) for key in range(self.keys)))
-        await master.wait(1, _SETTLE_MILLISECONDS)
-        ends = loop.time() + settle + seconds
-        tasks = [asyncio.ensure_future(self._write(master, write_rate, ends))]
+        await asyncio.gather(*(master.delete(_key_name(key)) for key in range(self.keys)))
+        await master.wait(1, _RESET_WAIT_MS)
+        deadline = loop.time() + settle + seconds
+        tasks = [asyncio.ensure_future(self._write(master, write_rate, deadline))]
         try:
             await asyncio.sleep(settle)
             self.writes = 0
-            tasks.append(asyncio.ensure_future(self._tell(loop.time(), ends)))
-            await self._read(replica, read_rate, ends)
+            tasks.append(asyncio.ensure_future(self._report_windows(loop.time(), deadline)))
+            await self._read(replica, read_rate, deadline)
             await asyncio.gather(*tasks)
         finally:
             for task in tasks:
                 task.cancel()
             await master.aclose()
             await replica.aclose()
-        return self._reads(0, 0, 0, seconds)
+        return self._stats_since(0, 0, 0, seconds)
 
-    async def _write(self, master: Any, rate: float, ends: float) -> None:
+    async def _write(self, master: Any, rate: float, deadline: float) -> None:
         loop = asyncio.get_running_loop()
         due = loop.time()
         while True:
             due += self.random.expovariate(rate)
-            if due >= ends:
+            if due >= deadline:
                 return
             await asyncio.sleep(max(0.0, due - loop.time()))
             key = self.random.randrange(self.keys)
             version = len(self.acknowledged[key])
-            await master.set(_name(key), version)
+            await master.set(_key_name(key), version)
             if self.wait:
                 await master.wait(self.wait, 0)
             self.acknowledged[key].append(loop.time())
             self.writes += 1
 
-    async def _read(self, replica: Any, rate: float, ends: float) -> None:
+    async def _read(self, replica: Any, rate: float, deadline: float) -> None:
         loop = asyncio.get_running_loop()
         due = loop.time()
-        while due < ends:
+        while due < deadline:
             await asyncio.sleep(max(0.0, due - loop.time()))
             key = self.random.randrange(self.keys)
-            known, sent = self.acknowledged[key], loop.time()
-            latest = len(known) - 1
-            version = int(await replica.get(_name(key)) or 0)
+            ack_times, sent = self.acknowledged[key], loop.time()
+            latest = len(ack_times) - 1
+            version = int(await replica.get(_key_name(key)) or 0)
             stale = version < latest
             self.recent.append(stale)
             if stale:
-                self.ages.append(sent - known[version + 1])
+                self.ages.append(sent - ack_times[version + 1])
             due += 1 / rate
 
-    async def _tell(self, begun: float, ends: float) -> None:
+    async def _report_windows(self, begun: float, deadline: float) -> None:
         loop = asyncio.get_running_loop()
-        done = reads = stale = writes = 0
-        while loop.time() < ends - WINDOW_SECONDS / 2:
-            done += 1
-            await asyncio.sleep(max(0.0, begun + done * WINDOW_SECONDS - loop.time()))
+        windows = reads = stale = writes = 0
+        while loop.time() < deadline - WINDOW_SECONDS / 2:
+            windows += 1
+            await asyncio.sleep(max(0.0, begun + windows * WINDOW_SECONDS - loop.time()))
             if self.on_window is not None:
-                self.on_window(self._reads(reads, stale, writes, WINDOW_SECONDS))
+                self.on_window(self._stats_since(reads, stale, writes, WINDOW_SECONDS))
             reads, stale, writes = len(self.recent), len(self.ages), self.writes
 
-    def _reads(self, reads: int, stale: int, writes: int, seconds: float) -> Reads:
+    def _stats_since(self, reads: int, stale: int, writes: int, seconds: float) -> ReadStats:
         """Return the statistics since the counters had the given values."""
-        return Reads(
+        return ReadStats(
             seconds,
             len(self.recent) - reads,
             len(self.ages) - stale,
@@ -195,5 +195,5 @@ class _Experiment:
         )
 
 
-def _name(key: int) -> str:
+def _key_name(key: int) -> str:
     return f"stale:{key}"

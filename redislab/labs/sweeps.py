@@ -27,20 +27,20 @@ from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim import Faults
 
 T = TypeVar("T")
-Trouble = Literal["none", "stalls", "one link", "all links"]
+TransientFault = Literal["none", "stalls", "one link", "all links"]
 
-CALM = Faults()
+NO_FAULTS = Faults()
 # Every message takes up to 0.1 s longer, as on a congested network.
 JITTER = Faults(jitter_seconds=0.1)
 STALL_SECONDS = 1.5
 # A replaced master that comes back is demoted to a replica about ten seconds later.
-GAP_SECONDS = 12.0
+STALL_INTERVAL_SECONDS = 12.0
 WRITES_PER_SECOND = 20.0
-_LOOK_SECONDS = 0.05
+_POLL_SECONDS = 0.05
 _MASTER = "the master"
 # Cron work on idle servers and an unread journal only slow the simulation down. (A journal that
 # evicts on every message scans all of its events each time.)
-_LEAN: dict[str, Any] = {
+_LOW_OVERHEAD_OPTIONS: dict[str, Any] = {
     "config": {"hz": "1"},
     "sentinel_config": {"hz": "1"},
     "messages_max": 1000,
@@ -48,7 +48,7 @@ _LEAN: dict[str, Any] = {
 
 
 @dataclass(frozen=True, slots=True)
-class TakeOver:
+class FailoverTimeline:
     """The milestones of a Sentinel failover, in seconds since the master failed.
 
     Attributes:
@@ -71,7 +71,7 @@ class TakeOver:
 
 
 @dataclass(frozen=True, slots=True)
-class Alarms:
+class FalseAlarms:
     """The Sentinels' reactions to transient faults while every server was alive.
 
     Attributes:
@@ -85,7 +85,7 @@ class Alarms:
         switches: The number of promotions.
     """
 
-    trouble: Trouble
+    trouble: TransientFault
     down_after_ms: int
     quorum: int
     sentinels: int
@@ -100,7 +100,7 @@ class Alarms:
 
 
 @dataclass(frozen=True, slots=True)
-class Moving:
+class ReplicaResync:
     """The availability of replicas while they resync with a new master.
 
     Attributes:
@@ -116,9 +116,9 @@ class Moving:
     away: tuple[int, ...]
 
 
-def take_over(
-    lab: SentinelLab, *, hangs: bool = False, harm: Callable[[str], object] | None = None
-) -> TakeOver:
+def measure_failover(
+    lab: SentinelLab, *, hangs: bool = False, fail_leader: Callable[[str], object] | None = None
+) -> FailoverTimeline:
     """Fail the master, wait until a new one accepts writes, and return the timeline.
 
     The client starts writing once a leader is elected, because earlier writes could only fail.
@@ -126,60 +126,62 @@ def take_over(
     Args:
         lab: A healthy lab in any world.
         hangs: Pause the master instead of killing it.
-        harm: Called with the name of the first leader as soon as it is elected. It must disable
+        fail_leader: Called with the name of the first leader as soon as it is elected. It must disable
             that leader, because the function then waits for another one.
 
     Raises:
         TimeoutError: No failover completed within three times the sum of `failover-timeout` and
             `down-after-milliseconds`, plus 30 seconds.
     """
-    asked: Any = lab.sentinel_client(decode_responses=True)
-    settings = asked.sentinel_master(lab.service)
+    sentinel: Any = lab.sentinel_client(decode_responses=True)
+    settings = sentinel.sentinel_master(lab.service)
     down_after_ms = int(settings["down-after-milliseconds"])
     timeout_ms = int(settings["failover-timeout"])
-    old, gone = lab.master.name, lab.now
-    ends = gone + 3 * (down_after_ms + timeout_ms) / 1000 + 30
+    old, failed_at = lab.master.name, lab.now
+    deadline = failed_at + 3 * (down_after_ms + timeout_ms) / 1000 + 30
     if hangs:
         lab.pause(old)
     else:
         lab.kill(old)
 
-    def told(kind: str, but: str = "") -> list[Event]:
-        found = [each for each in lab.told() if each.kind == kind and each.time >= gone]
-        return sorted((each for each in found if each.node != but), key=lambda each: each.time)
+    def events_of(kind: str, exclude: str = "") -> list[Event]:
+        found = [each for each in lab.log_events() if each.kind == kind and each.time >= failed_at]
+        return sorted((each for each in found if each.node != exclude), key=lambda each: each.time)
 
     # The oldest unanswered PING can be at most a second old at this point.
     lab.run_for(max(0.0, down_after_ms / 1000 - 1))
-    leader = _wait(lab, lambda: told("+elected-leader"), ends)[0].node
-    if harm is not None:
-        harm(leader)
-        harmed = leader
-        leader = _wait(lab, lambda: told("+elected-leader", harmed), ends, every=0.5)[0].node
+    leader = _wait(lab, lambda: events_of("+elected-leader"), deadline)[0].node
+    if fail_leader is not None:
+        fail_leader(leader)
+        first_leader = leader
+        leader = _wait(
+            lab, lambda: events_of("+elected-leader", first_leader), deadline, every=0.5
+        )[0].node
     writer = lab.writer(rate=WRITES_PER_SECOND)
 
     def served() -> list[float]:
         written = (each for each in writer.writes if each.acknowledged and each.node != old)
         return [each.ended for each in written if each.ended is not None]
 
-    first_write = _wait(lab, served, ends)[0]
-    switched = _wait(lab, lambda: told("+switch-master"), ends)[0]
-    promoted = _wait(lab, lambda: told("+promoted-slave"), ends)[0]
+    first_write = _wait(lab, served, deadline)[0]
+    switched = _wait(lab, lambda: events_of("+switch-master"), deadline)[0]
+    promoted = _wait(lab, lambda: events_of("+promoted-slave"), deadline)[0]
     writer.stop()
-    leads = [each for each in told("+elected-leader") if each.node == promoted.node]
-    elected = [each for each in leads if each.time <= promoted.time][-1]
-    moments = [told("+sdown")[0], told("+odown")[0], elected, promoted, switched]
-    times = [*(each.time for each in moments), first_write]
-    return TakeOver(down_after_ms, *(round(time - gone, 3) for time in times))
+    elections = [each for each in events_of("+elected-leader") if each.node == promoted.node]
+    elected = [each for each in elections if each.time <= promoted.time][-1]
+    milestones = [events_of("+sdown")[0], events_of("+odown")[0], elected, promoted, switched]
+    times = [*(each.time for each in milestones), first_write]
+    return FailoverTimeline(down_after_ms, *(round(time - failed_at, 3) for time in times))
 
 
-def take_overs(
+def sweep_failover_times(
     down_after_ms: Iterable[int],
     seeds: Iterable[int],
     *,
     hangs: bool = False,
-    faults: Faults = CALM,
+    faults: Faults = NO_FAULTS,
     **setup: Any,
-) -> list[TakeOver]:
+) -> list[FailoverTimeline]:
     """Measure a failover for each setting and seed, each in its own simulation.
 
     The master fails at a random time, because the time since its last PING reply accounts for half
@@ -196,14 +198,14 @@ def take_overs(
     found = []
     for setting in down_after_ms:
         for seed in seeds:
-            with _lab(seed, faults, down_after_ms=setting, **setup) as lab:
+            with _make_lab(seed, faults, down_after_ms=setting, **setup) as lab:
                 lab.run_for(Random(f"take over/{seed}").uniform(0.0, 2.0))
-                found.append(take_over(lab, hangs=hangs))
+                found.append(measure_failover(lab, hangs=hangs))
     return found
 
 
 def false_alarms(
-    trouble: Trouble,
+    trouble: TransientFault,
     *,
     down_after_ms: int = 1000,
     quorum: int = 2,
@@ -212,7 +214,7 @@ def false_alarms(
     stall_seconds: float = STALL_SECONDS,
     seed: int = 0,
     **setup: Any,
-) -> Alarms:
+) -> FalseAlarms:
     """Inject transient faults without killing any node, and count the Sentinels' reactions.
 
     Args:
@@ -228,23 +230,23 @@ def false_alarms(
         setup: Additional arguments for `SentinelLab`.
     """
     settings = {"down_after_ms": down_after_ms, "quorum": quorum, "sentinels": sentinels}
-    moments: list[tuple[float, str, bool]] = []
-    with _lab(seed, CALM, **settings, **setup) as lab:
+    schedule: list[tuple[float, str, bool]] = []
+    with _make_lab(seed, NO_FAULTS, **settings, **setup) as lab:
         began = lab.now
-        for where in _places(lab, trouble):
-            for at, length in stalls_of(f"{where}/{seed}", stalls, stall_seconds):
-                moments += [(at, where, True), (at + length, where, False)]
-        hit: dict[str, str] = {}  # the master at the start of each active fault
-        for at, where, begins in sorted(moments):
+        for target in _fault_targets(lab, trouble):
+            for at, length in stall_schedule(f"{target}/{seed}", stalls, stall_seconds):
+                schedule += [(at, target, True), (at + length, target, False)]
+        masters: dict[str, str] = {}  # the master at the start of each active fault
+        for at, target, begins in sorted(schedule):
             lab.run_for(began + at - lab.now)
             if begins:
-                hit[where] = lab.master.name
-            _trouble(lab, where, hit[where], begins=begins)
-        lab.run_for(began + stalls * GAP_SECONDS - lab.now)
-        return _counted(lab, trouble, began, **settings)
+                masters[target] = lab.master.name
+            _toggle_fault(lab, target, masters[target], begins=begins)
+        lab.run_for(began + stalls * STALL_INTERVAL_SECONDS - lab.now)
+        return _count_alarms(lab, trouble, began, **settings)
 
 
-def stalls_of(seed: str, count: int, mean: float) -> Iterator[tuple[float, float]]:
+def stall_schedule(seed: str, count: int, mean: float) -> Iterator[tuple[float, float]]:
     """Yield the start and duration of each stall, one per `STALL_INTERVAL_SECONDS`.
 
     The durations are evenly spaced quantiles of an exponential distribution, shuffled, so a few
@@ -253,12 +255,12 @@ def stalls_of(seed: str, count: int, mean: float) -> Iterator[tuple[float, float
     random = Random(f"stalls/{seed}")
     lengths = [-mean * log(1 - (at + 0.5) / count) for at in range(count)]
     random.shuffle(lengths)
-    longest = GAP_SECONDS / 2
+    longest = STALL_INTERVAL_SECONDS / 2
     for at, length in enumerate(lengths):
-        yield at * GAP_SECONDS + random.uniform(0.0, longest), min(length, longest)
+        yield at * STALL_INTERVAL_SECONDS + random.uniform(0.0, longest), min(length, longest)
 
 
-def noticed_share(down_after_ms: int, mean: float = STALL_SECONDS) -> float:
+def expected_detection_rate(down_after_ms: int, mean: float = STALL_SECONDS) -> float:
     """Return the expected fraction of exponentially distributed stalls that a Sentinel detects.
 
     The first PING in a stall comes up to a second after it begins. The stall is detected if that
@@ -269,7 +271,7 @@ def noticed_share(down_after_ms: int, mean: float = STALL_SECONDS) -> float:
     return longer * mean / period * (1 - exp(-period / mean))
 
 
-def noticed_together(
+def count_concurrent_sdowns(
     trouble: Literal["stalls", "all links"],
     count: int = 100,
     *,
@@ -297,29 +299,33 @@ def noticed_together(
     settings = {"down_after_ms": down_after_ms, "sentinels": sentinels, "quorum": sentinels + 1}
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # the lab warns of such a quorum
-        quiet = _lab(seed, CALM, replicas=0, **settings)
-    with quiet as lab:
+        new_lab = _make_lab(seed, NO_FAULTS, replicas=0, **settings)
+    with new_lab as lab:
         began, master = lab.now, lab.master.name
-        moments: list[tuple[float, str, bool]] = []
-        places = _places(lab, trouble)
-        for where in places:
-            random = Random(f"together/{where}/{seed}")
-            many = count // len(places)
-            lengths = [-stall_seconds * log(1 - (at + 0.5) / many) for at in range(many)]
+        schedule: list[tuple[float, str, bool]] = []
+        targets = _fault_targets(lab, trouble)
+        for target in targets:
+            random = Random(f"together/{target}/{seed}")
+            per_target = count // len(targets)
+            lengths = [
+                -stall_seconds * log(1 - (at + 0.5) / per_target) for at in range(per_target)
+            ]
             random.shuffle(lengths)
             time = 0.0
             for length in lengths:
                 time += random.uniform(0.5, 1.5) * calm_seconds
-                moments += [(time, where, True), (time + length, where, False)]
+                schedule += [(time, target, True), (time + length, target, False)]
                 time += length
-        for at, where, begins in sorted(moments):
+        for at, target, begins in sorted(schedule):
             lab.run_for(began + at - lab.now)
-            _trouble(lab, where, master, begins=begins)
+            _toggle_fault(lab, target, master, begins=begins)
         lab.run_for(calm_seconds)
-        told = sorted((each for each in lab.told() if each.time >= began), key=lambda one: one.time)
+        events = sorted(
+            (each for each in lab.log_events() if each.time >= began), key=lambda event: event.time
+        )
     found = [0] * sentinels
     level = 0
-    for event in told:
+    for event in events:
         if event.detail.startswith("master ") and event.kind in {"+sdown", "-sdown"}:
             level += 1 if event.kind == "+sdown" else -1
             if event.kind == "+sdown":
@@ -327,23 +333,25 @@ def noticed_together(
     return tuple(found)
 
 
-def lost_leaders(failover_timeout_ms: Iterable[int], *, seed: int = 0) -> list[TakeOver]:
+def sweep_leader_failures(
+    failover_timeout_ms: Iterable[int], *, seed: int = 0
+) -> list[FailoverTimeline]:
     """Measure a failover for each timeout, killing the first leader as soon as it is elected."""
     found = []
     for setting in failover_timeout_ms:
-        with _lab(seed, CALM, down_after_ms=1000, failover_timeout_ms=setting) as lab:
-            found.append(take_over(lab, harm=lab.kill))
+        with _make_lab(seed, NO_FAULTS, down_after_ms=1000, failover_timeout_ms=setting) as lab:
+            found.append(measure_failover(lab, fail_leader=lab.kill))
     return found
 
 
-def move_replicas(
+def measure_replica_resync(
     parallel_syncs: int,
     *,
     replicas: int = 4,
     copy_seconds: float = 1.0,
     watch_seconds: float = 10.0,
     seed: int = 0,
-) -> Moving:
+) -> ReplicaResync:
     """Force a failover of a live master, and count the unavailable replicas during the resync.
 
     A client keeps writing to the old master, so the other replicas get ahead of the promoted one,
@@ -357,10 +365,10 @@ def move_replicas(
         seed: The random seed.
     """
     values, size = 200, 1000
-    config = {**_LEAN["config"], "replica-serve-stale-data": "no"}
+    config = {**_LOW_OVERHEAD_OPTIONS["config"], "replica-serve-stale-data": "no"}
     setup = {"replicas": replicas + 1, "parallel_syncs": parallel_syncs, "config": config}
     slow = Faults(bandwidth_bytes_per_second=values * size / copy_seconds)
-    with _lab(seed, slow, failover_timeout_ms=60_000, **setup) as lab:
+    with _make_lab(seed, slow, failover_timeout_ms=60_000, **setup) as lab:
         old = lab.master
         lab.client(old).mset({f"key:{at}": "x" * size for at in range(values)})
         writer = lab.writer(rate=WRITES_PER_SECOND)
@@ -371,23 +379,28 @@ def move_replicas(
         done: list[float] = []
         while not done and lab.now < began + watch_seconds:
             times.append(round(lab.now - began, 3))
-            away.append(sum(not _answers(each) for each in readers))
-            lab.run_for(2 * _LOOK_SECONDS)
-            done = [each.time - began for each in lab.told() if each.kind == "+failover-end"]
+            away.append(sum(not _serves_reads(each) for each in readers))
+            lab.run_for(2 * _POLL_SECONDS)
+            done = [each.time - began for each in lab.log_events() if each.kind == "+failover-end"]
         writer.stop()
-    return Moving(parallel_syncs, round(done[0], 3), tuple(times), tuple(away))
+    return ReplicaResync(parallel_syncs, round(done[0], 3), tuple(times), tuple(away))
 
 
 # -- internals -------------------------------------------------------------------------------------
 
 
-def _lab(seed: int, faults: Faults, **setup: Any) -> SentinelLab:
+def _make_lab(seed: int, faults: Faults, **setup: Any) -> SentinelLab:
     """Create a simulated lab that is cheap to run and retries failed failovers quickly."""
-    options: dict[str, Any] = {"replicas": 1, "failover_timeout_ms": 5000, **_LEAN, **setup}
+    options: dict[str, Any] = {
+        "replicas": 1,
+        "failover_timeout_ms": 5000,
+        **_LOW_OVERHEAD_OPTIONS,
+        **setup,
+    }
     return SentinelLab(world="sim", seed=seed, faults=faults, **options)
 
 
-def _answers(client: redis.Redis) -> bool:
+def _serves_reads(client: redis.Redis) -> bool:
     """Return whether a replica serves a read."""
     try:
         client.get("key:0")
@@ -396,29 +409,31 @@ def _answers(client: redis.Redis) -> bool:
     return True
 
 
-def _places(lab: SentinelLab, trouble: Trouble) -> list[str]:
+def _fault_targets(lab: SentinelLab, trouble: TransientFault) -> list[str]:
     """Return the targets of a fault: the master, or the Sentinels whose link to it is cut."""
     links = [each.name for each in lab.sentinels]
     return {"none": [], "stalls": [_MASTER], "one link": links[:1], "all links": links}[trouble]
 
 
-def _trouble(lab: SentinelLab, where: str, master: str, *, begins: bool) -> None:
+def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -> None:
     """Start or end a pause of the master, or a cut between the master and a Sentinel."""
-    if where == _MASTER:
+    if target == _MASTER:
         (lab.pause if begins else lab.resume)(master)
     elif begins:
-        lab.cut(where, master)
+        lab.cut(target, master)
     else:
-        lab.heal(where, master)
+        lab.heal(target, master)
 
 
-def _counted(lab: SentinelLab, trouble: Trouble, began: float, **settings: int) -> Alarms:
-    told = [each for each in lab.told() if each.time >= began]
+def _count_alarms(
+    lab: SentinelLab, trouble: TransientFault, began: float, **settings: int
+) -> FalseAlarms:
+    events = [each for each in lab.log_events() if each.time >= began]
 
     def count(kind: str, about: str) -> int:
-        return sum(each.kind == kind and each.detail.startswith(about) for each in told)
+        return sum(each.kind == kind and each.detail.startswith(about) for each in events)
 
-    return Alarms(
+    return FalseAlarms(
         trouble,
         **settings,
         seconds=lab.now - began,
@@ -431,13 +446,13 @@ def _counted(lab: SentinelLab, trouble: Trouble, began: float, **settings: int) 
 def _wait(
     lab: SentinelLab,
     find: Callable[[], Sequence[T]],
-    ends: float,
+    deadline: float,
     *,
-    every: float = _LOOK_SECONDS,
+    every: float = _POLL_SECONDS,
 ) -> Sequence[T]:
     """Run the lab until `find` returns a nonempty result; raise TimeoutError at the deadline."""
     while not (found := find()):
-        if lab.now >= ends:
+        if lab.now >= deadline:
             raise TimeoutError(f"no failover has completed by {lab.now:.1f} s: {lab.snapshot()}")
         lab.run_for(every)
     return found

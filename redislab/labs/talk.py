@@ -19,7 +19,7 @@ SILENCE_S = 0.05  # a reply counts as complete after this much silence
 CHUNK_BYTES = 65536
 
 
-class Talk:
+class CliConnection:
     """A persistent connection to a node that behaves like a redis-cli session.
 
     Args:
@@ -41,7 +41,7 @@ class Talk:
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
         self._parser = ReplyParser()
 
-    async def ask(self, words: Sequence[bytes]) -> Reply:
+    async def execute(self, words: Sequence[bytes]) -> Reply:
         """Send a request and return its reply, reconnecting first if necessary.
 
         Raises:
@@ -57,7 +57,7 @@ class Talk:
             await self.close()
             raise
 
-    async def answer(self, command: str) -> str:
+    async def run_line(self, command: str) -> str:
         """Run a command line and return the reply as redis-cli would print it."""
         words = split_words(command.strip().encode())
         if words is None:
@@ -65,7 +65,7 @@ class Talk:
         if not words:
             return ""
         try:
-            return format_reply(await self.ask(words), words)
+            return format_reply(await self.execute(words), words)
         except ConnectionRefusedError:
             where = f"{self.node.host}:{self.node.port}"
             return f"Could not connect to Redis at {where}: Connection refused"
@@ -98,21 +98,21 @@ class Talk:
 
 
 @singledispatch
-def talk_to(_lab: object, node: NodeHandle) -> Talk:
+def cli_connection(_lab: object, node: NodeHandle) -> CliConnection:
     """Return a connection to a lab's node. Labs that need a login or TLS register an overload."""
-    return Talk(node)
+    return CliConnection(node)
 
 
-async def answer_once(node: NodeHandle, password: str | None, command: str) -> str:
+async def run_cli_command(node: NodeHandle, password: str | None, command: str) -> str:
     """Run one command line on a new connection, and return redis-cli's output.
 
     Like redis-cli, it waits for the reply without a timeout.
     """
-    talk = Talk(node, password, timeout_s=None)
+    connection = CliConnection(node, password, timeout_s=None)
     try:
-        return await talk.answer(command)
+        return await connection.run_line(command)
     finally:
-        await talk.close()
+        await connection.close()
 
 
 async def exchange(
@@ -134,17 +134,17 @@ async def exchange_over(
     try:
         writer.write(data)
         received = b""
-        patience = wait_s
+        timeout = wait_s
         with contextlib.suppress(TimeoutError, ConnectionError):
-            while chunk := await asyncio.wait_for(reader.read(CHUNK_BYTES), patience):
+            while chunk := await asyncio.wait_for(reader.read(CHUNK_BYTES), timeout):
                 received += chunk
-                patience = silence_s
+                timeout = silence_s
         return received
     finally:
         writer.close()
 
 
-def read_all(world: World, at: str, address: Address, timeout_s: float) -> bytes:
+def read_until_eof(world: World, at: str, address: Address, timeout_s: float) -> bytes:
     """Connect to an address and return everything that it sends until EOF.
 
     Args:
@@ -158,9 +158,9 @@ def read_all(world: World, at: str, address: Address, timeout_s: float) -> bytes
     """
     options: dict[str, Any] = {"socket_timeout": timeout_s, "socket_connect_timeout": timeout_s}
     options["driver_info"] = None  # never sent, so skip redis-py's slow lookup in files
-    kind: Any = world.connections(at, options)
+    connection_class: Any = world.connection_class(at, options)
     host, port = address
-    sock = kind(host=host, port=port, **options)._connect()
+    sock = connection_class(host=host, port=port, **options)._connect()
     try:
         received = b""
         while chunk := sock.recv(CHUNK_BYTES):

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from redislab.labs.arguments import check_moment
 from redislab.labs.limits import check_duration
 from redislab.worlds import progress
-from redislab.worlds.base import Record, World, check_span
+from redislab.worlds.base import World, WorldRecord, check_seconds
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.world import SimWorld
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 # The default polling interval of `wait_until`.
-LOOK_SECONDS = 0.05
-_LEAST_LOOK_SECONDS = 0.001
+POLL_SECONDS = 0.05
+_MIN_POLL_SECONDS = 0.001
 
 
 class TimedLab(ABC):
@@ -33,7 +33,7 @@ class TimedLab(ABC):
     @property
     def now(self) -> float:
         """The lab time: seconds since the lab started, virtual in "sim" and real elsewhere."""
-        return self._record.now
+        return self._world_record.now
 
     def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine on the lab's event loop, and return its result.
@@ -47,7 +47,7 @@ class TimedLab(ABC):
         try:
             world = self._world
             if timeout is not None and math.isnan(timeout):
-                check_span(timeout, "timeout")
+                check_seconds(timeout, "timeout")
         except (RuntimeError, RuntimeWarning, TypeError, ValueError):
             coroutine.close()  # avoid the "never awaited" warning
             raise
@@ -73,7 +73,7 @@ class TimedLab(ABC):
                 self._world.run_until(moment)
 
     def wait_until(
-        self, condition: Callable[[Any], bool], timeout: float, *, every: float = LOOK_SECONDS
+        self, condition: Callable[[Any], bool], timeout: float, *, every: float = POLL_SECONDS
     ) -> Any:
         """Run the lab until a condition holds, and return the snapshot that satisfies it.
 
@@ -93,20 +93,20 @@ class TimedLab(ABC):
                 "condition is a function of a snapshot, `lambda now: now.master.up`,"
                 f" not {argument!r}"
             )
-        ends = self.now + check_duration(timeout, "timeout")
-        check_span(every, "every")
+        deadline = self.now + check_duration(timeout, "timeout")
+        check_seconds(every, "every")
         with progress.timed("waiting for a condition", lambda: self.now, timeout):
             while True:
                 before, snapshot = self.now, self.snapshot()
                 if condition(snapshot):
                     return snapshot
-                if self.now >= ends:
+                if self.now >= deadline:
                     raise TimeoutError(
                         f"the condition did not hold within {timeout:g} s; last seen: {snapshot}"
                     )
                 # In "sim", a snapshot of nodes that are all down takes no time.
-                step = every if self.now > before else max(every, _LEAST_LOOK_SECONDS)
-                self.run_for(min(step, max(0.0, ends - self.now)))
+                step = every if self.now > before else max(every, _MIN_POLL_SECONDS)
+                self.run_for(min(step, max(0.0, deadline - self.now)))
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
         """Schedule a function call after a delay: `lab.after(5, lab.pause, "redis-1")`.
@@ -134,7 +134,7 @@ class TimedLab(ABC):
 
         # Capture the context now, so the call does not inherit that of whatever is running then.
         context = copy_context()
-        self._world.put_off(seconds, act)
+        self._world.schedule(seconds, act)
 
     def clock(self) -> AbstractContextManager[None]:
         """Return a context manager that runs your own code on the lab's clock.
@@ -175,7 +175,7 @@ class TimedLab(ABC):
 
     @property
     @abstractmethod
-    def _record(self) -> Record:
+    def _world_record(self) -> WorldRecord:
         """The world's read-only state, which is still available after the lab is closed."""
 
     def _running_for(self, seconds: float) -> progress.Progress:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from redislab.labs.base import Lab
-from redislab.labs.talk import talk_to
+from redislab.labs.talk import cli_connection
 
 
 class NoLabError(LookupError):
@@ -30,24 +30,24 @@ def find_lab(namespace: Mapping[str, object]) -> Lab:
     raise NoLabError("there is no open lab here; begin with: lab = SingleLab()")
 
 
-def one_command(lab: Lab, command: str) -> str:
+def run_command(lab: Lab, command: str) -> str:
     """Send a command to the lab's first node, and return what redis-cli prints."""
-    talk = talk_to(lab, lab.find())
+    connection = cli_connection(lab, lab.find())
     try:
-        return lab.run(talk.answer(command))
+        return lab.run(connection.run_line(command))
     finally:
-        lab.run(talk.close())
+        lab.run(connection.close())
 
 
-def session(lab: Lab, node: str, commands: str) -> Iterator[str]:
+def run_session(lab: Lab, node: str, commands: str) -> Iterator[str]:
     """Run one command per line on one connection, and yield each with its prompt and reply.
 
     Empty lines and lines that start with # are skipped. An empty `node` means the first node.
     """
     handle = lab.find(node or None)
-    talk = talk_to(lab, handle)
+    connection = cli_connection(lab, handle)
     for command in commands.splitlines():
         if command.strip() and not command.lstrip().startswith("#"):
             prompt = f"{handle.host}:{handle.port}> {command.strip()}"
-            yield f"{prompt}\n{lab.run(talk.answer(command))}\n"
-    lab.run(talk.close())
+            yield f"{prompt}\n{lab.run(connection.run_line(command))}\n"
+    lab.run(connection.close())

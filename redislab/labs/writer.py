@@ -14,13 +14,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from redislab.labs.numbered import NumberedWriter, Write, missing_at
+from redislab.labs.numbered import NumberedWriter, Write, find_missing_writes
 from redislab.worlds.base import CLIENT, OBSERVER, LogLine
 
 if TYPE_CHECKING:
     from redislab.labs.sentinel import SentinelLab
 
-Reason = Literal[
+LossReason = Literal[
     "split brain",
     "asynchronous replication",
     "power failure",
@@ -36,7 +36,7 @@ _DEMOTED = re.compile(r"\d+:[A-Z] [^*#]*[*#] REPLICAOF (\S+) enabled")
 
 
 @dataclass(frozen=True, slots=True)
-class Reign:
+class MasterTerm:
     """A period during which one server was the master.
 
     Attributes:
@@ -53,7 +53,7 @@ class Reign:
 
 
 @dataclass(frozen=True, slots=True)
-class Lost:
+class LostWrite:
     """An acknowledged write that was lost, and the cause.
 
     Attributes:
@@ -68,23 +68,25 @@ class Lost:
     key: str
     acknowledged: float
     node: str
-    reason: Reason
+    reason: LossReason
     successor: str = ""
     since: float = 0.0
 
     def __str__(self) -> str:
-        what = f"{self.key}, acknowledged by {self.node} at {self.acknowledged:.3f} s"
+        summary = f"{self.key}, acknowledged by {self.node} at {self.acknowledged:.3f} s"
         if self.reason == "split brain":
-            return f"{what}: split brain, {self.successor} was the master since {self.since:.3f} s"
+            return (
+                f"{summary}: split brain, {self.successor} was the master since {self.since:.3f} s"
+            )
         if self.reason == "asynchronous replication":
             return (
-                f"{what}: asynchronous replication, it was not yet at {self.successor}, promoted"
+                f"{summary}: asynchronous replication, it was not yet at {self.successor}, promoted"
                 f" at {self.since:.3f} s"
             )
-        return f"{what}: {self.reason}"
+        return f"{summary}: {self.reason}"
 
 
-class Writer(NumberedWriter):
+class SentinelWriter(NumberedWriter):
     """A client that discovers the master through the Sentinels and writes until it is stopped.
 
     Args:
@@ -106,26 +108,28 @@ class Writer(NumberedWriter):
         Raises:
             redis.RedisError: The master does not respond.
         """
-        wanted = self.acknowledged
-        with self._lab.doing("find_lost", self.name):
-            return missing_at(self._lab.client(at=OBSERVER, decode_responses=True), wanted)
+        expected = self.acknowledged
+        with self._lab._record_before("find_lost", self.name):
+            return find_missing_writes(
+                self._lab.client(at=OBSERVER, decode_responses=True), expected
+            )
 
-    def lost(self) -> list[Lost]:
+    def lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost, each with the cause."""
-        reigns = self._lab.reigns()
-        return [explain(write, reigns) for write in self.missing()]
+        terms = self._lab.master_history()
+        return [explain_loss(write, terms) for write in self.missing()]
 
     async def _send(self, write: Write) -> str:
         await self._client.set(write.key, write.number, ex=self._lab.keys_expire_s)
         return self._node_at(self._client.connection_pool.master_address)
 
 
-def reigns_of(
+def master_history_from_logs(
     first: str,
     logs: Mapping[str, Sequence[LogLine]],
     promotions: Iterable[tuple[float, str]],
     names: Mapping[str, str],
-) -> list[Reign]:
+) -> list[MasterTerm]:
     """Return the successive masters, oldest first, from server logs and Sentinel promotions.
 
     A server logs its promotion only if it was a replica. An old master that comes back can be
@@ -137,26 +141,28 @@ def reigns_of(
         promotions: The time and the server of each promotion that a Sentinel observed.
         names: The server names by address.
     """
-    told = [Reign(0.0, first)]
+    logged = [MasterTerm(0.0, first)]
     for name, lines in logs.items():
-        told += [Reign(line.time, name) for line in lines if _PROMOTED.match(line.text)]
-    found: list[Reign] = []
-    seen = [Reign(time, name) for time, name in promotions]
-    for reign in sorted([*told, *seen], key=lambda each: each.since):
-        if not found or found[-1].node != reign.node:
-            found.append(reign)
-    return [_with_end(reign, logs[reign.node], names) for reign in found]
+        logged += [MasterTerm(line.time, name) for line in lines if _PROMOTED.match(line.text)]
+    found: list[MasterTerm] = []
+    seen = [MasterTerm(time, name) for time, name in promotions]
+    for term in sorted([*logged, *seen], key=lambda each: each.since):
+        if not found or found[-1].node != term.node:
+            found.append(term)
+    return [_with_demotion(term, logs[term.node], names) for term in found]
 
 
-def _with_end(reign: Reign, lines: Sequence[LogLine], names: Mapping[str, str]) -> Reign:
+def _with_demotion(
+    term: MasterTerm, lines: Sequence[LogLine], names: Mapping[str, str]
+) -> MasterTerm:
     for line in lines:
-        demoted = _DEMOTED.match(line.text) if line.time > reign.since else None
+        demoted = _DEMOTED.match(line.text) if line.time > term.since else None
         if demoted is not None:
-            return replace(reign, until=line.time, then=names.get(demoted[1], demoted[1]))
-    return reign
+            return replace(term, until=line.time, then=names.get(demoted[1], demoted[1]))
+    return term
 
 
-def explain(write: Write, reigns: Sequence[Reign]) -> Lost:
+def explain_loss(write: Write, terms: Sequence[MasterTerm]) -> LostWrite:
     """Determine why an acknowledged write was lost.
 
     The server that acknowledged it was later demoted to a replica of a successor, or it died and
@@ -164,14 +170,14 @@ def explain(write: Write, reigns: Sequence[Reign]) -> Lost:
     split brain. Otherwise the write had not been replicated to it before its promotion.
     """
     assert write.ended is not None, "an acknowledged write has an end time"
-    lost = Lost(write.key, write.ended, write.node, "unexplained")
-    mine = [at for at, each in enumerate(reigns) if each.node == write.node]
-    mine = [at for at in mine if reigns[at].since <= write.ended]
-    if not mine:
+    lost = LostWrite(write.key, write.ended, write.node, "unexplained")
+    own_terms = [at for at, each in enumerate(terms) if each.node == write.node]
+    own_terms = [at for at in own_terms if terms[at].since <= write.ended]
+    if not own_terms:
         return lost
-    reign = reigns[mine[-1]]
-    followed = [each for each in reigns if each.node == reign.then and each.since <= reign.until]
-    later = [each for each in reigns[mine[-1] + 1 :] if each.node != write.node]
+    term = terms[own_terms[-1]]
+    followed = [each for each in terms if each.node == term.then and each.since <= term.until]
+    later = [each for each in terms[own_terms[-1] + 1 :] if each.node != write.node]
     if not (followed or later):
         return lost
     successor = followed[-1] if followed else later[0]

@@ -37,7 +37,7 @@ ARC_SHIFT = 24
 _FLOAT = struct.Struct("f")
 
 
-class Table(Protocol):
+class OwnerTable(Protocol):
     """A lookup table from hash values to owner indexes."""
 
     def owner(self, value: int) -> int:
@@ -67,10 +67,10 @@ class Continuum:
         self._points += [CIRCLE << OWNER_BITS | first & OWNER_MASK for first in self._points[:1]]
         # Each arc holds its own points plus the next one. Searching one arc takes a third fewer
         # steps and has better memory locality.
-        begins = range(0, (CIRCLE << OWNER_BITS) + 1, 1 << ARC_SHIFT + OWNER_BITS)
-        bounds = [bisect_left(self._points, begin) for begin in begins]
+        arc_starts = range(0, (CIRCLE << OWNER_BITS) + 1, 1 << ARC_SHIFT + OWNER_BITS)
+        bounds = [bisect_left(self._points, begin) for begin in arc_starts]
         self._arcs = [self._points[begin : end + 1] for begin, end in pairwise(bounds)]
-        self._circle: vectors.Circle | None = None
+        self._circle: vectors.ArrayContinuum | None = None
 
     @property
     def places(self) -> list[int]:
@@ -92,7 +92,7 @@ class Continuum:
         if not vectors.has_numpy():
             return [self.owner(value) for value in values]
         if self._circle is None:
-            self._circle = vectors.Circle(self.places, self.owners)
+            self._circle = vectors.ArrayContinuum(self.places, self.owners)
         return self._circle.owners_of(values)
 
     def point(self, value: int) -> int:
@@ -111,22 +111,22 @@ class Slots:
         total: The number of slots.
     """
 
-    __slots__ = ("_ends", "_numbers", "total")
+    __slots__ = ("_ends", "_owners", "total")
 
     def __init__(self, weights: Iterable[tuple[int, int]]) -> None:
         pairs = list(weights)
-        self._numbers = [number for number, _ in pairs]
+        self._owners = [number for number, _ in pairs]
         self._ends = list(accumulate(weight for _, weight in pairs))
         self.total = self._ends[-1] if pairs else 0
 
     def owner(self, value: int) -> int:
         """Return the owner of a hash; raise ZeroDivisionError if there are no slots."""
-        return self._numbers[bisect_right(self._ends, value % self.total)]
+        return self._owners[bisect_right(self._ends, value % self.total)]
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
         """Return the owners of many hashes; raise ZeroDivisionError if there are no slots."""
         if self.total and vectors.has_numpy():
-            return vectors.slot_owners(self._ends, self._numbers, values)
+            return vectors.slot_owners(self._ends, self._owners, values)
         return [self.owner(value) for value in values]
 
     def point(self, value: int) -> int:
@@ -142,12 +142,12 @@ def points_of(label: bytes, count: int) -> tuple[int, ...]:
         digests = [md5(text, usedforsecurity=False).digest() for text in texts]
     else:
         # All texts share a prefix, so hash it only once.
-        begun = md5(label + b"-", usedforsecurity=False)
+        prefix_hash = md5(label + b"-", usedforsecurity=False)
         digests = []
         for number in numbers:
-            one = begun.copy()
-            one.update(b"%d" % number)
-            digests.append(one.digest())
+            hasher = prefix_hash.copy()
+            hasher.update(b"%d" % number)
+            digests.append(hasher.digest())
     return struct.unpack_from(f"<{count}I", b"".join(digests))
 
 
@@ -157,18 +157,18 @@ def ketama_counts(weights: Sequence[int]) -> list[int]:
     twemproxy sums the weights in 32 bits. If the sum overflows, its servers get too many points or
     none, and it may write past the end of its table. Here they get their proper share.
     """
-    total = _rounded(sum(weights))
-    count = _rounded(len(weights))
+    total = _float32(sum(weights))
+    count = _float32(len(weights))
     hashes = []
     for weight in weights:
-        share = _rounded(_rounded(weight) / total)
-        of_one = _rounded(_rounded(share * POINTS_PER_SERVER) / POINTS_PER_HASH)
+        share = _float32(_float32(weight) / total)
+        scaled_share = _float32(_float32(share * POINTS_PER_SERVER) / POINTS_PER_HASH)
         # The product is a float, the epsilon added to it is a double, and the sum is a float.
-        hashes.append(int(_rounded(_rounded(of_one * count) + 1e-10)))
+        hashes.append(int(_float32(_float32(scaled_share * count) + 1e-10)))
     return [number * POINTS_PER_HASH for number in hashes]
 
 
-def _rounded(value: float) -> float:
+def _float32(value: float) -> float:
     """Round to the nearest 32-bit float; one double operation, rounded, gives the float result."""
     (nearest,) = _FLOAT.unpack(_FLOAT.pack(value))
     return float(nearest)

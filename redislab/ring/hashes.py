@@ -26,7 +26,7 @@ from hashlib import md5 as _md5
 from typing import Any
 from zlib import crc32 as _crc32
 
-from redislab.ring.remembered import Remembered
+from redislab.ring.remembered import KeyCache
 
 # An integer below 2**32, or an array of them.
 Word = Any
@@ -41,12 +41,12 @@ FNV_32_PRIME = 16777619
 MURMUR_FACTOR = 0x5BD1E995
 SEED = 0xDEADBEEF
 JENKINS_START = 13
-SHORT_KEY = 16
+SHORT_KEY_LENGTH = 16
 
 
 def one_at_a_time(key: bytes) -> int:
     """Bob Jenkins's one-at-a-time hash."""
-    return int(_one_at_a_time(signed(key)))
+    return int(_one_at_a_time(signed_chars(key)))
 
 
 def md5(key: bytes) -> int:
@@ -72,7 +72,7 @@ def crc32a(key: bytes) -> int:
 
 def fnv1_64(key: bytes) -> int:
     """The low half of 64-bit FNV-1."""
-    return int(_fnv1(FNV_64_START, FNV_64_PRIME, signed(key)))
+    return int(_fnv1(FNV_64_START, FNV_64_PRIME, signed_chars(key)))
 
 
 def fnv1a_64(key: bytes) -> int:
@@ -82,32 +82,32 @@ def fnv1a_64(key: bytes) -> int:
         if last.isdigit() and len(last) == 4:
             # Most keys end in a number and many share the prefix, so the prefix's hash is cached.
             a, b, c, d = last
-            value = (_begun[key[:-4]] ^ a) * FNV_64_PRIME
+            value = (_prefix_hashes[key[:-4]] ^ a) * FNV_64_PRIME
             return (((value ^ b) * FNV_64_PRIME ^ c) * FNV_64_PRIME ^ d) * FNV_64_PRIME & MASK
-        if len(key) <= SHORT_KEY:
+        if len(key) <= SHORT_KEY_LENGTH:
             # Mask only once at the end: for a short key the integer stays small enough.
             value = FNV_64_START
             for byte in key:
                 value = (value ^ byte) * FNV_64_PRIME
             return value & MASK
-    return _fnv1a_64(signed(key))
+    return _fnv1a_64(signed_chars(key))
 
 
 def _fnv1a_64(characters: Iterable[int]) -> int:
     return int(_fnv1a(FNV_64_START, FNV_64_PRIME, characters))
 
 
-_begun: Remembered[bytes, int] = Remembered(_fnv1a_64)
+_prefix_hashes: KeyCache[bytes, int] = KeyCache(_fnv1a_64)
 
 
 def fnv1_32(key: bytes) -> int:
     """32-bit FNV-1."""
-    return int(_fnv1(FNV_32_START, FNV_32_PRIME, signed(key)))
+    return int(_fnv1(FNV_32_START, FNV_32_PRIME, signed_chars(key)))
 
 
 def fnv1a_32(key: bytes) -> int:
     """32-bit FNV-1a."""
-    return int(_fnv1a(FNV_32_START, FNV_32_PRIME, signed(key)))
+    return int(_fnv1a(FNV_32_START, FNV_32_PRIME, signed_chars(key)))
 
 
 def hsieh(key: bytes) -> int:
@@ -145,7 +145,7 @@ HASHES: dict[str, Hash] = {
 """The hash functions by name, in the order in which nutcracker lists them."""
 
 
-def hash_named(name: str) -> Hash:
+def get_hash_function(name: str) -> Hash:
     """Return the hash function with the given name.
 
     Raises:
@@ -157,7 +157,7 @@ def hash_named(name: str) -> Hash:
     return function
 
 
-def signed(key: bytes) -> Sequence[int]:
+def signed_chars(key: bytes) -> Sequence[int]:
     """Return a key's bytes as signed chars, -128 to 127."""
     return key if key.isascii() else memoryview(key).cast("b")
 
@@ -252,31 +252,31 @@ def _jenkins(key: Sequence[Word], length: int) -> Word:
     whole = (length - 1) // 12 * 3
     for at in range(0, whole, 3):
         a, b, c = a + key[at] & MASK, b + key[at + 1] & MASK, c + key[at + 2] & MASK
-        a, c = a - c & MASK ^ _turned(c, 4), c + b & MASK
-        b, a = b - a & MASK ^ _turned(a, 6), a + c & MASK
-        c, b = c - b & MASK ^ _turned(b, 8), b + a & MASK
-        a, c = a - c & MASK ^ _turned(c, 16), c + b & MASK
-        b, a = b - a & MASK ^ _turned(a, 19), a + c & MASK
-        c, b = c - b & MASK ^ _turned(b, 4), b + a & MASK
+        a, c = a - c & MASK ^ _rotate_left(c, 4), c + b & MASK
+        b, a = b - a & MASK ^ _rotate_left(a, 6), a + c & MASK
+        c, b = c - b & MASK ^ _rotate_left(b, 8), b + a & MASK
+        a, c = a - c & MASK ^ _rotate_left(c, 16), c + b & MASK
+        b, a = b - a & MASK ^ _rotate_left(a, 19), a + c & MASK
+        c, b = c - b & MASK ^ _rotate_left(b, 4), b + a & MASK
     rest = key[whole:]
     a = a + rest[0] & MASK
     b = b + rest[1] & MASK if len(rest) > 1 else b
     c = c + rest[2] & MASK if len(rest) > 2 else c
-    c = (c ^ b) - _turned(b, 14) & MASK
-    a = (a ^ c) - _turned(c, 11) & MASK
-    b = (b ^ a) - _turned(a, 25) & MASK
-    c = (c ^ b) - _turned(b, 16) & MASK
-    a = (a ^ c) - _turned(c, 4) & MASK
-    b = (b ^ a) - _turned(a, 14) & MASK
-    return (c ^ b) - _turned(b, 24) & MASK
+    c = (c ^ b) - _rotate_left(b, 14) & MASK
+    a = (a ^ c) - _rotate_left(c, 11) & MASK
+    b = (b ^ a) - _rotate_left(a, 25) & MASK
+    c = (c ^ b) - _rotate_left(b, 16) & MASK
+    a = (a ^ c) - _rotate_left(c, 4) & MASK
+    b = (b ^ a) - _rotate_left(a, 14) & MASK
+    return (c ^ b) - _rotate_left(b, 24) & MASK
 
 
-def _turned(value: Word, bits: int) -> Word:
+def _rotate_left(value: Word, bits: int) -> Word:
     """Rotate a 32-bit word to the left."""
     return value << bits & MASK | value >> 32 - bits
 
 
-BY_CHARACTERS: dict[str, Callable[[Iterable[Word]], Word]] = {
+CHARACTER_HASHES: dict[str, Callable[[Iterable[Word]], Word]] = {
     "one_at_a_time": _one_at_a_time,
     "crc16": partial(_crc16, 0),
     "fnv1_64": partial(_fnv1, FNV_64_START, FNV_64_PRIME),
@@ -286,7 +286,7 @@ BY_CHARACTERS: dict[str, Callable[[Iterable[Word]], Word]] = {
 }
 """The arithmetic of the hashes that read a key as signed chars."""
 
-BY_WORDS: dict[str, Callable[[Sequence[Word], int], Word]] = {
+WORD_HASHES: dict[str, Callable[[Sequence[Word], int], Word]] = {
     "hsieh": _hsieh,
     "murmur": _murmur,
     "jenkins": _jenkins,

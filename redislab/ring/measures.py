@@ -19,7 +19,7 @@ import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from redislab.ring.sharding import Key, Sharding, several
+from redislab.ring.sharding import Key, Sharding, reject_single_key
 
 
 @dataclass(frozen=True)
@@ -131,9 +131,9 @@ def spread(views: Sequence[Sharding], keys: Iterable[Key]) -> Spread:
         ValueError: There are no views or no keys.
         TypeError: A single view or key was passed instead of a list.
     """
-    keys = _distinct(views, keys)
+    keys = _distinct_keys(views, keys)
     owners = zip(*(view.owners(keys) for view in views), strict=True)
-    sizes = [len(set(of_key)) for of_key in owners]
+    sizes = [len(set(key_owners)) for key_owners in owners]
     counts = {size: sizes.count(size) for size in sorted(set(sizes))}
     return Spread(max(sizes), sum(sizes) / len(sizes), counts)
 
@@ -145,20 +145,20 @@ def load(views: Sequence[Sharding], keys: Iterable[Key]) -> Load:
         ValueError: There are no views or no keys.
         TypeError: A single view or key was passed instead of a list.
     """
-    keys = _distinct(views, keys)
-    of_node: dict[str, set[Key]] = {node: set() for view in views for node in view.nodes}
+    keys = _distinct_keys(views, keys)
+    keys_by_node: dict[str, set[Key]] = {node: set() for view in views for node in view.nodes}
     for view in views:
         for key, node in zip(keys, view.owners(keys), strict=True):
-            of_node[node].add(key)
-    counts = {node: len(found) for node, found in of_node.items()}
+            keys_by_node[node].add(key)
+    counts = {node: len(found) for node, found in keys_by_node.items()}
     largest = max(counts.values())
     return Load(largest, counts, largest * len(counts) / len(keys))
 
 
-def _distinct(views: Sequence[Sharding], keys: Iterable[Key]) -> list[Key]:
+def _distinct_keys(views: Sequence[Sharding], keys: Iterable[Key]) -> list[Key]:
     if isinstance(views, Sharding):
         raise TypeError("views must be a list of shardings, one for each client")
-    found = list(dict.fromkeys(several(keys)))
+    found = list(dict.fromkeys(reject_single_key(keys)))
     if not views or not found:
         raise ValueError("at least one view and one key are required")
     return found

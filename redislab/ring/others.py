@@ -54,7 +54,7 @@ class Rendezvous(Sharding):
         hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> None:
         super().__init__(nodes, hash=hash)
-        self._table = Scores(self.weights)
+        self._table = RendezvousTable(self.weights)
 
 
 class Jump(Sharding):
@@ -78,10 +78,10 @@ class Jump(Sharding):
         super().__init__(nodes, hash=hash)
         if set(self.weights.values()) != {1}:
             raise ValueError("jump hashing has no weights")
-        self._table = Buckets(len(self.nodes))
+        self._table = JumpTable(len(self.nodes))
 
 
-class Scores:
+class RendezvousTable:
     """The `OwnerTable` for rendezvous hashing.
 
     Args:
@@ -90,12 +90,12 @@ class Scores:
 
     def __init__(self, weights: Mapping[str, int]) -> None:
         self._seeds = [(murmur(name.encode()), weight) for name, weight in weights.items()]
-        self._is_even = len(set(weights.values())) == 1
+        self._has_equal_weights = len(set(weights.values())) == 1
 
     def owner(self, value: int) -> int:
         """Return the index of the owner of a hash."""
-        scores: list[float] = [_mixed(value ^ seed) for seed, _ in self._seeds]
-        if not self._is_even:
+        scores: list[float] = [_fmix32(value ^ seed) for seed, _ in self._seeds]
+        if not self._has_equal_weights:
             scores = [
                 -weight / math.log((score + 0.5) / CIRCLE)
                 for score, (_, weight) in zip(scores, self._seeds, strict=True)
@@ -112,15 +112,15 @@ class Scores:
         best = np.zeros(len(hashes), np.int32)
         highest = np.full(len(hashes), -1.0)
         for index, (seed, weight) in enumerate(self._seeds):
-            scores = _mixed(hashes ^ seed)
-            if not self._is_even:
+            scores = _fmix32(hashes ^ seed)
+            if not self._has_equal_weights:
                 scores = -weight / np.log((scores + 0.5) / CIRCLE)
             best[scores > highest] = index
             highest = np.maximum(highest, scores)
         return cast("Sequence[int]", best)
 
 
-class Buckets:
+class JumpTable:
     """The `OwnerTable` for jump hashing.
 
     Args:
@@ -147,11 +147,11 @@ def jump(value: int, count: int) -> int:
     A random generator seeded with the value picks the next bucket at which the owner would change
     as buckets are added one by one. The result is the last jump that stays below `count`.
     """
-    bucket, following = -1, 0.0
-    while following < count:
-        bucket = int(following)
+    bucket, next_bucket = -1, 0.0
+    while next_bucket < count:
+        bucket = int(next_bucket)
         value = value * LCG_FACTOR + 1 & MASK_64
-        following = (bucket + 1) * (2**31 / ((value >> 33) + 1))
+        next_bucket = (bucket + 1) * (2**31 / ((value >> 33) + 1))
     return bucket
 
 
@@ -163,7 +163,7 @@ def _compiled_jump() -> Callable[[int, int], int] | None:
     return compiled
 
 
-def _mixed(value: Word) -> Word:
+def _fmix32(value: Word) -> Word:
     """Apply the MurmurHash3 finalizer, which makes every output bit depend on all input bits."""
     value = (value ^ value >> 16) * 0x85EBCA6B & MASK
     value = (value ^ value >> 13) * 0xC2B2AE35 & MASK

@@ -21,9 +21,9 @@ from redislab.ring.distributions import (
     ketama_counts,
     points_of,
 )
-from redislab.ring.hashes import DEFAULT_HASH, Hash, hash_named
-from redislab.ring.remembered import Remembered
-from redislab.ring.servers import Server, in_order
+from redislab.ring.hashes import DEFAULT_HASH, Hash, get_hash_function
+from redislab.ring.remembered import KeyCache
+from redislab.ring.servers import Server, sort_servers
 from redislab.ring.vectors import hashes_of
 
 HASH_TAG_LENGTH = 2
@@ -74,12 +74,12 @@ class Placement:
     """
 
     __slots__ = (
-        "_close",
+        "_cache",
         "_hash",
-        "_open",
         "_random",
-        "_remembered",
         "_table",
+        "_tag_close",
+        "_tag_open",
         "distribution",
         "hash_name",
         "hash_tag",
@@ -108,17 +108,17 @@ class Placement:
             raise ValueError("a hash tag must be two characters")
         if distribution == "random" and random is None:
             raise ValueError("the random distribution needs a random number generator")
-        self.servers = in_order(servers)
+        self.servers = sort_servers(servers)
         self.live: tuple[int, ...] = ()
         self.hash_name = hash
         self.distribution = distribution
         self.hash_tag = hash_tag
-        self._hash: Hash = hash_named(hash)
-        self._open, self._close = tag[:1], tag[1:]
+        self._hash: Hash = get_hash_function(hash)
+        self._tag_open, self._tag_close = tag[:1], tag[1:]
         self._random = random
         self._table: Continuum | Slots | None = None
-        self._remembered = Remembered(self.find)
-        self.index_of = self._remembered.__getitem__ if self.is_fixed else self._draw
+        self._cache = KeyCache(self.find)
+        self.index_of = self._cache.__getitem__ if self.is_deterministic else self._random_index
         self.rebuild(range(len(self.servers)))
 
     def __repr__(self) -> str:
@@ -126,7 +126,7 @@ class Placement:
         return f"<Placement of {count}, {self.distribution}, {self.hash_name}>"
 
     @property
-    def is_fixed(self) -> bool:
+    def is_deterministic(self) -> bool:
         """Whether a key always maps to the same server while the same servers are live."""
         return self.distribution != "random" or len(self.servers) == 1
 
@@ -140,7 +140,7 @@ class Placement:
             if not self.live:
                 raise LookupError("no server of the pool is live")
             return 0
-        if self._open:
+        if self._tag_open:
             key = self.hashed_part(key)
         # twemproxy gives an empty key the hash 0, whatever the hash function.
         return self._table.owner(self._hash(key) if key else 0)
@@ -153,13 +153,13 @@ class Placement:
         """
         if self._table is None:
             return [self.index_of(key) for key in keys]
-        parts = [self.hashed_part(key) for key in keys] if self._open else keys
+        parts = [self.hashed_part(key) for key in keys] if self._tag_open else keys
         return self._table.owners_of(hashes_of(self.hash_name, parts))
 
     def rebuild(self, live: Collection[int]) -> None:
         """Rebuild the table for the servers with the given indexes, which may be none."""
         self.live = tuple(sorted(set(live)))
-        self._remembered.clear()
+        self._cache.clear()
         weights = [self.servers[index].weight for index in self.live]
         if not self.live or len(self.servers) == 1 or self.distribution == "random":
             self._table = None
@@ -173,10 +173,10 @@ class Placement:
 
     def hashed_part(self, key: bytes) -> bytes:
         """Return the part of a key to hash: the content of its hash tag, or the whole key."""
-        if self._open:
-            begin = key.find(self._open)
+        if self._tag_open:
+            begin = key.find(self._tag_open)
             if begin >= 0:
-                end = key.find(self._close, begin + 1)
+                end = key.find(self._tag_close, begin + 1)
                 if end > begin + 1:
                     return key[begin + 1 : end]
         return key
@@ -191,7 +191,7 @@ class Placement:
             point = self._table.point(value)
         return Explanation(key, part, value, point, index, self.servers[index])
 
-    def _draw(self, key: bytes) -> int:
+    def _random_index(self, key: bytes) -> int:
         if not self.live:
             raise LookupError("no server of the pool is live")
         assert self._random is not None

@@ -19,21 +19,21 @@ K = TypeVar("K", bound=str | bytes)
 V = TypeVar("V")
 
 
-class Remembered(dict[K, V]):
+class KeyCache(dict[K, V]):
     """A memoizing dictionary: `cache[key]` calls a function only on a miss.
 
     Args:
         compute: The function. Its exceptions propagate from the lookup and nothing is cached.
     """
 
-    __slots__ = ("_find",)
+    __slots__ = ("_compute",)
 
-    def __init__(self, find: Callable[[K], V]) -> None:
+    def __init__(self, compute: Callable[[K], V]) -> None:
         super().__init__()
-        self._find = find
+        self._compute = compute
 
     def __missing__(self, key: K) -> V:
-        value = self._find(key)
+        value = self._compute(key)
         if len(key) <= KEY_LENGTH_MAX:
             if len(self) >= KEYS_MAX:
                 self.clear()
@@ -41,7 +41,7 @@ class Remembered(dict[K, V]):
         return value
 
 
-class RememberedLists:
+class KeyListCache:
     """A cache of a function's results for the last few whole lists of keys.
 
     Shardings are compared and measured with the same keys many times over. Comparing two lists of
@@ -51,20 +51,20 @@ class RememberedLists:
         compute: The function, which takes a name and a list of keys.
     """
 
-    def __init__(self, find: Callable[[str, list[str | bytes]], Sequence[int]]) -> None:
-        self._find = find
-        self._last: tuple[tuple[str, list[str | bytes], Sequence[int]], ...] = ()
+    def __init__(self, compute: Callable[[str, list[str | bytes]], Sequence[int]]) -> None:
+        self._compute = compute
+        self._recent: tuple[tuple[str, list[str | bytes], Sequence[int]], ...] = ()
 
     def __call__(self, name: str, keys: list[str | bytes]) -> Sequence[int]:
         """Return the function's result. The caller must not modify the result or the list."""
-        for known_name, known_keys, found in self._last:
+        for known_name, known_keys, found in self._recent:
             if known_name == name and known_keys == keys:
                 return found
-        values = self._find(name, keys)
+        values = self._compute(name, keys)
         if len(keys) <= KEYS_MAX:
-            self._last = ((name, keys, values), *self._last[: LISTS_MAX - 1])
+            self._recent = ((name, keys, values), *self._recent[: LISTS_MAX - 1])
         return values
 
     def clear(self) -> None:
         """Empty the cache."""
-        self._last = ()
+        self._recent = ()

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, Self
 
 from redislab.ring.distributions import CIRCLE, POINTS_PER_SERVER, Continuum, points_of
 from redislab.ring.hashes import DEFAULT_HASH
-from redislab.ring.sharding import Key, Sharding, encoded, within
+from redislab.ring.sharding import Key, Sharding, check_range, encode_key
 
 POINTS_MAX = 10_000_000
 
@@ -57,9 +57,9 @@ class Ring(Sharding):
         points_per_weight: int = POINTS_PER_SERVER,
     ) -> None:
         super().__init__(nodes, hash=hash)
-        self.points_per_weight = within(points_per_weight, POINTS_MAX, "points_per_weight")
-        self._is_placed = False
-        self._set({})
+        self.points_per_weight = check_range(points_per_weight, POINTS_MAX, "points_per_weight")
+        self._has_manual_points = False
+        self._assign_points({})
 
     @classmethod
     def placed(
@@ -78,15 +78,17 @@ class Ring(Sharding):
             TypeError: A position is not a number, or as for `Ring`.
         """
         given = {
-            node: tuple(where) if isinstance(where, Iterable) else (where,)
-            for node, where in places.items()
+            node: tuple(positions) if isinstance(positions, Iterable) else (positions,)
+            for node, positions in places.items()
         }
-        for node, where in given.items():
-            if not where or not all(0 <= place < 1 for place in where):
-                raise ValueError(f"{node!r} needs places from 0 up to 1, not {list(where)}")
+        for node, positions in given.items():
+            if not positions or not all(0 <= place < 1 for place in positions):
+                raise ValueError(f"{node!r} needs places from 0 up to 1, not {list(positions)}")
         ring = cls(list(given), hash=hash, points_per_weight=1)
-        ring._is_placed = True
-        ring._set({n: tuple(int(place * CIRCLE) for place in where) for n, where in given.items()})
+        ring._has_manual_points = True
+        ring._assign_points(
+            {n: tuple(int(place * CIRCLE) for place in positions) for n, positions in given.items()}
+        )
         return ring
 
     @property
@@ -97,7 +99,7 @@ class Ring(Sharding):
 
     def place(self, key: Key) -> int:
         """Return a key's position on the circle: its hash, or 0 for an empty key."""
-        data = encoded(key)
+        data = encode_key(key)
         return self._hash(data) if data else 0
 
     def point(self, key: Key) -> Point:
@@ -129,12 +131,15 @@ class Ring(Sharding):
         return [self.nodes[index] for index in list(found)[:count]]
 
     def __repr__(self) -> str:
-        if not self._is_placed:
+        if not self._has_manual_points:
             return super().__repr__()
-        places = {node: [place / CIRCLE for place in where] for node, where in self._places.items()}
+        places = {
+            node: [place / CIRCLE for place in positions]
+            for node, positions in self._places.items()
+        }
         return f"Ring.placed({places!r}, hash={self.hash!r})"
 
-    def _shown(self) -> tuple[list[str], list[list[str]]]:
+    def _html_cells(self) -> tuple[list[str], list[list[str]]]:
         shares = self.shares()
         rows = [
             [node, str(weight), str(len(self._places[node])), f"{shares[node]:.1%}"]
@@ -145,19 +150,19 @@ class Ring(Sharding):
     def _settings(self) -> dict[str, Any]:
         return {**super()._settings(), "points_per_weight": self.points_per_weight}
 
-    def _with(self, weights: Mapping[str, int]) -> Self:
+    def _with_nodes(self, weights: Mapping[str, int]) -> Self:
         other = type(self).__new__(type(self))
         Sharding.__init__(other, weights, hash=self.hash)
         other.points_per_weight = self.points_per_weight
-        other._is_placed = self._is_placed
+        other._has_manual_points = self._has_manual_points
         # Existing nodes keep their points, including manually placed ones.
-        other._set(self._places)
+        other._assign_points(self._places)
         return other
 
     def _points_of(self, node: str) -> tuple[int, ...]:
         return points_of(node.encode(), self.weights[node] * self.points_per_weight)
 
-    def _set(self, known: Mapping[str, Sequence[int]]) -> None:
+    def _assign_points(self, known: Mapping[str, Sequence[int]]) -> None:
         """Assign every node its points: the `known` positions, or else positions from MD5."""
         count = self.points_per_weight * sum(self.weights.values())
         if count > POINTS_MAX:

@@ -12,16 +12,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 # Omitted from a label so that ketama agrees with memcached clients.
-UNSAID_PORT = 11211
+MEMCACHED_PORT = 11211
 PORT_MAX = 65535
 INT_MAX = 2**31 - 1  # the largest C int
 WEIGHT_MAX = INT_MAX
 
-_FORM = '"hostname:port:weight [name]"'
-NOT_IN_FORM = f'has an invalid {_FORM}or "/path/unix_socket:weight [name]" format string'
-BAD_WEIGHT = f"has an invalid weight in {_FORM} format string"
-NO_WEIGHT = f"has a zero weight in {_FORM} format string"
-BAD_PORT = f"has an invalid port in {_FORM} format string"
+_FORMAT = '"hostname:port:weight [name]"'
+BAD_FORMAT = f'has an invalid {_FORMAT}or "/path/unix_socket:weight [name]" format string'
+BAD_WEIGHT = f"has an invalid weight in {_FORMAT} format string"
+ZERO_WEIGHT = f"has a zero weight in {_FORMAT} format string"
+BAD_PORT = f"has an invalid port in {_FORMAT} format string"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Server:
         """The bytes that ketama hashes for this server, as written in the config file."""
         if self.name:
             return self.name.encode(errors="surrogateescape")
-        if self.port == UNSAID_PORT:
+        if self.port == MEMCACHED_PORT:
             return self.host.encode(errors="surrogateescape")
         # A socket path gets the colon but no port.
         return f"{self.host}:{self.port or ''}".encode(errors="surrogateescape")
@@ -78,27 +78,27 @@ class Server:
         if colon and not is_path:
             host, colon, port_text = host.rpartition(":")
         if not colon or (is_path and ":" in host):
-            raise ValueError(NOT_IN_FORM)
-        weight = decimal(weight_text)
+            raise ValueError(BAD_FORMAT)
+        weight = parse_decimal(weight_text)
         if weight is None or weight > WEIGHT_MAX:
             raise ValueError(BAD_WEIGHT)
         if weight == 0:
-            raise ValueError(NO_WEIGHT)
-        port = 0 if is_path else decimal(port_text)
+            raise ValueError(ZERO_WEIGHT)
+        port = 0 if is_path else parse_decimal(port_text)
         if port is None or not (is_path or 0 < port <= PORT_MAX):
             raise ValueError(BAD_PORT)
-        if not name and port_text != str(port) and not is_path and port != UNSAID_PORT:
+        if not name and port_text != str(port) and not is_path and port != MEMCACHED_PORT:
             # 07601 means port 7601, but it is hashed as written.
             name = f"{host}:{port_text}"
         return cls(host, port, weight, name)
 
 
-def in_order(servers: Iterable[Server]) -> tuple[Server, ...]:
+def sort_servers(servers: Iterable[Server]) -> tuple[Server, ...]:
     """Sort servers as nutcracker numbers them: by label length, then by label bytes."""
     return tuple(sorted(servers, key=lambda server: (len(server.label), server.label)))
 
 
-def decimal(text: str) -> int | None:
+def parse_decimal(text: str) -> int | None:
     """Parse a string of only decimal digits, as nutcracker does; return None for anything else.
 
     A very long number is cut to its first digits, which still exceed every limit.

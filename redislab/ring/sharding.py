@@ -14,15 +14,15 @@ from html import escape
 from operator import index
 from typing import Any, Self
 
-from redislab.ring.distributions import Table
-from redislab.ring.hashes import DEFAULT_HASH, hash_named
-from redislab.ring.remembered import Remembered, RememberedLists
+from redislab.ring.distributions import OwnerTable
+from redislab.ring.hashes import DEFAULT_HASH, get_hash_function
+from redislab.ring.remembered import KeyCache, KeyListCache
 from redislab.ring.servers import WEIGHT_MAX
 from redislab.ring.vectors import as_list, hashes_of
 
 Key = str | bytes
 # The maximum number of nodes listed in a sharding's repr.
-SHOWN_MAX = 8
+REPR_NODES_MAX = 8
 
 
 @dataclass(frozen=True)
@@ -71,7 +71,7 @@ class Sharding:
         TypeError: A name is not a string, or a weight is not an integer.
     """
 
-    _table: Table
+    _table: OwnerTable
 
     def __init__(
         self,
@@ -82,8 +82,8 @@ class Sharding:
         self.weights: dict[str, int] = _weights_of(nodes)
         self.nodes: tuple[str, ...] = tuple(self.weights)
         self.hash = hash
-        self._hash = hash_named(hash)
-        self._owners: Remembered[Key, str] = Remembered(self._search)
+        self._hash = get_hash_function(hash)
+        self._owners: KeyCache[Key, str] = KeyCache(self._search)
 
     def owner(self, key: Key) -> str:
         """Return the node that owns a key. Strings are hashed as UTF-8.
@@ -104,7 +104,7 @@ class Sharding:
 
     def indexes(self, keys: Iterable[Key]) -> Sequence[int]:
         """Return each key's owner as an index into `nodes`, in a numpy array or else a list."""
-        return self._table.owners_of(hashes_remembered(self.hash, list(several(keys))))
+        return self._table.owners_of(cached_hashes(self.hash, list(reject_single_key(keys))))
 
     def counts(self, keys: Iterable[Key]) -> dict[str, int]:
         """Return the key count of every node, including zeros. A repeated key counts each time."""
@@ -113,7 +113,7 @@ class Sharding:
 
     def moved(self, other: Sharding, keys: Iterable[Key]) -> Moved:
         """Count the keys that have a different owner in `other`, by pair of nodes."""
-        keys = list(several(keys))
+        keys = list(reject_single_key(keys))
         pairs = Counter(zip(self.owners(keys), other.owners(keys), strict=True))
         return Moved(len(keys), {pair: n for pair, n in pairs.most_common() if pair[0] != pair[1]})
 
@@ -126,7 +126,7 @@ class Sharding:
         """
         if node in self.weights:
             raise ValueError(f"{node!r} is there already")
-        return self._with({**self.weights, node: weight})
+        return self._with_nodes({**self.weights, node: weight})
 
     def remove(self, node: str) -> Self:
         """Return a copy without the given node.
@@ -137,10 +137,10 @@ class Sharding:
         """
         if node not in self.weights:
             raise KeyError(f"there is no node {node!r}; the nodes are {', '.join(self.nodes)}")
-        return self._with({name: w for name, w in self.weights.items() if name != node})
+        return self._with_nodes({name: w for name, w in self.weights.items() if name != node})
 
     def __repr__(self) -> str:
-        shown: dict[str, int] = dict(list(self.weights.items())[:SHOWN_MAX])
+        shown: dict[str, int] = dict(list(self.weights.items())[:REPR_NODES_MAX])
         names: Any = shown if set(self.weights.values()) != {1} else list(shown)
         words = repr(names)
         if len(shown) < len(self.nodes):
@@ -152,8 +152,8 @@ class Sharding:
 
     def _repr_html_(self) -> str:
         """Render the nodes as an HTML table for a notebook."""
-        heads, rows = self._shown()
-        head = "".join(f"<th scope='col'>{escape(word)}</th>" for word in heads)
+        headers, rows = self._html_cells()
+        head = "".join(f"<th scope='col'>{escape(word)}</th>" for word in headers)
         body = "".join(
             "<tr>" + "".join(f"<td>{escape(word)}</td>" for word in row) + "</tr>" for row in rows
         )
@@ -163,7 +163,7 @@ class Sharding:
             f"<thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
         )
 
-    def _shown(self) -> tuple[list[str], list[list[str]]]:
+    def _html_cells(self) -> tuple[list[str], list[list[str]]]:
         """Return the column headers and the rows of the notebook table."""
         rows = [[node, str(weight)] for node, weight in self.weights.items()]
         return ["node", "weight"], rows
@@ -172,16 +172,16 @@ class Sharding:
         """Return the constructor's keyword arguments, other than the nodes."""
         return {"hash": self.hash}
 
-    def _with(self, weights: Mapping[str, int]) -> Self:
+    def _with_nodes(self, weights: Mapping[str, int]) -> Self:
         """Return a sharding with the same settings and the given nodes."""
         return type(self)(weights, **self._settings())
 
     def _search(self, key: Key) -> str:
-        data = encoded(key)
+        data = encode_key(key)
         return self.nodes[self._table.owner(self._hash(data) if data else 0)]
 
 
-def encoded(key: Key) -> bytes:
+def encode_key(key: Key) -> bytes:
     """Return a key as bytes; raise TypeError if it is neither str nor bytes."""
     if isinstance(key, bytes):
         return key
@@ -190,20 +190,18 @@ def encoded(key: Key) -> bytes:
     raise TypeError(f"a key is text or bytes, not {key!r}")
 
 
-hashes_remembered = RememberedLists(
-    lambda name, keys: hashes_of(name, [encoded(key) for key in keys])
-)
+cached_hashes = KeyListCache(lambda name, keys: hashes_of(name, [encode_key(key) for key in keys]))
 """Cached hashes of a list of str or bytes keys: call it with a hash name and the list."""
 
 
-def several(keys: Iterable[Key]) -> Iterable[Key]:
+def reject_single_key(keys: Iterable[Key]) -> Iterable[Key]:
     """Return `keys` unchanged; raise TypeError for a single key, which would iterate by letter."""
     if isinstance(keys, str | bytes):
         raise TypeError(f"keys are a list of keys, not the single one {keys!r}")
     return keys
 
 
-def within(number: int, most: int, what: str) -> int:
+def check_range(number: int, maximum: int, name: str) -> int:
     """Return `number` as a plain int after checking that it is from 1 to `maximum`.
 
     Raises:
@@ -213,9 +211,9 @@ def within(number: int, most: int, what: str) -> int:
     try:
         plain = index(number)
     except TypeError:
-        raise TypeError(f"{what} is {number!r}; it must be an integer") from None
-    if not 1 <= plain <= most:
-        raise ValueError(f"{what} is {plain}; it must be from 1 to {most}")
+        raise TypeError(f"{name} is {number!r}; it must be an integer") from None
+    if not 1 <= plain <= maximum:
+        raise ValueError(f"{name} is {plain}; it must be from 1 to {maximum}")
     return plain
 
 
@@ -230,7 +228,7 @@ def _weights_of(nodes: Iterable[str] | Mapping[str, int]) -> dict[str, int]:
             raise TypeError(f"a node name must be a string, not {name!r}")
         if name in weights:
             raise ValueError(f"{name!r} is listed twice")
-        weights[name] = within(weight, WEIGHT_MAX, f"the weight of {name!r}")
+        weights[name] = check_range(weight, WEIGHT_MAX, f"the weight of {name!r}")
     if not weights:
         raise ValueError("there has to be a node")
     return weights

@@ -16,7 +16,7 @@ from hashlib import md5
 from typing import TYPE_CHECKING, cast
 from zlib import crc32
 
-from redislab.ring.hashes import BY_CHARACTERS, BY_WORDS, HASHES, hash_named
+from redislab.ring.hashes import CHARACTER_HASHES, HASHES, WORD_HASHES, get_hash_function
 
 if TYPE_CHECKING:
     import numpy as np
@@ -59,7 +59,7 @@ def hashes_of(name: str, keys: Sequence[bytes]) -> Sequence[int]:
     Returns:
         An array of unsigned 32-bit integers, or a list without numpy.
     """
-    function = hash_named(name)
+    function = get_hash_function(name)
     if not has_numpy():
         return [function(key) if key else 0 for key in keys]
     import numpy as np
@@ -72,7 +72,7 @@ def hashes_of(name: str, keys: Sequence[bytes]) -> Sequence[int]:
     elif name == "md5" and all(keys):
         digests = b"".join([md5(key, usedforsecurity=False).digest() for key in keys])
         values = np.frombuffer(digests, "<u4")[::4].astype(np.uint32)
-    elif name in BY_CHARACTERS or name in BY_WORDS:
+    elif name in CHARACTER_HASHES or name in WORD_HASHES:
         values = np.empty(count, np.uint32)
         for begin in range(0, count, BLOCK_KEYS):
             block = keys[begin : begin + BLOCK_KEYS]
@@ -93,7 +93,7 @@ def _hashes_of_block(name: str, keys: Sequence[bytes]) -> NDArray[np.uint32]:
     counts = np.bincount(np.minimum(lengths, KEY_BYTES_MAX + 1), minlength=KEY_BYTES_MAX + 2)
     groups = np.flatnonzero(counts[1 : KEY_BYTES_MAX + 1] >= GROUP_MIN) + 1
     values = np.zeros(len(keys), np.uint32)
-    is_left = lengths > 0
+    is_unhashed = lengths > 0
     if len(groups):
         width = -(-int(groups[-1]) // 4) * 4
         # Longer keys are truncated here and hashed individually below.
@@ -101,10 +101,10 @@ def _hashes_of_block(name: str, keys: Sequence[bytes]) -> NDArray[np.uint32]:
         for length in groups.tolist():
             rows = lengths == length
             values[rows] = _hashes_of_length(name, matrix[rows], length)
-            is_left &= ~rows
-    one = HASHES[name]
-    for row in np.flatnonzero(is_left).tolist():
-        values[row] = one(keys[row])
+            is_unhashed &= ~rows
+    hash_function = HASHES[name]
+    for row in np.flatnonzero(is_unhashed).tolist():
+        values[row] = hash_function(keys[row])
     return values
 
 
@@ -127,21 +127,21 @@ def _hashes_of_length(name: str, matrix: NDArray[np.uint8], length: int) -> NDAr
     """Hash keys of equal length, given as one row each with optional zero padding."""
     import numpy as np
 
-    if name in BY_WORDS:
+    if name in WORD_HASHES:
         whole = -(-length // 4) * 4
         if matrix.shape[1] < whole:
             matrix = np.pad(matrix, ((0, 0), (0, whole - length)))
         words = np.ascontiguousarray(matrix[:, :whole]).view("<u4")
         columns = list(np.ascontiguousarray(words.T).astype(np.uint32, copy=False))
-        values = BY_WORDS[name](columns, length)
+        values = WORD_HASHES[name](columns, length)
     else:
         # Signed chars, each widened to a 32-bit word.
         characters = np.ascontiguousarray(matrix[:, :length].T).view(np.int8).astype(np.uint32)
-        values = BY_CHARACTERS[name](characters)
+        values = CHARACTER_HASHES[name](characters)
     return cast("NDArray[np.uint32]", values)
 
 
-class Circle:
+class ArrayContinuum:
     """A continuum stored as numpy arrays, for looking up many hashes at once.
 
     Args:
@@ -180,18 +180,16 @@ class Circle:
         return cast("Sequence[int]", owners)
 
 
-def slot_owners(
-    ends: Sequence[int], numbers: Sequence[int], values: Sequence[int]
-) -> Sequence[int]:
+def slot_owners(ends: Sequence[int], owners: Sequence[int], values: Sequence[int]) -> Sequence[int]:
     """Return the owners of the modula slots that the hashes fall into, as an array.
 
     Args:
         ends: For each owner, the slot after its last one.
-        numbers: The owner indexes.
+        owners: The owner indexes.
         values: The hashes.
     """
     import numpy as np
 
     slots = np.asarray(values, np.uint32).astype(np.int64) % ends[-1]
     at = np.searchsorted(np.array(ends), slots, side="right")
-    return cast("Sequence[int]", np.array(numbers, np.int32)[at])
+    return cast("Sequence[int]", np.array(owners, np.int32)[at])

@@ -22,7 +22,7 @@ _HOST_NAME = re.compile(rf"(?=.{{1,253}}$){_LABEL}(?:\.{_LABEL})*\.?")
 
 
 @lru_cache(maxsize=4096)
-def numeric(host: str) -> str:
+def normalize_ip(host: str) -> str:
     """Return an IP address in canonical form, or an empty string if the host is not one.
 
     Accepts the same variants as C: 0:0:0:0:0:0:0:1 becomes ::1, and 127.1 becomes 127.0.0.1.
@@ -37,7 +37,7 @@ def numeric(host: str) -> str:
 
 def is_ip(host: str) -> bool:
     """Return whether a host is an IP address."""
-    return bool(numeric(host))
+    return bool(normalize_ip(host))
 
 
 def is_usable(state: SentinelState, host: str) -> bool:
@@ -52,10 +52,10 @@ def is_known(state: SentinelState, host: str) -> bool:
 
 def ip_of(state: SentinelState, host: str) -> str:
     """Return a host's IP address, or an empty string if it is unresolved."""
-    return numeric(host) or state.resolved.get(host, "")
+    return normalize_ip(host) or state.resolved.get(host, "")
 
 
-def shown(state: SentinelState, address: Address) -> str:
+def announced_host(state: SentinelState, address: Address) -> str:
     """Return the host to announce for an address: its name or its IP, as configured."""
     if state.announce_hostnames:
         return address.host
@@ -75,7 +75,7 @@ def is_same(state: SentinelState, one: Address, other: Address) -> bool:
     return one.port == other.port and is_host(state, one, other.host)
 
 
-async def look_up(loop: asyncio.AbstractEventLoop, state: SentinelState, host: str) -> None:
+async def resolve(loop: asyncio.AbstractEventLoop, state: SentinelState, host: str) -> None:
     """Resolve a hostname and cache its IP address; on failure, the cached one is kept.
 
     Raises:

@@ -11,25 +11,27 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.sentinel import votes
-from redislab.sentinel.addresses import shown
+from redislab.sentinel.addresses import announced_host
 from redislab.sentinel.model import Address, Instance, Master, Peer, Replica
-from redislab.sentinel.reader import Failure, Reply, Status
+from redislab.sentinel.reader import ErrorReply, Reply, Status
 
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
 # The PING replies that count as a sign of life.
-_ALIVE = (b"PONG", b"LOADING", b"MASTERDOWN")
+_VALID_PING_REPLIES = (b"PONG", b"LOADING", b"MASTERDOWN")
 
 
 def discard(_watch: Watch, _instance: Instance, _reply: Reply) -> None:
     """Ignore a reply; the effect of the command is observed some other way."""
 
 
-def take_auth(watch: Watch, instance: Instance, reply: Reply) -> None:
+def on_auth_reply(watch: Watch, instance: Instance, reply: Reply) -> None:
     """Log a rejected AUTH; nothing else is needed, because PING will fail too."""
-    if isinstance(reply, Failure):
-        watch.links.complain(instance, f"refuses our password: {reply.decode('utf-8', 'replace')}")
+    if isinstance(reply, ErrorReply):
+        watch.links.log_problem(
+            instance, f"refuses our password: {reply.decode('utf-8', 'replace')}"
+        )
 
 
 # -- PING ----------------------------------------------------------------------------------------
@@ -37,21 +39,21 @@ def take_auth(watch: Watch, instance: Instance, reply: Reply) -> None:
 
 def send_ping(watch: Watch, instance: Instance, now: int) -> None:
     """Send a PING to an instance and record when it was sent."""
-    if watch.links.send(instance, "PING", answered=take_ping):
+    if watch.links.send(instance, "PING", on_reply=on_ping_reply):
         link = instance.link
         link.ping_sent = now
         # With several PINGs pending, the oldest one counts.
-        link.asked = link.asked or now
+        link.pending_ping_since = link.pending_ping_since or now
 
 
-def take_ping(watch: Watch, instance: Instance, reply: Reply) -> None:
+def on_ping_reply(watch: Watch, instance: Instance, reply: Reply) -> None:
     """Update an instance's liveness from a PING reply, and kill a script that blocks it."""
     link, now = instance.link, watch.host.now_ms()
     link.ping_answered = now
-    if not isinstance(reply, Status | Failure):
+    if not isinstance(reply, Status | ErrorReply):
         return
-    if reply.startswith(_ALIVE):
-        link.available, link.asked = now, 0
+    if reply.startswith(_VALID_PING_REPLIES):
+        link.last_available, link.pending_ping_since = now, 0
         if isinstance(instance, Master) and reply.startswith(b"PONG"):
             instance.rebooted = False
     elif reply.startswith(b"BUSY") and instance.s_down and not instance.kill_sent:
@@ -63,7 +65,7 @@ def take_ping(watch: Watch, instance: Instance, reply: Reply) -> None:
 # -- other Sentinels -----------------------------------------------------------------------------
 
 
-def ask_peers(watch: Watch, master: Master, now: int, *, at_once: bool = False) -> None:
+def ask_peers(watch: Watch, master: Master, now: int, *, force: bool = False) -> None:
     """Ask the other Sentinels whether a master is down, and for their vote during a failover.
 
     They are asked only while the master is SDOWN: once per second, or immediately with `force`.
@@ -71,39 +73,41 @@ def ask_peers(watch: Watch, master: Master, now: int, *, at_once: bool = False) 
     """
     state, period = watch.state, watch.state.timing.ask_period
     for peer in master.peers.values():
-        heard = now - peer.master_down_heard
-        if heard > period * 5:
+        reply_age = now - peer.master_down_reply_time
+        if reply_age > period * 5:
             peer.master_down, peer.leader = False, ""
-        if not master.s_down or peer.link.is_disconnected or (heard < period and not at_once):
+        if not master.s_down or peer.link.is_disconnected or (reply_age < period and not force):
             continue
         words = (
             "is-master-down-by-addr",
-            shown(state, master.address),
+            announced_host(state, master.address),
             str(master.address.port),
             str(state.current_epoch),
-            state.my_id if master.in_failover else votes.NOBODY,
+            state.my_id if master.in_failover else votes.NO_CANDIDATE,
         )
         encoded = tuple(word.encode() for word in words)
-        watch.links.send(peer, "SENTINEL", encoded, take_master_down)
+        watch.links.send(peer, "SENTINEL", encoded, on_master_down_reply)
 
 
-def take_master_down(watch: Watch, instance: Instance, reply: Reply) -> None:
+def on_master_down_reply(watch: Watch, instance: Instance, reply: Reply) -> None:
     """Record another Sentinel's view of a master, and its vote."""
     assert isinstance(instance, Peer)
     match reply:
-        case [int(is_down), bytes(said), int(epoch)] if not isinstance(said, Status | Failure):
-            leader = said.decode("utf-8", "replace")
-        case Failure():
+        case [int(is_down), bytes(raw_leader), int(epoch)] if not isinstance(
+            raw_leader, Status | ErrorReply
+        ):
+            leader = raw_leader.decode("utf-8", "replace")
+        case ErrorReply():
             return  # its previous answer will expire
         case _:
-            watch.links.complain(instance, "makes no sense about its master")
+            watch.links.log_problem(instance, "makes no sense about its master")
             return
-    if not votes.makes_sense(leader, epoch):
-        watch.links.complain(instance, f"votes for {leader!r} in epoch {epoch}")
+    if not votes.is_valid_vote(leader, epoch):
+        watch.links.log_problem(instance, f"votes for {leader!r} in epoch {epoch}")
         return
-    instance.master_down_heard = watch.host.now_ms()
+    instance.master_down_reply_time = watch.host.now_ms()
     instance.master_down = is_down == 1
-    if leader == votes.NOBODY:
+    if leader == votes.NO_CANDIDATE:
         return
     if instance.leader_epoch != epoch:
         watch.host.log.warning(f"{instance.name} voted for {leader} {epoch}")
@@ -124,7 +128,7 @@ def send_replicaof(watch: Watch, replica: Replica, address: Address | None) -> b
     """
     host, port = ("NO", "ONE")
     if address is not None:
-        host, port = shown(watch.state, address), str(address.port)
+        host, port = announced_host(watch.state, address), str(address.port)
     send = watch.links.send
     return (
         send(replica, "MULTI")

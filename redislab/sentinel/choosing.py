@@ -10,9 +10,9 @@ from redislab.sentinel.model import Master, Replica
 from redislab.sentinel.timing import Timing
 
 
-def best(master: Master, now: int, timing: Timing) -> Replica | None:
+def select_replica(master: Master, now: int, timing: Timing) -> Replica | None:
     """Return the replica to promote, or None if none is eligible."""
-    fit = [each for each in master.replicas.values() if not unfit(each, now, timing)]
+    fit = [each for each in master.replicas.values() if not ineligibility_reason(each, now, timing)]
     return min(fit, key=rank, default=None)
 
 
@@ -25,29 +25,29 @@ def rank(replica: Replica) -> tuple[int, int, bool, str]:
     return replica.priority, -replica.offset, not replica.run_id, replica.run_id.lower()
 
 
-def unfit(replica: Replica, now: int, timing: Timing) -> str:
+def ineligibility_reason(replica: Replica, now: int, timing: Timing) -> str:
     """Return why a replica cannot be promoted, or an empty string if it can.
 
     Its master link may have been down for as long as the master has been SDOWN, plus ten times
     `down-after-milliseconds`.
     """
     master = replica.master
-    away_max = master.down_after * 10
+    max_link_down = master.down_after * 10
     # The replicas of a master that is down are asked for INFO every second.
-    told_max = timing.info_period * 3
+    max_info_age = timing.info_period * 3
     if master.s_down:
-        away_max += now - master.s_down_since
-        told_max = timing.ping_period * 5
+        max_link_down += now - master.s_down_since
+        max_info_age = timing.ping_period * 5
     if replica.s_down:
         return "it is down"
     if replica.link.is_disconnected:
         return "there is no connection to it"
-    if now - replica.link.available > timing.ping_period * 5:
+    if now - replica.link.last_available > timing.ping_period * 5:
         return "it has not answered for too long"
     if replica.priority == 0:
         return "its priority is 0"
-    if now - replica.info_time > told_max:
+    if now - replica.info_time > max_info_age:
         return "what is known of it is too old"
-    if replica.master_link_down > away_max:
+    if replica.master_link_down > max_link_down:
         return "its link to its master was down for too long"
     return ""

@@ -14,14 +14,14 @@ from redislab.engine.errors import CommandError
 from redislab.engine.glob import matches
 from redislab.engine.table import Handler, Reply
 from redislab.sentinel import choosing, down, events, failover, hello, instances, report, votes
-from redislab.sentinel.addresses import is_usable, shown
+from redislab.sentinel.addresses import announced_host, is_usable
 from redislab.sentinel.model import Address, Instance, Master
 from redislab.sentinel.settings import (
     config,
     debug,
     find_master,
     flush_and_reply,
-    saved,
+    reply_after_save,
     set_,
     to_text,
 )
@@ -90,8 +90,8 @@ def node_of(c: Client) -> SentinelNode:
 
 def info(c: Client, args: list[bytes]) -> Reply:
     """INFO [section ...]."""
-    wanted = [to_text(word).lower() for word in args[1:]]
-    text = server_info.report(c.node, wanted, report.INFO_SECTIONS)
+    sections = [to_text(word).lower() for word in args[1:]]
+    text = server_info.report(c.node, sections, report.INFO_SECTIONS)
     return bulk(text.encode("utf-8", "surrogateescape"))
 
 
@@ -105,7 +105,7 @@ def publish(c: Client, args: list[bytes]) -> Reply:
     """PUBLISH: accept a hello message from another Sentinel; other channels are rejected."""
     if args[1] != HELLO_CHANNEL:
         raise CommandError("ERR Only HELLO messages are accepted by Sentinel instances.")
-    hello.take(node_of(c).watch, to_text(args[2]))
+    hello.process(node_of(c).watch, to_text(args[2]))
     return ONE
 
 
@@ -150,7 +150,7 @@ def get_master_addr_by_name(c: Client, args: list[bytes]) -> Reply:
     if found is None:
         return NULL_ARRAY[c.resp]
     address = instances.current_address(found)
-    return bulks([shown(state, address).encode(), b"%d" % address.port])
+    return bulks([announced_host(state, address).encode(), b"%d" % address.port])
 
 
 def is_master_down_by_addr(c: Client, args: list[bytes]) -> Reply:
@@ -163,7 +163,7 @@ def is_master_down_by_addr(c: Client, args: list[bytes]) -> Reply:
 
 def ckquorum(c: Client, args: list[bytes]) -> Reply:
     """SENTINEL CKQUORUM name."""
-    reach = down.reach(find_master(c, args[2]))
+    reach = down.check_quorum(find_master(c, args[2]))
     if reach.has_quorum and reach.has_majority:
         text = "usable Sentinels. Quorum and failover authorization can be reached"
         return simple(f"OK {reach.usable} {text}".encode())
@@ -190,15 +190,19 @@ def info_cache(c: Client, args: list[bytes]) -> Reply:
     for name in names:
         found = known[name]
         # Redis checks the master's INFO time even for the age of a replica's INFO.
-        ages = [now - each.info_time if found.info_time else 0 for each in _family(found)]
-        texts = [bulk(each.info) if each.info else NULL[c.resp] for each in _family(found)]
+        ages = [
+            now - each.info_time if found.info_time else 0 for each in _master_and_replicas(found)
+        ]
+        texts = [
+            bulk(each.info) if each.info else NULL[c.resp] for each in _master_and_replicas(found)
+        ]
         parts.append(bulk(name.encode("utf-8", "surrogateescape")))
         pairs = zip(ages, texts, strict=True)
         parts.append(array([array([integer(age), text]) for age, text in pairs]))
     return array(parts)
 
 
-def _family(found: Master) -> list[Instance]:
+def _master_and_replicas(found: Master) -> list[Instance]:
     return [found, *found.replicas.values()]
 
 
@@ -245,12 +249,12 @@ def monitor(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR Invalid IP address or hostname specified")
     try:
         added = instances.add_master(node.state, to_text(args[2]), address, quorum, node.now_ms())
-    except instances.InstanceError as refused:
-        raise CommandError(f"ERR {refused}") from None
-    went_well = node.flush_config()
+    except instances.InstanceError as error:
+        raise CommandError(f"ERR {error}") from None
+    is_saved = node.flush_config()
     words = f" quorum {added.quorum}"
-    events.about(node.watch, events.WARNING, "+monitor", added, words)
-    return saved(went_well)
+    events.emit_for(node.watch, events.WARNING, "+monitor", added, words)
+    return reply_after_save(is_saved)
 
 
 def _number(word: bytes, message: str) -> int:
@@ -263,7 +267,7 @@ def _number(word: bytes, message: str) -> int:
 def remove(c: Client, args: list[bytes]) -> Reply:
     """SENTINEL REMOVE name."""
     node = node_of(c)
-    return saved(instances.remove_master(node.watch, find_master(c, args[2])))
+    return reply_after_save(instances.remove_master(node.watch, find_master(c, args[2])))
 
 
 def reset(c: Client, args: list[bytes]) -> Reply:
@@ -276,7 +280,7 @@ def reset(c: Client, args: list[bytes]) -> Reply:
     ]
     for each in found:
         instances.reset_master(node.watch, each)
-        events.about(node.watch, events.WARNING, "+reset-master", each)
+        events.emit_for(node.watch, events.WARNING, "+reset-master", each)
     return integer(len(found))
 
 
@@ -286,7 +290,7 @@ def failover_(c: Client, args: list[bytes]) -> Reply:
     found = find_master(c, args[2])
     if found.in_failover:
         raise CommandError("INPROG Failover already in progress")
-    if choosing.best(found, node.now_ms(), node.state.timing) is None:
+    if choosing.select_replica(found, node.now_ms(), node.state.timing) is None:
         raise CommandError("NOGOODSLAVE No suitable replica to promote")
     failover.force(node.watch, found)
     return OK

@@ -19,12 +19,12 @@ from redislab.sentinel.instances import (
     add_master,
     add_peer,
     add_replica,
-    spread_down_after,
+    propagate_down_after,
 )
 from redislab.sentinel.model import Address, Master, SentinelState
 from redislab.server.configuration.config import Config
 from redislab.server.configuration.file import ConfigError, SentinelLine, fatal
-from redislab.server.configuration.kinds import RefusedError, to_text
+from redislab.server.configuration.kinds import ConfigValueError, to_text
 from redislab.server.facts import SENTINEL_COMMANDS, Catalog
 from redislab.wire.cnumbers import atoi, strtoull
 
@@ -33,8 +33,8 @@ ID_LENGTH = 40
 _NO_FILE = "Sentinel needs config file on disk to save state. Exiting..."
 _UNKNOWN = "Unrecognized sentinel configuration statement."
 _NO_MASTER = "No such master with specified name."
-NOTIFICATION_SCRIPT = "Notification script seems non existing or non executable"
-RECONFIG_SCRIPT = "Client reconfiguration script seems non existing or non executable"
+NOTIFICATION_SCRIPT_ERROR = "Notification script seems non existing or non executable"
+RECONFIG_SCRIPT_ERROR = "Client reconfiguration script seems non existing or non executable"
 
 _USAGE = """Usage: redislab sentinel /path/to/sentinel.conf [options]
        redislab server /path/to/sentinel.conf --sentinel [options]
@@ -94,7 +94,7 @@ class SentinelConfig(Config):
             StartupExit: The first argument is --help or a similar option.
         """
         config = super().from_args(argv, stdin=stdin, directory=directory)
-        config.first_state(0)
+        config.initial_state(0)
         if not config.file:
             raise ConfigError(1, log=_NO_FILE)
         if not os.access(config.file, os.W_OK):
@@ -120,14 +120,14 @@ class SentinelConfig(Config):
         """
         config = super().from_text(text, file=file, directory=directory)
         config.programs = programs
-        config.first_state(0)
+        config.initial_state(0)
         return config
 
-    def take_sentinel_line(self, line: SentinelLine) -> None:
+    def add_sentinel_line(self, line: SentinelLine) -> None:
         """Queue a `sentinel ...` line for `initial_state`."""
         self.sentinel_lines.append(line)
 
-    def first_state(self, now: int) -> SentinelState:
+    def initial_state(self, now: int) -> SentinelState:
         """Build the Sentinel's startup state from the queued lines.
 
         Args:
@@ -136,23 +136,23 @@ class SentinelConfig(Config):
         Raises:
             ConfigError: A line is invalid; the message is that of redis-sentinel.
         """
-        reader = _Lines(self, now)
-        turns: tuple[list[SentinelLine], ...] = ([], [], [])
+        reader = _StateBuilder(self, now)
+        passes: tuple[list[SentinelLine], ...] = ([], [], [])
         for line in self.sentinel_lines:
             name = to_text(line.words[0]).lower()
-            turns[0 if name in _WHOLE else 1 if name == "monitor" else 2].append(line)
-        for line in (each for turn in turns for each in turn):
+            passes[0 if name in _GLOBAL_OPTIONS else 1 if name == "monitor" else 2].append(line)
+        for line in (each for group in passes for each in group):
             try:
-                reader.take(line.words)
-            except (RefusedError, InstanceError) as refused:
-                end = fatal(str(refused), line.number, line.line)
-                end.log = "\n".join(reader.notes)
-                raise end from None
+                reader.apply(line.words)
+            except (ConfigValueError, InstanceError) as error:
+                exit_error = fatal(str(error), line.number, line.line)
+                exit_error.log = "\n".join(reader.notes)
+                raise exit_error from None
         self.notes += [each for each in reader.notes if each not in self.notes]
         return reader.state
 
 
-class _Lines:
+class _StateBuilder:
     """Builds a `SentinelState` from `sentinel ...` lines, one at a time.
 
     Attributes:
@@ -166,7 +166,7 @@ class _Lines:
         self.state = SentinelState()
         self.notes: list[str] = []
 
-    def take(self, words: Sequence[bytes]) -> None:
+    def apply(self, words: Sequence[bytes]) -> None:
         """Apply one line, given its words after `sentinel`.
 
         Raises:
@@ -175,16 +175,16 @@ class _Lines:
         """
         name, *values = (to_text(word) for word in words)
         name = name.lower()
-        known = _TAKE.get(name)
+        known = _OPTIONS.get(name)
         if known is None or len(values) not in known[1]:
-            raise RefusedError(_UNKNOWN)
+            raise ConfigValueError(_UNKNOWN)
         known[0](self, values)
 
     def master(self, name: str) -> Master:
         """Return the master with this name; raise RefusedError if there is none."""
         master = self.state.masters.get(name)
         if master is None:
-            raise RefusedError(_NO_MASTER)
+            raise ConfigValueError(_NO_MASTER)
         return master
 
     def address(self, host: str, port: str) -> Address:
@@ -197,7 +197,7 @@ class _Lines:
     def script(self, path: str, refusal: str) -> str:
         """Return a script's path; raise RefusedError if it is not executable."""
         if not can_run(self.config, path):
-            raise RefusedError(refusal + ".")
+            raise ConfigValueError(refusal + ".")
         return path
 
 
@@ -231,156 +231,156 @@ def _write_error(path: str) -> int:
 # -- per-master options --------------------------------------------------------------------------
 
 
-def _monitor(lines: _Lines, values: list[str]) -> None:
+def _monitor(builder: _StateBuilder, values: list[str]) -> None:
     name, host, port, quorum = values
     votes = to_int(quorum)
     if votes <= 0:
-        raise RefusedError("Quorum must be 1 or greater.")
-    add_master(lines.state, name, lines.address(host, port), votes, lines.now)
+        raise ConfigValueError("Quorum must be 1 or greater.")
+    add_master(builder.state, name, builder.address(host, port), votes, builder.now)
 
 
-def _down_after(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
+def _down_after(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
     master.down_after = _positive(values[1])
-    spread_down_after(master)
+    propagate_down_after(master)
 
 
-def _failover_timeout(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).failover_timeout = _positive(values[1])
+def _failover_timeout(builder: _StateBuilder, values: list[str]) -> None:
+    builder.master(values[0]).failover_timeout = _positive(values[1])
 
 
 def _positive(word: str) -> int:
     milliseconds = to_int(word)
     if milliseconds <= 0:
-        raise RefusedError("negative or zero time parameter.")
+        raise ConfigValueError("negative or zero time parameter.")
     return milliseconds
 
 
-def _reboot_down_after(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
+def _reboot_down_after(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
     milliseconds = to_int(values[1])
     if milliseconds < 0:
-        raise RefusedError("negative time parameter.")
+        raise ConfigValueError("negative time parameter.")
     master.reboot_down_after = milliseconds
 
 
-def _parallel_syncs(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).parallel_syncs = to_int(values[1])
+def _parallel_syncs(builder: _StateBuilder, values: list[str]) -> None:
+    builder.master(values[0]).parallel_syncs = to_int(values[1])
 
 
-def _notification_script(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
-    master.notification_script = lines.script(values[1], NOTIFICATION_SCRIPT)
+def _notification_script(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
+    master.notification_script = builder.script(values[1], NOTIFICATION_SCRIPT_ERROR)
 
 
-def _reconfig_script(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
-    master.client_reconfig_script = lines.script(values[1], RECONFIG_SCRIPT)
+def _reconfig_script(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
+    master.client_reconfig_script = builder.script(values[1], RECONFIG_SCRIPT_ERROR)
 
 
-def _auth_pass(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).auth_pass = values[1]
+def _auth_pass(builder: _StateBuilder, values: list[str]) -> None:
+    builder.master(values[0]).auth_pass = values[1]
 
 
-def _auth_user(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).auth_user = values[1]
+def _auth_user(builder: _StateBuilder, values: list[str]) -> None:
+    builder.master(values[0]).auth_user = values[1]
 
 
-def _rename_command(lines: _Lines, values: list[str]) -> None:
-    if values[1].lower() in lines.master(values[0]).renamed_commands:
-        raise RefusedError("Same command renamed multiple times with rename-command.")
-    rename_command(lines.master(values[0]), values[1], values[2])
+def _rename_command(builder: _StateBuilder, values: list[str]) -> None:
+    if values[1].lower() in builder.master(values[0]).renamed_commands:
+        raise ConfigValueError("Same command renamed multiple times with rename-command.")
+    rename_command(builder.master(values[0]), values[1], values[2])
 
 
 def rename_command(master: Master, name: str, new: str) -> None:
     """Record the name under which a master and its replicas know a command."""
     master.renamed_commands[name.lower()] = new
-    master.spelled[name.lower()] = name
+    master.original_spelling[name.lower()] = name
 
 
-def _config_epoch(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
+def _config_epoch(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
     master.config_epoch = strtoull(values[1])
-    lines.state.current_epoch = max(lines.state.current_epoch, master.config_epoch)
+    builder.state.current_epoch = max(builder.state.current_epoch, master.config_epoch)
 
 
-def _leader_epoch(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).leader_epoch = strtoull(values[1])
+def _leader_epoch(builder: _StateBuilder, values: list[str]) -> None:
+    builder.master(values[0]).leader_epoch = strtoull(values[1])
 
 
-def _known_replica(lines: _Lines, values: list[str]) -> None:
-    master = lines.master(values[0])
-    add_replica(lines.state, master, lines.address(values[1], values[2]), lines.now)
+def _known_replica(builder: _StateBuilder, values: list[str]) -> None:
+    master = builder.master(values[0])
+    add_replica(builder.state, master, builder.address(values[1], values[2]), builder.now)
 
 
-def _known_sentinel(lines: _Lines, values: list[str]) -> None:
+def _known_sentinel(builder: _StateBuilder, values: list[str]) -> None:
     if len(values) == 3:
         return  # old format without a run ID
-    master = lines.master(values[0])
-    address = lines.address(values[1], values[2])
-    peer = add_peer(lines.state, master, address, values[3], lines.now)
-    for other in lines.state.masters.values():
-        twin = other.peers.get(peer.run_id)
-        if twin is not None and twin is not peer:
-            peer.link = twin.link
-            peer.link.owners += 1
+    master = builder.master(values[0])
+    address = builder.address(values[1], values[2])
+    peer = add_peer(builder.state, master, address, values[3], builder.now)
+    for other in builder.state.masters.values():
+        same_peer = other.peers.get(peer.run_id)
+        if same_peer is not None and same_peer is not peer:
+            peer.link = same_peer.link
+            peer.link.refcount += 1
             return
 
 
 # -- global options ------------------------------------------------------------------------------
 
 
-def _my_id(lines: _Lines, values: list[str]) -> None:
+def _my_id(builder: _StateBuilder, values: list[str]) -> None:
     if len(values[0]) != ID_LENGTH:
-        raise RefusedError("Malformed Sentinel id in myid option.")
-    lines.state.my_id = values[0]
+        raise ConfigValueError("Malformed Sentinel id in myid option.")
+    builder.state.my_id = values[0]
 
 
-def _current_epoch(lines: _Lines, values: list[str]) -> None:
-    lines.state.current_epoch = max(lines.state.current_epoch, strtoull(values[0]))
+def _current_epoch(builder: _StateBuilder, values: list[str]) -> None:
+    builder.state.current_epoch = max(builder.state.current_epoch, strtoull(values[0]))
 
 
-def _announce_ip(lines: _Lines, values: list[str]) -> None:
-    lines.state.announce_ip = values[0] or lines.state.announce_ip
+def _announce_ip(builder: _StateBuilder, values: list[str]) -> None:
+    builder.state.announce_ip = values[0] or builder.state.announce_ip
 
 
-def _announce_port(lines: _Lines, values: list[str]) -> None:
-    lines.state.announce_port = to_int(values[0])
+def _announce_port(builder: _StateBuilder, values: list[str]) -> None:
+    builder.state.announce_port = to_int(values[0])
 
 
-def _sentinel_user(lines: _Lines, values: list[str]) -> None:
-    lines.state.auth_user = values[0] or lines.state.auth_user
+def _sentinel_user(builder: _StateBuilder, values: list[str]) -> None:
+    builder.state.auth_user = values[0] or builder.state.auth_user
 
 
-def _sentinel_pass(lines: _Lines, values: list[str]) -> None:
-    lines.state.auth_pass = values[0] or lines.state.auth_pass
+def _sentinel_pass(builder: _StateBuilder, values: list[str]) -> None:
+    builder.state.auth_pass = values[0] or builder.state.auth_pass
 
 
-def _deny_scripts_reconfig(lines: _Lines, values: list[str]) -> None:
+def _deny_scripts_reconfig(builder: _StateBuilder, values: list[str]) -> None:
     refusal = "Please specify yes or no for the deny-scripts-reconfig options."
-    lines.state.deny_scripts_reconfig = _switch(values[0], refusal)
+    builder.state.deny_scripts_reconfig = _parse_yes_no(values[0], refusal)
 
 
-def _resolve_hostnames(lines: _Lines, values: list[str]) -> None:
+def _resolve_hostnames(builder: _StateBuilder, values: list[str]) -> None:
     refusal = "Please specify yes or no for the resolve-hostnames option."
-    lines.state.resolve_hostnames = _switch(values[0], refusal)
+    builder.state.resolve_hostnames = _parse_yes_no(values[0], refusal)
 
 
-def _announce_hostnames(lines: _Lines, values: list[str]) -> None:
+def _announce_hostnames(builder: _StateBuilder, values: list[str]) -> None:
     refusal = "Please specify yes or no for the announce-hostnames option."
-    lines.state.announce_hostnames = _switch(values[0], refusal)
+    builder.state.announce_hostnames = _parse_yes_no(values[0], refusal)
 
 
-def _switch(word: str, refusal: str) -> bool:
+def _parse_yes_no(word: str, refusal: str) -> bool:
     value = to_bool(word)
     if value is None:
-        raise RefusedError(refusal)
+        raise ConfigValueError(refusal)
     return value
 
 
-_Take = Callable[[_Lines, list[str]], None]
+_LineHandler = Callable[[_StateBuilder, list[str]], None]
 # Each option's handler and its allowed numbers of values.
-_OF_MASTERS: dict[str, tuple[_Take, tuple[int, ...]]] = {
+_MASTER_OPTIONS: dict[str, tuple[_LineHandler, tuple[int, ...]]] = {
     "monitor": (_monitor, (4,)),
     "down-after-milliseconds": (_down_after, (2,)),
     "failover-timeout": (_failover_timeout, (2,)),
@@ -397,7 +397,7 @@ _OF_MASTERS: dict[str, tuple[_Take, tuple[int, ...]]] = {
     "known-slave": (_known_replica, (3,)),
     "known-sentinel": (_known_sentinel, (3, 4)),
 }
-_WHOLE: dict[str, tuple[_Take, tuple[int, ...]]] = {
+_GLOBAL_OPTIONS: dict[str, tuple[_LineHandler, tuple[int, ...]]] = {
     "myid": (_my_id, (1,)),
     "current-epoch": (_current_epoch, (1,)),
     "announce-ip": (_announce_ip, (1,)),
@@ -408,4 +408,4 @@ _WHOLE: dict[str, tuple[_Take, tuple[int, ...]]] = {
     "resolve-hostnames": (_resolve_hostnames, (1,)),
     "announce-hostnames": (_announce_hostnames, (1,)),
 }
-_TAKE = _OF_MASTERS | _WHOLE
+_OPTIONS = _MASTER_OPTIONS | _GLOBAL_OPTIONS

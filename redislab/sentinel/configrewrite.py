@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from redislab.sentinel.addresses import is_same, shown
+from redislab.sentinel.addresses import announced_host, is_same
 from redislab.sentinel.instances import current_address
 from redislab.sentinel.model import Master, SentinelState
 from redislab.sentinel.timing import DEFAULT_PARALLEL_SYNCS
 from redislab.server.configuration.kinds import to_bytes, to_text
-from redislab.server.configuration.rewrite import Draft, as_words, put_settings
+from redislab.server.configuration.rewrite import RewriteState, join_args, put_settings
 from redislab.wire.clitext import quote
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 Line = tuple[str, str, bool]
 
 # The per-master options, in the order in which they are written.
-_OF_MASTERS = (
+_MASTER_OPTIONS = (
     "monitor",
     "down-after-milliseconds",
     "failover-timeout",
@@ -52,11 +52,11 @@ def rewritten(config: Config, users: Iterable[bytes], state: SentinelState, old:
         state: The Sentinel's state.
         old: The current contents of the file.
     """
-    draft = Draft(old, of_sentinel=True)
+    draft = RewriteState(old, is_sentinel=True)
     put_settings(draft, config, users, without={"save"})
     for name, value, needed in lines(state):
         draft.put(f"sentinel {name}", [(to_bytes(value), needed)])
-    for name in (*_OF_MASTERS, *_OPTIONAL):
+    for name in (*_MASTER_OPTIONS, *_OPTIONAL):
         draft.put(f"sentinel {name}", [])
     return draft.content()
 
@@ -65,24 +65,24 @@ def lines(state: SentinelState) -> Iterator[Line]:
     """Yield the `sentinel ...` lines that describe a state."""
     yield "myid", state.my_id, True
     deny = state.deny_scripts_reconfig
-    yield "deny-scripts-reconfig", _yes(deny), not deny
-    yield "resolve-hostnames", _yes(state.resolve_hostnames), state.resolve_hostnames
-    yield "announce-hostnames", _yes(state.announce_hostnames), state.announce_hostnames
+    yield "deny-scripts-reconfig", _yes_no(deny), not deny
+    yield "resolve-hostnames", _yes_no(state.resolve_hostnames), state.resolve_hostnames
+    yield "announce-hostnames", _yes_no(state.announce_hostnames), state.announce_hostnames
     for master in state.masters.values():
-        for name, value in _master(state, master):
-            yield name, f"{_word(master.name)} {value}", True
+        for name, value in _master_lines(state, master):
+            yield name, f"{_quote_word(master.name)} {value}", True
     yield "current-epoch", str(state.current_epoch), True
     for name, value in _optional(state):
         if value:
             yield name, value, True
 
 
-def _word(text: str) -> str:
+def _quote_word(text: str) -> str:
     """Quote text as one word if needed; Redis does not, and cannot read back its own `a b`."""
-    return to_text(as_words([to_bytes(text)]))
+    return to_text(join_args([to_bytes(text)]))
 
 
-def _yes(value: bool) -> str:
+def _yes_no(value: bool) -> str:
     return "yes" if value else "no"
 
 
@@ -95,15 +95,15 @@ def _optional(state: SentinelState) -> Iterator[tuple[str, str]]:
         yield "announce-ip", quote(to_bytes(state.announce_ip))
     if state.announce_port:
         yield "announce-port", str(state.announce_port)
-    yield "sentinel-user", state.auth_user and _word(state.auth_user)
-    yield "sentinel-pass", state.auth_pass and _word(state.auth_pass)
+    yield "sentinel-user", state.auth_user and _quote_word(state.auth_user)
+    yield "sentinel-pass", state.auth_pass and _quote_word(state.auth_pass)
 
 
-def _master(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
+def _master_lines(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
     """Yield the lines of one master, as the option name and the text after the master's name."""
     timing = state.timing
     address = current_address(master)
-    yield "monitor", f"{shown(state, address)} {address.port} {master.quorum}"
+    yield "monitor", f"{announced_host(state, address)} {address.port} {master.quorum}"
     if master.down_after != timing.default_down_after:
         yield "down-after-milliseconds", str(master.down_after)
     if master.failover_timeout != timing.default_failover_timeout:
@@ -117,7 +117,7 @@ def _master(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
         ("auth-user", master.auth_user),
     ):
         if value:
-            yield name, _word(value)
+            yield name, _quote_word(value)
     if master.reboot_down_after:
         yield "master-reboot-down-after-period", str(master.reboot_down_after)
     yield "config-epoch", str(master.config_epoch)
@@ -125,11 +125,14 @@ def _master(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
     for replica in master.replicas.values():
         # An already promoted replica is listed as the master, so list the old master instead.
         is_promoted = is_same(state, replica.address, address)
-        place = master.address if is_promoted else replica.address
-        yield "known-replica", f"{shown(state, place)} {place.port}"
+        replica_address = master.address if is_promoted else replica.address
+        yield "known-replica", f"{announced_host(state, replica_address)} {replica_address.port}"
     for peer in master.peers.values():
         if peer.run_id:
-            where = f"{shown(state, peer.address)} {peer.address.port}"
-            yield "known-sentinel", f"{where} {peer.run_id}"
+            endpoint = f"{announced_host(state, peer.address)} {peer.address.port}"
+            yield "known-sentinel", f"{endpoint} {peer.run_id}"
     for old, new in master.renamed_commands.items():
-        yield "rename-command", f"{_word(master.spelled.get(old, old))} {_word(new)}"
+        yield (
+            "rename-command",
+            f"{_quote_word(master.original_spelling.get(old, old))} {_quote_word(new)}",
+        )

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
 
-class Reach(NamedTuple):
+class QuorumStatus(NamedTuple):
     """Whether enough Sentinels are reachable for a failover (SENTINEL CKQUORUM).
 
     Attributes:
@@ -33,27 +33,27 @@ class Reach(NamedTuple):
     has_majority: bool
 
 
-def silence(link: Link, now: int) -> int:
+def silence_ms(link: Link, now: int) -> int:
     """Return how long an instance has been unresponsive, in milliseconds."""
-    if link.asked:
-        return now - link.asked
-    return now - link.available if link.is_disconnected else 0
+    if link.pending_ping_since:
+        return now - link.pending_ping_since
+    return now - link.last_available if link.is_disconnected else 0
 
 
 def is_subjectively_down(instance: Instance, now: int, timing: Timing) -> bool:
     """Return whether this Sentinel on its own considers an instance down (SDOWN)."""
-    if silence(instance.link, now) > instance.down_after:
+    if silence_ms(instance.link, now) > instance.down_after:
         return True
     if not isinstance(instance, Master):
         return False
     # A master that reports the replica role gets two extra INFO periods to become a master again.
-    patience = instance.down_after + timing.info_period * 2
-    if instance.role_reported is Role.REPLICA and now - instance.role_reported_time > patience:
+    timeout = instance.down_after + timing.info_period * 2
+    if instance.role_reported is Role.REPLICA and now - instance.role_reported_time > timeout:
         return True
     return instance.rebooted and now - instance.rebooted_since > instance.reboot_down_after
 
 
-def count_down(master: Master) -> int:
+def count_down_reports(master: Master) -> int:
     """Return how many Sentinels consider a master down, including this one; 0 unless SDOWN."""
     if not master.s_down:
         return 0
@@ -62,14 +62,14 @@ def count_down(master: Master) -> int:
 
 def is_objectively_down(master: Master) -> bool:
     """Return whether a quorum of Sentinels considers a master down (ODOWN)."""
-    return master.s_down and count_down(master) >= master.quorum
+    return master.s_down and count_down_reports(master) >= master.quorum
 
 
-def reach(master: Master) -> Reach:
+def check_quorum(master: Master) -> QuorumStatus:
     """Return whether enough Sentinels are reachable to fail over this master."""
     usable = 1 + sum(not peer.s_down for peer in master.peers.values())
     voters = 1 + len(master.peers)
-    return Reach(usable, usable >= master.quorum, usable >= voters // 2 + 1)
+    return QuorumStatus(usable, usable >= master.quorum, usable >= voters // 2 + 1)
 
 
 def commands_are_stale(link: Link, down_after: int, now: int, timing: Timing) -> bool:
@@ -78,8 +78,8 @@ def commands_are_stale(link: Link, down_after: int, now: int, timing: Timing) ->
     return (
         link.has_commands
         and now - link.commands_since > timing.min_link_reconnect_period
-        and link.asked != 0
-        and now - link.asked > half
+        and link.pending_ping_since != 0
+        and now - link.pending_ping_since > half
         and now - link.ping_answered > half
     )
 
@@ -89,23 +89,23 @@ def pubsub_is_stale(link: Link, now: int, timing: Timing) -> bool:
     return (
         link.has_pubsub
         and now - link.pubsub_since > timing.min_link_reconnect_period
-        and now - link.pubsub_heard > timing.publish_period * 3
+        and now - link.pubsub_last_activity > timing.publish_period * 3
     )
 
 
 def check_subjectively(watch: Watch, instance: Instance, now: int) -> None:
     """Close stale connections, and update an instance's SDOWN flag, emitting an event."""
     link, timing = instance.link, watch.state.timing
-    if link.asked and commands_are_stale(link, instance.down_after, now, timing):
+    if link.pending_ping_since and commands_are_stale(link, instance.down_after, now, timing):
         watch.links.close_commands(link)
     if pubsub_is_stale(link, now, timing):
         watch.links.close_pubsub(link)
     is_down = is_subjectively_down(instance, now, timing)
     if is_down and not instance.s_down:
-        events.about(watch, events.WARNING, "+sdown", instance)
+        events.emit_for(watch, events.WARNING, "+sdown", instance)
         instance.s_down, instance.s_down_since = True, now
     elif instance.s_down and not is_down:
-        events.about(watch, events.WARNING, "-sdown", instance)
+        events.emit_for(watch, events.WARNING, "-sdown", instance)
         instance.s_down = instance.kill_sent = False
 
 
@@ -113,11 +113,11 @@ def check_objectively(watch: Watch, master: Master, now: int) -> None:
     """Update a master's ODOWN flag, emitting an event when it changes."""
     is_down = is_objectively_down(master)
     if is_down and not master.o_down:
-        words = f" #quorum {count_down(master)}/{master.quorum}"
-        events.about(watch, events.WARNING, "+odown", master, words)
+        words = f" #quorum {count_down_reports(master)}/{master.quorum}"
+        events.emit_for(watch, events.WARNING, "+odown", master, words)
         master.o_down, master.o_down_since = True, now
     elif master.o_down and not is_down:
-        events.about(watch, events.WARNING, "-odown", master)
+        events.emit_for(watch, events.WARNING, "-odown", master)
         master.o_down = False
 
 

@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.sentinel.addresses import shown
+from redislab.sentinel.addresses import announced_host
 from redislab.sentinel.model import Instance, Master, SentinelState, master_of
 from redislab.server.log import DEBUG, NOTICE, VERBOSE, WARNING
 
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-__all__ = ["DEBUG", "NOTICE", "VERBOSE", "WARNING", "about", "identify", "tell"]
+__all__ = ["DEBUG", "NOTICE", "VERBOSE", "WARNING", "emit", "emit_for", "identify"]
 
 # `LOG_MAX_LEN` of Redis, minus the terminating NUL.
 _MESSAGE_BYTES_MAX = 1023
 
 
-def about(watch: Watch, level: int, kind: str, instance: Instance, words: str = "") -> None:
+def emit_for(watch: Watch, level: int, kind: str, instance: Instance, suffix: str = "") -> None:
     """Emit an event whose message starts with the description of an instance.
 
     Args:
@@ -30,12 +30,12 @@ def about(watch: Watch, level: int, kind: str, instance: Instance, words: str = 
         level: The log level; DEBUG events are only logged, and WARNING events run scripts.
         kind: The event name, such as `+sdown`.
         instance: The instance that the event is about.
-        words: The rest of the message.
+        suffix: The rest of the message.
     """
-    tell(watch, level, kind, identify(watch.state, instance) + words, instance)
+    emit(watch, level, kind, identify(watch.state, instance) + suffix, instance)
 
 
-def tell(
+def emit(
     watch: Watch, level: int, kind: str, message: str, instance: Instance | None = None
 ) -> None:
     """Emit an event with a free-form message; `instance` only selects the script to run."""
@@ -61,8 +61,8 @@ def identify(state: SentinelState, instance: Instance) -> str:
     name> <master ip> <master port>`.
     """
     address = instance.address
-    words = f"{instance.role.value} {instance.name} {shown(state, address)} {address.port}"
+    words = f"{instance.role.value} {instance.name} {announced_host(state, address)} {address.port}"
     if isinstance(instance, Master):
         return words
     master = master_of(instance)
-    return f"{words} @ {master.name} {shown(state, master.address)} {master.address.port}"
+    return f"{words} @ {master.name} {announced_host(state, master.address)} {master.address.port}"

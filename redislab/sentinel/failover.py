@@ -48,7 +48,7 @@ class Outcome(Enum):
 
 
 @dataclass(frozen=True)
-class Line:
+class EventSpec:
     """An event that is emitted on a transition.
 
     Attributes:
@@ -66,15 +66,15 @@ class Line:
 
 
 @dataclass(frozen=True)
-class Way:
+class Transition:
     """A transition: its target state and the events that it emits."""
 
     target: FailoverState
-    lines: tuple[Line, ...] = ()
+    lines: tuple[EventSpec, ...] = ()
 
 
 @dataclass(frozen=True)
-class Stage:
+class StateSpec:
     """The specification of one failover state.
 
     Attributes:
@@ -85,123 +85,129 @@ class Stage:
 
     waits_for: str
     does: str
-    ways: dict[Outcome, Way]
+    transitions: dict[Outcome, Transition]
 
 
 NONE = FailoverState.NONE
 # `instances.reset_master` takes this transition from any state.
-_OVERTAKEN = Way(NONE)
+_OVERTAKEN = Transition(NONE)
 
-TABLE: dict[FailoverState, Stage] = {
-    NONE: Stage(
+STATES: dict[FailoverState, StateSpec] = {
+    NONE: StateSpec(
         waits_for="the master to be objectively down, twice failover-timeout after the last try",
         does="nothing",
-        ways={
-            Outcome.STARTED: Way(
-                FailoverState.WAIT_START, (Line("+new-epoch", "epoch"), Line("+try-failover"))
+        transitions={
+            Outcome.STARTED: Transition(
+                FailoverState.WAIT_START,
+                (EventSpec("+new-epoch", "epoch"), EventSpec("+try-failover")),
             ),
         },
     ),
-    FailoverState.WAIT_START: Stage(
+    FailoverState.WAIT_START: StateSpec(
         waits_for="the votes of most Sentinels, and of as many as the quorum",
         does="asks the other Sentinels for their votes",
-        ways={
-            Outcome.ELECTED: Way(
+        transitions={
+            Outcome.ELECTED: Transition(
                 FailoverState.SELECT_REPLICA,
-                (Line("+elected-leader", crash="election"), Line("+failover-state-select-slave")),
+                (
+                    EventSpec("+elected-leader", crash="election"),
+                    EventSpec("+failover-state-select-slave"),
+                ),
             ),
-            Outcome.NOT_ELECTED: Way(NONE, (Line("-failover-abort-not-elected"),)),
+            Outcome.NOT_ELECTED: Transition(NONE, (EventSpec("-failover-abort-not-elected"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
-    FailoverState.SELECT_REPLICA: Stage(
+    FailoverState.SELECT_REPLICA: StateSpec(
         waits_for="nothing",
         does="chooses the best of the replicas that are fit",
-        ways={
-            Outcome.SELECTED: Way(
+        transitions={
+            Outcome.SELECTED: Transition(
                 FailoverState.SEND_REPLICAOF_NOONE,
                 (
-                    Line("+selected-slave", "replica"),
-                    Line("+failover-state-send-slaveof-noone", "replica", NOTICE),
+                    EventSpec("+selected-slave", "replica"),
+                    EventSpec("+failover-state-send-slaveof-noone", "replica", NOTICE),
                 ),
             ),
-            Outcome.NONE_FIT: Way(NONE, (Line("-failover-abort-no-good-slave"),)),
+            Outcome.NONE_FIT: Transition(NONE, (EventSpec("-failover-abort-no-good-slave"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
-    FailoverState.SEND_REPLICAOF_NOONE: Stage(
+    FailoverState.SEND_REPLICAOF_NOONE: StateSpec(
         waits_for="a connection to the chosen replica",
         does="tells it to follow nobody",
-        ways={
-            Outcome.SENT: Way(
+        transitions={
+            Outcome.SENT: Transition(
                 FailoverState.WAIT_PROMOTION,
-                (Line("+failover-state-wait-promotion", "replica", NOTICE),),
+                (EventSpec("+failover-state-wait-promotion", "replica", NOTICE),),
             ),
-            Outcome.TIMEOUT: Way(NONE, (Line("-failover-abort-slave-timeout"),)),
+            Outcome.TIMEOUT: Transition(NONE, (EventSpec("-failover-abort-slave-timeout"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
-    FailoverState.WAIT_PROMOTION: Stage(
+    FailoverState.WAIT_PROMOTION: StateSpec(
         waits_for="its INFO to say that it is a master",
         does="asks it for INFO every second",
-        ways={
-            Outcome.PROMOTED: Way(
+        transitions={
+            Outcome.PROMOTED: Transition(
                 FailoverState.RECONF_REPLICAS,
                 (
-                    Line("+promoted-slave", "replica", crash="promotion"),
-                    Line("+failover-state-reconf-slaves"),
+                    EventSpec("+promoted-slave", "replica", crash="promotion"),
+                    EventSpec("+failover-state-reconf-slaves"),
                 ),
             ),
-            Outcome.TIMEOUT: Way(NONE, (Line("-failover-abort-slave-timeout"),)),
+            Outcome.TIMEOUT: Transition(NONE, (EventSpec("-failover-abort-slave-timeout"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
-    FailoverState.RECONF_REPLICAS: Stage(
+    FailoverState.RECONF_REPLICAS: StateSpec(
         waits_for="the other replicas to follow it",
         does="sends them there, parallel-syncs at a time",
-        ways={
-            Outcome.ALL_RECONFIGURED: Way(FailoverState.UPDATE_CONFIG, (Line("+failover-end"),)),
-            Outcome.TIMEOUT: Way(
+        transitions={
+            Outcome.ALL_RECONFIGURED: Transition(
+                FailoverState.UPDATE_CONFIG, (EventSpec("+failover-end"),)
+            ),
+            Outcome.TIMEOUT: Transition(
                 FailoverState.UPDATE_CONFIG,
-                (Line("+failover-end-for-timeout"), Line("+failover-end")),
+                (EventSpec("+failover-end-for-timeout"), EventSpec("+failover-end")),
             ),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
-    FailoverState.UPDATE_CONFIG: Stage(
+    FailoverState.UPDATE_CONFIG: StateSpec(
         waits_for="nothing",
         does="watches the new master under the old one's name, and the old one as its replica",
-        ways={
+        transitions={
             # Followed by a +slave event for each replica.
-            Outcome.SWITCHED: Way(NONE, (Line("+switch-master", "switch"),)),
+            Outcome.SWITCHED: Transition(NONE, (EventSpec("+switch-master", "switch"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
     ),
 }
 
 
-def move(watch: Watch, master: Master, outcome: Outcome) -> None:
+def advance(watch: Watch, master: Master, outcome: Outcome) -> None:
     """Apply the transition for an outcome, and emit its events."""
-    way = TABLE[master.state].ways[outcome]
-    master.state, master.state_since = way.target, watch.host.now_ms()
+    transition = STATES[master.state].transitions[outcome]
+    master.state, master.state_since = transition.target, watch.host.now_ms()
     if outcome is Outcome.PROMOTED:
         # Persist the promoted replica as the master, so that a leader that crashes here remembers
         # it.
         watch.host.flush_config()
-    for line in way.lines:
+    for line in transition.lines:
         if line.about == "epoch":
-            events.tell(watch, line.level, line.kind, str(master.failover_epoch), master)
+            events.emit(watch, line.level, line.kind, str(master.failover_epoch), master)
         elif line.about == "master":
-            events.about(watch, line.level, line.kind, master)
+            events.emit_for(watch, line.level, line.kind, master)
         else:
             assert master.promoted is not None
             if line.about == "switch":
-                hello.tell_switch(watch, master, master.promoted.address)
+                hello.emit_switch_master(watch, master, master.promoted.address)
             else:
-                events.about(watch, line.level, line.kind, master.promoted)
+                events.emit_for(watch, line.level, line.kind, master.promoted)
         if line.crash and watch.crashes_after(line.crash):
             watch.crash()
-    if way.target is NONE:
+    if transition.target is NONE:
         master.is_forced = False
         if master.promoted is not None:
             master.promoted.is_promoted = False
@@ -237,7 +243,7 @@ def force(watch: Watch, master: Master) -> None:
 def _start(watch: Watch, master: Master, now: int) -> None:
     watch.state.current_epoch += 1
     master.failover_epoch = watch.state.current_epoch
-    move(watch, master, Outcome.STARTED)
+    advance(watch, master, Outcome.STARTED)
     master.failover_start = now + watch.host.random.randrange(DESYNC_MAX)
 
 
@@ -246,13 +252,13 @@ def _start(watch: Watch, master: Master, now: int) -> None:
 
 def run(watch: Watch, master: Master, now: int) -> None:
     """Run the current state's handler; called on every timer run."""
-    act = _ACTS.get(master.state)
-    if act is not None:
-        outcome = act(watch, master, now)
+    handler = _STATE_HANDLERS.get(master.state)
+    if handler is not None:
+        outcome = handler(watch, master, now)
         if outcome is not None:
-            move(watch, master, outcome)
+            advance(watch, master, outcome)
         if outcome is Outcome.TIMEOUT and master.state is FailoverState.UPDATE_CONFIG:
-            _send_the_rest(watch, master, now)
+            _reconfigure_remaining(watch, master, now)
 
 
 def _wait_start(watch: Watch, master: Master, now: int) -> Outcome | None:
@@ -260,12 +266,12 @@ def _wait_start(watch: Watch, master: Master, now: int) -> Outcome | None:
     leader = votes.find_leader(watch, master, master.failover_epoch)
     if (leader and leader.lower() == state.my_id.lower()) or master.is_forced:
         return Outcome.ELECTED
-    patience = min(state.timing.election_timeout, master.failover_timeout)
-    return Outcome.NOT_ELECTED if now - master.failover_start > patience else None
+    timeout = min(state.timing.election_timeout, master.failover_timeout)
+    return Outcome.NOT_ELECTED if now - master.failover_start > timeout else None
 
 
 def _select_replica(watch: Watch, master: Master, now: int) -> Outcome | None:
-    chosen = choosing.best(master, now, watch.state.timing)
+    chosen = choosing.select_replica(master, now, watch.state.timing)
     if chosen is None:
         return Outcome.NONE_FIT
     chosen.is_promoted = True
@@ -290,24 +296,24 @@ def _timeout(master: Master, now: int) -> Outcome | None:
     return Outcome.TIMEOUT if now - master.state_since > master.failover_timeout else None
 
 
-def promoted(watch: Watch, master: Master, replica: Replica) -> None:
+def on_promoted(watch: Watch, master: Master, replica: Replica) -> None:
     """Commit the new configuration once the selected replica reports the master role.
 
     Its config epoch is that of the election, so every Sentinel that receives it adopts it.
     """
     master.config_epoch = master.failover_epoch
-    move(watch, master, Outcome.PROMOTED)
+    advance(watch, master, Outcome.PROMOTED)
     watch.scripts.reconfigure_clients(master, "leader", master.address, replica.address)
-    hello.hurry(watch, master)
+    hello.force_update(watch, master)
 
 
 def _reconf_replicas(watch: Watch, master: Master, now: int) -> Outcome | None:
     """Reconfigure the next replicas, `parallel-syncs` at a time, and check for completion."""
     chosen = master.promoted
     assert chosen is not None
-    under_way = sum(each.reconf in _UNDER_WAY for each in master.replicas.values())
+    in_progress = sum(each.reconf in _RECONF_IN_PROGRESS for each in master.replicas.values())
     for replica in master.replicas.values():
-        if under_way >= master.parallel_syncs:
+        if in_progress >= master.parallel_syncs:
             break
         if not _needs_reconf(replica):
             continue
@@ -315,28 +321,30 @@ def _reconf_replicas(watch: Watch, master: Master, now: int) -> Outcome | None:
             if now - replica.reconf_sent <= watch.state.timing.slave_reconf_timeout:
                 continue
             # Send the command once more but stop waiting; its configuration is fixed later.
-            events.about(watch, NOTICE, "-slave-reconf-sent-timeout", replica)
-            replica.reconf, replica.is_given_up = Reconf.NONE, True
+            events.emit_for(watch, NOTICE, "-slave-reconf-sent-timeout", replica)
+            replica.reconf, replica.reconf_timed_out = Reconf.NONE, True
         if replica.reconf is Reconf.NONE and not replica.link.is_disconnected:
-            under_way += _send_to(watch, replica, chosen, "+slave-reconf-sent", now)
-    return _find_end(master, chosen, now)
+            in_progress += _reconfigure_replica(watch, replica, chosen, "+slave-reconf-sent", now)
+    return _detect_end(master, chosen, now)
 
 
 def _needs_reconf(replica: Replica) -> bool:
     """Return whether a replica still has to be reconfigured to the new master."""
-    return not (replica.is_promoted or replica.reconf is Reconf.DONE or replica.is_given_up)
+    return not (replica.is_promoted or replica.reconf is Reconf.DONE or replica.reconf_timed_out)
 
 
-def _send_to(watch: Watch, replica: Replica, chosen: Replica, kind: str, now: int) -> bool:
+def _reconfigure_replica(
+    watch: Watch, replica: Replica, chosen: Replica, kind: str, now: int
+) -> bool:
     """Point a replica at the new master, and return whether the command could be sent."""
     if not send_replicaof(watch, replica, chosen.address):
         return False
     replica.reconf, replica.reconf_sent = Reconf.SENT, now
-    events.about(watch, NOTICE, kind, replica)
+    events.emit_for(watch, NOTICE, kind, replica)
     return True
 
 
-def _find_end(master: Master, chosen: Replica, now: int) -> Outcome | None:
+def _detect_end(master: Master, chosen: Replica, now: int) -> Outcome | None:
     """Return the outcome that ends the reconfiguration, or None if it must continue."""
     if chosen.s_down:
         return None
@@ -347,26 +355,26 @@ def _find_end(master: Master, chosen: Replica, now: int) -> Outcome | None:
     return Outcome.ALL_RECONFIGURED
 
 
-def _send_the_rest(watch: Watch, master: Master, now: int) -> None:
+def _reconfigure_remaining(watch: Watch, master: Master, now: int) -> None:
     """After the timeout, send a best-effort SLAVEOF to the replicas that have not had one."""
     chosen = master.promoted
     assert chosen is not None
     for replica in master.replicas.values():
-        was_told = replica.reconf is Reconf.SENT or not _needs_reconf(replica)
-        if not was_told and not replica.link.is_disconnected:
-            _send_to(watch, replica, chosen, "+slave-reconf-sent-be", now)
+        is_handled = replica.reconf is Reconf.SENT or not _needs_reconf(replica)
+        if not is_handled and not replica.link.is_disconnected:
+            _reconfigure_replica(watch, replica, chosen, "+slave-reconf-sent-be", now)
 
 
 def finish(watch: Watch, master: Master) -> None:
     """Complete the failover: monitor the promoted replica as the master."""
     assert master.promoted is not None
     address = master.promoted.address
-    move(watch, master, Outcome.SWITCHED)
+    advance(watch, master, Outcome.SWITCHED)
     switch_master(watch, master, address)
 
 
-_UNDER_WAY = frozenset({Reconf.SENT, Reconf.IN_PROGRESS})
-_ACTS: dict[FailoverState, Callable[[Watch, Master, int], Outcome | None]] = {
+_RECONF_IN_PROGRESS = frozenset({Reconf.SENT, Reconf.IN_PROGRESS})
+_STATE_HANDLERS: dict[FailoverState, Callable[[Watch, Master, int], Outcome | None]] = {
     FailoverState.WAIT_START: _wait_start,
     FailoverState.SELECT_REPLICA: _select_replica,
     FailoverState.SEND_REPLICAOF_NOONE: _send_replicaof_noone,

@@ -16,7 +16,7 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from redislab.sentinel import events, votes
-from redislab.sentinel.addresses import PORT_MAX, is_same, is_usable, shown
+from redislab.sentinel.addresses import PORT_MAX, announced_host, is_same, is_usable
 from redislab.sentinel.instances import (
     add_peer,
     current_address,
@@ -25,7 +25,7 @@ from redislab.sentinel.instances import (
     switch_master,
 )
 from redislab.sentinel.model import Address, Instance, Master, Peer, SentinelState, master_of
-from redislab.sentinel.reader import Failure, Reply
+from redislab.sentinel.reader import ErrorReply, Reply
 from redislab.sentinel.timing import HELLO_CHANNEL
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 # IDs are usually hexadecimal, but `sentinel myid` accepts other characters.
 _ID = re.compile(r"[!-~]{40}")
 _NUMBER = re.compile(r"[0-9]{1,19}")
-_SHOWN_MAX = 200  # of a malformed hello
+_MAX_LOGGED_CHARS = 200  # of a malformed hello
 
 
 class Hello(NamedTuple):
@@ -57,7 +57,7 @@ class Hello(NamedTuple):
     config_epoch: int
 
 
-def read(state: SentinelState, text: str) -> Hello | None:
+def parse(state: SentinelState, text: str) -> Hello | None:
     """Parse a hello message; return None if it is malformed."""
     words = text.split(",")
     if len(words) != 8:
@@ -66,7 +66,7 @@ def read(state: SentinelState, text: str) -> Hello | None:
     numbers = (port, epoch, master_port, config_epoch)
     if not all(map(_NUMBER.fullmatch, numbers)) or _ID.fullmatch(run_id) is None:
         return None
-    said = Hello(
+    hello = Hello(
         Address(host, int(port)),
         run_id,
         int(epoch),
@@ -74,108 +74,112 @@ def read(state: SentinelState, text: str) -> Hello | None:
         Address(master_host, int(master_port)),
         int(config_epoch),
     )
-    if max(said.epoch, said.config_epoch) > votes.EPOCH_MAX:
+    if max(hello.epoch, hello.config_epoch) > votes.EPOCH_MAX:
         return None
-    for address in (said.sender, said.master):
+    for address in (hello.sender, hello.master):
         if not 0 < address.port <= PORT_MAX or not is_usable(state, address.host):
             return None
-    return said
+    return hello
 
 
-def hear(watch: Watch, message: list[Reply]) -> None:
+def on_pubsub_message(watch: Watch, message: list[Reply]) -> None:
     """Handle a message on the hello channel, skipping this Sentinel's own hellos."""
     match message:
         case [b"message", bytes(), bytes(text)]:
             is_ours = watch.state.my_id.encode() in text
             if not is_ours or not text.startswith(tuple(watch.own_prefixes)):
-                take(watch, text.decode("utf-8", "surrogateescape"))
+                process(watch, text.decode("utf-8", "surrogateescape"))
         case _:
             return  # the reply to SUBSCRIBE
 
 
-def take(watch: Watch, text: str) -> None:
+def process(watch: Watch, text: str) -> None:
     """Process a hello that arrived on a channel or directly through PUBLISH."""
     state, now = watch.state, watch.host.now_ms()
-    said = read(state, text)
-    if said is None:
-        watch.complain(f"Ignoring a hello that makes no sense: {repr(text)[:_SHOWN_MAX]}")
+    hello = parse(state, text)
+    if hello is None:
+        watch.warn_rate_limited(
+            f"Ignoring a hello that makes no sense: {repr(text)[:_MAX_LOGGED_CHARS]}"
+        )
         return
-    master = state.masters.get(said.name)
+    master = state.masters.get(hello.name)
     if master is None:
         return  # not monitored by this Sentinel
-    if said.run_id.lower() == state.my_id.lower():
-        watch.complain(f"Ignoring the Sentinel at {said.sender}: it has our own id")
+    if hello.run_id.lower() == state.my_id.lower():
+        watch.warn_rate_limited(f"Ignoring the Sentinel at {hello.sender}: it has our own id")
         return
-    if not watch.knows((said.sender.host, said.master.host), lambda: take(watch, text)):
+    if not watch.ensure_resolved(
+        (hello.sender.host, hello.master.host), lambda: process(watch, text)
+    ):
         return
-    peer = find_peer(state, master, said.sender, said.run_id) or _meet(watch, master, said)
-    if said.epoch > state.current_epoch:
-        votes.raise_epoch(watch, master, said.epoch)
-    if said.config_epoch > master.config_epoch:
-        _learn(watch, master, peer, said)
-    peer.hello_heard = now
+    peer = find_peer(state, master, hello.sender, hello.run_id) or _register_peer(
+        watch, master, hello
+    )
+    if hello.epoch > state.current_epoch:
+        votes.raise_epoch(watch, master, hello.epoch)
+    if hello.config_epoch > master.config_epoch:
+        _adopt_config(watch, master, peer, hello)
+    peer.last_hello_time = now
 
 
-def _meet(watch: Watch, master: Master, said: Hello) -> Peer:
+def _register_peer(watch: Watch, master: Master, hello: Hello) -> Peer:
     """Register a Sentinel that is new or has changed its address."""
     state = watch.state
-    has_moved = forget_peer(watch, master, said.run_id)
+    has_moved = forget_peer(watch, master, hello.run_id)
     if has_moved:
-        words = f" ip {said.sender.host} port {said.sender.port} for {said.run_id}"
-        events.about(watch, events.NOTICE, "+sentinel-address-switch", master, words)
+        words = f" ip {hello.sender.host} port {hello.sender.port} for {hello.run_id}"
+        events.emit_for(watch, events.NOTICE, "+sentinel-address-switch", master, words)
     else:
-        other = find_peer(state, master, said.sender, "")
+        other = find_peer(state, master, hello.sender, "")
         if other is not None:
             # Two Sentinels cannot share an address, so drop the old one.
-            events.about(watch, events.NOTICE, "+sentinel-invalid-addr", other)
+            events.emit_for(watch, events.NOTICE, "+sentinel-invalid-addr", other)
             for each in state.masters.values():
                 forget_peer(watch, each, other.run_id)
-    peer = add_peer(state, master, said.sender, said.run_id, watch.host.now_ms())
+    peer = add_peer(state, master, hello.sender, hello.run_id, watch.host.now_ms())
     if not has_moved:
-        events.about(watch, events.NOTICE, "+sentinel", peer)
+        events.emit_for(watch, events.NOTICE, "+sentinel", peer)
     watch.links.share(peer)
     if has_moved:
-        _move_twins(watch, peer)
+        _update_address_in_all_masters(watch, peer)
     watch.host.flush_config()
     return peer
 
 
-def _move_twins(watch: Watch, peer: Peer) -> None:
+def _update_address_in_all_masters(watch: Watch, peer: Peer) -> None:
     """Apply a Sentinel's new address to its entries under all masters, and reconnect."""
     moved = 0
     for master in watch.state.masters.values():
-        twin = master.peers.get(peer.run_id)
-        if twin is None:
+        same_peer = master.peers.get(peer.run_id)
+        if same_peer is None:
             continue
-        watch.links.close_commands(twin.link)
-        watch.links.close_pubsub(twin.link)
-        if twin is not peer:
-            twin.address = peer.address
+        watch.links.close_commands(same_peer.link)
+        watch.links.close_pubsub(same_peer.link)
+        if same_peer is not peer:
+            same_peer.address = peer.address
             moved += 1
     if moved:
         words = f" {moved} additional matching instances"
-        events.about(watch, events.NOTICE, "+sentinel-address-update", peer, words)
+        events.emit_for(watch, events.NOTICE, "+sentinel-address-update", peer, words)
 
 
-def _learn(watch: Watch, master: Master, peer: Peer, said: Hello) -> None:
+def _adopt_config(watch: Watch, master: Master, peer: Peer, hello: Hello) -> None:
     """Adopt another Sentinel's newer configuration for a master."""
-    master.config_epoch = said.config_epoch
-    if is_same(watch.state, master.address, said.master):
+    master.config_epoch = hello.config_epoch
+    if is_same(watch.state, master.address, hello.master):
         return
     before = master.address
-    events.about(watch, events.WARNING, "+config-update-from", peer)
-    tell_switch(watch, master, said.master)
-    switch_master(watch, master, said.master)
+    events.emit_for(watch, events.WARNING, "+config-update-from", peer)
+    emit_switch_master(watch, master, hello.master)
+    switch_master(watch, master, hello.master)
     watch.scripts.reconfigure_clients(master, "observer", before, master.address)
 
 
-def tell_switch(watch: Watch, master: Master, address: Address) -> None:
+def emit_switch_master(watch: Watch, master: Master, address: Address) -> None:
     """Emit `+switch-master` with the master's old and new address."""
     state, before = watch.state, master.address
-    words = (
-        f"{master.name} {shown(state, before)} {before.port} {shown(state, address)} {address.port}"
-    )
-    events.tell(watch, events.WARNING, "+switch-master", words, master)
+    words = f"{master.name} {announced_host(state, before)} {before.port} {announced_host(state, address)} {address.port}"
+    events.emit(watch, events.WARNING, "+switch-master", words, master)
 
 
 # -- sending hellos ------------------------------------------------------------------------------
@@ -195,19 +199,19 @@ def send(watch: Watch, instance: Instance) -> bool:
     watch.own_prefixes[prefix] = None
     words = (
         f"{state.my_id},{state.current_epoch},"
-        f"{master.name},{shown(state, address)},{address.port},{master.config_epoch}"
+        f"{master.name},{announced_host(state, address)},{address.port},{master.config_epoch}"
     )
     text = prefix + words.encode("utf-8", "surrogateescape")
-    return watch.links.send(instance, "PUBLISH", (HELLO_CHANNEL, text), take_published)
+    return watch.links.send(instance, "PUBLISH", (HELLO_CHANNEL, text), on_publish_reply)
 
 
-def take_published(watch: Watch, instance: Instance, reply: Reply) -> None:
+def on_publish_reply(watch: Watch, instance: Instance, reply: Reply) -> None:
     """Record that a hello was published; after an error, the next timer run sends it again."""
-    if not isinstance(reply, Failure):
+    if not isinstance(reply, ErrorReply):
         instance.hello_sent = watch.host.now_ms()
 
 
-def hurry(watch: Watch, master: Master) -> None:
+def force_update(watch: Watch, master: Master) -> None:
     """Make a hello due for a master and all its replicas and Sentinels on the next timer run."""
     late = watch.state.timing.publish_period + 1
     for instance in (master, *master.peers.values(), *master.replicas.values()):

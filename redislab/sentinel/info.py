@@ -26,7 +26,7 @@ from redislab.sentinel.model import (
     Replica,
     Role,
 )
-from redislab.sentinel.reader import Failure, Reply, Status
+from redislab.sentinel.reader import ErrorReply, Reply, Status
 from redislab.wire.cnumbers import strtoll
 
 if TYPE_CHECKING:
@@ -34,15 +34,15 @@ if TYPE_CHECKING:
 
 _PRIORITY_MAX = 2**31 - 1
 _RUN_ID_BYTES = 40
-_SHOWN_MAX = 100  # of an invalid address
+_MAX_LOGGED_CHARS = 100  # of an invalid address
 # Finds the few INFO lines that a Sentinel needs, out of about two hundred.
-_LINES = re.compile(
+_find_lines = re.compile(
     rb"\r\n(run_id|role|slave[0-9][^:\r]*|master_(?:link_down_since_seconds|host|port"
     rb"|link_status)|slave_priority|slave_repl_offset|replica_announced):([^\r]*)"
 ).findall
 _REPLICA_IP = re.compile(rb"ip=([^,]*)")
 _REPLICA_PORT = re.compile(rb"port=([^,]*)")
-_REPLICA_OLD = re.compile(rb"([^,]*),([^,]*),")
+_REPLICA_LEGACY_FORMAT = re.compile(rb"([^,]*),([^,]*),")
 
 
 @dataclass(slots=True)
@@ -71,11 +71,11 @@ class Report:
     announced: bool | None = None
 
 
-def read(text: bytes) -> Report:
+def parse(text: bytes) -> Report:
     """Parse the text of an INFO reply."""
     report = Report()
     # A regex with a literal prefix matches about five times faster.
-    for name, value in _LINES(b"\r\n" + text):
+    for name, value in _find_lines(b"\r\n" + text):
         if name == b"run_id":
             if len(value) >= _RUN_ID_BYTES:
                 report.run_id = value[:_RUN_ID_BYTES].decode("latin-1")
@@ -115,7 +115,7 @@ def _replica_address(value: bytes) -> Address | None:
     """Parse a replica's address from a master's `slaveN` line, in the current or old format."""
     host, port = _REPLICA_IP.search(value), _REPLICA_PORT.search(value)
     if host is None:
-        old = _REPLICA_OLD.match(value)
+        old = _REPLICA_LEGACY_FORMAT.match(value)
         found = None if old is None else (old[1], old[2])
     else:
         found = None if port is None else (host[1], port[1])
@@ -127,71 +127,73 @@ def _replica_address(value: bytes) -> Address | None:
 # -- acting on a report ----------------------------------------------------------------------------
 
 
-def take_answer(watch: Watch, instance: Instance, reply: Reply) -> None:
+def on_info_reply(watch: Watch, instance: Instance, reply: Reply) -> None:
     """Process the reply to INFO if it is a bulk string."""
-    if isinstance(reply, bytes) and not isinstance(reply, Status | Failure):
-        take(watch, instance, reply)
+    if isinstance(reply, bytes) and not isinstance(reply, Status | ErrorReply):
+        process(watch, instance, reply)
 
 
-def take(watch: Watch, instance: Instance, text: bytes) -> None:
+def process(watch: Watch, instance: Instance, text: bytes) -> None:
     """Update an instance from its INFO, and correct its role or master if needed."""
     now = watch.host.now_ms()
-    report = read(text)
+    report = parse(text)
     instance.info, instance.info_time = text, now
     if report.role is None:
-        watch.links.complain(instance, "has sent an INFO without a role")
+        watch.links.log_problem(instance, "has sent an INFO without a role")
         return
-    _note_run(watch, instance, report, now)
+    _check_run_id(watch, instance, report, now)
     if isinstance(instance, Master):
         for address in report.replicas:
-            _note_replica(watch, instance, address)
+            _discover_replica(watch, instance, address)
     if isinstance(instance, Replica):
         instance.master_link_down = report.link_down_ms
         if report.role is Role.REPLICA:
-            _update(instance, report, now)
+            _update_replica(instance, report, now)
     _note_role(watch, instance, report.role, now)
     # In TILT mode, only record the state and take no action.
     if watch.state.tilt or not isinstance(instance, Replica):
         return
     if report.role is Role.MASTER:
-        _meet_master(watch, instance, now)
+        _on_replica_reports_master(watch, instance, now)
     else:
-        _check_followed(watch, instance, now)
-        _note_progress(watch, instance)
+        _fix_wrong_master(watch, instance, now)
+        _track_reconf_progress(watch, instance)
 
 
-def _note_run(watch: Watch, instance: Instance, report: Report, now: int) -> None:
+def _check_run_id(watch: Watch, instance: Instance, report: Report, now: int) -> None:
     """Record the run ID; a changed one means that the instance has restarted."""
     if report.run_id is None or report.run_id == instance.run_id:
         return
     if instance.run_id:
-        events.about(watch, events.NOTICE, "+reboot", instance)
+        events.emit_for(watch, events.NOTICE, "+reboot", instance)
         if isinstance(instance, Master) and instance.reboot_down_after:
             instance.rebooted, instance.rebooted_since = True, now
     instance.run_id = report.run_id
 
 
-def _note_replica(watch: Watch, master: Master, address: Address) -> None:
+def _discover_replica(watch: Watch, master: Master, address: Address) -> None:
     """Start monitoring a replica that a master has listed, unless it is already known."""
     state = watch.state
     is_watched = state.masters.get(master.name) is master
     if not is_watched or find_replica(state, master, address) is not None:
         return
     if not is_usable(state, address.host):
-        watch.links.complain(master, f"names a replica at {str(address)[:_SHOWN_MAX]!r}")
+        watch.links.log_problem(master, f"names a replica at {str(address)[:_MAX_LOGGED_CHARS]!r}")
         return
-    if not watch.knows((address.host,), lambda: _note_replica(watch, master, address)):
+    if not watch.ensure_resolved(
+        (address.host,), lambda: _discover_replica(watch, master, address)
+    ):
         return
     try:
         replica = add_replica(state, master, address, watch.host.now_ms())
     except InstanceError:
-        watch.links.complain(master, f"names a replica at {address}")
+        watch.links.log_problem(master, f"names a replica at {address}")
         return
-    events.about(watch, events.NOTICE, "+slave", replica)
+    events.emit_for(watch, events.NOTICE, "+slave", replica)
     watch.host.flush_config()
 
 
-def _update(replica: Replica, report: Report, now: int) -> None:
+def _update_replica(replica: Replica, report: Report, now: int) -> None:
     """Copy a replica's reported replication fields into its record."""
     host, port = report.master_host, report.master_port
     if host is not None and host.lower() != replica.master_host.lower():
@@ -216,41 +218,41 @@ def _note_role(watch: Watch, instance: Instance, role: Role, now: int) -> None:
         instance.conf_changed = now
     # "+" if the new role is the expected one, "-" if not.
     kind = "+role-change" if role is instance.role else "-role-change"
-    events.about(watch, events.VERBOSE, kind, instance, f" new reported role is {role.value}")
+    events.emit_for(watch, events.VERBOSE, kind, instance, f" new reported role is {role.value}")
 
 
-def _meet_master(watch: Watch, replica: Replica, now: int) -> None:
+def _on_replica_reports_master(watch: Watch, replica: Replica, now: int) -> None:
     """Handle a replica that reports the master role: the promoted one, or a former master."""
     master = replica.master
     if replica.is_promoted:
         if master.state is FailoverState.WAIT_PROMOTION:
-            failover.promoted(watch, master, replica)
+            failover.on_promoted(watch, master, replica)
         return
     # Wait first, in case another Sentinel promoted it and its hello has not arrived yet.
-    patience = watch.state.timing.publish_period * 4
+    wait_ms = watch.state.timing.publish_period * 4
     if (
         looks_sane(watch, master, now)
-        and was_up_for(replica, patience, now)
-        and now - replica.role_reported_time > patience
+        and was_up_for(replica, wait_ms, now)
+        and now - replica.role_reported_time > wait_ms
         and send_replicaof(watch, replica, master.address)
     ):
-        events.about(watch, events.NOTICE, "+convert-to-slave", replica)
+        events.emit_for(watch, events.NOTICE, "+convert-to-slave", replica)
 
 
-def _check_followed(watch: Watch, replica: Replica, now: int) -> None:
+def _fix_wrong_master(watch: Watch, replica: Replica, now: int) -> None:
     """Reconfigure a replica that has had the wrong master for longer than `failover-timeout`."""
-    master, patience = replica.master, replica.master.failover_timeout
+    master, wait_ms = replica.master, replica.master.failover_timeout
     if (
         not _follows(watch, replica, master.address)
         and looks_sane(watch, master, now)
-        and was_up_for(replica, patience, now)
-        and now - replica.conf_changed > patience
+        and was_up_for(replica, wait_ms, now)
+        and now - replica.conf_changed > wait_ms
         and send_replicaof(watch, replica, master.address)
     ):
-        events.about(watch, events.NOTICE, "+fix-slave-config", replica)
+        events.emit_for(watch, events.NOTICE, "+fix-slave-config", replica)
 
 
-def _note_progress(watch: Watch, replica: Replica) -> None:
+def _track_reconf_progress(watch: Watch, replica: Replica) -> None:
     """Advance a replica's reconfiguration state during a failover."""
     promoted = replica.master.promoted
     if (
@@ -259,10 +261,10 @@ def _note_progress(watch: Watch, replica: Replica) -> None:
         and _follows(watch, replica, promoted.address)
     ):
         replica.reconf = Reconf.IN_PROGRESS
-        events.about(watch, events.NOTICE, "+slave-reconf-inprog", replica)
+        events.emit_for(watch, events.NOTICE, "+slave-reconf-inprog", replica)
     if replica.reconf is Reconf.IN_PROGRESS and replica.master_link_up:
         replica.reconf = Reconf.DONE
-        events.about(watch, events.NOTICE, "+slave-reconf-done", replica)
+        events.emit_for(watch, events.NOTICE, "+slave-reconf-done", replica)
 
 
 def _follows(watch: Watch, replica: Replica, address: Address) -> bool:

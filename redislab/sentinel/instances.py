@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.sentinel import events
-from redislab.sentinel.addresses import PORT_MAX, is_same, is_usable, shown
+from redislab.sentinel.addresses import PORT_MAX, announced_host, is_same, is_usable
 from redislab.sentinel.model import (
     Address,
     FailoverState,
@@ -36,7 +36,7 @@ def add_master(state: SentinelState, name: str, address: Address, quorum: int, n
     Raises:
         InstanceError: The name is taken, or the address is invalid.
     """
-    _check(state, address)
+    _check_address(state, address)
     if name in state.masters:
         raise InstanceError("Duplicate master name.")
     master = Master(
@@ -60,7 +60,7 @@ def add_replica(state: SentinelState, master: Master, address: Address, now: int
     Raises:
         InstanceError: The replica is already known, or the address is invalid.
     """
-    _check(state, address)
+    _check_address(state, address)
     name = replica_name(state, address)
     if name in master.replicas:
         raise InstanceError("Duplicate hostname and port for replica.")
@@ -86,7 +86,7 @@ def add_peer(state: SentinelState, master: Master, address: Address, run_id: str
     Raises:
         InstanceError: The Sentinel is already known, or the address is invalid.
     """
-    _check(state, address)
+    _check_address(state, address)
     if run_id in master.peers:
         raise InstanceError("Duplicate runid for sentinel.")
     peer = Peer(
@@ -99,14 +99,14 @@ def add_peer(state: SentinelState, master: Master, address: Address, run_id: str
         role_reported_time=now,
         hello_sent=now,
         master=master,
-        hello_heard=now,
-        master_down_heard=now,
+        last_hello_time=now,
+        master_down_reply_time=now,
     )
     master.peers[run_id] = peer
     return peer
 
 
-def _check(state: SentinelState, address: Address) -> None:
+def _check_address(state: SentinelState, address: Address) -> None:
     if not 0 <= address.port <= PORT_MAX:
         raise InstanceError("Invalid port number.")
     if not is_usable(state, address.host):
@@ -115,7 +115,7 @@ def _check(state: SentinelState, address: Address) -> None:
 
 def replica_name(state: SentinelState, address: Address) -> str:
     """Return a replica's name, which is its `host:port`."""
-    return str(Address(shown(state, address), address.port))
+    return str(Address(announced_host(state, address), address.port))
 
 
 def find_master(state: SentinelState, address: Address) -> Master | None:
@@ -126,7 +126,7 @@ def find_master(state: SentinelState, address: Address) -> Master | None:
     return None
 
 
-def spread_down_after(master: Master) -> None:
+def propagate_down_after(master: Master) -> None:
     """Copy a master's `down-after-milliseconds` to its replicas and Sentinels."""
     for instance in (*master.replicas.values(), *master.peers.values()):
         instance.down_after = master.down_after
@@ -165,7 +165,7 @@ def forget_peer(watch: Watch, master: Master, run_id: str) -> bool:
 
 def remove_master(watch: Watch, master: Master) -> bool:
     """Stop monitoring a master (SENTINEL REMOVE); return whether the config was saved."""
-    events.about(watch, events.WARNING, "-monitor", master)
+    events.emit_for(watch, events.WARNING, "-monitor", master)
     _forget_all(watch, master, keep_peers=False)
     watch.links.release(master)
     del watch.state.masters[master.name]
@@ -189,7 +189,7 @@ def reset_master(watch: Watch, master: Master, *, keep_peers: bool = False) -> N
     master.failover_start = 0
     master.promoted = None
     master.run_id = ""
-    link.asked = link.available = link.ping_answered = now
+    link.pending_ping_since = link.last_available = link.ping_answered = now
     link.ping_sent = 0
     master.role_reported, master.role_reported_time = Role.MASTER, now
 
@@ -209,7 +209,7 @@ def switch_master(watch: Watch, master: Master, address: Address) -> None:
     master.o_down_since = master.s_down_since = 0
     for each in replicas:
         replica = add_replica(state, master, each, watch.host.now_ms())
-        events.about(watch, events.NOTICE, "+slave", replica)
+        events.emit_for(watch, events.NOTICE, "+slave", replica)
     watch.host.flush_config()
 
 

@@ -15,10 +15,10 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, cast
 
 from redislab.sentinel import answers, events, hello
-from redislab.sentinel.addresses import ip_of, is_ip, look_up
+from redislab.sentinel.addresses import ip_of, is_ip, resolve
 from redislab.sentinel.crash import CrashError
 from redislab.sentinel.model import Address, Instance, Link, Peer, master_of
-from redislab.sentinel.reader import Failure, GarbageError, Reply, ReplyReader
+from redislab.sentinel.reader import ErrorReply, InvalidReplyError, Reply, ReplyReader
 from redislab.sentinel.timing import HELLO_CHANNEL
 from redislab.wire.resp import bulks
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
 # The callback for a reply.
-Answered = Callable[["Watch", Instance, Reply], None]
+ReplyCallback = Callable[["Watch", Instance, Reply], None]
 
 
 class Links:
@@ -39,9 +39,9 @@ class Links:
 
     def __init__(self, watch: Watch) -> None:
         self.watch = watch
-        self.commands: dict[Link, Wire] = {}
-        self.pubsub: dict[Link, Wire] = {}
-        self._unsent: dict[Wire, None] = {}
+        self.commands: dict[Link, Connection] = {}
+        self.pubsub: dict[Link, Connection] = {}
+        self._unsent: dict[Connection, None] = {}
         self._encoded: dict[bytes, bytes] = {}
 
     # -- making connections ----------------------------------------------------------------------
@@ -51,31 +51,31 @@ class Links:
         link = instance.link
         if not instance.address.port:
             return
-        if now - link.tried < self.watch.state.timing.ping_period:
+        if now - link.last_reconnect < self.watch.state.timing.ping_period:
             return
-        link.tried = now
+        link.last_reconnect = now
         if not link.has_commands:
             link.pending = 0
             link.commands_since = now
             link.has_commands = True
-            self.commands[link] = wire = Wire(self, instance)
-            self._introduce(instance, wire, "cmd")
+            self.commands[link] = connection = Connection(self, instance)
+            self._send_auth_and_name(instance, connection, "cmd")
             answers.send_ping(self.watch, instance, now)
         if not isinstance(instance, Peer) and not link.has_pubsub:
             link.pubsub_since = now
             link.has_pubsub = True
-            self.pubsub[link] = wire = Wire(self, instance, is_pubsub=True)
-            self._introduce(instance, wire, "pubsub")
-            wire.say(bulks((self.name(instance, "SUBSCRIBE"), HELLO_CHANNEL)))
+            self.pubsub[link] = connection = Connection(self, instance, is_pubsub=True)
+            self._send_auth_and_name(instance, connection, "pubsub")
+            connection.queue(bulks((self.command_name(instance, "SUBSCRIBE"), HELLO_CHANNEL)))
         link.is_disconnected = False
 
-    def _introduce(self, instance: Instance, wire: Wire, kind: str) -> None:
+    def _send_auth_and_name(self, instance: Instance, connection: Connection, kind: str) -> None:
         """Send AUTH if there is a password, and name the connection with CLIENT SETNAME."""
         words = self._credentials(instance)
         if words:
-            self._send(wire, instance, "AUTH", words, answers.take_auth)
+            self._send(connection, instance, "AUTH", words, answers.on_auth_reply)
         name = f"sentinel-{self.watch.state.my_id[:8]}-{kind}"
-        self._send(wire, instance, "CLIENT", (b"SETNAME", name.encode()), answers.discard)
+        self._send(connection, instance, "CLIENT", (b"SETNAME", name.encode()), answers.discard)
 
     def _credentials(self, instance: Instance) -> tuple[bytes, ...]:
         """Return the AUTH arguments for an instance: user and password, password only, or none."""
@@ -99,7 +99,7 @@ class Links:
         instance: Instance,
         command: str,
         arguments: tuple[bytes, ...] = (),
-        answered: Answered | None = None,
+        on_reply: ReplyCallback | None = None,
     ) -> bool:
         """Send a command to an instance.
 
@@ -107,37 +107,37 @@ class Links:
             instance: The recipient.
             command: The command name in uppercase, before any renaming.
             arguments: The command's arguments.
-            answered: The reply callback; None discards the reply.
+            on_reply: The reply callback; None discards the reply.
 
         Returns:
             Whether there was a connection to send it on.
         """
-        wire = self.commands.get(instance.link)
-        if wire is None:
+        connection = self.commands.get(instance.link)
+        if connection is None:
             return False
-        self._send(wire, instance, command, arguments, answered or answers.discard)
+        self._send(connection, instance, command, arguments, on_reply or answers.discard)
         return True
 
     def _send(
         self,
-        wire: Wire,
+        connection: Connection,
         instance: Instance,
         command: str,
         arguments: tuple[bytes, ...],
-        answered: Answered,
+        on_reply: ReplyCallback,
     ) -> None:
-        name = self.name(instance, command)
+        name = self.command_name(instance, command)
         if arguments:
             data = bulks((name, *arguments))
         else:
             data = self._encoded.get(name, b"")
             if not data:
                 data = self._encoded[name] = bulks((name,))
-        wire.waiting.append((answered, instance))
+        connection.waiting.append((on_reply, instance))
         instance.link.pending += 1
-        wire.say(data)
+        connection.queue(data)
 
-    def name(self, instance: Instance, command: str) -> bytes:
+    def command_name(self, instance: Instance, command: str) -> bytes:
         """Return a command's name after applying the master's `rename-command` settings."""
         renamed = master_of(instance).renamed_commands
         if renamed:
@@ -146,76 +146,76 @@ class Links:
 
     def local_host(self, instance: Instance) -> str:
         """Return the local IP address of an instance's connection; empty if not connected."""
-        wire = self.commands.get(instance.link)
-        if wire is None or wire.transport is None:
+        connection = self.commands.get(instance.link)
+        if connection is None or connection.transport is None:
             return ""
-        return str(wire.transport.get_extra_info("sockname", ("",))[0])
+        return str(connection.transport.get_extra_info("sockname", ("",))[0])
 
     def flush(self) -> None:
         """Write the queued commands of all connections."""
         if self._unsent:
             unsent, self._unsent = self._unsent, {}
-            for wire in unsent:
-                wire.flush()
+            for connection in unsent:
+                connection.flush()
 
     # -- closing connections ---------------------------------------------------------------------
 
     def close_commands(self, link: Link) -> None:
         """Close a link's command connection, dropping its pending replies."""
-        wire = self.commands.get(link)
-        if wire is not None:
-            self.lost(wire)
+        connection = self.commands.get(link)
+        if connection is not None:
+            self.unregister(connection)
             link.pending = 0
-            wire.close()
+            connection.close()
 
     def close_pubsub(self, link: Link) -> None:
         """Close a link's Pub/Sub connection."""
-        wire = self.pubsub.get(link)
-        if wire is not None:
-            self.lost(wire)
-            wire.close()
+        connection = self.pubsub.get(link)
+        if connection is not None:
+            self.unregister(connection)
+            connection.close()
 
     def release(self, instance: Instance) -> None:
         """Release a removed instance's link, and close it unless other instances share it."""
         link = instance.link
-        link.owners -= 1
-        if link.owners:
-            wire = self.commands.get(link)
-            if wire is not None:
-                wire.forget(instance)
+        link.refcount -= 1
+        if link.refcount:
+            connection = self.commands.get(link)
+            if connection is not None:
+                connection.forget(instance)
             return
         self.close_commands(link)
         self.close_pubsub(link)
 
     def share(self, peer: Peer) -> bool:
         """Reuse another master's link to the same Sentinel, and return whether there was one."""
-        if not peer.run_id or peer.link.owners > 1:
+        if not peer.run_id or peer.link.refcount > 1:
             return False
         for master in self.watch.state.masters.values():
-            twin = master.peers.get(peer.run_id)
-            if master is peer.master or twin is None or twin is peer:
+            same_peer = master.peers.get(peer.run_id)
+            if master is peer.master or same_peer is None or same_peer is peer:
                 continue
             self.release(peer)
-            peer.link = twin.link
-            peer.link.owners += 1
+            peer.link = same_peer.link
+            peer.link.refcount += 1
             return True
         return False
 
-    def lost(self, wire: Wire) -> None:
+    def unregister(self, connection: Connection) -> None:
         """Remove a connection that has closed or is about to be closed."""
-        link = wire.link
-        if self.commands.get(link) is wire:
+        link = connection.link
+        if self.commands.get(link) is connection:
             del self.commands[link]
             link.has_commands = False
             link.is_disconnected = True
-        elif self.pubsub.get(link) is wire:
+        elif self.pubsub.get(link) is connection:
             del self.pubsub[link]
             link.has_pubsub = False
             link.is_disconnected = True
 
-    def unsent(self, wire: Wire) -> None:
+    def mark_unsent(self, connection: Connection) -> None:
         """Mark a connection as having queued data for the next `flush`."""
-        self._unsent[wire] = None
+        self._unsent[connection] = None
 
     def stop(self) -> None:
         """Close all connections."""
@@ -224,12 +224,12 @@ class Links:
         for link in list(self.pubsub):
             self.close_pubsub(link)
 
-    def complain(self, instance: Instance, words: str) -> None:
+    def log_problem(self, instance: Instance, problem: str) -> None:
         """Log a rate-limited warning about an instance."""
-        self.watch.complain(f"{events.identify(self.watch.state, instance)} {words}")
+        self.watch.warn_rate_limited(f"{events.identify(self.watch.state, instance)} {problem}")
 
 
-class Wire(asyncio.Protocol):
+class Connection(asyncio.Protocol):
     """One connection to an instance, from the start of the connection attempt.
 
     Args:
@@ -249,7 +249,7 @@ class Wire(asyncio.Protocol):
         self.link = instance.link
         self.is_pubsub = is_pubsub
         self.transport: asyncio.Transport | None = None
-        self.waiting: deque[tuple[Answered, Instance]] = deque()
+        self.waiting: deque[tuple[ReplyCallback, Instance]] = deque()
         self._outgoing: list[bytes] = []
         self._reader = ReplyReader()
         self._is_closed = False
@@ -262,7 +262,7 @@ class Wire(asyncio.Protocol):
         loop, source = watch.host.loop, watch.host.source_address
         try:
             if not is_ip(address.host):
-                await look_up(loop, watch.state, address.host)
+                await resolve(loop, watch.state, address.host)
             await loop.create_connection(
                 lambda: self,
                 ip_of(watch.state, address.host),
@@ -273,7 +273,7 @@ class Wire(asyncio.Protocol):
             kind = "-pubsub-link-reconnection" if self.is_pubsub else "-cmd-link-reconnection"
             reason = os.strerror(failure.errno) if failure.errno else str(failure)
             if not self._is_closed:
-                events.about(watch, events.DEBUG, kind, self.instance, f" #{reason}")
+                events.emit_for(watch, events.DEBUG, kind, self.instance, f" #{reason}")
             self._end()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -288,10 +288,10 @@ class Wire(asyncio.Protocol):
         """Unregister the connection, whatever the cause of the disconnect."""
         self._end()
 
-    def say(self, data: bytes) -> None:
+    def queue(self, data: bytes) -> None:
         """Queue bytes for the next `flush`."""
         self._outgoing.append(data)
-        self.links.unsent(self)
+        self.links.mark_unsent(self)
 
     def flush(self) -> None:
         """Write the queued data, if connected."""
@@ -302,8 +302,8 @@ class Wire(asyncio.Protocol):
     def forget(self, instance: Instance) -> None:
         """Discard the pending replies of a removed instance."""
         self.waiting = deque(
-            (answers.discard if whose is instance else answered, whose)
-            for answered, whose in self.waiting
+            (answers.discard if owner is instance else on_reply, owner)
+            for on_reply, owner in self.waiting
         )
 
     def close(self) -> None:
@@ -319,37 +319,37 @@ class Wire(asyncio.Protocol):
     def _end(self) -> None:
         if not self._is_closed:
             self._is_closed = True
-            self.links.lost(self)
+            self.links.unregister(self)
 
     def data_received(self, data: bytes) -> None:
         """Parse and dispatch replies and Pub/Sub messages; close the connection on invalid data."""
         watch = self.links.watch
         try:
             for reply in self._reader.feed(data):
-                self._take(watch, reply)
+                self._dispatch(watch, reply)
                 if self._is_closed:
                     break
-        except GarbageError as garbage:
-            self.links.complain(self.instance, f"sends {garbage}")
-            self._hang_up()
+        except InvalidReplyError as error:
+            self.links.log_problem(self.instance, f"sends {error}")
+            self._disconnect()
         except CrashError:
             return
         self.links.flush()
 
-    def _take(self, watch: Watch, reply: Reply) -> None:
+    def _dispatch(self, watch: Watch, reply: Reply) -> None:
         if self.waiting:
-            answered, instance = self.waiting.popleft()
+            on_reply, instance = self.waiting.popleft()
             if self.link.pending:
                 self.link.pending -= 1
-            answered(watch, instance, reply)
+            on_reply(watch, instance, reply)
         elif self.is_pubsub and isinstance(reply, list):
-            self.link.pubsub_heard = watch.host.now_ms()
-            hello.hear(watch, reply)
-        elif isinstance(reply, Failure):
+            self.link.pubsub_last_activity = watch.host.now_ms()
+            hello.on_pubsub_message(watch, reply)
+        elif isinstance(reply, ErrorReply):
             # The instance has reached maxclients, or has rejected SUBSCRIBE.
-            self._hang_up()
+            self._disconnect()
         else:
-            raise GarbageError("what it was not asked for")
+            raise InvalidReplyError("what it was not asked for")
 
-    def _hang_up(self) -> None:
+    def _disconnect(self) -> None:
         (self.links.close_pubsub if self.is_pubsub else self.links.close_commands)(self.link)

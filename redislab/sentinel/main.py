@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.sentinel.node import SentinelNode
-from redislab.server.main import Kind
+from redislab.server.main import NodeKind
 from redislab.server.main import main as run
 
-SENTINEL = Kind(
+SENTINEL = NodeKind(
     "sentinel",
     "X",
     lambda argv, stdin: SentinelConfig.from_args(argv, stdin=stdin),

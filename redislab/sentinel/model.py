@@ -89,18 +89,18 @@ class Link:
     pending: int = 0
     commands_since: int = 0
     pubsub_since: int = 0
-    pubsub_heard: int = 0
-    available: int = 0
-    asked: int = 0
+    pubsub_last_activity: int = 0
+    last_available: int = 0
+    pending_ping_since: int = 0
     ping_sent: int = 0
     ping_answered: int = 0
-    tried: int = 0
-    owners: int = 1
+    last_reconnect: int = 0
+    refcount: int = 1
 
     @classmethod
     def made_at(cls, now: int) -> Link:
         """Create the link of a new instance, with its timeouts starting now."""
-        return cls(available=now, asked=now, ping_answered=now)
+        return cls(last_available=now, pending_ping_since=now, ping_answered=now)
 
 
 @dataclass(slots=True, eq=False)
@@ -165,7 +165,7 @@ class Replica(Instance):
     is_promoted: bool = False
     reconf: Reconf = Reconf.NONE
     reconf_sent: int = 0
-    is_given_up: bool = False
+    reconf_timed_out: bool = False
 
 
 @dataclass(slots=True, eq=False)
@@ -181,8 +181,8 @@ class Peer(Instance):
     """
 
     master: Master = field(kw_only=True)
-    hello_heard: int = 0
-    master_down_heard: int = 0
+    last_hello_time: int = 0
+    master_down_reply_time: int = 0
     master_down: bool = False
     leader: str = ""
     leader_epoch: int = 0
@@ -223,7 +223,7 @@ class Master(Instance):
     auth_user: str = ""
     auth_pass: str = ""
     renamed_commands: dict[str, str] = field(default_factory=dict)
-    spelled: dict[str, str] = field(default_factory=dict)
+    original_spelling: dict[str, str] = field(default_factory=dict)
     notification_script: str = ""
     client_reconfig_script: str = ""
     reboot_down_after: int = 0

@@ -44,7 +44,7 @@ class SentinelNode(Node):
         super().__init__(config, environment)
         self.mode = "sentinel"
         self.log.role = "X"
-        self.state = config.first_state(self.now_ms())
+        self.state = config.initial_state(self.now_ms())
         self.programs = Programs(self)
         self.watch = Watch(self, self.state)
 
@@ -53,8 +53,10 @@ class SentinelNode(Node):
         """Return the server command handlers that a Sentinel supports, plus its own."""
         from redislab.sentinel.commands import HANDLERS
 
-        every = {**super().handlers(), **HANDLERS}
-        return {name: handler for name, handler in every.items() if name in SENTINEL_COMMANDS}
+        all_handlers = {**super().handlers(), **HANDLERS}
+        return {
+            name: handler for name, handler in all_handlers.items() if name in SENTINEL_COMMANDS
+        }
 
     # -- lifecycle -----------------------------------------------------------------------------
 
@@ -62,13 +64,13 @@ class SentinelNode(Node):
         """Load the ACL users; a Sentinel has no data to load."""
         self.acl.start_up()
 
-    def begin(self) -> None:
+    def on_ready(self) -> None:
         """Start monitoring."""
         self.watch.start()
 
-    def _end(self) -> None:
+    def _stop_components(self) -> None:
         self.watch.stop()
-        super()._end()
+        super()._stop_components()
 
     # -- `SentinelHost` implementation -----------------------------------------------------------
 

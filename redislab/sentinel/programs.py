@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from redislab.sentinel.node import SentinelNode
-    from redislab.server.environment import Program
+    from redislab.server.environment import ChildProcess
 
-_LOOK_S = 0.1
+_POLL_S = 0.1
 _CANNOT_EXECUTE = 2
-_NO_PROCESS = frozenset({errno.EAGAIN, errno.ENOMEM})
+_FORK_ERRNOS = frozenset({errno.EAGAIN, errno.ENOMEM})
 
 # Called with the process ID, exit code and signal.
-Ended = Callable[[int, int, int], None]
+ExitCallback = Callable[[int, int, int], None]
 
 
 class Programs:
@@ -28,9 +28,9 @@ class Programs:
 
     def __init__(self, node: SentinelNode) -> None:
         self.node = node
-        self._running: dict[int, tuple[Program, Ended]] = {}
+        self._running: dict[int, tuple[ChildProcess, ExitCallback]] = {}
 
-    def run(self, arguments: Sequence[str], ended: Ended) -> int | None:
+    def run(self, arguments: Sequence[str], ended: ExitCallback) -> int | None:
         """Start a program.
 
         Returns:
@@ -47,12 +47,12 @@ class Programs:
         try:
             program = start(node.config.absolute(arguments[0]), arguments, node.config.dir)
         except OSError as failure:
-            if failure.errno in _NO_PROCESS:
+            if failure.errno in _FORK_ERRNOS:
                 raise
             node.call_later(0, lambda: ended(0, _CANNOT_EXECUTE, 0))
             return 0
         if not self._running:
-            node.call_later(_LOOK_S, self._look)
+            node.call_later(_POLL_S, self._poll)
         self._running[program.pid] = (program, ended)
         return program.pid
 
@@ -62,7 +62,7 @@ class Programs:
         if found is not None:
             found[0].kill()
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         """Call the callbacks of the programs that have exited."""
         for process_id, (program, ended) in list(self._running.items()):
             code = program.poll()
@@ -70,4 +70,4 @@ class Programs:
                 del self._running[process_id]
                 ended(process_id, max(code, 0), max(-code, 0))
         if self._running:
-            self.node.call_later(_LOOK_S, self._look)
+            self.node.call_later(_POLL_S, self._poll)

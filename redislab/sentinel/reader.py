@@ -19,7 +19,7 @@ DEPTH_MAX: Final = 4
 _NUMBER = re.compile(rb"-?[0-9]{1,19}")
 
 
-class GarbageError(Exception):
+class InvalidReplyError(Exception):
     """The input is not valid RESP, exceeds a limit, or was not requested."""
 
 
@@ -29,14 +29,14 @@ class Status(bytes):
     __slots__ = ()
 
 
-class Failure(bytes):
+class ErrorReply(bytes):
     """An error reply."""
 
     __slots__ = ()
 
 
 Reply = bytes | int | list["Reply"] | None
-"""`bytes` is a bulk string, unless it is a `Status` or a `Failure`."""
+"""`bytes` is a bulk string, unless it is a `Status` or a `ErrorReply`."""
 
 
 class ReplyReader:
@@ -70,7 +70,7 @@ class ReplyReader:
             except _IncompleteError as missing:
                 needed = missing.end - position
                 if needed > REPLY_MAX:
-                    raise GarbageError(f"a reply of more than {REPLY_MAX} bytes") from None
+                    raise InvalidReplyError(f"a reply of more than {REPLY_MAX} bytes") from None
                 break
             yield reply
         rest = buffer[position:]
@@ -95,23 +95,23 @@ def _parse(buffer: bytes, position: int, depth: int) -> tuple[Reply, int]:
     if end < 0:
         is_begun = position < len(buffer)
         if len(buffer) - position >= LINE_MAX or (is_begun and buffer[position] not in b"+-:$*"):
-            raise GarbageError("neither a reply nor the beginning of one")
+            raise InvalidReplyError("neither a reply nor the beginning of one")
         raise _IncompleteError(len(buffer) + 1)
     kind, line = buffer[position], buffer[position + 1 : end]
     position = end + 2
     if kind == 0x2B:  # +
         return Status(line), position
     if kind == 0x2D:  # -
-        return Failure(line), position
+        return ErrorReply(line), position
     if kind not in b":$*" or _NUMBER.fullmatch(line) is None:
-        raise GarbageError("not a reply")
+        raise InvalidReplyError("not a reply")
     number = int(line)
     if kind == 0x3A:  # :
         return number, position
     if number == -1:
         return None, position
     if number < 0:
-        raise GarbageError("not a reply")
+        raise InvalidReplyError("not a reply")
     if kind == 0x24:  # $
         return _parse_bulk(buffer, position, number)
     return _parse_array(buffer, position, number, depth)
@@ -119,18 +119,18 @@ def _parse(buffer: bytes, position: int, depth: int) -> tuple[Reply, int]:
 
 def _parse_bulk(buffer: bytes, position: int, length: int) -> tuple[Reply, int]:
     if length > BULK_MAX:
-        raise GarbageError(f"a string of {length} bytes")
+        raise InvalidReplyError(f"a string of {length} bytes")
     end = position + length
     if len(buffer) < end + 2:
         raise _IncompleteError(end + 2)
     if buffer[end : end + 2] != b"\r\n":
-        raise GarbageError("a string longer than announced")
+        raise InvalidReplyError("a string longer than announced")
     return buffer[position:end], end + 2
 
 
 def _parse_array(buffer: bytes, position: int, count: int, depth: int) -> tuple[Reply, int]:
     if count > ELEMENTS_MAX or depth == DEPTH_MAX:
-        raise GarbageError(f"an array of {count} elements at depth {depth}")
+        raise InvalidReplyError(f"an array of {count} elements at depth {depth}")
     elements: list[Reply] = []
     for _ in range(count):
         element, position = _parse(buffer, position, depth + 1)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, cast
 
-from redislab.sentinel.addresses import shown
+from redislab.sentinel.addresses import announced_host
 from redislab.sentinel.model import (
     Instance,
     Master,
@@ -32,10 +32,10 @@ _CRASH_AFTER_ELECTION, _CRASH_AFTER_PROMOTION = 1, 2
 # -- INFO ----------------------------------------------------------------------------------------
 
 
-def _sentinel(node: Node) -> Fields:
-    own = cast("SentinelNode", node)
-    state, scripts = own.state, own.watch.scripts
-    tilt_s = (own.now_ms() - state.tilt_since) // 1000 if state.tilt else -1
+def _sentinel_section(node: Node) -> Fields:
+    sentinel = cast("SentinelNode", node)
+    state, scripts = sentinel.state, sentinel.watch.scripts
+    tilt_s = (sentinel.now_ms() - state.tilt_since) // 1000 if state.tilt else -1
     return [
         ("sentinel_masters", len(state.masters)),
         ("sentinel_tilt", state.tilt),
@@ -43,7 +43,10 @@ def _sentinel(node: Node) -> Fields:
         ("sentinel_running_scripts", scripts.running),
         ("sentinel_scripts_queue_length", len(scripts.queue)),
         ("sentinel_simulate_failure_flags", _crash_flags(state)),
-        *((f"master{at}", _line(state, each)) for at, each in enumerate(state.masters.values())),
+        *(
+            (f"master{at}", _master_info_line(state, each))
+            for at, each in enumerate(state.masters.values())
+        ),
     ]
 
 
@@ -53,11 +56,11 @@ def _crash_flags(state: SentinelState) -> int:
     )
 
 
-def _line(state: SentinelState, master: Master) -> str:
+def _master_info_line(state: SentinelState, master: Master) -> str:
     status = "odown" if master.o_down else "sdown" if master.s_down else "ok"
     address = master.address
     return (
-        f"name={master.name},status={status},address={shown(state, address)}:{address.port},"
+        f"name={master.name},status={status},address={announced_host(state, address)}:{address.port},"
         f"slaves={len(master.replicas)},sentinels={len(master.peers) + 1}"
     )
 
@@ -65,7 +68,7 @@ def _line(state: SentinelState, master: Master) -> str:
 # In output order.
 INFO_SECTIONS: Sections = {
     **{name: SECTIONS[name] for name in ("server", "clients", "stats", "cpu")},
-    "sentinel": ("Sentinel", _sentinel),
+    "sentinel": ("Sentinel", _sentinel_section),
 }
 
 
@@ -103,16 +106,16 @@ def _pair(field: tuple[str, object]) -> tuple[bytes, bytes]:
 def _fields(state: SentinelState, found: Instance, now: int) -> Iterator[tuple[str, object]]:
     link = found.link
     yield "name", found.name
-    yield "ip", shown(state, found.address)
+    yield "ip", announced_host(state, found.address)
     yield "port", found.address.port
     yield "runid", found.run_id
     yield "flags", ",".join(_flags(found))
     yield "link-pending-commands", link.pending
-    yield "link-refcount", link.owners
+    yield "link-refcount", link.refcount
     if isinstance(found, Master) and found.in_failover:
         yield "failover-state", found.state.value
-    yield "last-ping-sent", now - link.asked if link.asked else 0
-    yield "last-ok-ping-reply", now - link.available
+    yield "last-ping-sent", now - link.pending_ping_since if link.pending_ping_since else 0
+    yield "last-ok-ping-reply", now - link.last_available
     yield "last-ping-reply", now - link.ping_answered
     if found.s_down:
         yield "s-down-time", now - found.s_down_since
@@ -120,7 +123,7 @@ def _fields(state: SentinelState, found: Instance, now: int) -> Iterator[tuple[s
         yield "o-down-time", now - found.o_down_since
     yield "down-after-milliseconds", found.down_after
     if isinstance(found, Peer):
-        yield "last-hello-message", now - found.hello_heard
+        yield "last-hello-message", now - found.last_hello_time
         yield "voted-leader", found.leader or "?"
         yield "voted-leader-epoch", found.leader_epoch
         return
@@ -152,7 +155,7 @@ def _flags(found: Instance) -> Iterator[str]:
         yield "promoted"
     if replica and replica.reconf.value:
         yield replica.reconf.value
-    if replica and replica.is_given_up and replica.reconf is not Reconf.DONE:
+    if replica and replica.reconf_timed_out and replica.reconf is not Reconf.DONE:
         yield Reconf.DONE.value
     if master and master.is_forced:
         yield "force_failover"

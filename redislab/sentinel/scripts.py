@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from redislab.sentinel import events
-from redislab.sentinel.addresses import shown
+from redislab.sentinel.addresses import announced_host
 from redislab.sentinel.model import Address, Master
 
 if TYPE_CHECKING:
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 QUEUE_MAX = 256
 RUNNING_MAX = 16
 TRIES_MAX = 10
-_TRY_AGAIN = 1
+_RETRY_EXIT_CODE = 1
 # Reported in the event instead of a signal number when the process could not be created.
-_NO_PROCESS = 99
+_FORK_FAILED_SIGNAL = 99
 
 
 @dataclass(slots=True, eq=False)
@@ -80,9 +80,9 @@ class Scripts:
                 master.name,
                 role,
                 "start",
-                shown(state, before),
+                announced_host(state, before),
                 str(before.port),
-                shown(state, after),
+                announced_host(state, after),
                 str(after.port),
             )
 
@@ -98,7 +98,7 @@ class Scripts:
             if job.is_running and not job.is_killed and now - job.since > runtime_max:
                 job.is_killed = True
                 words = f"{job.arguments[0]} {job.process_id}"
-                events.tell(self.watch, events.WARNING, "-script-timeout", words)
+                events.emit(self.watch, events.WARNING, "-script-timeout", words)
                 self.watch.host.kill_script(job.process_id)
 
     def _start(self, job: Job, now: int) -> None:
@@ -112,8 +112,8 @@ class Scripts:
         try:
             process_id = self.watch.host.run_script(job.arguments, ended)
         except OSError:
-            words = f"{job.arguments[0]} {_NO_PROCESS} 0"
-            events.tell(self.watch, events.WARNING, "-script-error", words)
+            words = f"{job.arguments[0]} {_FORK_FAILED_SIGNAL} 0"
+            events.emit(self.watch, events.WARNING, "-script-error", words)
             self._try_again(job)
             return
         if process_id is None:
@@ -121,21 +121,21 @@ class Scripts:
             return
         job.is_running, job.process_id = True, process_id
         self.running += 1
-        events.tell(self.watch, events.DEBUG, "+script-child", str(process_id))
+        events.emit(self.watch, events.DEBUG, "+script-child", str(process_id))
 
     def _ended(self, job: Job, process_id: int, exit_code: int, signal: int) -> None:
         if not self.watch.is_running:
             return
         words = f"{process_id} {exit_code} {signal}"
-        events.tell(self.watch, events.DEBUG, "-script-child", words)
+        events.emit(self.watch, events.DEBUG, "-script-child", words)
         self.running -= 1
         job.is_running, job.process_id = False, 0
-        if (signal or exit_code == _TRY_AGAIN) and job.tries < TRIES_MAX:
+        if (signal or exit_code == _RETRY_EXIT_CODE) and job.tries < TRIES_MAX:
             self._try_again(job)
             return
         if signal or exit_code:
             words = f"{job.arguments[0]} {signal} {exit_code}"
-            events.tell(self.watch, events.WARNING, "-script-error", words)
+            events.emit(self.watch, events.WARNING, "-script-error", words)
         self.queue.remove(job)
 
     def _try_again(self, job: Job) -> None:

@@ -10,18 +10,18 @@ from collections.abc import Callable
 from dataclasses import fields
 from typing import TYPE_CHECKING, cast
 
-from redislab.engine.errors import CommandError, shown
+from redislab.engine.errors import CommandError, format_error_argument
 from redislab.engine.glob import matches
 from redislab.engine.table import Reply
 from redislab.sentinel import events
 from redislab.sentinel.configfile import (
-    NOTIFICATION_SCRIPT,
-    RECONFIG_SCRIPT,
+    NOTIFICATION_SCRIPT_ERROR,
+    RECONFIG_SCRIPT_ERROR,
     can_run,
     rename_command,
     to_bool,
 )
-from redislab.sentinel.instances import spread_down_after
+from redislab.sentinel.instances import propagate_down_after
 from redislab.sentinel.model import Master, SentinelState
 from redislab.sentinel.timing import Timing
 from redislab.server.arguments import integer_argument
@@ -32,7 +32,15 @@ if TYPE_CHECKING:
     from redislab.sentinel.node import SentinelNode
     from redislab.server.clients.client import Client
 
-__all__ = ["config", "debug", "find_master", "flush_and_reply", "saved", "set_", "to_text"]
+__all__ = [
+    "config",
+    "debug",
+    "find_master",
+    "flush_and_reply",
+    "reply_after_save",
+    "set_",
+    "to_text",
+]
 
 _DENIED = (
     "ERR Reconfiguration of scripts path is denied for security reasons. Check the "
@@ -63,12 +71,12 @@ def flush_and_reply(node: SentinelNode) -> bytes:
     Raises:
         CommandError: The write failed.
     """
-    return saved(node.flush_config())
+    return reply_after_save(node.flush_config())
 
 
-def saved(went_well: bool) -> bytes:
+def reply_after_save(is_saved: bool) -> bytes:
     """Return OK if the configuration file was saved; raise CommandError if not."""
-    if not went_well:
+    if not is_saved:
         raise CommandError("ERR Failed to save config file. Check server logs.")
     return OK
 
@@ -100,57 +108,59 @@ def _set_one(node: SentinelNode, master: Master, words: list[bytes]) -> list[byt
     option = to_text(words[0])
     known = _OPTIONS.get(option.lower())
     if known is None or len(words) - 1 < known[1]:
-        message = f"ERR Unknown option or number of arguments for SENTINEL SET '{shown(words[0])}'"
+        message = f"ERR Unknown option or number of arguments for SENTINEL SET '{format_error_argument(words[0])}'"
         raise CommandError(message)
     change, count = known
     values = words[1 : 1 + count]
     try:
         change(node, master, values)
-    except BadValueError as wrong:
-        message = f"ERR Invalid argument '{wrong}' for SENTINEL SET '{shown(words[0])}'"
+    except BadValueError as error:
+        message = (
+            f"ERR Invalid argument '{error}' for SENTINEL SET '{format_error_argument(words[0])}'"
+        )
         raise CommandError(message) from None
-    told = "******" if option.lower() == "auth-pass" else " ".join(map(to_text, values))
-    events.about(node.watch, events.WARNING, "+set", master, f" {option} {told}")
+    logged_value = "******" if option.lower() == "auth-pass" else " ".join(map(to_text, values))
+    events.emit_for(node.watch, events.WARNING, "+set", master, f" {option} {logged_value}")
     return words[1 + count :]
 
 
-def _at_least(word: bytes, least: int) -> int:
+def _parse_at_least(word: bytes, minimum: int) -> int:
     try:
         number = integer_argument(word)
     except CommandError:
-        raise BadValueError(shown(word)) from None
-    if number < least:
-        raise BadValueError(shown(word))
+        raise BadValueError(format_error_argument(word)) from None
+    if number < minimum:
+        raise BadValueError(format_error_argument(word))
     return number
 
 
 def _set_down_after(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.down_after = _at_least(values[0], 1)
-    spread_down_after(master)
+    master.down_after = _parse_at_least(values[0], 1)
+    propagate_down_after(master)
 
 
 def _set_failover_timeout(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.failover_timeout = _at_least(values[0], 1)
+    master.failover_timeout = _parse_at_least(values[0], 1)
 
 
 def _set_parallel_syncs(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.parallel_syncs = _at_least(values[0], 1)
+    master.parallel_syncs = _parse_at_least(values[0], 1)
 
 
 def _set_quorum(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.quorum = _at_least(values[0], 1)
+    master.quorum = _parse_at_least(values[0], 1)
 
 
 def _set_reboot_down_after(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.reboot_down_after = _at_least(values[0], 0)
+    master.reboot_down_after = _parse_at_least(values[0], 0)
 
 
 def _set_notification_script(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.notification_script = _script(node, values[0], NOTIFICATION_SCRIPT)
+    master.notification_script = _script(node, values[0], NOTIFICATION_SCRIPT_ERROR)
 
 
 def _set_reconfig_script(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.client_reconfig_script = _script(node, values[0], RECONFIG_SCRIPT)
+    master.client_reconfig_script = _script(node, values[0], RECONFIG_SCRIPT_ERROR)
 
 
 def _script(node: SentinelNode, word: bytes, refusal: str) -> str:
@@ -164,15 +174,15 @@ def _script(node: SentinelNode, word: bytes, refusal: str) -> str:
 
 def _set_auth_pass(node: SentinelNode, master: Master, values: list[bytes]) -> None:
     master.auth_pass = to_text(values[0])
-    _hang_up(node, master)
+    _drop_connections(node, master)
 
 
 def _set_auth_user(node: SentinelNode, master: Master, values: list[bytes]) -> None:
     master.auth_user = to_text(values[0])
-    _hang_up(node, master)
+    _drop_connections(node, master)
 
 
-def _hang_up(node: SentinelNode, master: Master) -> None:
+def _drop_connections(node: SentinelNode, master: Master) -> None:
     """Close the connections to a master and its replicas, to reconnect with new credentials."""
     for each in (master, *master.replicas.values()):
         node.watch.links.close_commands(each.link)
@@ -184,14 +194,14 @@ def _set_rename_command(node: SentinelNode, master: Master, values: list[bytes])
     if not old or not new:
         raise BadValueError("")
     master.renamed_commands.pop(old.lower(), None)
-    master.spelled.pop(old.lower(), None)
+    master.original_spelling.pop(old.lower(), None)
     if old.lower() != new.lower():
         rename_command(master, old, new)
 
 
-_Change = Callable[["SentinelNode", Master, list[bytes]], None]
+_Setter = Callable[["SentinelNode", Master, list[bytes]], None]
 # Each option's setter and its number of values.
-_OPTIONS: dict[str, tuple[_Change, int]] = {
+_OPTIONS: dict[str, tuple[_Setter, int]] = {
     "down-after-milliseconds": (_set_down_after, 1),
     "failover-timeout": (_set_failover_timeout, 1),
     "parallel-syncs": (_set_parallel_syncs, 1),
@@ -245,9 +255,9 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
     try:
         match name.lower():
             case b"resolve-hostnames":
-                state.resolve_hostnames = _switch(value)
+                state.resolve_hostnames = _parse_yes_no(value)
             case b"announce-hostnames":
-                state.announce_hostnames = _switch(value)
+                state.announce_hostnames = _parse_yes_no(value)
             case b"announce-ip":
                 state.announce_ip = text
             case b"announce-port":
@@ -257,10 +267,14 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
             case b"sentinel-pass":
                 state.auth_pass = text
             case _:
-                message = f"ERR Invalid argument '{shown(name)}' to SENTINEL CONFIG SET"
+                message = (
+                    f"ERR Invalid argument '{format_error_argument(name)}' to SENTINEL CONFIG SET"
+                )
                 raise CommandError(message)
-    except BadValueError as wrong:
-        message = f"ERR Invalid value '{wrong}' to SENTINEL CONFIG SET '{shown(name)}'"
+    except BadValueError as error:
+        message = (
+            f"ERR Invalid value '{error}' to SENTINEL CONFIG SET '{format_error_argument(name)}'"
+        )
         raise CommandError(message) from None
     try:
         return flush_and_reply(node)
@@ -271,17 +285,17 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
                     node.watch.links.close_commands(peer.link)
 
 
-def _switch(word: bytes) -> bool:
+def _parse_yes_no(word: bytes) -> bool:
     value = to_bool(to_text(word))
     if value is None:
-        raise BadValueError(shown(word))
+        raise BadValueError(format_error_argument(word))
     return value
 
 
 def _port(word: bytes) -> int:
-    port = _at_least(word, 0)
+    port = _parse_at_least(word, 0)
     if port > 65535:
-        raise BadValueError(shown(word))
+        raise BadValueError(format_error_argument(word))
     return port
 
 
@@ -306,14 +320,12 @@ def debug(c: Client, args: list[bytes]) -> Reply:
     for at in range(2, len(args), 2):
         name = to_text(args[at])
         if name.lower() not in _TIMING or at + 1 == len(args):
-            message = (
-                f"ERR Unknown option or number of arguments for SENTINEL DEBUG '{shown(args[at])}'"
-            )
+            message = f"ERR Unknown option or number of arguments for SENTINEL DEBUG '{format_error_argument(args[at])}'"
             raise CommandError(message)
         try:
-            milliseconds = _at_least(args[at + 1], 1)
-        except BadValueError as wrong:
-            message = f"ERR Invalid argument '{wrong}' for SENTINEL DEBUG '{shown(args[at])}'"
+            milliseconds = _parse_at_least(args[at + 1], 1)
+        except BadValueError as error:
+            message = f"ERR Invalid argument '{error}' for SENTINEL DEBUG '{format_error_argument(args[at])}'"
             raise CommandError(message) from None
         setattr(timing, name.lower().replace("-", "_"), milliseconds)
     return OK

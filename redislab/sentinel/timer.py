@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 HZ = 10
 # The INFO period, in milliseconds, for replicas whose master is down or failing over.
-_INFO_PERIOD_IN_TROUBLE = 1000
+_FAST_INFO_PERIOD_MS = 1000
 
 
 def run(watch: Watch) -> float:
@@ -35,7 +35,7 @@ def run(watch: Watch) -> float:
         if not state.tilt:
             check_objectively(watch, master, now)
             if failover.start_if_needed(watch, master, now):
-                ask_peers(watch, master, now, at_once=True)
+                ask_peers(watch, master, now, force=True)
             failover.run(watch, master, now)
             ask_peers(watch, master, now)
         for replica in master.replicas.values():
@@ -56,7 +56,7 @@ def _check_tilt(watch: Watch, now: int) -> None:
     state = watch.state
     if not 0 <= now - state.previous_time <= state.timing.tilt_trigger:
         state.tilt, state.tilt_since = True, now
-        events.tell(watch, events.WARNING, "+tilt", "#tilt mode entered")
+        events.emit(watch, events.WARNING, "+tilt", "#tilt mode entered")
     state.previous_time = now
 
 
@@ -70,21 +70,21 @@ def _handle(watch: Watch, instance: Instance, now: int) -> None:
         if now - state.tilt_since < state.timing.tilt_period:
             return
         state.tilt = False
-        events.tell(watch, events.WARNING, "-tilt", "#tilt mode exited")
+        events.emit(watch, events.WARNING, "-tilt", "#tilt mode exited")
     check_subjectively(watch, instance, now)
 
 
 def _send_periodically(watch: Watch, instance: Instance, now: int) -> None:
     """Send PING, INFO and hellos when they are due."""
     link, timing = instance.link, watch.state.timing
-    if link.is_disconnected or link.pending >= PENDING_COMMANDS_MAX * link.owners:
+    if link.is_disconnected or link.pending >= PENDING_COMMANDS_MAX * link.refcount:
         return
     if not isinstance(instance, Peer):
         period = timing.info_period
-        if isinstance(instance, Replica) and _is_in_trouble(instance):
-            period = _INFO_PERIOD_IN_TROUBLE
+        if isinstance(instance, Replica) and _needs_fast_info(instance):
+            period = _FAST_INFO_PERIOD_MS
         if instance.info_time == 0 or now - instance.info_time > period:
-            watch.links.send(instance, "INFO", answered=info.take_answer)
+            watch.links.send(instance, "INFO", on_reply=info.on_info_reply)
     period = min(instance.down_after, timing.ping_period)
     if now - link.ping_answered > period and now - link.ping_sent > period // 2:
         send_ping(watch, instance, now)
@@ -92,6 +92,6 @@ def _send_periodically(watch: Watch, instance: Instance, now: int) -> None:
         hello.send(watch, instance)
 
 
-def _is_in_trouble(replica: Replica) -> bool:
+def _needs_fast_info(replica: Replica) -> bool:
     """Return whether a replica's master is ODOWN, failing over, or unreachable for it."""
     return replica.master.o_down or replica.master.in_failover or replica.master_link_down != 0

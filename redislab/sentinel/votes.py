@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 # The highest epoch that another Sentinel can still parse and increment.
 EPOCH_MAX = 2**63 - 2
-NOBODY = "*"
+NO_CANDIDATE = "*"
 _CANDIDATE = re.compile(r"[!-~]{1,40}")
 
 
-class Answer(NamedTuple):
+class MasterDownReply(NamedTuple):
     """The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR.
 
     Attributes:
@@ -39,9 +39,9 @@ class Answer(NamedTuple):
     epoch: int
 
 
-def may_vote(master: Master, current_epoch: int, asked_epoch: int) -> bool:
+def may_vote(master: Master, current_epoch: int, requested_epoch: int) -> bool:
     """Return whether this Sentinel can still vote in an epoch: unused, and not an older one."""
-    return master.leader_epoch < asked_epoch and current_epoch <= asked_epoch
+    return master.leader_epoch < requested_epoch and current_epoch <= requested_epoch
 
 
 def count(master: Master, current_epoch: int) -> dict[str, int]:
@@ -66,7 +66,7 @@ def winner(counted: dict[str, int], voters: int, quorum: int) -> str:
     return first
 
 
-def makes_sense(candidate: str, epoch: int) -> bool:
+def is_valid_vote(candidate: str, epoch: int) -> bool:
     """Return whether a candidate ID and an epoch are well formed."""
     return 0 <= epoch <= EPOCH_MAX and _CANDIDATE.fullmatch(candidate) is not None
 
@@ -83,7 +83,7 @@ def vote(watch: Watch, master: Master, epoch: int, candidate: str) -> tuple[str,
     if may_vote(master, state.current_epoch, epoch):
         master.leader, master.leader_epoch = candidate, state.current_epoch
         watch.host.flush_config()
-        events.tell(
+        events.emit(
             watch, events.WARNING, "+vote-for-leader", f"{candidate} {master.leader_epoch}", master
         )
         if candidate.lower() != state.my_id.lower():
@@ -97,7 +97,7 @@ def raise_epoch(watch: Watch, master: Master, epoch: int) -> None:
     """Adopt and persist a higher current epoch, and emit `+new-epoch`."""
     watch.state.current_epoch = epoch
     watch.host.flush_config()
-    events.tell(watch, events.WARNING, "+new-epoch", str(epoch), master)
+    events.emit(watch, events.WARNING, "+new-epoch", str(epoch), master)
 
 
 def find_leader(watch: Watch, master: Master, epoch: int) -> str:
@@ -109,7 +109,9 @@ def find_leader(watch: Watch, master: Master, epoch: int) -> str:
     return winner(counted, len(master.peers) + 1, master.quorum)
 
 
-def answer_is_master_down(watch: Watch, address: Address, epoch: int, candidate: str) -> Answer:
+def answer_is_master_down(
+    watch: Watch, address: Address, epoch: int, candidate: str
+) -> MasterDownReply:
     """Answer another Sentinel's IS-MASTER-DOWN-BY-ADDR, voting if it requests a vote.
 
     Args:
@@ -120,14 +122,14 @@ def answer_is_master_down(watch: Watch, address: Address, epoch: int, candidate:
     """
     master = find_master(watch.state, address)
     if master is None:
-        return Answer(is_down=False, leader=NOBODY, epoch=0)
+        return MasterDownReply(is_down=False, leader=NO_CANDIDATE, epoch=0)
     is_down = master.s_down and not watch.state.tilt
-    if candidate == NOBODY:
-        return Answer(is_down, NOBODY, 0)
-    if not makes_sense(candidate, epoch):
+    if candidate == NO_CANDIDATE:
+        return MasterDownReply(is_down, NO_CANDIDATE, 0)
+    if not is_valid_vote(candidate, epoch):
         watch.host.log.warning(
             f"Not voting for {candidate!r} in epoch {epoch}: that makes no sense"
         )
-        return Answer(is_down, NOBODY, 0)
+        return MasterDownReply(is_down, NO_CANDIDATE, 0)
     leader, leader_epoch = vote(watch, master, epoch, candidate)
-    return Answer(is_down, leader or NOBODY, leader_epoch)
+    return MasterDownReply(is_down, leader or NO_CANDIDATE, leader_epoch)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Literal, NoReturn
 
 from redislab.sentinel import events, timer
-from redislab.sentinel.addresses import is_known, look_up
+from redislab.sentinel.addresses import is_known, resolve
 from redislab.sentinel.crash import CrashError
 from redislab.sentinel.host import SentinelHost
 from redislab.sentinel.links import Links
@@ -22,8 +22,8 @@ from redislab.server.reading import call_later
 _FIRST_RUN_SECONDS = 0.001
 _CRASH_EXIT_CODE = 99
 # The number of recent warnings to remember for rate limiting.
-_COMPLAINTS_MAX = 100
-_COMPLAINT_PERIOD_MS = 60_000
+_MAX_RECENT_WARNINGS = 100
+_WARNING_PERIOD_MS = 60_000
 
 
 class Watch:
@@ -48,7 +48,7 @@ class Watch:
         self.own_prefixes: dict[bytes, None] = {}
         self.is_running = False
         self._timer: asyncio.TimerHandle | None = None
-        self._complaints: dict[str, int] = {}
+        self._recent_warnings: dict[str, int] = {}
         self._lookups: dict[asyncio.Task[None], None] = {}
 
     def start(self) -> None:
@@ -59,12 +59,14 @@ class Watch:
             state.my_id = f"{self.host.random.getrandbits(160):040x}"
             self.host.flush_config()
         self.host.log.warning(f"Sentinel ID is {state.my_id}")
-        if self.knows(tuple(each.address.host for each in state.masters.values()), self._begin):
+        if self.ensure_resolved(
+            tuple(each.address.host for each in state.masters.values()), self._begin
+        ):
             self._begin()
 
     def _begin(self) -> None:
         for master in self.state.masters.values():
-            events.about(self, events.WARNING, "+monitor", master, f" quorum {master.quorum}")
+            events.emit_for(self, events.WARNING, "+monitor", master, f" quorum {master.quorum}")
         self.state.previous_time = self.host.now_ms()
         self._timer = call_later(self.host.loop, _FIRST_RUN_SECONDS, self._run)
 
@@ -86,26 +88,26 @@ class Watch:
         self.links.flush()
         self._timer = call_later(self.host.loop, seconds, self._run)
 
-    def knows(self, hosts: tuple[str, ...], go_on: Callable[[], None]) -> bool:
+    def ensure_resolved(self, hosts: tuple[str, ...], callback: Callable[[], None]) -> bool:
         """Return True if all hosts are resolved; otherwise look them up and then call `callback`.
 
         The callback runs whether or not the lookup succeeds.
         """
         unknown = [host for host in hosts if not is_known(self.state, host)]
         if unknown:
-            work = self._look_up(unknown, go_on)
+            work = self._look_up(unknown, callback)
             task = self.host.loop.create_task(work, name="look up names of hosts")
             self._lookups[task] = None
             task.add_done_callback(self._lookups.pop)
         return not unknown
 
-    async def _look_up(self, hosts: list[str], go_on: Callable[[], None]) -> None:
+    async def _look_up(self, hosts: list[str], callback: Callable[[], None]) -> None:
         for host in hosts:
             try:
-                await look_up(self.host.loop, self.state, host)
+                await resolve(self.host.loop, self.state, host)
             except OSError:
                 self.host.log.warning(f"Failed to resolve hostname '{host}'")
-        go_on()
+        callback()
 
     # -- SENTINEL SIMULATE-FAILURE ---------------------------------------------------------------
 
@@ -128,12 +130,12 @@ class Watch:
 
     # -- warnings --------------------------------------------------------------------------------
 
-    def complain(self, words: str) -> None:
+    def warn_rate_limited(self, message: str) -> None:
         """Log a warning, but the same message at most once per minute."""
-        now, said = self.host.now_ms(), self._complaints
-        if not 0 <= now - said.get(words, -_COMPLAINT_PERIOD_MS) < _COMPLAINT_PERIOD_MS:
-            self.host.log.warning(words)
-            said.pop(words, None)
-            said[words] = now
-            if len(said) > _COMPLAINTS_MAX:
-                del said[next(iter(said))]
+        now, recent = self.host.now_ms(), self._recent_warnings
+        if not 0 <= now - recent.get(message, -_WARNING_PERIOD_MS) < _WARNING_PERIOD_MS:
+            self.host.log.warning(message)
+            recent.pop(message, None)
+            recent[message] = now
+            if len(recent) > _MAX_RECENT_WARNINGS:
+                del recent[next(iter(recent))]

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 _NO_CLUSTER = "ERR This instance has cluster support disabled"
-_NOT_LOADED = "ERR Error loading the extension. Please check the server logs."
-_NOT_UNLOADED = "ERR Error unloading module: no such module with that name"
+_LOAD_ERROR = "ERR Error loading the extension. Please check the server logs."
+_UNLOAD_ERROR = "ERR Error unloading module: no such module with that name"
 _MODULE_HELP = (
     ("LIST", "Name the loaded modules."),
     ("LOAD <path> [<arg> ...]", "Load a module from a file, with arguments."),
@@ -29,11 +29,11 @@ _MODULE_HELP = (
     ),
     ("UNLOAD <name>", "Unload a module."),
 )
-_OF_CLUSTERS = [name.decode() for name in COMMANDS if name.startswith(b"cluster|")]
+_CLUSTER_SUBCOMMANDS = [name.decode() for name in COMMANDS if name.startswith(b"cluster|")]
 
 
-@command("asking", "readonly", "readwrite", *_OF_CLUSTERS)
-def in_a_cluster_only(c: Client, args: list[bytes]) -> Reply:
+@command("asking", "readonly", "readwrite", *_CLUSTER_SUBCOMMANDS)
+def cluster_disabled(c: Client, args: list[bytes]) -> Reply:
     """Reject ASKING, READONLY, READWRITE and every CLUSTER subcommand."""
     raise CommandError(_NO_CLUSTER)
 
@@ -55,10 +55,10 @@ def module_load(c: Client, args: list[bytes]) -> Reply:
     """MODULE LOAD path [arg ...] and LOADEX: always fail, because modules are C libraries."""
     path = args[2].decode("utf-8", "replace")
     c.node.log.warning(f"Module {path} failed to load: this server does not support modules")
-    raise CommandError(_NOT_LOADED)
+    raise CommandError(_LOAD_ERROR)
 
 
 @command("module|unload")
 def module_unload(c: Client, args: list[bytes]) -> Reply:
     """MODULE UNLOAD name."""
-    raise CommandError(_NOT_UNLOADED)
+    raise CommandError(_UNLOAD_ERROR)

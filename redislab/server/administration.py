@@ -25,13 +25,13 @@ from redislab.wire.resp import (
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-_SMALL_BYTES = 5 * 1024 * 1024
-_EMPTY = (
+_DOCTOR_MIN_BYTES = 5 * 1024 * 1024
+_DOCTOR_EMPTY = (
     "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be "
     "used in these conditions. Please, leave for your mission on Earth and fill it with some data. "
     "The new Sam and I will be back to our programming as soon as I finished rebooting.\n"
 )
-_HEALTHY = (
+_DOCTOR_HEALTHY = (
     "Hi Sam, I can't find any memory issue in your instance. I can only account for what occurs on "
     "this base.\n"
 )
@@ -60,7 +60,7 @@ def time(c: Client, args: list[bytes]) -> Reply:
 @command("memory|doctor")
 def memory_doctor(c: Client, args: list[bytes]) -> Reply:
     """MEMORY DOCTOR."""
-    text = _EMPTY if c.node.stats.used_memory() < _SMALL_BYTES else _HEALTHY
+    text = _DOCTOR_EMPTY if c.node.stats.used_memory() < _DOCTOR_MIN_BYTES else _DOCTOR_HEALTHY
     return verbatim(text.encode(), c.resp)
 
 
@@ -98,7 +98,7 @@ def memory_stats(c: Client, args: list[bytes]) -> Reply:
                 ZERO,
             )
             databases.append((f"db.{db.index}", map_(tables, c.resp)))
-    figures: list[tuple[str, int | float | bytes]] = [
+    metrics: list[tuple[str, int | float | bytes]] = [
         ("peak.allocated", stats.peak_bytes),
         ("total.allocated", used),
         ("startup.allocated", stats.startup_bytes),
@@ -129,7 +129,7 @@ def memory_stats(c: Client, args: list[bytes]) -> Reply:
         ("fragmentation.bytes", rss - used),
     ]
     parts = []
-    for name, value in figures:
+    for name, value in metrics:
         parts.append(bulk(name.encode()))
         if isinstance(value, bytes):
             parts.append(value)

@@ -11,11 +11,11 @@ def integer_argument(text: bytes) -> int:
     return parse_int(text)
 
 
-def long_argument(text: bytes, least: int, most: int) -> int:
+def long_argument(text: bytes, minimum: int, maximum: int) -> int:
     """Parse an integer within a range; the error names the range (`getRangeLong...`)."""
     number = parse_int(text)
-    if not least <= number <= most:
-        raise CommandError(f"ERR value is out of range, value must between {least} and {most}")
+    if not minimum <= number <= maximum:
+        raise CommandError(f"ERR value is out of range, value must between {minimum} and {maximum}")
     return number
 
 

@@ -11,7 +11,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError
-from redislab.server.dispatch import answer
+from redislab.server.dispatch import apply_reply_mode
 
 if TYPE_CHECKING:
     from redislab.engine.table import Block
@@ -27,7 +27,7 @@ class Blocking:
         self.queues: dict[tuple[int, bytes], dict[Client, None]] = {}
         self.timers: dict[Client, asyncio.TimerHandle] = {}
         self.requests: dict[Client, list[bytes]] = {}
-        self.told_of_ends = 0  # clients that also unblock when their key is deleted
+        self.unblock_on_delete_count = 0  # clients that also unblock when their key is deleted
 
     def __len__(self) -> int:
         return len(self.requests)
@@ -35,13 +35,13 @@ class Blocking:
     def block(self, client: Client, block: Block, args: list[bytes]) -> None:
         """Block a client on the keys of `block` and start its timeout."""
         client.blocked = block
-        self.told_of_ends += block.unblocked_by_deletion
+        self.unblock_on_delete_count += block.unblocked_by_deletion
         self.requests[client] = args
         for key in block.keys:
             queue = self.queues.setdefault((client.db.index, key), {})
             if client not in queue:
                 queue[client] = None
-                client.db.awaited[key] = client.db.awaited.get(key, 0) + 1
+                client.db.blocking_keys[key] = client.db.blocking_keys.get(key, 0) + 1
         if block.timeout_s > 0:
             self.timers[client] = self.node.loop.call_later(block.timeout_s, self.time_out, client)
         if client.session is not None:
@@ -52,7 +52,7 @@ class Blocking:
         block, client.blocked = client.blocked, None
         if block is None:
             return
-        self.told_of_ends -= block.unblocked_by_deletion
+        self.unblock_on_delete_count -= block.unblocked_by_deletion
         self.requests.pop(client, None)
         timer = self.timers.pop(client, None)
         if timer is not None:
@@ -63,9 +63,9 @@ class Blocking:
             if client not in queue:
                 continue
             del queue[client]
-            database.awaited[key] -= 1
-            if not database.awaited[key]:
-                del database.awaited[key]
+            database.blocking_keys[key] -= 1
+            if not database.blocking_keys[key]:
+                del database.blocking_keys[key]
                 del self.queues[database.index, key]
         if client.session is not None:
             client.session.waiting = False
@@ -84,9 +84,9 @@ class Blocking:
     def release(self, client: Client, reply: bytes) -> None:
         """Send a blocked client its reply and resume its pipeline."""
         self.forget(client)
-        answered = answer(client, reply)
-        if isinstance(answered, bytes):
-            client.send(answered)
+        filtered = apply_reply_mode(client, reply)
+        if isinstance(filtered, bytes):
+            client.send(filtered)
         if client.session is not None:
             self.node.loop.call_soon(client.session.resume)
 
@@ -105,7 +105,7 @@ class Blocking:
             database.lookup(key)
             values = database.values
             for client in list(self.queues.get((index, key), ())):
-                if key not in values and not self.told_of_ends:
+                if key not in values and not self.unblock_on_delete_count:
                     break  # earlier clients consumed all the data
                 self._serve(client, key)
 
@@ -114,12 +114,12 @@ class Blocking:
         if block is None:
             return
         # Attribute the changes to this client, whose invalidations then follow its reply.
-        author, node.current = node.current, client
+        previous, node.current = node.current, client
         began = node.clock()
         try:
             reply = block.serve(client, key)
         except CommandError as failed:
-            reply = node.failed(client.executing, failed)
+            reply = node.failure_reply(client.executing, failed)
         if reply is not None:
             args, entry = self.requests[client], client.executing
             if entry is not None:
@@ -127,5 +127,5 @@ class Blocking:
                 if node.engine.propagating:
                     node.propagate(client, entry, args)
             self.release(client, reply)
-        node.tracking.tell_pending(client)
-        node.current = author
+        node.tracking.send_pending(client)
+        node.current = previous

@@ -16,7 +16,7 @@ from collections.abc import Callable
 _YOUNG = 1
 
 
-def take_over(hz: int) -> Callable[[], None]:
+def use_manual_gc(hz: int) -> Callable[[], None]:
     """Disable automatic garbage collection and return a cron task that replaces it.
 
     Args:

@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.glob import matches
 from redislab.engine.table import command
-from redislab.server.facts import Argument, CommandFact, arguments, details
+from redislab.server.facts import Argument, CommandSpec, arguments, details
 from redislab.server.facts.keys import find_keys, has_keys
 from redislab.server.help import help_reply
 from redislab.wire.resp import NULL, array, bulk, bulks, integer, map_, set_, simple
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.facts import KeySpec
 
-_FORMS = (
+_HELP = (
     ("(no subcommand)", "Describe all commands."),
     ("COUNT", "Count the commands."),
     ("LIST [FILTERBY (MODULE <name> | ACLCAT <category> | PATTERN <pattern>)]", "Name them."),
@@ -67,9 +67,9 @@ def command_docs(c: Client, args: list[bytes]) -> bytes:
 @command("command|list")
 def command_list(c: Client, args: list[bytes]) -> bytes:
     """COMMAND LIST [FILTERBY kind value]: list command names, including subcommands."""
-    facts = [entry.fact for entry in _all_entries(c)]
+    specs = [entry.spec for entry in _all_entries(c)]
     if len(args) == 2:
-        return bulks([fact.name for fact in facts])
+        return bulks([spec.name for spec in specs])
     if len(args) != 5 or args[2].lower() != b"filterby":
         raise syntax_error()
     kind, value = args[3].lower(), args[4]
@@ -77,9 +77,9 @@ def command_list(c: Client, args: list[bytes]) -> bytes:
         return array([])
     if kind == b"aclcat":
         category = "@" + value.decode("latin-1").lower()
-        return bulks([fact.name for fact in facts if category in fact.categories])
+        return bulks([spec.name for spec in specs if category in spec.categories])
     if kind == b"pattern":
-        return bulks([fact.name for fact in facts if matches(value.lower(), fact.name)])
+        return bulks([spec.name for spec in specs if matches(value.lower(), spec.name)])
     raise syntax_error()
 
 
@@ -93,23 +93,26 @@ def command_getkeys(c: Client, args: list[bytes]) -> bytes:
 def command_getkeysandflags(c: Client, args: list[bytes]) -> bytes:
     """COMMAND GETKEYSANDFLAGS command [arg ...]: return the keys with their access flags."""
     return array(
-        [array([bulk(args[2 + at]), _statuses(flags, c.resp)]) for at, flags in _keys(c, args[2:])]
+        [
+            array([bulk(args[2 + at]), _simple_string_set(flags, c.resp)])
+            for at, flags in _keys(c, args[2:])
+        ]
     )
 
 
 @command("command|help")
 def command_help(c: Client, args: list[bytes]) -> bytes:
     """COMMAND HELP."""
-    return help_reply("COMMAND", _FORMS)
+    return help_reply("COMMAND", _HELP)
 
 
-def _all_entries(c: Client) -> Iterator[Entry]:
+def _all_entries(c: Client) -> Iterator[Command]:
     for entry in c.node.commands.values():
         yield entry
         yield from entry.subcommands.values()
 
 
-def _lookup(c: Client, name: bytes) -> Entry | None:
+def _lookup(c: Client, name: bytes) -> Command | None:
     """Look up a command, or a subcommand written like `config|get`."""
     container, bar, subcommand = name.lower().partition(b"|")
     entry = c.node.commands.get(container)
@@ -122,12 +125,12 @@ def _keys(c: Client, argv: list[bytes]) -> list[tuple[int, tuple[str, ...]]]:
         entry = entry.subcommands.get(argv[1].lower())
     if entry is None:
         raise CommandError("ERR Invalid command specified")
-    if not has_keys(entry.fact):
+    if not has_keys(entry.spec):
         raise CommandError("ERR The command has no key arguments")
-    if not entry.fact.fits(len(argv)):
+    if not entry.spec.matches_arity(len(argv)):
         raise CommandError("ERR Invalid number of arguments specified for command")
-    found = find_keys(entry.fact, argv)
-    if not found and "no_mandatory_keys" not in entry.fact.flags:
+    found = find_keys(entry.spec, argv)
+    if not found and "no_mandatory_keys" not in entry.spec.flags:
         raise CommandError("ERR Invalid arguments specified for command")
     return found
 
@@ -136,28 +139,29 @@ def _text(value: str) -> bytes:
     return bulk(value.encode())
 
 
-def _statuses(values: tuple[str, ...], resp: int) -> bytes:
+def _simple_string_set(values: tuple[str, ...], resp: int) -> bytes:
     return set_([simple(value.encode()) for value in values], resp)
 
 
-def _info(entry: Entry, resp: int) -> bytes:
+def _info(entry: Command, resp: int) -> bytes:
     """Encode one command's COMMAND INFO reply, an array of ten elements."""
-    fact = entry.fact
-    told = details(fact)
+    command_spec = entry.spec
+    docs = details(command_spec)
     children = [_info(child, resp) for child in entry.subcommands.values()]
     specs = [
-        _key_spec(spec, told.notes.get(index), resp) for index, spec in enumerate(fact.key_specs)
+        _key_spec(spec, docs.notes.get(index), resp)
+        for index, spec in enumerate(command_spec.key_specs)
     ]
     return array(
         [
-            bulk(fact.name),
-            integer(fact.arity),
-            _statuses(fact.flags, resp),
-            integer(fact.first_key),
-            integer(fact.last_key),
-            integer(fact.step),
-            _statuses(fact.categories, resp),
-            set_([_text(tip) for tip in told.tips], resp),
+            bulk(command_spec.name),
+            integer(command_spec.arity),
+            _simple_string_set(command_spec.flags, resp),
+            integer(command_spec.first_key),
+            integer(command_spec.last_key),
+            integer(command_spec.step),
+            _simple_string_set(command_spec.categories, resp),
+            set_([_text(tip) for tip in docs.tips], resp),
             set_(specs, resp),
             array(children) if children else set_([], resp),
         ]
@@ -181,7 +185,7 @@ def _key_spec(spec: KeySpec, note: str | None, resp: int) -> bytes:
         find["firstkey"] = integer(1)
         find["keystep"] = integer(spec.step)
     fields: dict[str, bytes] = {} if note is None else {"notes": _text(note)}
-    fields["flags"] = _statuses(spec.flags, resp)
+    fields["flags"] = _simple_string_set(spec.flags, resp)
     fields["begin_search"] = _map({"type": _text(spec.begin), "spec": _map(begin, resp)}, resp)
     fields["find_keys"] = _map({"type": _text(spec.find), "spec": _map(find, resp)}, resp)
     return _map(fields, resp)
@@ -191,43 +195,43 @@ def _map(fields: dict[str, bytes], resp: int) -> bytes:
     return map_([part for name, value in fields.items() for part in (_text(name), value)], resp)
 
 
-def _named_docs(entry: Entry, resp: int) -> tuple[bytes, bytes]:
-    return bulk(entry.fact.name), _docs(entry, resp)
+def _named_docs(entry: Command, resp: int) -> tuple[bytes, bytes]:
+    return bulk(entry.spec.name), _docs(entry, resp)
 
 
-def _docs(entry: Entry, resp: int) -> bytes:
+def _docs(entry: Command, resp: int) -> bytes:
     """Encode one command's COMMAND DOCS reply."""
-    fact = entry.fact
-    told = details(fact)
+    spec = entry.spec
+    docs = details(spec)
     fields = {
-        "summary": _text(told.summary),
-        "since": _text(told.since),
-        "group": _text(fact.group),
+        "summary": _text(docs.summary),
+        "since": _text(docs.since),
+        "group": _text(spec.group),
     }
-    if told.complexity is not None:
-        fields["complexity"] = _text(told.complexity)
-    if told.deprecated_since or told.system:
-        flags = (("deprecated",) if told.deprecated_since else ()) + (
-            ("syscmd",) if told.system else ()
+    if docs.complexity is not None:
+        fields["complexity"] = _text(docs.complexity)
+    if docs.deprecated_since or docs.system:
+        flags = (("deprecated",) if docs.deprecated_since else ()) + (
+            ("syscmd",) if docs.system else ()
         )
-        fields["doc_flags"] = _statuses(flags, resp)
-    if told.deprecated_since is not None:
-        fields["deprecated_since"] = _text(told.deprecated_since)
-    if told.replaced_by is not None:
-        fields["replaced_by"] = _text(told.replaced_by)
-    if told.history:
-        changes = [array([_text(version), _text(change)]) for version, change in told.history]
+        fields["doc_flags"] = _simple_string_set(flags, resp)
+    if docs.deprecated_since is not None:
+        fields["deprecated_since"] = _text(docs.deprecated_since)
+    if docs.replaced_by is not None:
+        fields["replaced_by"] = _text(docs.replaced_by)
+    if docs.history:
+        changes = [array([_text(version), _text(change)]) for version, change in docs.history]
         fields["history"] = set_(changes, resp)
-    if told.grammar:
-        fields["arguments"] = _arguments(fact, resp)
+    if docs.grammar:
+        fields["arguments"] = _arguments(spec, resp)
     if entry.subcommands:
         children = entry.subcommands.values()
         fields["subcommands"] = map_([p for e in children for p in _named_docs(e, resp)], resp)
     return _map(fields, resp)
 
 
-def _arguments(fact: CommandFact, resp: int) -> bytes:
-    return array([_argument(argument, resp) for argument in arguments(fact)])
+def _arguments(spec: CommandSpec, resp: int) -> bytes:
+    return array([_argument(argument, resp) for argument in arguments(spec)])
 
 
 def _argument(argument: Argument, resp: int) -> bytes:
@@ -239,7 +243,7 @@ def _argument(argument: Argument, resp: int) -> bytes:
         if value is not None:
             fields[name] = _text(value)
     if argument.flags:
-        fields["flags"] = _statuses(argument.flags, resp)
+        fields["flags"] = _simple_string_set(argument.flags, resp)
     if argument.type in {"oneof", "block"}:
         fields["arguments"] = array([_argument(inner, resp) for inner in argument.arguments])
     return _map(fields, resp)

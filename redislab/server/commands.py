@@ -18,14 +18,14 @@ from redislab.engine.table import HANDLERS, Handler
 from redislab.server.facts import COMMANDS, Catalog
 
 if TYPE_CHECKING:
-    from redislab.server.facts import CommandFact
+    from redislab.server.facts import CommandSpec
 
 # Latency histogram bucket bounds in nanoseconds: 16 buckets per power of two.
-STEPS = tuple(int(2 ** (step / 16)) for step in range(31 * 16))
-_BOUNDS = tuple(nanoseconds / 1e9 for nanoseconds in STEPS)
+BUCKET_BOUNDS_NS = tuple(int(2 ** (bucket / 16)) for bucket in range(31 * 16))
+_BUCKET_BOUNDS_S = tuple(nanoseconds / 1e9 for nanoseconds in BUCKET_BOUNDS_NS)
 
 
-class Entry:
+class Command:
     """An entry in a node's command table.
 
     Attributes:
@@ -37,31 +37,31 @@ class Entry:
 
     __slots__ = (
         "_calls",
+        "_histogram",
         "_seconds",
-        "_steps",
-        "fact",
         "failed",
         "flags",
         "handler",
-        "least",
-        "most",
+        "max_arity",
+        "min_arity",
         "name",
         "rejected",
+        "spec",
         "subcommands",
         "times",
         "writes",
     )
 
-    def __init__(self, fact: CommandFact, handler: Handler | None) -> None:
-        self.fact = fact
-        self.name = fact.name.decode()
+    def __init__(self, spec: CommandSpec, handler: Handler | None) -> None:
+        self.spec = spec
+        self.name = spec.name.decode()
         # Returns a `Reply`; always bytes for a fast-path command.
         self.handler: Callable[..., Any] = handler or _container
-        self.least = abs(fact.arity)
-        self.most = fact.arity if fact.arity > 0 else sys.maxsize
-        self.flags = frozenset(fact.flags)
-        self.writes = "write" in fact.flags
-        self.subcommands: dict[bytes, Entry] = {}
+        self.min_arity = abs(spec.arity)
+        self.max_arity = spec.arity if spec.arity > 0 else sys.maxsize
+        self.flags = frozenset(spec.flags)
+        self.writes = "write" in spec.flags
+        self.subcommands: dict[bytes, Command] = {}
         self.times: list[float] = []
         self.reset()
 
@@ -70,11 +70,11 @@ class Entry:
         self.times.clear()
         self._calls = 0
         self._seconds = 0.0
-        self._steps: dict[int, int] = {}
+        self._histogram: dict[int, int] = {}
         self.rejected = 0
         self.failed = 0
 
-    def fold(self) -> None:
+    def aggregate(self) -> None:
         """Move the pending durations into the totals and the histogram."""
         times = self.times
         if not times:
@@ -84,21 +84,25 @@ class Entry:
         self._seconds += sum(times)
         at = 0
         while at < len(times):
-            step = bisect_right(_BOUNDS, times[at])
-            after = bisect_right(times, _BOUNDS[step] if step < len(_BOUNDS) else float("inf"), at)
+            bucket = bisect_right(_BUCKET_BOUNDS_S, times[at])
+            after = bisect_right(
+                times,
+                _BUCKET_BOUNDS_S[bucket] if bucket < len(_BUCKET_BOUNDS_S) else float("inf"),
+                at,
+            )
             after = max(after, at + 1)
-            self._steps[step] = self._steps.get(step, 0) + after - at
+            self._histogram[bucket] = self._histogram.get(bucket, 0) + after - at
             at = after
         times.clear()
 
-    def tell_first_call(self, called: list[Entry]) -> None:
+    def register_on_first_call(self, called: list[Command]) -> None:
         """Append this command to `called` on its first call; few of the 250 or so are ever used."""
         self.times = _FirstCall(self, called)
 
-    def forget_durations(self) -> None:
+    def clear_histogram(self) -> None:
         """Clear the latency histogram but keep the totals."""
-        self.fold()
-        self._steps.clear()
+        self.aggregate()
+        self._histogram.clear()
 
     def count(self, calls: int, seconds: float) -> None:
         """Record consecutive calls that took `seconds` in total, each at the mean duration."""
@@ -106,11 +110,11 @@ class Entry:
             self.times.append(seconds)
             return
         if isinstance(self.times, _FirstCall):
-            self.times.note()
+            self.times.mark_called()
         self._calls += calls
         self._seconds += seconds
-        step = bisect_right(_BOUNDS, seconds / calls)
-        self._steps[step] = self._steps.get(step, 0) + calls
+        bucket = bisect_right(_BUCKET_BOUNDS_S, seconds / calls)
+        self._histogram[bucket] = self._histogram.get(bucket, 0) + calls
 
     @property
     def calls(self) -> int:
@@ -124,9 +128,12 @@ class Entry:
 
     def durations(self) -> list[tuple[int, int]]:
         """Return the histogram as ascending (upper bound in nanoseconds, calls) pairs."""
-        self.fold()
-        last = len(STEPS) - 1
-        return [(STEPS[min(step, last)], calls) for step, calls in sorted(self._steps.items())]
+        self.aggregate()
+        last = len(BUCKET_BOUNDS_NS) - 1
+        return [
+            (BUCKET_BOUNDS_NS[min(bucket, last)], calls)
+            for bucket, calls in sorted(self._histogram.items())
+        ]
 
     def __repr__(self) -> str:
         return f"<Command {self.name}: {self.calls} calls>"
@@ -135,19 +142,19 @@ class Entry:
 class _FirstCall(list[float]):
     """A placeholder for `times` that detects a command's first call, then replaces itself."""
 
-    def __init__(self, entry: Entry, called: list[Entry]) -> None:
+    def __init__(self, entry: Command, called: list[Command]) -> None:
         super().__init__()
         self._entry = entry
         self._called = called
 
-    def note(self) -> None:
+    def mark_called(self) -> None:
         """Register the command as called and give it a plain list."""
         self._entry.times = []
         self._called.append(self._entry)
 
     def append(self, seconds: float) -> None:
         """Record the command's first call."""
-        self.note()
+        self.mark_called()
         self._entry.times.append(seconds)
 
 
@@ -194,7 +201,7 @@ def build_table(
     renamed: Mapping[bytes, bytes] | None = None,
     handlers: Mapping[bytes, Handler] = HANDLERS,
     catalog: Catalog = COMMANDS,
-) -> dict[bytes, Entry]:
+) -> dict[bytes, Command]:
     """Build a table of every command that has a handler, keyed by lowercase name.
 
     Args:
@@ -202,20 +209,20 @@ def build_table(
         handlers: Handlers by full name.
         catalog: Command specs by full name.
     """
-    table: dict[bytes, Entry] = {}
+    table: dict[bytes, Command] = {}
     for name, handler in handlers.items():
         container, bar, subcommand = name.partition(b"|")
         if not bar:
-            table.setdefault(name, Entry(catalog[name], handler)).handler = handler
+            table.setdefault(name, Command(catalog[name], handler)).handler = handler
             continue
         if container not in table:
-            table[container] = Entry(catalog[container], handlers.get(container))
-        table[container].subcommands[subcommand] = Entry(catalog[name], handler)
+            table[container] = Command(catalog[container], handlers.get(container))
+        table[container].subcommands[subcommand] = Command(catalog[name], handler)
     moved = {new.lower(): table.pop(old, None) for old, new in (renamed or {}).items()}
     return table | {name: entry for name, entry in moved.items() if name and entry}
 
 
-def all_entries(commands: dict[bytes, Entry]) -> list[Entry]:
+def all_entries(commands: dict[bytes, Command]) -> list[Command]:
     """Return all commands and subcommands, each container before its subcommands."""
     return [each for entry in commands.values() for each in (entry, *entry.subcommands.values())]
 
@@ -240,7 +247,7 @@ _MAY_WAIT = frozenset({"wait", "migrate"})
 _SIMPLE = frozenset({"ping", "echo"})
 
 
-def quick_commands(commands: dict[bytes, Entry]) -> dict[bytes, Entry]:
+def quick_commands(commands: dict[bytes, Command]) -> dict[bytes, Command]:
     """Return the fast-path commands, keyed by both lowercase and uppercase name.
 
     A session runs these without `dispatch`. Containers are excluded, because their subcommand needs
@@ -251,7 +258,7 @@ def quick_commands(commands: dict[bytes, Entry]) -> dict[bytes, Entry]:
         for name, entry in commands.items()
         if entry.name in _SIMPLE
         or (
-            entry.fact.group in _DATA_GROUPS
+            entry.spec.group in _DATA_GROUPS
             and not entry.subcommands
             and entry.flags.isdisjoint({"blocking", "admin", "no_multi"})
             and entry.name not in _MAY_WAIT

@@ -10,14 +10,14 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from redislab.engine.expiry import active_expire, expire_own
+from redislab.engine.expiry import active_expire, expire_replica_keys
 from redislab.server.reading import call_later
 
 if TYPE_CHECKING:
     from redislab.server.node import Node
 
-_SAMPLE_S = 0.1
-_CLIENTS_S = 1.0
+_SAMPLE_INTERVAL_S = 0.1
+_CLIENT_CHECK_INTERVAL_S = 1.0
 # Maximum keys examined per cycle. Redis limits the time instead, to a quarter of the period; a
 # count keeps simulations deterministic.
 _EXPIRE_KEYS = 2000
@@ -36,10 +36,10 @@ class Cron:
         self.node = node
         self.active_expire = True
         self.paused = False
-        self.tasks: list[Callable[[], None]] = [node.leaving.cron, node.persistence.cron]
+        self.tasks: list[Callable[[], None]] = [node.shutdown.cron, node.persistence.cron]
         self._handle: asyncio.TimerHandle | None = None
-        self._sampled = self._looked = float("-inf")
-        self._folded_at = -1
+        self._last_sample = self._last_client_check = float("-inf")
+        self._aggregated_activity = -1
 
     def start(self) -> None:
         """Schedule the first run."""
@@ -54,23 +54,23 @@ class Cron:
     def _run(self) -> None:
         node = self.node
         self._handle = call_later(node.loop, 1 / node.config.hz, self._run)
-        node.engine.uses.tick()
+        node.engine.access_tracker.tick()
         if node.asleep or self.paused:
             return
         now = node.loop_time()
-        stands = node.pause_mode() or node.scripts.slow.client is not None
-        if self.active_expire and not stands:
+        stalled = node.pause_mode() or node.scripts.slow.client is not None
+        if self.active_expire and not stalled:
             self._expire()
-        if now - self._sampled >= _SAMPLE_S - 1e-9:
-            self._sampled = now
-            if node.stats.activity != self._folded_at:
-                self._folded_at = node.stats.activity
-                node.stats.fold()
+        if now - self._last_sample >= _SAMPLE_INTERVAL_S - 1e-9:
+            self._last_sample = now
+            if node.stats.activity != self._aggregated_activity:
+                self._aggregated_activity = node.stats.activity
+                node.stats.aggregate()
             node.stats.sample()
-            node.stats.follow_memory()
-        if now - self._looked >= _CLIENTS_S - 1e-9:
-            self._looked = now
-            node.limits.check_silence()
+            node.stats.update_memory()
+        if now - self._last_client_check >= _CLIENT_CHECK_INTERVAL_S - 1e-9:
+            self._last_client_check = now
+            node.limits.check_timeouts()
         node.limits.evict_clients()
         for task in self.tasks:
             task()
@@ -81,8 +81,8 @@ class Cron:
         budget = _EXPIRE_KEYS * node.config.active_expire_effort
         if node.engine.expires_by_itself:
             active_expire(node.engine, budget)
-        elif node.engine.own_expiring:
-            expire_own(node.engine, budget)
+        elif node.engine.replica_expiring_keys:
+            expire_replica_keys(node.engine, budget)
         else:
             return
         if node.engine.ready:

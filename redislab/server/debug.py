@@ -16,7 +16,7 @@ from redislab.engine.values import encoding_of
 from redislab.server.arguments import integer_argument
 from redislab.server.configuration.rewrite import rewrite_file
 from redislab.server.digest import dataset_digest, value_digest
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.server.persistence.commands import debug_flush_sleep, debug_loadaof, debug_reload
 from redislab.wire.resp import (
     FALSE,
@@ -63,12 +63,12 @@ _HELP = (
 @command("debug")
 def debug(c: Client, args: list[bytes]) -> Reply:
     """DEBUG subcommand ...: dispatched here, since the command table has no DEBUG subcommands."""
-    chosen = _WORDS.get(args[1].lower())
-    if chosen is None:
-        raise unknown_form(args)
-    least, most, handler = chosen
-    if not least <= len(args) <= most:
-        raise unknown_form(args)
+    subcommand = _SUBCOMMANDS.get(args[1].lower())
+    if subcommand is None:
+        raise subcommand_syntax_error(args)
+    min_arity, max_arity, handler = subcommand
+    if not min_arity <= len(args) <= max_arity:
+        raise subcommand_syntax_error(args)
     return handler(c, args)
 
 
@@ -95,7 +95,7 @@ def _object(c: Client, args: list[bytes]) -> Reply:
     value = c.db.values.get(args[2])
     if value is None:
         raise CommandError(NO_SUCH_KEY)
-    idle_s = c.engine.uses.idle_ms(c.db, args[2]) // 1000
+    idle_s = c.engine.access_tracker.idle_ms(c.db, args[2]) // 1000
     length = len(value) + 1 if hasattr(value, "__len__") else 1
     text = (
         f"Value at:0x{id(c.db) & 0xFFFF:012x} refcount:1 "
@@ -166,7 +166,7 @@ def _disable_deny_scripts(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def _nothing(c: Client, args: list[bytes]) -> Reply:
+def _noop(c: Client, args: list[bytes]) -> Reply:
     """Accept and ignore a subcommand for a Redis internal that this server lacks."""
     return OK
 
@@ -179,7 +179,7 @@ def _drop_messages(c: Client, args: list[bytes]) -> Reply:
 
 def _cut_link(c: Client, args: list[bytes]) -> Reply:
     if args[2].lower() != b"kill":
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     raise CommandError("ERR Debug option only available for cluster mode enabled setup!")
 
 
@@ -236,29 +236,29 @@ def _example_bignum(resp: int) -> bytes:
     return b"(%b\r\n" % digits if resp == 3 else bulk(digits)
 
 
-_MANY = 1 << 20
+_UNLIMITED = 1 << 20
 # Subcommand -> (minimum arity, maximum arity, handler).
-_WORDS: dict[bytes, tuple[int, int, Callable[[Client, list[bytes]], Reply]]] = {
+_SUBCOMMANDS: dict[bytes, tuple[int, int, Callable[[Client, list[bytes]], Reply]]] = {
     b"sleep": (3, 3, _sleep),
     b"set-active-expire": (3, 3, _set_active_expire),
     b"object": (3, 4, _object),
-    b"reload": (2, _MANY, debug_reload),
+    b"reload": (2, _UNLIMITED, debug_reload),
     b"loadaof": (2, 2, debug_loadaof),
     b"aof-flush-sleep": (3, 3, debug_flush_sleep),
     b"populate": (3, 5, _populate),
     b"log": (3, 3, _log),
     b"error": (3, 3, _error),
     b"digest": (2, 2, _digest),
-    b"digest-value": (2, _MANY, _digest_value),
-    b"replicate": (3, _MANY, _replicate),
+    b"digest-value": (2, _UNLIMITED, _digest_value),
+    b"replicate": (3, _UNLIMITED, _replicate),
     b"change-repl-id": (2, 2, _change_id),
     b"protocol": (3, 3, _protocol),
-    b"quicklist-packed-threshold": (3, 3, _nothing),
+    b"quicklist-packed-threshold": (3, 3, _noop),
     b"pause-cron": (3, 3, _pause_cron),
     b"config-rewrite-force-all": (2, 2, _config_rewrite),
     b"set-disable-deny-scripts": (3, 3, _disable_deny_scripts),
-    b"replybuffer": (3, 4, _nothing),
-    b"stringmatch-len": (4, 4, _nothing),
+    b"replybuffer": (3, 4, _noop),
+    b"stringmatch-len": (4, 4, _noop),
     b"drop-cluster-packet-filter": (3, 3, _drop_messages),
     b"clusterlink": (5, 5, _cut_link),
     b"help": (2, 2, _help),

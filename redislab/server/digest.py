@@ -39,25 +39,25 @@ def value_digest(db: Keyspace, key: bytes) -> bytes:
 def _value(db: Keyspace, key: bytes, value: Any, digest: bytes) -> bytes:
     kind = type(value)
     if kind is bytes or kind is bytearray:
-        digest = _mix(_typed(digest, _STRING), value)
+        digest = _mix(_mix_type(digest, _STRING), value)
     elif kind is ListValue:
-        digest = _typed(digest, _LIST)
+        digest = _mix_type(digest, _LIST)
         for element in value:
             digest = _mix(digest, element)
     elif kind is SetValue:
-        digest = _typed(digest, _SET)
+        digest = _mix_type(digest, _SET)
         for member in value:
             digest = _xor(digest, member)
     elif kind is SortedSetValue:
-        digest = _typed(digest, _SORTED_SET)
+        digest = _mix_type(digest, _SORTED_SET)
         for member, score in value.scores.items():
             digest = _xor(digest, _mix(_mix(_EMPTY, member), format_double(score)))
     elif kind is HashValue:
-        digest = _typed(digest, _HASH)
+        digest = _mix_type(digest, _HASH)
         for field, content in value.items():
             digest = _xor(digest, _mix(_mix(_EMPTY, field), content))
     else:
-        digest = _typed(digest, _STREAM)
+        digest = _mix_type(digest, _STREAM)
         for entry_id, fields in fake.entries(value):
             digest = _mix(digest, b"%d.%d" % entry_id)
             for word in fields:
@@ -65,7 +65,7 @@ def _value(db: Keyspace, key: bytes, value: Any, digest: bytes) -> bytes:
     return _xor(digest, b"!!expire!!") if key in db.expires else digest
 
 
-def _typed(digest: bytes, number: int) -> bytes:
+def _mix_type(digest: bytes, number: int) -> bytes:
     return _mix(digest, number.to_bytes(4, "big"))
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, RedirectError, shown, wrong_arity
+from redislab.engine.errors import CommandError, RedirectError, format_error_argument, wrong_arity
 from redislab.engine.table import Block
 from redislab.server import gates
 from redislab.wire.resp import QUEUED, error
@@ -17,9 +17,9 @@ from redislab.wire.resp import QUEUED, error
 if TYPE_CHECKING:
     from redislab.engine.table import Reply
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
 
-_SHOWN_BYTES = 128  # of an unknown command and its arguments, as in Redis
+_ECHO_BYTES_MAX = 128  # of an unknown command and its arguments, as in Redis
 # Tracking records the keys of the commands that these scripts call instead (see `scripting/`).
 _SCRIPTS = frozenset({"eval_ro", "evalsha_ro", "fcall_ro"})
 _NEVER_QUEUED = frozenset({"exec", "discard", "multi", "watch", "quit", "reset"})
@@ -39,7 +39,7 @@ def _run_for_replica(client: Client, args: list[bytes]) -> Reply:
     if client.postponed:
         return reply  # retried when the node wakes
     if reply != b"":
-        client.node.replication.masterside.disconnect_talker(client, reply)
+        client.node.replication.masterside.disconnect_for_reply(client, reply)
     return b""
 
 
@@ -62,18 +62,18 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
     if client.multi is not None and entry.name not in _NEVER_QUEUED:
         client.multi.append((entry, args))
         client.multi_bytes += sum(map(len, args))
-        return answer(client, QUEUED)
+        return apply_reply_mode(client, QUEUED)
     reply = execute(client, entry, args)
     sleep_s = node.sleep_remaining()
     if sleep_s and isinstance(reply, bytes):
         reply = Block((), sleep_s, lambda _c, _key: None, reply, is_done=True)
-    reply = answer(client, reply)
+    reply = apply_reply_mode(client, reply)
     if client.tracker is not None:
         reply = node.tracking.after_command(client, entry, args, reply)
     return reply
 
 
-def find(client: Client, args: list[bytes]) -> Entry:
+def find(client: Client, args: list[bytes]) -> Command:
     """Look up a request's command and check its arity.
 
     Raises:
@@ -85,41 +85,44 @@ def find(client: Client, args: list[bytes]) -> Entry:
     if entry.subcommands and len(args) > 1:
         chosen = entry.subcommands.get(args[1].lower())
         if chosen is None:
-            subcommand, typed = shown(args[1][:_SHOWN_BYTES]), shown(args[0].upper())
+            subcommand, typed = (
+                format_error_argument(args[1][:_ECHO_BYTES_MAX]),
+                format_error_argument(args[0].upper()),
+            )
             raise CommandError(f"ERR unknown subcommand '{subcommand}'. Try {typed} HELP.")
         entry = chosen
     client.executing = entry
-    if not entry.least <= len(args) <= entry.most:
+    if not entry.min_arity <= len(args) <= entry.max_arity:
         raise wrong_arity(entry.name)
     return entry
 
 
-def execute(client: Client, entry: Entry, args: list[bytes]) -> Reply:
+def execute(client: Client, entry: Command, args: list[bytes]) -> Reply:
     """Run a checked command, record its statistics and propagate it; errors become replies."""
     node = client.node
     started = node.clock()
     try:
         reply: Reply = entry.handler(client, args)
     except CommandError as failed:
-        reply = node.failed(entry, failed)
+        reply = node.failure_reply(entry, failed)
     except Exception as bug:
-        reply = node.crashed(args, bug)
+        reply = node.crash_reply(args, bug)
     elapsed = node.clock() - started + node.take_sleep()
     entry.times.append(elapsed)
     if isinstance(reply, Block):
         reply.spent_s = elapsed  # reported to the slow log once the client is served
     elif elapsed >= node.slow_seconds:
-        node.note_slow(client, args, elapsed)
+        node.record_slow_command(client, args, elapsed)
     if client.tracker is not None and "readonly" in entry.flags and entry.name not in _SCRIPTS:
         node.tracking.remember(client, entry, args)
     if node.monitors:
-        node.show_monitors(client, entry, args)
+        node.feed_monitors(client, entry, args)
     if node.engine.propagating:
         node.propagate(client, entry, args)
     return reply
 
 
-def answer(client: Client, reply: Reply) -> Reply:
+def apply_reply_mode(client: Client, reply: Reply) -> Reply:
     """Return the reply, or nothing under CLIENT REPLY OFF or SKIP."""
     if client.reply_mode == "on" or not isinstance(reply, bytes):
         return reply
@@ -144,12 +147,12 @@ def _reject(client: Client, refused: CommandError) -> Reply:
             if not isinstance(refused, RedirectError):
                 reason = message.removeprefix("ERR ")
                 message = f"EXECABORT Transaction discarded because of: {reason}"
-    _use_up(client, entry)
+    _clear_one_shot_flags(client, entry)
     client.node.count_error(message)
-    return answer(client, error(message))
+    return apply_reply_mode(client, error(message))
 
 
-def _use_up(client: Client, entry: Entry | None) -> None:
+def _clear_one_shot_flags(client: Client, entry: Command | None) -> None:
     """Clear ASKING and CLIENT CACHING, which a rejected request consumes too."""
     router = client.node.router
     if router is not None:
@@ -160,9 +163,9 @@ def _use_up(client: Client, entry: Entry | None) -> None:
 def _unknown_command(args: list[bytes]) -> str:
     words = b""
     for argument in args[1:]:
-        if len(words) >= _SHOWN_BYTES:
+        if len(words) >= _ECHO_BYTES_MAX:
             break
-        piece = argument.partition(b"\0")[0][: _SHOWN_BYTES - len(words)]
+        piece = argument.partition(b"\0")[0][: _ECHO_BYTES_MAX - len(words)]
         words += b"'%b' " % piece
-    name = shown(args[0][:_SHOWN_BYTES])
-    return f"ERR unknown command '{name}', with args beginning with: {shown(words)}"
+    name = format_error_argument(args[0][:_ECHO_BYTES_MAX])
+    return f"ERR unknown command '{name}', with args beginning with: {format_error_argument(words)}"

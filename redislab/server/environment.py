@@ -62,7 +62,7 @@ class DiskFile(Protocol):
         ...
 
 
-class Claim(Protocol):
+class LockedFile(Protocol):
     """A file that one process holds an exclusive lock on while it runs."""
 
     def rewrite(self, data: bytes, *, sync: bool) -> None:
@@ -116,7 +116,7 @@ class Disk(Protocol):
         """
         ...
 
-    def claim(self, path: str) -> Claim:
+    def claim(self, path: str) -> LockedFile:
         """Lock a file exclusively, creating it empty if it is missing.
 
         Raises:
@@ -125,7 +125,7 @@ class Disk(Protocol):
         ...
 
 
-class Program(Protocol):
+class ChildProcess(Protocol):
     """A child process started by a node (a subset of `subprocess.Popen`)."""
 
     @property
@@ -144,7 +144,7 @@ class Program(Protocol):
 
 # Starts a child process from an absolute path, an argv (starting with the program name) and a
 # working directory. Raises OSError if the program cannot be executed.
-StartProgram = Callable[[str, Sequence[str], str], Program]
+StartProgram = Callable[[str, Sequence[str], str], ChildProcess]
 
 
 @dataclass(slots=True)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 # The classes that A expands to; m (key misses) and n (new keys) must be enabled explicitly.
 ALL_CLASSES = "g$lshzxetd"
 
-_NAMES = {
+_EVENTS_BY_CLASS = {
     "g": "del rename_from rename_to move_from move_to copy_to restore expire persist",
     "$": "set setrange append incrby decrby incrbyfloat setbit getex",
     "l": "lpush rpush lpop rpop linsert lset lrem ltrim sortstore",
@@ -26,7 +26,9 @@ _NAMES = {
     "m": "keymiss",
     "n": "new",
 }
-_CLASSES = {name.encode(): letter for letter, names in _NAMES.items() for name in names.split()}
+_CLASSES = {
+    name.encode(): letter for letter, names in _EVENTS_BY_CLASS.items() for name in names.split()
+}
 
 
 def class_of(event: bytes) -> str:
@@ -47,36 +49,36 @@ class Events:
         self.node = node
         self.by_key = self.by_event = False
         self.classes: frozenset[str] = frozenset()
-        self._listening = self._tells_new = False
+        self._listening = self._notifies_new = False
 
     def configure(self, letters: str) -> None:
         """Apply a value of `notify-keyspace-events`."""
         self.by_key, self.by_event = "K" in letters, "E" in letters
         classes = frozenset(letters.replace("A", ALL_CLASSES)) - {"K", "E"}
         self.classes = classes if self.by_key or self.by_event else frozenset()
-        wanted = bool(self.classes)
+        enabled = bool(self.classes)
         observers = self.node.engine.observers
-        if wanted and not self._listening:
-            observers.append(self.tell)
-        elif self._listening and not wanted:
-            observers.remove(self.tell)
-        self._listening = wanted
-        self.node.engine.on_event = self.tell if wanted else None
-        tells_new = "n" in self.classes
-        if tells_new != self._tells_new:
-            self._tells_new = tells_new
+        if enabled and not self._listening:
+            observers.append(self.notify)
+        elif self._listening and not enabled:
+            observers.remove(self.notify)
+        self._listening = enabled
+        self.node.engine.on_event = self.notify if enabled else None
+        notifies_new = "n" in self.classes
+        if notifies_new != self._notifies_new:
+            self._notifies_new = notifies_new
             for database in self.node.engine.databases:
-                database.tell_new(self._tell_new if tells_new else None)
+                database.observe_new_keys(self._notify_new_key if notifies_new else None)
         engine = self.node.engine
-        engine.on_missed = self._tell_missed if "m" in self.classes else None
+        engine.on_missed = self._notify_key_miss if "m" in self.classes else None
 
-    def follow_databases(self) -> None:
+    def reattach_databases(self) -> None:
         """Observe new keys again after the databases' contents were replaced."""
-        if self._tells_new:
+        if self._notifies_new:
             for database in self.node.engine.databases:
-                database.tell_new(self._tell_new)
+                database.observe_new_keys(self._notify_new_key)
 
-    def tell(self, db: Keyspace, event: bytes, key: bytes) -> None:
+    def notify(self, db: Keyspace, event: bytes, key: bytes) -> None:
         """Publish an event if its class is enabled."""
         if not event or event == REPLACED or class_of(event) not in self.classes:
             return
@@ -86,8 +88,8 @@ class Events:
         if self.by_event:
             publish(b"__keyevent@%d__:%b" % (db.index, event), key)
 
-    def _tell_new(self, db: Keyspace, key: bytes) -> None:
-        self.tell(db, b"new", key)
+    def _notify_new_key(self, db: Keyspace, key: bytes) -> None:
+        self.notify(db, b"new", key)
 
-    def _tell_missed(self, db: Keyspace, key: bytes) -> None:
-        self.tell(db, b"keymiss", key)
+    def _notify_key_miss(self, db: Keyspace, key: bytes) -> None:
+        self.notify(db, b"keymiss", key)

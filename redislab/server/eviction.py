@@ -19,11 +19,11 @@ from redislab.engine.uses import FREQUENCY_MAX
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 POOL_SIZE = 16
-_KEYS_LEAST = 16  # Redis checks its time limit every 16 keys
+_MIN_KEYS_PER_CYCLE = 16  # Redis checks its time limit every 16 keys
 
 _BYTES_PER_WORD = 128
 _BYTES_PER_BYTE = 3  # the data, the allocator's rounding, the replication backlog
@@ -84,10 +84,12 @@ def keys_per_cycle(tenacity: int) -> float:
     """
     if tenacity >= 100:
         return float("inf")
-    return max(50 * tenacity if tenacity <= 10 else 500 * 1.15 ** (tenacity - 10), _KEYS_LEAST)
+    return max(
+        50 * tenacity if tenacity <= 10 else 500 * 1.15 ** (tenacity - 10), _MIN_KEYS_PER_CYCLE
+    )
 
 
-class Pool:
+class EvictionPool:
     """The best eviction candidates so far; keys with higher scores are evicted first.
 
     As in Redis, a key keeps the score it was sampled with, and may be deleted before it is picked.
@@ -100,14 +102,14 @@ class Pool:
     def offer(self, score: int, db: Keyspace, key: bytes) -> None:
         """Add a key, unless the pool is full of keys that are at least as good."""
         scores, keys = self._scores, self._keys
-        place = bisect_left(scores, score)
+        index = bisect_left(scores, score)
         if len(scores) == POOL_SIZE:
-            if not place:
+            if not index:
                 return
             del scores[0], keys[0]
-            place -= 1
-        scores.insert(place, score)
-        keys.insert(place, (db, key))
+            index -= 1
+        scores.insert(index, score)
+        keys.insert(index, (db, key))
 
     def take(self, *, volatile: bool) -> tuple[Keyspace, bytes] | None:
         """Remove and return the best key that may still be evicted."""
@@ -129,21 +131,21 @@ class Eviction:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.out_of_memory = False
-        self._pool = Pool()
+        self._pool = EvictionPool()
         self._policy = ""
         self._next_database = 0
-        self._continues = False
+        self._cycle_scheduled = False
         # Bytes that `has_room_for` may still reserve, offset by `bytes_out`; None forces a recheck.
         self._allowance: int | None = None
-        self._is_near = False  # as of the last check
+        self._near_limit = False  # as of the last check
 
     def configure(self) -> None:
         """Apply a change to `maxmemory`, the policy or the LFU settings."""
         config, engine = self.node.config, self.node.engine
-        engine.uses.log_factor = config.lfu_log_factor
-        engine.uses.decay_minutes = config.lfu_decay_time
+        engine.access_tracker.log_factor = config.lfu_log_factor
+        engine.access_tracker.decay_minutes = config.lfu_decay_time
         if config.maxmemory_policy != self._policy or not config.maxmemory:
-            self._policy, self._pool = config.maxmemory_policy, Pool()
+            self._policy, self._pool = config.maxmemory_policy, EvictionPool()
             for db in engine.databases:
                 db.ledger.candidates = None
         if not config.maxmemory:
@@ -157,13 +159,13 @@ class Eviction:
         script must not change its data.
         """
         node = self.node
-        follows = node.role == "replica" and node.config.replica_ignore_maxmemory
+        defers_to_master = node.role == "replica" and node.config.replica_ignore_maxmemory
         busy = node.engine.loading or node.scripts.slow.client is not None
-        return not (follows or busy or node.pauses)
+        return not (defers_to_master or busy or node.pauses)
 
-    def admits(self, entry: Entry, args: list[bytes]) -> bool:
+    def admits(self, entry: Command, args: list[bytes]) -> bool:
         """Call `make_room` for a request, unless it is known to stay far below the limit."""
-        predictable = entry.fact.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED
+        predictable = entry.spec.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED
         if predictable and self.has_room_for(growth_bound([args]) + _FIXED_GROWTH["lmove"]):
             return True
         return self.make_room(sum(map(len, args)))
@@ -182,18 +184,18 @@ class Eviction:
             return True
         node = self.node
         limit, used = node.config.maxmemory, node.stats.memory_for_limit() + request_bytes
-        self._is_near = 2 * used >= limit
+        self._near_limit = 2 * used >= limit
         fits = not limit or used <= limit
         if not fits and self._policy != "noeviction":
             fits = self._cycle(used - limit)
-        self.out_of_memory = not fits and not (self._continues and self._has_candidates())
+        self.out_of_memory = not fits and not (self._cycle_scheduled and self._has_candidates())
         node.stats.note_memory(exceeded=not fits)
         return not self.out_of_memory
 
     def start_cycles(self) -> None:
         """Schedule eviction to run after the current command, without waiting for another one."""
-        if not self._continues:
-            self._continues = True
+        if not self._cycle_scheduled:
+            self._cycle_scheduled = True
             self.node.call_later(0, self._continue)
 
     def has_room_for(self, growth: int) -> bool:
@@ -204,7 +206,7 @@ class Eviction:
         node = self.node
         if self._allowance is None or self._allowance - node.bytes_out < growth:
             self._allowance = None
-            if self._is_near:
+            if self._near_limit:
                 return False
             spare = node.config.maxmemory - 2 * node.stats.memory_for_limit()
             if spare < growth:
@@ -227,7 +229,7 @@ class Eviction:
         self._allowance = None
 
     def _continue(self) -> None:
-        self._continues = False
+        self._cycle_scheduled = False
         node = self.node
         if node.config.maxmemory and not node.asleep:
             self.make_room()
@@ -297,9 +299,9 @@ class Eviction:
         return None
 
     def _scores(self, db: Keyspace, keys: list[bytes]) -> list[int]:
-        uses = db.engine.uses
+        uses = db.engine.access_tracker
         if self._policy == "volatile-ttl":
             return [-db.expires[key] for key in keys]
-        if uses.counting:
+        if uses.is_lfu:
             return [FREQUENCY_MAX - uses.frequency(db, key) for key in keys]
         return [uses.idle_ms(db, key) for key in keys]

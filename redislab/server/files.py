@@ -42,9 +42,9 @@ def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
         prepare: Called before the first write, to create the node's directory.
     """
     if os.name == "nt":
-        from redislab.server.heldfiles import HoldingFileSystem
+        from redislab.server.heldfiles import WindowsFileSystem
 
-        return HoldingFileSystem(prepare)
+        return WindowsFileSystem(prepare)
     return FileSystem(prepare)
 
 
@@ -55,10 +55,10 @@ def open_file(path: str, mode: OpenMode) -> int:
 
 def open_text(path: str | Path, mode: Literal["a", "w"]) -> TextIO:
     """Open a text file such as a log. A new file is writable only by its owner, for any umask."""
-    return open(path, mode, encoding="utf-8", errors="backslashreplace", opener=_make)
+    return open(path, mode, encoding="utf-8", errors="backslashreplace", opener=_opener)
 
 
-def _make(path: str, flags: int) -> int:
+def _opener(path: str, flags: int) -> int:
     return os.open(path, flags, _MODE)
 
 
@@ -128,24 +128,24 @@ class FileSystem:
     def overwrite(self, path: str, data: bytes) -> None:
         """Replace a file atomically, blocking until the new content is durable."""
         self._about_to_write()
-        fresh = f"{path}.rewrite"
+        temp_path = f"{path}.rewrite"
         try:
-            with open(os.open(fresh, FLAGS["create"], _MODE), "wb") as sink:
+            with open(os.open(temp_path, FLAGS["create"], _MODE), "wb") as sink:
                 sink.write(data)
                 sink.flush()
                 _sync_and_close(os.dup(sink.fileno()))
-            os.replace(fresh, path)
+            os.replace(temp_path, path)
         except OSError:
             with contextlib.suppress(OSError):
-                os.unlink(fresh)
+                os.unlink(temp_path)
             raise
         if _CAN_OPEN_DIRECTORIES:
             _sync_and_close(os.open(os.path.dirname(path), os.O_RDONLY))
 
-    def claim(self, path: str) -> FileClaim:
+    def claim(self, path: str) -> LocalLockedFile:
         """Lock a file exclusively; raise BlockingIOError if another process holds the lock."""
         self._about_to_write()
-        return FileClaim(path, self)
+        return LocalLockedFile(path, self)
 
     def check(self) -> None:
         """Raise OSError if the file system was detached."""
@@ -176,24 +176,24 @@ class File:
 
     def read(self, size: int) -> bytes:
         """Read up to `size` bytes from the current position; return b"" at end of file."""
-        return os.read(self._own(), size)
+        return os.read(self._checked_descriptor(), size)
 
     def write(self, data: bytes | bytearray | memoryview) -> int:
         """Append data and return the number of bytes written."""
-        return os.write(self._own(), data)
+        return os.write(self._checked_descriptor(), data)
 
     def truncate(self, size: int) -> None:
         """Truncate the file to `size` bytes."""
-        os.ftruncate(self._own(), size)
+        os.ftruncate(self._checked_descriptor(), size)
 
     def size(self) -> int:
         """Return the file size in bytes."""
-        return os.fstat(self._own()).st_size
+        return os.fstat(self._checked_descriptor()).st_size
 
     async def sync(self) -> None:
         """Wait until the written data is on disk (fsync)."""
         # Sync a duplicate: the original may be closed, and its number reused, in the meantime.
-        await _sync(os.dup(self._own()))
+        await _sync(os.dup(self._checked_descriptor()))
 
     def close(self) -> None:
         """Close the file. Idempotent."""
@@ -204,14 +204,14 @@ class File:
     def __del__(self) -> None:
         self.close()
 
-    def _own(self) -> int:
+    def _checked_descriptor(self) -> int:
         self._disk.check()
         if self._descriptor < 0:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF))
         return self._descriptor
 
 
-class FileClaim:
+class LocalLockedFile:
     """A locked local file that is rewritten in place.
 
     Replacing it with a new file would lose the lock. Shorter content is padded with newlines before

@@ -15,7 +15,7 @@ from redislab.server.scripting import flags as script_flags
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 NOAUTH = "NOAUTH Authentication required."
@@ -42,11 +42,11 @@ _ALLOWED_IN_SUBSCRIPTION = frozenset(
 # delays them.
 MAY_REPLICATE = frozenset({"eval", "evalsha", "fcall", "pfcount", "publish", "spublish"})
 _PROTECTED_COMMANDS = frozenset({"debug", "module|load", "module|loadex", "module|unload"})
-_ALLOWING = frozenset({"loading", "stale"})
+_PERMISSIVE_FLAGS = frozenset({"loading", "stale"})
 ALLOWED_WITHOUT_MEMORY = frozenset({"exec", "discard", "quit", "reset"})
 
 
-def check(client: Client, entry: Entry, args: list[bytes]) -> None:
+def check(client: Client, entry: Command, args: list[bytes]) -> None:
     """Run all checks for a command and raise the error of the first that fails.
 
     Raises:
@@ -59,20 +59,20 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
         raise CommandError(NOAUTH)
     if client.multi is not None and "no_multi" in entry.flags:
         raise CommandError("ERR Command not allowed inside a transaction")
-    if not client.user.plain:
+    if not client.user.unrestricted:
         check_permissions(client, entry, args)
     if node.router is not None:
         node.router.check(client, entry, args)
     fits = not node.config.maxmemory or node.eviction.admits(entry, args)
     if node.tracking.pending:
-        node.tracking.tell_pending(client)  # invalidate evicted keys before the reply
+        node.tracking.send_pending(client)  # invalidate evicted keys before the reply
     if not fits:
         refused = effective_flags(client, entry, args) & {"denyoom"}
         if refused or (client.multi is not None and entry.name not in ALLOWED_WITHOUT_MEMORY):
             raise CommandError(OUT_OF_MEMORY)
-    if not node.persistence.is_plain:
+    if not node.persistence.allows_all_commands:
         node.persistence.check_write(client, entry, args)
-    if node.replication.refuses_writes:
+    if node.replication.write_refusal:
         node.replication.check_writes(client, effective_flags(client, entry, args))
     if client.resp == 2 and client.subscribed and entry.name not in _ALLOWED_IN_SUBSCRIPTION:
         message = (
@@ -83,32 +83,32 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
     if node.replication.is_stale or node.replication.replicaside.loading:
         node.replication.check_stale(effective_flags(client, entry, args))
     node.persistence.check_loading(entry)
-    for gate in node.more_gates:
-        gate(client, entry, args)
+    for extra_check in node.extra_checks:
+        extra_check(client, entry, args)
     if client.is_replica and not entry.flags.isdisjoint({"write", "readonly"}):
         raise CommandError("ERR Replica can't interact with the keyspace")
 
 
-def check_permissions(client: Client, entry: Entry, args: list[bytes]) -> None:
+def check_permissions(client: Client, entry: Command, args: list[bytes]) -> None:
     """Raise NOPERM and add an ACL log entry if the client's user may not run the request."""
-    reason, position = client.user.check(entry.fact, args)
+    reason, position = client.user.check(entry.spec, args)
     if reason == ALLOWED:
-        refusal = sort_refusal(client.user, entry.fact, args)
+        refusal = sort_refusal(client.user, entry.spec, args)
         if refusal is not None:
             raise CommandError(refusal)
         return
-    name = args[position] if position else entry.fact.name
-    client.node.acl.note_denied(client, reason, name)
+    name = args[position] if position else entry.spec.name
+    client.node.acl.log_denied(client, reason, name)
     if reason == DENIED_COMMAND:
-        what = f"run the '{entry.name}' command"
+        action = f"run the '{entry.name}' command"
     else:
         kind = "channels" if reason == DENIED_CHANNEL else "keys"
-        what = f"access one of the {kind} used as arguments"
-    message = f"NOPERM this user has no permissions to {what}"
+        action = f"access one of the {kind} used as arguments"
+    message = f"NOPERM this user has no permissions to {action}"
     raise CommandError(message)
 
 
-def effective_flags(client: Client, entry: Entry, args: list[bytes]) -> frozenset[str]:
+def effective_flags(client: Client, entry: Command, args: list[bytes]) -> frozenset[str]:
     """Return the flags that apply to a request, including "may_replicate".
 
     EXEC also gets the flags of its queued commands, but keeps "loading" and "stale" only if all of
@@ -116,15 +116,15 @@ def effective_flags(client: Client, entry: Entry, args: list[bytes]) -> frozense
     """
     if entry.name == "exec" and client.multi is not None:
         queued = [effective_flags(client, each, words) for each, words in client.multi]
-        lacking = _ALLOWING.difference(entry.flags.intersection(*queued))
+        lacking = _PERMISSIVE_FLAGS.difference(entry.flags.intersection(*queued))
         return entry.flags.union(*queued) - lacking
-    declared = client.node.scripts.declared(entry, args)
+    declared = client.node.scripts.declared_flags(entry, args)
     if declared is not None:
         return script_flags.command_flags(entry.flags, declared)
     return entry.flags | {"may_replicate"} if entry.name in MAY_REPLICATE else entry.flags
 
 
-def is_postponed(client: Client, entry: Entry, args: list[bytes]) -> bool:
+def is_postponed(client: Client, entry: Command, args: list[bytes]) -> bool:
     """Return whether CLIENT PAUSE delays this command."""
     if client.is_replica:
         return False
@@ -134,25 +134,25 @@ def is_postponed(client: Client, entry: Entry, args: list[bytes]) -> bool:
     return not effective_flags(client, entry, args).isdisjoint({"write", "may_replicate"})
 
 
-def write_gates_are_open(node: Node) -> bool:
+def accepts_writes(node: Node) -> bool:
     """Return whether the node's replication state allows client writes."""
-    return not node.replication.refuses_writes
+    return not node.replication.write_refusal
 
 
-def node_is_plain(node: Node) -> bool:
+def allows_fast_path(node: Node) -> bool:
     """Return whether no check on node state can fail, apart from `maxmemory`."""
     return not (
         node.monitors
         or node.pauses
         or node.asleep
-        or not node.persistence.is_plain
-        or node.more_gates
+        or not node.persistence.allows_all_commands
+        or node.extra_checks
         or node.replication.is_stale
         or node.replication.replicaside.loading
     )
 
 
-def _check_protected(client: Client, entry: Entry) -> None:
+def _check_protected(client: Client, entry: Command) -> None:
     container = entry.name.partition("|")[0]
     allowed = getattr(client.node.config, f"enable_{container}_command", "no")
     if allowed == "yes" or (allowed == "local" and client.local):

@@ -20,7 +20,7 @@ from redislab.server.environment import OpenMode
 from redislab.server.files import FLAGS, File, FileSystem, open_file
 
 
-class HeldFile(File):
+class WindowsFile(File):
     """An open file that can be renamed or unlinked.
 
     Attributes:
@@ -31,65 +31,65 @@ class HeldFile(File):
         super().__init__(descriptor, disk)
         self.path = os.path.abspath(path)
         self._flags = FLAGS["read" if mode == "read" else "append"]
-        self._at = 0
+        self._position = 0
 
     async def sync(self) -> None:
         """Fsync on the calling thread, so that no duplicate descriptor keeps the file open."""
-        os.fsync(self._own())
+        os.fsync(self._checked_descriptor())
 
-    def let_go(self) -> None:
+    def close_temporarily(self) -> None:
         """Close the file and remember its position for `reopen`."""
-        self._at = os.lseek(self._descriptor, 0, os.SEEK_CUR)
+        self._position = os.lseek(self._descriptor, 0, os.SEEK_CUR)
         self.close()
 
-    def take_up(self, path: str) -> None:
+    def reopen(self, path: str) -> None:
         """Reopen the file under a new path, at the saved position."""
         self.path = os.path.abspath(path)
         self._descriptor = os.open(path, self._flags)
-        os.lseek(self._descriptor, self._at, os.SEEK_SET)
+        os.lseek(self._descriptor, self._position, os.SEEK_SET)
 
-    def lose_name(self) -> None:
+    def switch_to_anonymous_copy(self) -> None:
         """Continue with a private copy that is deleted when it is closed."""
-        self.let_go()
+        self.close_temporarily()
         with open(self.path, "rb") as source, tempfile.TemporaryFile() as copy:
             shutil.copyfileobj(source, copy)
             copy.flush()
             self._descriptor = os.dup(copy.fileno())
-        os.lseek(self._descriptor, self._at, os.SEEK_SET)
+        os.lseek(self._descriptor, self._position, os.SEEK_SET)
         self.path = ""
 
 
-class HoldingFileSystem(FileSystem):
+class WindowsFileSystem(FileSystem):
     """A local file system for platforms that cannot rename or unlink open files."""
 
     def __init__(self, prepare: Callable[[], object] | None = None) -> None:
         super().__init__(prepare)
-        self._files: WeakSet[HeldFile] = WeakSet()
+        self._files: WeakSet[WindowsFile] = WeakSet()
 
     def _open(self, path: str, mode: OpenMode) -> File:
-        file = HeldFile(open_file(path, mode), path, mode, self)
+        file = WindowsFile(open_file(path, mode), path, mode, self)
         self._files.add(file)
         return file
 
     def rename(self, source: str, target: str) -> None:
         """Rename a file, replacing any existing target."""
         self._about_to_write()
-        self._free(target)
-        held = self._open_at(source)
-        for file in held:
-            file.let_go()
-        now = source
+        self._release_path(target)
+        open_files = self._open_files_at(source)
+        for file in open_files:
+            file.close_temporarily()
+        current_path = source
         try:
             os.replace(source, target)
-            now = target
+            current_path = target
         finally:
-            for file in held:
-                file.take_up(now)
+            for file in open_files:
+                file.reopen(current_path)
 
     def unlink(self, path: str) -> None:
         """Remove a file's directory entry."""
         self._about_to_write()
-        self._free(path)
+        self._release_path(path)
         os.unlink(path)
 
     def detach(self) -> None:
@@ -98,10 +98,10 @@ class HoldingFileSystem(FileSystem):
         for file in list(self._files):
             file.close()
 
-    def _open_at(self, path: str) -> list[HeldFile]:
-        place = os.path.abspath(path)
-        return [file for file in self._files if file.path == place and file.is_open]
+    def _open_files_at(self, path: str) -> list[WindowsFile]:
+        absolute_path = os.path.abspath(path)
+        return [file for file in self._files if file.path == absolute_path and file.is_open]
 
-    def _free(self, path: str) -> None:
-        for file in self._open_at(path):
-            file.lose_name()
+    def _release_path(self, path: str) -> None:
+        for file in self._open_files_at(path):
+            file.switch_to_anonymous_copy()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from redislab.engine.errors import CommandError, shown
+from redislab.engine.errors import CommandError, format_error_argument
 from redislab.wire.resp import array, simple
 
 
@@ -20,9 +20,9 @@ def help_reply(name: str, forms: Sequence[tuple[str, str]]) -> bytes:
     return array([simple(line.encode()) for line in lines])
 
 
-def unknown_form(args: Sequence[bytes]) -> CommandError:
+def subcommand_syntax_error(args: Sequence[bytes]) -> CommandError:
     """Return the error for an unknown subcommand or a wrong number of arguments."""
-    subcommand, name = shown(args[1][:128]), shown(args[0].upper())
+    subcommand, name = format_error_argument(args[1][:128]), format_error_argument(args[0].upper())
     return CommandError(
         f"ERR unknown subcommand or wrong number of arguments for '{subcommand}'. Try {name} HELP."
     )

@@ -15,8 +15,8 @@ from redislab.server.log import Log
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
-    from redislab.server.scripting.scripts import Running
+    from redislab.server.commands import Command
+    from redislab.server.scripting.scripts import ScriptRun
 
 
 class Host(Protocol):
@@ -49,15 +49,15 @@ class Host(Protocol):
 class Router(Protocol):
     """The cluster's routing check, which redirects requests that belong to other nodes."""
 
-    def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def check(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Raise CommandError with a redirect if another node must serve the request."""
         ...
 
-    def check_call(self, running: Running, entry: Entry, args: list[bytes]) -> None:
+    def check_call(self, running: ScriptRun, entry: Command, args: list[bytes]) -> None:
         """Like `check`, for a command called from a script."""
         ...
 
-    def note_refused(self, client: Client, entry: Entry | None) -> None:
+    def note_refused(self, client: Client, entry: Command | None) -> None:
         """Handle a request rejected before or after `check`; `entry` is None if it is unknown."""
         ...
 

@@ -25,7 +25,7 @@ Fields = list[tuple[str, object]]
 # Section name -> (title, function that returns the fields).
 Sections = dict[str, tuple[str, Callable[["Node"], Fields]]]
 
-DEFAULT = (
+DEFAULT_SECTIONS = (
     "server",
     "clients",
     "memory",
@@ -43,40 +43,40 @@ DEFAULT = (
 @command("info")
 def info(c: Client, args: list[bytes]) -> Reply:
     """INFO [section ...]."""
-    wanted = [word.decode("utf-8", "surrogateescape").lower() for word in args[1:]]
-    return verbatim(report(c.node, wanted).encode("utf-8", "surrogateescape"), c.resp)
+    requested = [word.decode("utf-8", "surrogateescape").lower() for word in args[1:]]
+    return verbatim(report(c.node, requested).encode("utf-8", "surrogateescape"), c.resp)
 
 
-def report(node: Node, wanted: Sequence[str] = (), sections: Sections | None = None) -> str:
+def report(node: Node, requested: Sequence[str] = (), sections: Sections | None = None) -> str:
     """Return the text of INFO.
 
     Args:
         node: The node to report on.
-        wanted: Section names, `default`, `all` or `everything`; unknown names are ignored.
+        requested: Section names, `default`, `all` or `everything`; unknown names are ignored.
         sections: The available sections by name, all of them reported by default. None selects the
             sections of a regular server.
     """
-    names = list(wanted) or ["default"]
+    names = list(requested) or ["default"]
     everything = "all" in names or "everything" in names
     if "default" in names:
-        names += DEFAULT if sections is None else sections
+        names += DEFAULT_SECTIONS if sections is None else sections
     if "modules" in names:
         names.append("module_list")
     parts = []
     for name, (title, fields) in (SECTIONS if sections is None else sections).items():
         if everything or name in names:
-            lines = [f"{key}:{_show(value)}\r\n" for key, value in fields(node)]
+            lines = [f"{key}:{_format_value(value)}\r\n" for key, value in fields(node)]
             parts.append(f"# {title}\r\n{''.join(lines)}")
     return "\r\n".join(parts)
 
 
-def _show(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, bool):
         return str(int(value))
     return f"{value:.2f}" if isinstance(value, float) else str(value)
 
 
-def human(size: float) -> str:
+def bytes_to_human(size: float) -> str:
     """Format a byte count with a unit, as Redis does: 1.04M."""
     if size < 1024:
         return f"{int(size)}B"
@@ -121,13 +121,13 @@ def _server(node: Node) -> Fields:
         ("executable", "redislab"),
         ("config_file", node.config.file),
         ("io_threads_active", 0),
-        *_leaving(node),
+        *_shutdown_fields(node),
     ]
 
 
-def _leaving(node: Node) -> Fields:
+def _shutdown_fields(node: Node) -> Fields:
     """Return the time left to wait for replicas, if a shutdown is in progress."""
-    left = node.leaving.milliseconds_left
+    left = node.shutdown.milliseconds_left
     return [] if left is None else [("shutdown_in_milliseconds", left)]
 
 
@@ -160,14 +160,14 @@ def _memory(node: Node) -> Fields:
     scripts = node.scripts
     stream, backlog = node.replication.masterside.buffer_bytes, node.config.repl_backlog_size
     eval_bytes, functions_bytes = scripts.memory(is_eval=True), scripts.memory(is_eval=False)
-    machines = eval_bytes + functions_bytes
+    vm_bytes = eval_bytes + functions_bytes
     return [
         ("used_memory", used),
-        ("used_memory_human", human(used)),
+        ("used_memory_human", bytes_to_human(used)),
         ("used_memory_rss", rss),
-        ("used_memory_rss_human", human(rss)),
+        ("used_memory_rss_human", bytes_to_human(rss)),
         ("used_memory_peak", peak),
-        ("used_memory_peak_human", human(peak)),
+        ("used_memory_peak_human", bytes_to_human(peak)),
         ("used_memory_peak_perc", f"{used * 100 / peak:.2f}%"),
         ("used_memory_overhead", overhead),
         ("used_memory_startup", startup),
@@ -177,22 +177,22 @@ def _memory(node: Node) -> Fields:
         ("allocator_active", used),
         ("allocator_resident", rss),
         ("total_system_memory", total),
-        ("total_system_memory_human", human(total)),
+        ("total_system_memory_human", bytes_to_human(total)),
         ("used_memory_lua", eval_bytes),
         ("used_memory_vm_eval", eval_bytes),
-        ("used_memory_lua_human", human(eval_bytes)),
+        ("used_memory_lua_human", bytes_to_human(eval_bytes)),
         ("used_memory_scripts_eval", 0),
         ("number_of_cached_scripts", len(scripts.cache)),
         ("number_of_functions", len(scripts.libraries.functions)),
         ("number_of_libraries", len(scripts.libraries.libraries)),
         ("used_memory_vm_functions", functions_bytes),
-        ("used_memory_vm_total", machines),
-        ("used_memory_vm_total_human", human(machines)),
+        ("used_memory_vm_total", vm_bytes),
+        ("used_memory_vm_total_human", bytes_to_human(vm_bytes)),
         ("used_memory_functions", 200),
         ("used_memory_scripts", 200),
-        ("used_memory_scripts_human", human(200)),
+        ("used_memory_scripts_human", bytes_to_human(200)),
         ("maxmemory", limit),
-        ("maxmemory_human", human(limit)),
+        ("maxmemory_human", bytes_to_human(limit)),
         ("maxmemory_policy", node.config.maxmemory_policy),
         ("allocator_frag_ratio", 1.0),
         ("allocator_frag_bytes", 0),
@@ -212,7 +212,7 @@ def _memory(node: Node) -> Fields:
         ("mem_allocator", "python"),
         ("active_defrag_running", 0),
         ("lazyfree_pending_objects", stats.lazyfree_pending_objects),
-        ("lazyfreed_objects", stats.lazyfreed_objects + node.engine.freed_aside),
+        ("lazyfreed_objects", stats.lazyfreed_objects + node.engine.lazyfreed_objects),
     ]
 
 
@@ -257,7 +257,7 @@ def _stats(node: Node) -> Fields:
         ("latest_fork_usec", 0),
         ("total_forks", 0),
         ("migrate_cached_sockets", len(node.migrate_sockets)),
-        ("slave_expires_tracked_keys", len(engine.own_expiring)),
+        ("slave_expires_tracked_keys", len(engine.replica_expiring_keys)),
         ("active_defrag_hits", 0),
         ("active_defrag_misses", 0),
         ("active_defrag_key_hits", 0),
@@ -341,11 +341,11 @@ def _latencystats(node: Node) -> Fields:
 
 def percentile(durations: Sequence[tuple[int, int]], percent: float) -> int:
     """Return a percentile of a histogram of (duration, count) pairs."""
-    wanted = sum(count for _, count in durations) * percent / 100
+    rank = sum(count for _, count in durations) * percent / 100
     seen = 0
     for duration, count in durations:
         seen += count
-        if seen >= wanted:
+        if seen >= rank:
             return duration
     return durations[-1][0]
 

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError
 from redislab.engine.table import Reply, command
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.wire.resp import array, bulk, integer, map_, verbatim
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
-_KEPT = 160
+_SAMPLES_MAX = 160
 _HELP = (
     ("DOCTOR", "Report in plain words what was slow."),
     ("GRAPH <event>", "Draw the spikes of an event with characters."),
@@ -49,7 +49,7 @@ class LatencyMonitor:
         milliseconds = int(seconds * 1000)
         if not threshold or milliseconds < threshold:
             return
-        spikes = self.events.setdefault(event, deque(maxlen=_KEPT))
+        spikes = self.events.setdefault(event, deque(maxlen=_SAMPLES_MAX))
         now = int(self.node.environment.unix_time())
         if spikes and spikes[-1][0] == now:
             spikes[-1] = now, max(spikes[-1][1], milliseconds)
@@ -180,7 +180,7 @@ def _cumulate(durations: list[tuple[int, int]]) -> list[tuple[int, int]]:
     return pairs
 
 
-def _find(node: Node, name: bytes) -> Entry | None:
+def _find(node: Node, name: bytes) -> Command | None:
     container, bar, part = name.partition(b"|")
     entry = node.commands.get(container)
     return entry if entry is None or not bar else entry.subcommands.get(part)
@@ -190,7 +190,7 @@ def _find(node: Node, name: bytes) -> Entry | None:
 def latency_help(c: Client, args: list[bytes]) -> Reply:
     """LATENCY HELP."""
     if len(args) != 2:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     return help_reply("LATENCY", _HELP)
 
 

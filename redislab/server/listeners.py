@@ -29,7 +29,7 @@ _BAD_PORT = "port", "Unable to listen on this port. Check server logs."
 _BAD_ADDRESS = "bind", "Failed to bind to specified addresses."
 
 
-class Where(NamedTuple):
+class ListenConfig(NamedTuple):
     """The ports, addresses and TLS contexts that a node listens with."""
 
     port: int
@@ -49,51 +49,51 @@ class Listeners:
         self.node = node
         self.session = session
         self.servers: list[asyncio.AbstractServer] = []
-        self._where = self._wanted
-        self.moving: asyncio.Task[tuple[str, str] | None] | None = None
+        self._active = self._configured
+        self.rebinding: asyncio.Task[tuple[str, str] | None] | None = None
         for name in ("port", "bind"):
-            node.config.on_change(name, self._follow)
-        node.tls.changed.append(self._follow)
+            node.config.on_change(name, self._on_config_change)
+        node.tls.changed.append(self._on_config_change)
 
     @property
-    def _wanted(self) -> Where:
+    def _configured(self) -> ListenConfig:
         config = self.node.config
-        return Where(config.port, config.tls_port, config.bind, self.node.tls.contexts)
+        return ListenConfig(config.port, config.tls_port, config.bind, self.node.tls.contexts)
 
-    def _follow(self) -> None:
+    def _on_config_change(self) -> None:
         """Rebind after CONFIG SET port, bind or tls-*. Existing connections stay open."""
-        is_news = self._where != self._wanted
-        if is_news and self.moving is None and not self.node.stopping:
-            self.moving = self.node.loop.create_task(self._move())
+        changed = self._active != self._configured
+        if changed and self.rebinding is None and not self.node.stopping:
+            self.rebinding = self.node.loop.create_task(self._rebind())
 
-    async def _move(self) -> tuple[str, str] | None:
+    async def _rebind(self) -> tuple[str, str] | None:
         """Listen on the newly configured addresses; on failure, restore the previous ones.
 
         Returns:
             The failing directive and Redis's error message, or None on success.
         """
         config = self.node.config
-        wrong = None
+        error = None
         try:
-            while self._where != self._wanted and not self.node.stopping:
-                before = self._where
+            while self._active != self._configured and not self.node.stopping:
+                before = self._active
                 self.close()
                 if not (config.port or config.tls_port) or not config.bind:
-                    self._where = self._wanted
+                    self._active = self._configured
                     continue
                 try:
                     await self.open()
                 except OSError:
-                    wrong = _BAD_ADDRESS
+                    error = _BAD_ADDRESS
                     if config.port != before.port:
-                        wrong = _BAD_PORT
+                        error = _BAD_PORT
                     elif config.tls_port != before.tls_port:
-                        wrong = "tls-port", _BAD_PORT[1]
+                        error = "tls-port", _BAD_PORT[1]
                     config.port, config.tls_port, config.bind = before[:3]
                     await self.open()
         finally:
-            self.moving = None
-        return wrong
+            self.rebinding = None
+        return error
 
     async def open(self) -> None:
         """Listen on the configured addresses.
@@ -101,7 +101,7 @@ class Listeners:
         Raises:
             OSError: An address cannot be bound; the message is the last line that Redis logs.
         """
-        config, where = self.node.config, self._wanted
+        config, configured = self.node.config, self._configured
         if config.port:
             await self._open(config.port, "TCP", None)
         if config.tls_port:
@@ -111,8 +111,8 @@ class Listeners:
         if config.unixsocket:
             await self._open_unix(config.unixsocket)
         if not self.servers:
-            self._end("Configured to not listen anywhere, exiting.", None)
-        self._where = where
+            self._fail("Configured to not listen anywhere, exiting.", None)
+        self._active = configured
 
     async def _open(self, port: int, kind: str, context: SSLContext | None) -> None:
         config, opened = self.node.config, len(self.servers)
@@ -122,11 +122,11 @@ class Listeners:
                     self.session, host, port, backlog=config.tcp_backlog, ssl=context
                 )
             except OSError as failure:
-                self._refused(host, port, kind, required, failure)
+                self._handle_bind_error(host, port, kind, required, failure)
             else:
                 self.servers.append(server)
         if len(self.servers) == opened and config.bind:
-            self._give_up(port, kind, None)
+            self._fail_on_port(port, kind, None)
 
     async def _open_unix(self, path: str) -> None:
         if os.path.exists(path):  # noqa: ASYNC240, PTH110 - runs once, at startup
@@ -135,13 +135,15 @@ class Listeners:
             server = await create_unix_server(self.node.loop, self.session, path)
         except OSError as failure:
             reason = os.strerror(failure.errno or 0)
-            self._end(f"Failed opening Unix socket: bind: {reason}", failure)
+            self._fail(f"Failed opening Unix socket: bind: {reason}", failure)
         else:
             self.servers.append(server)
             if self.node.config.unixsocketperm:
                 os.chmod(path, self.node.config.unixsocketperm)  # noqa: PTH101
 
-    def _refused(self, host: str, port: int, kind: str, required: bool, failure: OSError) -> None:
+    def _handle_bind_error(
+        self, host: str, port: int, kind: str, required: bool, failure: OSError
+    ) -> None:
         """Skip an optional or unsupported address; fail for any other."""
         shown = {"0.0.0.0": "*", "::": "::*"}.get(host, host)
         code = failure.errno or 0
@@ -154,12 +156,12 @@ class Listeners:
         )
         if code in _UNSUPPORTED or (code == errno.EADDRNOTAVAIL and not required):
             return
-        self._give_up(port, kind, failure)
+        self._fail_on_port(port, kind, failure)
 
-    def _give_up(self, port: int, kind: str, failure: OSError | None) -> None:
-        self._end(f"Failed listening on port {port} ({kind}), aborting.", failure)
+    def _fail_on_port(self, port: int, kind: str, failure: OSError | None) -> None:
+        self._fail(f"Failed listening on port {port} ({kind}), aborting.", failure)
 
-    def _end(self, message: str, failure: OSError | None) -> NoReturn:
+    def _fail(self, message: str, failure: OSError | None) -> NoReturn:
         self.close()
         self.node.log.warning(message)
         number = errno.EADDRNOTAVAIL if failure is None else failure.errno
@@ -171,14 +173,14 @@ class Listeners:
             server.close()
         self.servers.clear()
 
-    def describe(self, client: Client, transport: asyncio.Transport) -> None:
+    def set_client_addresses(self, client: Client, transport: asyncio.Transport) -> None:
         """Record a client's peer address, local address and connection type."""
         peer = transport.get_extra_info("peername")
-        here = transport.get_extra_info("sockname")
+        local = transport.get_extra_info("sockname")
         client.over_tls = transport.get_extra_info("ssl_object") is not None
         if isinstance(peer, tuple):
             client.address = _address(peer)
-            client.local_address = _address(here) if isinstance(here, tuple) else ""
+            client.local_address = _address(local) if isinstance(local, tuple) else ""
         else:
             client.unix_socket = True
             client.address = client.local_address = f"{self.node.config.unixsocket}:0"

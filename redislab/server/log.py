@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 DEBUG, VERBOSE, NOTICE, WARNING = range(4)
 LEVELS = {"debug": DEBUG, "verbose": VERBOSE, "notice": NOTICE, "warning": WARNING, "nothing": 4}
-_SIGNS = ".-*#"
+_LEVEL_MARKS = ".-*#"
 # Not strftime, whose month names depend on the locale.
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
@@ -39,7 +39,7 @@ class Log:
         if level >= self.level:
             self.environment.log(
                 f"{self.environment.process_id}:{self.role} {self._time()} "
-                f"{_SIGNS[level]} {message}"
+                f"{_LEVEL_MARKS[level]} {message}"
             )
 
     @property

@@ -29,17 +29,17 @@ except ImportError:
 
 # The socket limit of `select` on Windows; exceeding it crashes the event loop.
 _SELECT_MAX = 512
-_OTHER_FILES = 32  # descriptors that a server needs besides its clients
+_RESERVED_FDS = 32  # descriptors that a server needs besides its clients
 # On Windows, SIGTERM kills a process immediately, but SIGBREAK can be handled.
 _BREAK = "SIGBREAK"
-_BEHIND_ANY_END = 1 << 30
+_LOCK_OFFSET = 1 << 30
 _PAGE_BYTES: int = 4096 if resource is None else resource.getpagesize()
 
 
 def describe() -> tuple[str, int]:
     """Return the OS description for INFO and the total memory in bytes (0 if unknown)."""
     system = platform.uname()
-    return f"{system.system} {system.release} {system.machine}", _memory()
+    return f"{system.system} {system.release} {system.machine}", _total_memory()
 
 
 def cpu_time() -> tuple[float, float]:
@@ -61,7 +61,7 @@ def rss() -> int:
     try:
         import psutil
     except ImportError:
-        return _peak()
+        return _peak_rss()
     resident: int = psutil.Process().memory_info().rss
     return resident
 
@@ -74,7 +74,7 @@ def open_files_max() -> int:
     return max(soft, 0)
 
 
-def make_room(clients: int, log: Log) -> int:
+def adjust_open_files_limit(clients: int, log: Log) -> int:
     """Raise the open files limit to fit all clients (`adjustOpenFilesLimit` in `server.c`).
 
     Args:
@@ -84,22 +84,24 @@ def make_room(clients: int, log: Log) -> int:
     Returns:
         The number of clients that fit within the limit.
     """
-    before, wanted = open_files_max(), clients + _OTHER_FILES
-    if not before or before >= wanted:
+    before, required = open_files_max(), clients + _RESERVED_FDS
+    if not before or before >= required:
         return clients
-    failure = _raise_open_files(wanted)
+    failure = _raise_open_files(required)
     files = open_files_max()
-    if not files or files >= wanted:
+    if not files or files >= required:
         log.notice(
-            f"Increased maximum number of open files to {wanted} (it was originally set to "
+            f"Increased maximum number of open files to {required} (it was originally set to "
             f"{before})."
         )
         return clients
-    room = max(files - _OTHER_FILES, 1)
+    room = max(files - _RESERVED_FDS, 1)
     log.warning(
-        f"You requested maxclients of {clients} requiring at least {wanted} max file descriptors."
+        f"You requested maxclients of {clients} requiring at least {required} max file descriptors."
     )
-    log.warning(f"Server can't set maximum open files to {wanted} because of OS error: {failure}.")
+    log.warning(
+        f"Server can't set maximum open files to {required} because of OS error: {failure}."
+    )
     log.warning(
         f"Current maximum open files is {files}. maxclients has been reduced to {room} to "
         "compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'."
@@ -125,7 +127,7 @@ def _lock_on_windows(descriptor: int) -> None:
     import msvcrt
 
     calls: Any = msvcrt
-    os.lseek(descriptor, _BEHIND_ANY_END, os.SEEK_SET)
+    os.lseek(descriptor, _LOCK_OFFSET, os.SEEK_SET)
     try:
         calls.locking(descriptor, calls.LK_NBLCK, 1)
     except OSError as failure:
@@ -152,7 +154,7 @@ def on_signals(loop: asyncio.AbstractEventLoop, calls: Mapping[str, Callable[[],
         for name, call in present.items():
             loop.add_signal_handler(getattr(signal, name), call)
     except NotImplementedError:
-        _listen_without_asyncio(loop, present)
+        _install_fallback_handlers(loop, present)
 
 
 async def create_unix_server(
@@ -194,36 +196,36 @@ def run(coroutine: Coroutine[Any, Any, int]) -> int:
     return int(uvloop.run(coroutine))
 
 
-def _listen_without_asyncio(
+def _install_fallback_handlers(
     loop: asyncio.AbstractEventLoop, calls: Mapping[str, Callable[[], object]]
 ) -> None:
     """Install handlers with `signal.signal`, plus a socket that wakes the loop to run them."""
-    heard, told = socket.socketpair()
-    for end in (heard, told):
+    reader, writer = socket.socketpair()
+    for end in (reader, writer):
         end.setblocking(False)
-    signal.set_wakeup_fd(told.fileno(), warn_on_full_buffer=False)
+    signal.set_wakeup_fd(writer.fileno(), warn_on_full_buffer=False)
     # The arguments keep both ends open for as long as the loop lives.
-    loop.add_reader(heard, lambda heard, _told: heard.recv(4096), heard, told)
+    loop.add_reader(reader, lambda reader, _writer: reader.recv(4096), reader, writer)
     if "SIGTERM" in calls and hasattr(signal, _BREAK):
         calls = {**calls, _BREAK: calls["SIGTERM"]}
     for name, call in calls.items():
-        signal.signal(getattr(signal, name), partial(_pass_on, loop, call))
+        signal.signal(getattr(signal, name), partial(_schedule_handler, loop, call))
 
 
-def _pass_on(
+def _schedule_handler(
     loop: asyncio.AbstractEventLoop, call: Callable[[], object], _number: int, _frame: object
 ) -> None:
     loop.call_soon_threadsafe(call)
 
 
-def _raise_open_files(wanted: int) -> str:
+def _raise_open_files(required: int) -> str:
     """Raise the limit to `required` or as far as allowed; return an error text, empty if none."""
     if resource is None:
         return f"select takes no more than {_SELECT_MAX} sockets on Windows"
     kind = resource.RLIMIT_NOFILE
     soft, hard = resource.getrlimit(kind)
     try:
-        resource.setrlimit(kind, (wanted, max(wanted, hard) if hard >= 0 else hard))
+        resource.setrlimit(kind, (required, max(required, hard) if hard >= 0 else hard))
     except (OSError, ValueError):
         with contextlib.suppress(OSError, ValueError):
             resource.setrlimit(kind, (max(soft, hard), hard))
@@ -231,7 +233,7 @@ def _raise_open_files(wanted: int) -> str:
     return ""
 
 
-def _memory() -> int:
+def _total_memory() -> int:
     try:
         return os.sysconf("SC_PHYS_PAGES") * _PAGE_BYTES
     except (AttributeError, ValueError, OSError):
@@ -244,7 +246,7 @@ def _memory() -> int:
     return total
 
 
-def _peak() -> int:
+def _peak_rss() -> int:
     if resource is None:
         return 0
     unit = 1 if sys.platform == "darwin" else 1024

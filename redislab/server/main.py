@@ -23,7 +23,7 @@ from redislab.server.environment import Environment
 from redislab.server.exits import ExitError
 from redislab.server.files import file_system, open_text
 from redislab.server.log import Log
-from redislab.server.machine import cpu_time, describe, make_room, rss, run
+from redislab.server.machine import adjust_open_files_limit, cpu_time, describe, rss, run
 from redislab.server.names import VERSION
 from redislab.server.node import Node
 from redislab.server.shutdown import Signals
@@ -32,7 +32,7 @@ from redislab.wire.rdb import lzf
 
 
 @dataclass(frozen=True)
-class Kind:
+class NodeKind:
     """A kind of node that can run as a process.
 
     Attributes:
@@ -43,15 +43,15 @@ class Kind:
     """
 
     name: str
-    letter: str
-    read: Callable[[list[str], Callable[[], bytes]], Config]
-    make: Callable[[Any, Environment], Node]
+    role_letter: str
+    read_config: Callable[[list[str], Callable[[], bytes]], Config]
+    create_node: Callable[[Any, Environment], Node]
 
 
-SERVER = Kind("server", "C", lambda argv, stdin: Config.from_args(argv, stdin=stdin), Node)
+SERVER = NodeKind("server", "C", lambda argv, stdin: Config.from_args(argv, stdin=stdin), Node)
 
 
-def main(argv: list[str], kind: Kind = SERVER) -> int:
+def main(argv: list[str], kind: NodeKind = SERVER) -> int:
     """Run a node until it shuts down.
 
     Args:
@@ -61,10 +61,10 @@ def main(argv: list[str], kind: Kind = SERVER) -> int:
     Returns:
         The exit code: 0 after a clean stop, 1 for a bad configuration or an address in use.
     """
-    sink = Sink()
-    log = _first_log(kind, sink)
+    sink = LogSink()
+    log = _startup_log(kind, sink)
     try:
-        config = kind.read(argv, sys.stdin.buffer.read)
+        config = kind.read_config(argv, sys.stdin.buffer.read)
     except StartupExit as end:
         sys.stdout.write(end.stdout)
         sys.stderr.buffer.write(end.stderr.encode("utf-8", "surrogateescape"))
@@ -77,8 +77,8 @@ def main(argv: list[str], kind: Kind = SERVER) -> int:
         sys.stderr.write(f"Can't open the log file: {os.strerror(failure.errno or 0)}\n")
         return 1
     if config.daemonize and hasattr(os, "fork"):
-        go_to_background()
-        log = _first_log(kind, sink)  # the PID has changed
+        daemonize()
+        log = _startup_log(kind, sink)  # the PID has changed
     elif config.daemonize:
         log.warning("WARNING: this system has no daemons, so it goes on in the foreground")
     for line in config.notes:
@@ -89,16 +89,16 @@ def main(argv: list[str], kind: Kind = SERVER) -> int:
     return run(_serve(config, kind, sink))
 
 
-async def _serve(config: Config, kind: Kind, sink: Sink) -> int:
-    surroundings = environment(sink, f"redis-{config.port}")
-    node = kind.make(config, surroundings)
-    node.cron.tasks.append(collector.take_over(config.hz))
-    config.maxclients = make_room(config.maxclients, node.log)
+async def _serve(config: Config, kind: NodeKind, sink: LogSink) -> int:
+    env = environment(sink, f"redis-{config.port}")
+    node = kind.create_node(config, env)
+    node.cron.tasks.append(collector.use_manual_gc(config.hz))
+    config.maxclients = adjust_open_files_limit(config.maxclients, node.log)
     node.log.notice("monotonic clock: POSIX clock_gettime")
     try:
         if config.pidfile:
             _write_pid(config.pidfile, node)
-            node.leaving.before_bye.append(lambda: _remove_pid(config.pidfile, node))
+            node.shutdown.exit_hooks.append(lambda: _remove_pid(config.pidfile, node))
         Signals(node, asyncio.get_running_loop()).listen()
         await node.start()
     except OSError:
@@ -109,14 +109,14 @@ async def _serve(config: Config, kind: Kind, sink: Sink) -> int:
     return node.exit_code or 0
 
 
-def _first_log(kind: Kind, sink: Sink) -> Log:
+def _startup_log(kind: NodeKind, sink: LogSink) -> Log:
     """Return the log to use before the node exists."""
     log = Log(environment(sink, f"redis-{os.getpid()}"))
-    log.role = kind.letter
+    log.role = kind.role_letter
     return log
 
 
-def _announce(log: Log, kind: Kind, argv: list[str]) -> None:
+def _announce(log: Log, kind: NodeKind, argv: list[str]) -> None:
     log.warning("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
     log.warning(
         f"Redis version={VERSION}, bits={64 if sys.maxsize > 2**32 else 32}, commit=00000000, "
@@ -131,16 +131,16 @@ def _announce(log: Log, kind: Kind, argv: list[str]) -> None:
         )
 
 
-def go_to_background() -> None:
+def daemonize() -> None:
     """Fork into a new session and redirect the standard streams to /dev/null."""
     if os.fork():
         os._exit(0)
     os.setsid()
     if os.fork():
         os._exit(0)
-    nothing = os.open(os.devnull, os.O_RDWR)
+    devnull = os.open(os.devnull, os.O_RDWR)
     for stream in (0, 1, 2):
-        os.dup2(nothing, stream)
+        os.dup2(devnull, stream)
 
 
 def _write_pid(path: str, node: Node) -> None:
@@ -156,7 +156,7 @@ def _remove_pid(path: str, node: Node) -> None:
     Path(path).unlink(missing_ok=True)
 
 
-class Sink:
+class LogSink:
     """The destination of log lines: a stream, or a file that is reopened for every line.
 
     Args:

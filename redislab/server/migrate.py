@@ -17,7 +17,7 @@ from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Block, command
 from redislab.engine.table import Reply as Answer
 from redislab.server.arguments import integer_argument
-from redislab.server.migratesockets import BrokenError
+from redislab.server.migratesockets import MigrateIOError
 from redislab.server.persistence.disk import in_background
 from redislab.wire.resp import OK, bulk, bulks, simple
 
@@ -25,17 +25,17 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_DEFAULT_MS = 1000
+_DEFAULT_TIMEOUT_MS = 1000
 _KEYS_AND_KEY = (
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
 )
 # Inside a transaction or script, waiting for the target's reply requires greenlet.
 _CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the package greenlet"
-_UNREACHABLE = "IOERR error or timeout {}"
+_IO_ERROR = "IOERR error or timeout {}"
 _PAUSE = "migrate"
 # After this delay the node's timers and cluster bus stop too, so others may consider it failed. A
 # shorter wait leaves them running, because a timer that finds the node suspended skips its run.
-_BRIEF_S = 0.1
+_SUSPEND_AFTER_S = 0.1
 
 
 class Migration(NamedTuple):
@@ -89,36 +89,36 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
             return _finish(c, migration, node.scripts.slow.wait_for(work))
         finally:
             node.unpause(_PAUSE)
-    in_background(node, _answer_later(c, args, migration, work))
+    in_background(node, _reply_when_done(c, args, migration, work))
     return Block((), 0, lambda _c, _key: None, b"")
 
 
-async def _answer_later(
+async def _reply_when_done(
     c: Client, args: list[bytes], migration: Migration, work: Coroutine[Any, Any, Outcome]
 ) -> None:
     """Await the transfer in the background, then reply to the blocked client."""
-    node, was_master, stands = c.node, c.node.role == "master", False
+    node, was_master, suspended = c.node, c.node.role == "master", False
 
-    def stand_still() -> None:
-        nonlocal stands
-        stands = True
-        node.stand_still()
+    def suspend() -> None:
+        nonlocal suspended
+        suspended = True
+        node.suspend()
 
-    began, late = node.clock(), node.loop.call_later(_BRIEF_S, stand_still)
+    began, timer = node.clock(), node.loop.call_later(_SUSPEND_AFTER_S, suspend)
     try:
         outcome = await work
     finally:
-        late.cancel()
+        timer.cancel()
         node.unpause(_PAUSE)
-        if stands:
-            node.loop.call_soon(node.go_on)  # once the keys are deleted
+        if suspended:
+            node.loop.call_soon(node.resume)  # once the keys are deleted
     if was_master and node.role != "master":
         return  # the new master owns the keys, and the client already got an error
     reply = _finish(c, migration, outcome)
     if (seconds := node.clock() - began) >= node.slow_seconds:
-        node.note_slow(c, args, seconds)
-    took = outcome.moved and not migration.copy
-    if took and node.engine.propagating and c.executing is not None:
+        node.record_slow_command(c, args, seconds)
+    deleted = outcome.moved and not migration.copy
+    if deleted and node.engine.propagating and c.executing is not None:
         node.propagate(c, c.executing, args)
     node.blocking.release(c, reply)
 
@@ -153,7 +153,7 @@ def _parse(args: list[bytes]) -> Migration:
         host=args[1],
         port=args[2],
         database=database,
-        timeout_s=(timeout_ms if timeout_ms > 0 else _DEFAULT_MS) / 1000,
+        timeout_s=(timeout_ms if timeout_ms > 0 else _DEFAULT_TIMEOUT_MS) / 1000,
         keys=keys,
         copy=copy,
         replace=replace,
@@ -178,38 +178,40 @@ async def _transfer(
             socket = await sockets.get(*target, migration.timeout_s)
         except ConnectionRefusedError:
             # Redis only notices this when it writes.
-            return Outcome((), _UNREACHABLE.format("writing to target instance"))
+            return Outcome((), _IO_ERROR.format("writing to target instance"))
         except (OSError, TimeoutError, ValueError):  # ValueError: a malformed hostname
-            return Outcome((), _UNREACHABLE.format("connecting to the client"))
-        head = []
+            return Outcome((), _IO_ERROR.format("connecting to the client"))
+        preamble = []
         if migration.credentials:
-            head.append(bulks((b"AUTH", *migration.credentials)))
+            preamble.append(bulks((b"AUTH", *migration.credentials)))
         if socket.database != migration.database:
-            head.append(bulks((b"SELECT", b"%d" % migration.database)))
+            preamble.append(bulks((b"SELECT", b"%d" % migration.database)))
         broken = None
         try:
-            replies = await socket.exchange(head + restores, migration.timeout_s)
-        except BrokenError as failed:
+            replies = await socket.exchange(preamble + restores, migration.timeout_s)
+        except MigrateIOError as failed:
             broken, replies = failed, failed.replies
             sockets.drop(*target)
-            if may_retry and not failed.timed_out and len(replies) <= len(head):
+            if may_retry and not failed.timed_out and len(replies) <= len(preamble):
                 continue
         break
-    said = [reply for reply in replies if reply[:1] == b"-"]
-    answers = replies[len(head) :]
-    if not said:
-        moved = keys[: len(answers)]
-    elif said[0] in replies[: len(head)]:
+    errors = [reply for reply in replies if reply[:1] == b"-"]
+    restore_replies = replies[len(preamble) :]
+    if not errors:
+        moved = keys[: len(restore_replies)]
+    elif errors[0] in replies[: len(preamble)]:
         moved = []
     else:
-        moved = [key for key, reply in zip(keys, answers, strict=False) if reply[:1] != b"-"]
-    socket.database = -1 if said else migration.database
+        moved = [
+            key for key, reply in zip(keys, restore_replies, strict=False) if reply[:1] != b"-"
+        ]
+    socket.database = -1 if errors else migration.database
     failure = ""
-    if said and answers:
-        text = said[0][1:].decode("utf-8", "replace")
+    if errors and restore_replies:
+        text = errors[0][1:].decode("utf-8", "replace")
         failure = f"ERR Target instance replied with error: {text}"
     elif broken is not None:
-        failure = _UNREACHABLE.format(f"{broken.doing} to target instance")  # sic
+        failure = _IO_ERROR.format(f"{broken.operation} to target instance")  # sic
     return Outcome(tuple(moved), failure)
 
 
@@ -222,4 +224,4 @@ def _finish(c: Client, migration: Migration, outcome: Outcome) -> bytes:
         c.rewrite(b"DEL", *outcome.moved)
     if not outcome.failure:
         return OK
-    return c.node.failed(c.executing, CommandError(outcome.failure))
+    return c.node.failure_reply(c.executing, CommandError(outcome.failure))

@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 _SOCKETS_MAX = 64
-_KEPT_S = 10
-_LOOK_S = 1.0
+_IDLE_TIMEOUT_S = 10
+_CLEANUP_INTERVAL_S = 1.0
 _LINE_BYTES_MAX = 1023  # Redis reads no more of a reply line
 
 
-class BrokenError(Exception):
+class MigrateIOError(Exception):
     """A connection to a MIGRATE target timed out or closed.
 
     Attributes:
@@ -32,9 +32,9 @@ class BrokenError(Exception):
         replies: The replies received before the failure.
     """
 
-    def __init__(self, doing: str, replies: list[bytes], *, timed_out: bool) -> None:
-        super().__init__(doing)
-        self.doing = doing
+    def __init__(self, operation: str, replies: list[bytes], *, timed_out: bool) -> None:
+        super().__init__(operation)
+        self.operation = operation
         self.replies = replies
         self.timed_out = timed_out
 
@@ -49,12 +49,12 @@ class MigrateSocket(asyncio.Protocol):
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.database = -1
-        self.used = 0
+        self.last_used = 0
         self._loop = loop
         self._lines: list[bytes] = []
-        self._rest = b""
-        self._has_ended = False
-        self._news: asyncio.Future[bool] | None = None
+        self._partial_line = b""
+        self._closed = False
+        self._waiter: asyncio.Future[bool] | None = None
 
     async def exchange(self, requests: list[bytes], timeout_s: float) -> list[bytes]:
         """Send requests and return one reply line for each, without the line terminator.
@@ -64,18 +64,21 @@ class MigrateSocket(asyncio.Protocol):
         Raises:
             MigrateIOError: Not all replies arrived.
         """
-        transport, wanted = self._transport, len(requests)
+        transport, expected = self._transport, len(requests)
         if not transport.is_closing():
             transport.write(b"".join(requests))
         unsent = 0
-        while len(self._lines) < wanted:
-            if not self._has_ended:
+        while len(self._lines) < expected:
+            if not self._closed:
                 unsent = transport.get_write_buffer_size()
-                if await self._hears(timeout_s) or transport.get_write_buffer_size() < unsent:
+                if (
+                    await self._wait_for_input(timeout_s)
+                    or transport.get_write_buffer_size() < unsent
+                ):
                     continue
-            doing = "writing" if unsent else "reading"
-            raise BrokenError(doing, self._lines, timed_out=not self._has_ended)
-        replies, self._lines = self._lines[:wanted], []
+            operation = "writing" if unsent else "reading"
+            raise MigrateIOError(operation, self._lines, timed_out=not self._closed)
+        replies, self._lines = self._lines[:expected], []
         return replies
 
     def close(self) -> None:
@@ -91,28 +94,28 @@ class MigrateSocket(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Split received data into reply lines and wake the waiter."""
-        *lines, rest = (self._rest + data).replace(b"\r\n", b"\n").split(b"\n")
+        *lines, rest = (self._partial_line + data).replace(b"\r\n", b"\n").split(b"\n")
         self._lines += lines
-        self._rest = rest[:_LINE_BYTES_MAX]
-        self._wake(heard=True)
+        self._partial_line = rest[:_LINE_BYTES_MAX]
+        self._wake(received=True)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Mark the connection as closed and wake the waiter."""
-        self._has_ended = True
-        self._wake(heard=True)
+        self._closed = True
+        self._wake(received=True)
 
-    async def _hears(self, timeout_s: float) -> bool:
+    async def _wait_for_input(self, timeout_s: float) -> bool:
         """Return whether data arrives or the connection closes within the timeout."""
-        self._news = self._loop.create_future()
+        self._waiter = self._loop.create_future()
         timer = self._loop.call_later(timeout_s, self._wake)
         try:
-            return await self._news
+            return await self._waiter
         finally:
             timer.cancel()
 
-    def _wake(self, *, heard: bool = False) -> None:
-        if self._news is not None and not self._news.done():
-            self._news.set_result(heard)
+    def _wake(self, *, received: bool = False) -> None:
+        if self._waiter is not None and not self._waiter.done():
+            self._waiter.set_result(received)
 
 
 def _port(text: bytes) -> int:
@@ -152,14 +155,14 @@ class MigrateSockets:
                 host.decode("utf-8", "surrogateescape"),
                 _port(port),
                 local_addr=(source, 0) if source else None,
-                ssl=self.node.tls.outgoing(wanted=self.node.config.tls_cluster),
+                ssl=self.node.tls.outgoing(enabled=self.node.config.tls_cluster),
             )
-            _, made = await asyncio.wait_for(connecting, timeout_s)
+            _, connection = await asyncio.wait_for(connecting, timeout_s)
             if not self._sockets:
-                self.node.call_later(_LOOK_S, self._close_old)
-            self._sockets[host, port] = made
+                self.node.call_later(_CLEANUP_INTERVAL_S, self._close_idle)
+            self._sockets[host, port] = connection
         found = self._sockets[host, port]
-        found.used = self._now()
+        found.last_used = self._now()
         return found
 
     def drop(self, host: bytes, port: bytes) -> None:
@@ -173,12 +176,12 @@ class MigrateSockets:
         for name in list(self._sockets):
             self.drop(*name)
 
-    def _close_old(self) -> None:
+    def _close_idle(self) -> None:
         for name, each in list(self._sockets.items()):
-            if self._now() - each.used > _KEPT_S:
+            if self._now() - each.last_used > _IDLE_TIMEOUT_S:
                 self.drop(*name)
         if self._sockets:
-            self.node.call_later(_LOOK_S, self._close_old)
+            self.node.call_later(_CLEANUP_INTERVAL_S, self._close_idle)
 
     def _now(self) -> int:
         return int(self.node.environment.unix_time())

@@ -17,7 +17,7 @@ from redislab.wire.resp import OK
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 REDACTED = b"(redacted)"
@@ -62,7 +62,7 @@ def _character(byte: int) -> str:
     return _ESCAPES.get(byte) or (chr(byte) if 32 <= byte < 127 else f"\\x{byte:02x}")
 
 
-def shown(entry: Entry, args: list[bytes]) -> list[bytes]:
+def redact(entry: Command, args: list[bytes]) -> list[bytes]:
     """Return a request's arguments with passwords redacted."""
     name = entry.name
     if name == "auth":
@@ -70,25 +70,25 @@ def shown(entry: Entry, args: list[bytes]) -> list[bytes]:
     if name == "acl|setuser":
         return [*args[:2], *[REDACTED] * (len(args) - 2)]
     if name in {"hello", "migrate"}:
-        return _after_option(args)
+        return _redact_auth_options(args)
     if name == "config|set":
-        hidden = list(args)
+        redacted = list(args)
         for at in range(2, len(args) - 1, 2):
             directive = DIRECTIVES.get(args[at].decode("latin-1").lower())
             if directive is not None and directive.sensitive:
-                hidden[at + 1] = REDACTED
-        return hidden
+                redacted[at + 1] = REDACTED
+        return redacted
     return args
 
 
-def _after_option(args: list[bytes]) -> list[bytes]:
+def _redact_auth_options(args: list[bytes]) -> list[bytes]:
     """Redact the arguments of AUTH (two for HELLO) and AUTH2."""
-    hidden = list(args)
+    redacted = list(args)
     widths = {b"auth": 2 if args[0].lower() == b"hello" else 1, b"auth2": 2}
     at = 2
     while at < len(args):
         width = widths.get(args[at].lower(), 0)
-        for place in range(at + 1, min(at + 1 + width, len(args))):
-            hidden[place] = REDACTED
+        for index in range(at + 1, min(at + 1 + width, len(args))):
+            redacted[index] = REDACTED
         at += width + 1
-    return hidden
+    return redacted

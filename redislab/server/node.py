@@ -35,7 +35,7 @@ from redislab.server.latency import LatencyMonitor
 from redislab.server.listeners import Listeners
 from redislab.server.log import LEVELS, Log
 from redislab.server.migratesockets import MigrateSockets
-from redislab.server.monitor import feed, shown
+from redislab.server.monitor import feed, redact
 from redislab.server.names import VERSION
 from redislab.server.outbox import Outbox
 from redislab.server.persistence import Persistence
@@ -45,7 +45,7 @@ from redislab.server.reading import call_later
 from redislab.server.replication.replication import Replication
 from redislab.server.scripting.scripts import Scripts
 from redislab.server.session import Session
-from redislab.server.shutdown import Leaving
+from redislab.server.shutdown import Shutdown
 from redislab.server.slowlog import SlowLog
 from redislab.server.stats import Stats
 from redislab.server.tls import Tls
@@ -53,7 +53,7 @@ from redislab.server.transactions import Watches
 from redislab.wire.resp import error
 
 if TYPE_CHECKING:
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.configuration.config import Config
 
 __all__ = ["Environment", "Node", "Router"]
@@ -131,7 +131,7 @@ class Node:
         self.limits = Limits(self)
         self.scripts = Scripts(self)
         self.migrate_sockets = MigrateSockets(self)
-        self.leaving = Leaving(self)
+        self.shutdown = Shutdown(self)
         self.cron = Cron(self)
         self.tls = Tls(self)
         self.listeners = Listeners(self, lambda: Session(self))
@@ -139,8 +139,8 @@ class Node:
         self.current: Client | None = None
         self.monitors: dict[Client, None] = {}
         self.router: Router | None = None
-        self.serves_at_once: Callable[[Client, list[bytes]], bool] | None = None
-        self.more_gates: list[Callable[[Client, Entry, list[bytes]], None]] = []
+        self.serves_locally: Callable[[Client, list[bytes]], bool] | None = None
+        self.extra_checks: list[Callable[[Client, Command, list[bytes]], None]] = []
         self.bytes_in = self.bytes_out = self.reads = self.writes = 0
         self.slow_seconds = float("inf")
         self._next_client_id = 1
@@ -148,7 +148,7 @@ class Node:
         self.pauses: dict[str, tuple[str, float]] = {}
         self._postponed: dict[Client, list[bytes]] = {}
         self.asleep = False
-        self._standing = 0  # `suspend` calls without a matching `resume`
+        self._suspend_count = 0  # `suspend` calls without a matching `resume`
         self._awake_at, self._slept = -math.inf, 0.0  # a loop's clock can be negative
         self._warned_cross_protocol = float("-inf")
         self._handles: dict[asyncio.TimerHandle, None] = {}
@@ -177,18 +177,18 @@ class Node:
         self.loop_time = self.loop.time
         self.started = self.loop.time()
         self.stopped = asyncio.Event()
-        self.stand_still()
+        self.suspend()
         self.tls.start()
         await self.listeners.open()
-        self._introduce()
+        self._log_banner()
         try:
             await self.start_up()
         except ExitError as end:
             self.die(end.code)
             raise
-        self.go_on()
+        self.resume()
         self.cron.start()
-        self.begin()
+        self.on_ready()
 
     async def start_up(self) -> None:
         """Initialize the node before it serves clients.
@@ -200,12 +200,12 @@ class Node:
         self.acl.start_up()
         await self.persistence.start_up()
 
-    def begin(self) -> None:
+    def on_ready(self) -> None:
         """Finish startup once clients are being served."""
         self.replication.start()
         self.log.notice("Ready to accept connections")
 
-    def _introduce(self) -> None:
+    def _log_banner(self) -> None:
         """Log the mode and port, as one line or as a banner (`always-show-logo`)."""
         port = self.config.port or self.config.tls_port
         if not self.config.always_show_logo:
@@ -222,7 +222,7 @@ class Node:
 
     async def stop(self) -> None:
         """Close the listeners and all connections gracefully, without saving."""
-        self._end()
+        self._stop_components()
         self.outbox.release()
         for client in list(self.clients.values()):
             if client.session is not None:
@@ -236,7 +236,7 @@ class Node:
         Acknowledged writes are still sent to replicas: Redis sends both in one loop iteration.
         """
         self.replication.masterside.flush()
-        self._end()
+        self._stop_components()
         for client in list(self.clients.values()):
             if client.session is not None:
                 client.session.transport.abort()
@@ -249,7 +249,7 @@ class Node:
             self.outbox.drop()
             self.abort()
 
-    def _end(self) -> None:
+    def _stop_components(self) -> None:
         self.stopping = True
         self.persistence.abandon()
         self.scripts.slow.abandon()
@@ -279,15 +279,15 @@ class Node:
 
     # -- clients -------------------------------------------------------------------------------
 
-    def refuses(self, transport: asyncio.Transport) -> str | None:
+    def refusal_reason(self, transport: asyncio.Transport) -> str | None:
         """Count a new connection and return why it is refused, or None to accept it."""
         self.stats.connections += 1
-        return self.limits.refuses(transport)
+        return self.limits.refusal_reason(transport)
 
     def admit(self, session: Session) -> Client:
         """Create and register the client for a new connection."""
         client = Client(self, self.next_client_id(), session)
-        self.listeners.describe(client, session.transport)
+        self.listeners.set_client_addresses(client, session.transport)
         self.clients[client.id] = client
         self.client_memory.changed[client] = None
         self.eviction.recheck()
@@ -315,10 +315,10 @@ class Node:
         other.maxmemory_policy = self.engine.maxmemory_policy  # it may have changed meanwhile
         for mine, theirs in zip(self.engine.databases, other.databases, strict=True):
             mine.swap(theirs)
-        self.events.follow_databases()
+        self.events.reattach_databases()
         self.eviction.recheck()
 
-    def image_facts(self) -> dict[str, object]:
+    def rdb_aux_fields(self) -> dict[str, object]:
         """Return the aux fields that describe this node in an RDB file."""
         return {
             "redis-ver": VERSION,
@@ -376,25 +376,25 @@ class Node:
 
     def refresh(self) -> None:
         """Recompute which commands can use the fast path."""
-        writable, limited = gates.write_gates_are_open(self), self.config.maxmemory
-        self.quick_commands: dict[bytes, Entry] = {}
-        self.bounded_commands: dict[bytes, Entry] = {}
+        writable, limited = gates.accepts_writes(self), self.config.maxmemory
+        self.quick_commands: dict[bytes, Command] = {}
+        self.bounded_commands: dict[bytes, Command] = {}
         self.eviction.recheck()
-        if not gates.node_is_plain(self):
+        if not gates.allows_fast_path(self):
             return
         if limited:
             self.bounded_commands = self._quick if writable else self._quick_reads
         else:
             self.quick_commands = self._quick if writable else self._quick_reads
 
-    def failed(self, entry: Entry | None, failure: CommandError) -> bytes:
+    def failure_reply(self, entry: Command | None, failure: CommandError) -> bytes:
         """Count a command that failed while running and return its error reply."""
         if entry is not None:
             entry.failed += 1
         self.count_error(failure.message)
         return error(failure.message)
 
-    def crashed(self, args: list[bytes], bug: Exception) -> bytes:
+    def crash_reply(self, args: list[bytes], bug: Exception) -> bytes:
         """Log the traceback of an unexpected exception in a command and return an error reply."""
         for line in "".join(traceback.format_exception(bug)).splitlines():
             self.log.warning(line)
@@ -409,7 +409,7 @@ class Node:
         for entry in self.entries:
             entry.reset()
         engine = self.engine
-        engine.hits = engine.misses = engine.expired_keys = engine.freed_aside = 0
+        engine.hits = engine.misses = engine.expired_keys = engine.lazyfreed_objects = 0
         engine.expired_stale_fraction = 0.0
         self.persistence.reset_statistics()
         self.replication.reset_statistics()
@@ -423,7 +423,7 @@ class Node:
         """Count an error reply by its code, for `INFO errorstats`."""
         self.stats.count_error(message)
 
-    def note_slow(self, client: Client, args: list[bytes], seconds: float) -> None:
+    def record_slow_command(self, client: Client, args: list[bytes], seconds: float) -> None:
         """Report a slow command to the slow log and the latency monitor."""
         if client is self.scripts.slow.client:
             return  # the script is still running; its duration is recorded when it ends
@@ -445,10 +445,10 @@ class Node:
             self.log.warning(_CROSS_PROTOCOL)
         self.close(client)
 
-    def show_monitors(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def feed_monitors(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Send an executed command to the MONITOR clients."""
         if entry.flags.isdisjoint({"skip_monitor", "admin"}):
-            feed(self, client, shown(entry, args))
+            feed(self, client, redact(entry, args))
 
     def check_query(self, session: Session) -> None:
         """Enforce the query buffer limit."""
@@ -460,7 +460,7 @@ class Node:
 
     # -- propagation ------------ ---------------------------------------------------------------
 
-    def propagate(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def propagate(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Propagate an executed command's changes to the replicas and the AOF."""
         self.propagation.command(client, args)
         client.write_offset = self.replication.history.offset
@@ -480,22 +480,22 @@ class Node:
 
     # -- pauses and sleep ------------------------------------------------------------------------
 
-    def pause(self, seconds: float, mode: str, why: str = "client") -> None:
+    def pause(self, seconds: float, mode: str, reason: str = "client") -> None:
         """Pause clients; two pauses for the same reason merge into the longer and stricter one."""
         ends = self.loop_time() + seconds
-        before = self.pauses.get(why)
+        before = self.pauses.get(reason)
         if before is not None:
             mode = "all" if "all" in {mode, before[0]} else mode
             ends = max(ends, before[1])
-        self.pauses[why] = mode, ends
-        self.replication.follow_state()
+        self.pauses[reason] = mode, ends
+        self.replication.update_engine_flags()
         if ends < math.inf:
             self.call_later(ends - self.loop_time(), self._check_pauses)
 
-    def unpause(self, why: str = "client") -> None:
+    def unpause(self, reason: str = "client") -> None:
         """End a pause."""
-        if self.pauses.pop(why, None) is not None:
-            self.replication.follow_state()
+        if self.pauses.pop(reason, None) is not None:
+            self.replication.update_engine_flags()
             self._resume_postponed()
 
     def pause_mode(self) -> str:
@@ -508,11 +508,11 @@ class Node:
 
     def _check_pauses(self) -> None:
         now = self.loop_time()
-        over = [why for why, (_, ends) in self.pauses.items() if ends <= now]
-        for why in over:
-            del self.pauses[why]
-        if over:
-            self.replication.follow_state()
+        expired = [reason for reason, (_, ends) in self.pauses.items() if ends <= now]
+        for reason in expired:
+            del self.pauses[reason]
+        if expired:
+            self.replication.update_engine_flags()
             self._resume_postponed()
 
     def sleep(self, seconds: float) -> None:
@@ -538,19 +538,19 @@ class Node:
         slept, self._slept = self._slept, 0.0
         return slept
 
-    def stand_still(self) -> None:
+    def suspend(self) -> None:
         """Stop serving clients until `resume` is called; calls nest."""
-        self._standing += 1
+        self._suspend_count += 1
         self.asleep = True
         self.refresh()
 
-    def go_on(self) -> None:
+    def resume(self) -> None:
         """Undo one call to `suspend`."""
-        self._standing -= 1
+        self._suspend_count -= 1
         self._wake()
 
     def _wake(self) -> None:
-        if not self._standing and self.loop_time() + 1e-9 >= self._awake_at:
+        if not self._suspend_count and self.loop_time() + 1e-9 >= self._awake_at:
             self.asleep = False
             self.blocking.serve_ready()
             self._resume_postponed()

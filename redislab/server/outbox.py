@@ -42,7 +42,7 @@ class Outbox:
         """Start holding output after a change, until the AOF is written."""
         if not self.holding:
             self.holding = True
-            self.node.loop.call_soon(self._turn)
+            self.node.loop.call_soon(self._flush_and_send)
 
     def hold(self, session: Session, payload: bytes) -> None:
         """Queue a session's output."""
@@ -60,7 +60,7 @@ class Outbox:
     def unblock(self) -> None:
         """Undo one call to `block`."""
         self._blocks -= 1
-        self._turn()
+        self._flush_and_send()
 
     def wait_for(self, barrier: Future[None]) -> None:
         """Hold all output until a future completes."""
@@ -77,11 +77,11 @@ class Outbox:
         """Discard all held output when the node dies."""
         self._held.clear()
 
-    def _turn(self) -> None:
-        if self._blocks or not self.holding or self._is_over():
+    def _flush_and_send(self) -> None:
+        if self._blocks or not self.holding or self._is_stopping():
             return
         barrier = self.flush()
-        if self._is_over():
+        if self._is_stopping():
             return  # a failed AOF write made the node exit
         if barrier is None:
             self.release()
@@ -90,13 +90,13 @@ class Outbox:
         self._blocks += 1
 
         def done(_: Future[None]) -> None:
-            if not self._is_over():
+            if not self._is_stopping():
                 self._deliver(held)
             self.unblock()
 
         barrier.add_done_callback(done)
 
-    def _is_over(self) -> bool:
+    def _is_stopping(self) -> bool:
         return self.node.stopping
 
     def _deliver(self, held: list[_Message]) -> None:

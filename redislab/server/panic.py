@@ -14,7 +14,7 @@ from redislab.server.exits import ExitError
 if TYPE_CHECKING:
     from redislab.server.node import Node
 
-_ABORTED = 128 + 6  # as reported by a shell
+_SIGABRT_EXIT_CODE = 128 + 6  # as reported by a shell
 
 
 def panic(node: Node, reason: str) -> ExitError:
@@ -22,4 +22,4 @@ def panic(node: Node, reason: str) -> ExitError:
     node.log.warning("-" * 48)
     node.log.warning("!!! Software Failure. Press left mouse button to continue")
     node.log.warning(f"Guru Meditation: {reason}")
-    return ExitError(1 if node.config.use_exit_on_panic else _ABORTED)
+    return ExitError(1 if node.config.use_exit_on_panic else _SIGABRT_EXIT_CODE)

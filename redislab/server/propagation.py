@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 # Propagation targets: the append-only file, the replicas, or both (`redis.set_repl`).
 FILE, REPLICAS = 1, 2
-EVERYBODY = FILE | REPLICAS
+ALL_TARGETS = FILE | REPLICAS
 
 # These commands visit arbitrary keys, so they may expire several unrelated ones.
-_AT_RANDOM = frozenset({b"randomkey", b"scan"})
+_TOUCHES_ARBITRARY_KEYS = frozenset({b"randomkey", b"scan"})
 
 # Takes one or more commands to apply atomically, each with its database index.
 Sink = Callable[[list[tuple[int, list[bytes]]]], None]
@@ -49,13 +49,13 @@ class Propagation:
         self._byte_sinks: dict[Sink, ByteSink] = {}
         # Set if there is exactly one sink and it accepts raw request bytes.
         self._byte_sink: ByteSink | None = None
-        self.targets = EVERYBODY
+        self.targets = ALL_TARGETS
         self.depth = 0
         self.forced = False
         self._dirty = 0
         self._pending: list[tuple[int, int, list[bytes]]] = []  # targets, database, command
 
-    def add(self, sink: Sink, target: int = EVERYBODY, byte_sink: ByteSink | None = None) -> None:
+    def add(self, sink: Sink, target: int = ALL_TARGETS, byte_sink: ByteSink | None = None) -> None:
         """Register a sink for all subsequent changes.
 
         Args:
@@ -87,11 +87,11 @@ class Propagation:
         alone = self._sinks[0] if len(self._sinks) == 1 else None
         self._byte_sink = None if alone is None else self._byte_sinks.get(alone)
 
-    def recount(self) -> None:
+    def sync_dirty(self) -> None:
         """Accept changes to the engine's dirty counter without propagating them."""
         self._dirty = self.node.engine.dirty
 
-    def pass_on(self, client: Client, data: bytes) -> bool:
+    def propagate_raw(self, client: Client, data: bytes) -> bool:
         """Try to propagate an executed data command as its raw, canonically encoded request.
 
         Args:
@@ -101,16 +101,16 @@ class Propagation:
         Returns:
             Whether the command was handled. If not, the caller must use `command` instead.
         """
-        take = self._byte_sink
+        byte_sink = self._byte_sink
         rewritten = client.rewritten is not None
-        if take is None or rewritten or self._pending or self.depth or self.forced:
+        if byte_sink is None or rewritten or self._pending or self.depth or self.forced:
             return False  # non-default targets imply an open unit
         dirty = self._engine.dirty
         if dirty == self._dirty:
             client.write_offset = self.node.replication.history.offset
         else:
             self._dirty = dirty
-            client.write_offset = take(client.db.index, data)
+            client.write_offset = byte_sink(client.db.index, data)
         return True
 
     def command(self, client: Client, args: list[bytes]) -> None:
@@ -122,7 +122,7 @@ class Propagation:
             # The common cases: nothing changed, or a single command propagates as is.
             if not changed:
                 return
-            if self.targets == EVERYBODY and len(args) > 1:
+            if self.targets == ALL_TARGETS and len(args) > 1:
                 self._dirty = dirty
                 unit = [(client.db.index, args)]
                 for sink in self._sinks:
@@ -136,11 +136,11 @@ class Propagation:
             self._pending += [(self.targets, client.db.index, words) for words in commands]
         self.forced = False
         if not self.depth:
-            self.flush(together=args[0].lower() not in _AT_RANDOM)
+            self.flush(together=args[0].lower() not in _TOUCHES_ARBITRARY_KEYS)
 
     def deleted(self, db: Keyspace, key: bytes) -> None:
         """Queue a DEL for a key that expired or was evicted."""
-        self._pending.append((EVERYBODY, db.index, [b"DEL", key]))
+        self._pending.append((ALL_TARGETS, db.index, [b"DEL", key]))
 
     def flush(self, *, together: bool = True) -> None:
         """Send the pending commands to the sinks, unless a unit is open.

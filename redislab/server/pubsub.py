@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError
 from redislab.engine.glob import compiled, matches
 from redislab.engine.table import Reply, command
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.wire.resp import NULL, array, bulk, bulks, integer, push
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-Readers = dict[bytes, dict["Client", None]]
+Subscribers = dict[bytes, dict["Client", None]]
 
 _HELP = (
     ("CHANNELS [<pattern>]", "List channels somebody listens to, all or those that match."),
@@ -35,10 +35,10 @@ class PubSub:
     """The subscriptions of one node."""
 
     def __init__(self) -> None:
-        self.channels: Readers = {}
-        self.patterns: Readers = {}
+        self.channels: Subscribers = {}
+        self.patterns: Subscribers = {}
         self._expressions: dict[bytes, re.Pattern[bytes]] = {}
-        self.shard_channels: Readers = {}
+        self.shard_channels: Subscribers = {}
 
     def publish(self, channel: bytes, message: bytes) -> int:
         """Deliver a message to channel and pattern subscribers; return the number of receivers."""
@@ -71,20 +71,20 @@ class PubSub:
         """Unsubscribe and notify all clients of a shard channel that moved to another node."""
         for client in list(self.shard_channels.get(channel, ())):
             del client.shard_channels[channel]
-            _leave(self.shard_channels, channel, client)
+            _remove_subscriber(self.shard_channels, channel, client)
             client.send(_confirmation(client, b"sunsubscribe", bulk(channel)))
             client.refresh()
 
     def forget(self, client: Client) -> None:
         """Remove all subscriptions of a client that disconnected or was reset."""
-        for own, all_ in (
+        for subscriptions, subscribers in (
             (client.channels, self.channels),
             (client.patterns, self.patterns),
             (client.shard_channels, self.shard_channels),
         ):
-            for name in own:
-                _leave(all_, name, client)
-            own.clear()
+            for name in subscriptions:
+                _remove_subscriber(subscribers, name, client)
+            subscriptions.clear()
 
 
 _MESSAGE, _PMESSAGE, _SMESSAGE = bulk(b"message"), bulk(b"pmessage"), bulk(b"smessage")
@@ -93,37 +93,39 @@ _MESSAGE, _PMESSAGE, _SMESSAGE = bulk(b"message"), bulk(b"pmessage"), bulk(b"sme
 @command("subscribe")
 def subscribe(c: Client, args: list[bytes]) -> Reply:
     """SUBSCRIBE channel [channel ...]."""
-    return _join(c, b"subscribe", args[1:], c.channels, c.node.pubsub.channels)
+    return _subscribe(c, b"subscribe", args[1:], c.channels, c.node.pubsub.channels)
 
 
 @command("psubscribe")
 def psubscribe(c: Client, args: list[bytes]) -> Reply:
     """PSUBSCRIBE pattern [pattern ...]."""
-    return _join(c, b"psubscribe", args[1:], c.patterns, c.node.pubsub.patterns)
+    return _subscribe(c, b"psubscribe", args[1:], c.patterns, c.node.pubsub.patterns)
 
 
 @command("ssubscribe")
 def ssubscribe(c: Client, args: list[bytes]) -> Reply:
     """SSUBSCRIBE shardchannel [shardchannel ...]."""
-    return _join(c, b"ssubscribe", args[1:], c.shard_channels, c.node.pubsub.shard_channels)
+    return _subscribe(c, b"ssubscribe", args[1:], c.shard_channels, c.node.pubsub.shard_channels)
 
 
 @command("unsubscribe")
 def unsubscribe(c: Client, args: list[bytes]) -> Reply:
     """UNSUBSCRIBE [channel ...]: without a channel, from all."""
-    return _part(c, b"unsubscribe", args[1:], c.channels, c.node.pubsub.channels)
+    return _unsubscribe(c, b"unsubscribe", args[1:], c.channels, c.node.pubsub.channels)
 
 
 @command("punsubscribe")
 def punsubscribe(c: Client, args: list[bytes]) -> Reply:
     """PUNSUBSCRIBE [pattern ...]: without a pattern, from all."""
-    return _part(c, b"punsubscribe", args[1:], c.patterns, c.node.pubsub.patterns)
+    return _unsubscribe(c, b"punsubscribe", args[1:], c.patterns, c.node.pubsub.patterns)
 
 
 @command("sunsubscribe")
 def sunsubscribe(c: Client, args: list[bytes]) -> Reply:
     """SUNSUBSCRIBE [shardchannel ...]: without a channel, from all."""
-    return _part(c, b"sunsubscribe", args[1:], c.shard_channels, c.node.pubsub.shard_channels)
+    return _unsubscribe(
+        c, b"sunsubscribe", args[1:], c.shard_channels, c.node.pubsub.shard_channels
+    )
 
 
 @command("publish")
@@ -178,34 +180,42 @@ def pubsub_help(c: Client, args: list[bytes]) -> Reply:
     return help_reply("PUBSUB", _HELP)
 
 
-def leave_all(c: Client) -> None:
+def unsubscribe_all(c: Client) -> None:
     """Drop a client's subscriptions without confirmations, as RESET does."""
     c.node.pubsub.forget(c)
 
 
-def _join(
-    c: Client, kind: bytes, names: Iterable[bytes], own: dict[bytes, None], all_: Readers
+def _subscribe(
+    c: Client,
+    kind: bytes,
+    names: Iterable[bytes],
+    subscriptions: dict[bytes, None],
+    subscribers: Subscribers,
 ) -> bytes:
     if c.deny_blocking and not c.in_exec:
         message = f"ERR {kind.upper().decode()} isn't allowed for a DENY BLOCKING client"
         raise CommandError(message)
     replies = []
     for name in names:
-        if name not in own:
-            own[name] = None
-            all_.setdefault(name, {})[c] = None
+        if name not in subscriptions:
+            subscriptions[name] = None
+            subscribers.setdefault(name, {})[c] = None
         replies.append(_confirmation(c, kind, bulk(name)))
     c.refresh()
     return _push(c, b"".join(replies))
 
 
-def _part(
-    c: Client, kind: bytes, names: list[bytes], own: dict[bytes, None], all_: Readers
+def _unsubscribe(
+    c: Client,
+    kind: bytes,
+    names: list[bytes],
+    subscriptions: dict[bytes, None],
+    subscribers: Subscribers,
 ) -> bytes:
     replies = []
-    for name in names or list(own):
-        if own.pop(name, c) is not c:
-            _leave(all_, name, c)
+    for name in names or list(subscriptions):
+        if subscriptions.pop(name, c) is not c:
+            _remove_subscriber(subscribers, name, c)
         replies.append(_confirmation(c, kind, bulk(name)))
     c.refresh()
     return _push(c, b"".join(replies) or _confirmation(c, kind, NULL[c.resp]))
@@ -225,22 +235,22 @@ def _confirmation(c: Client, kind: bytes, name: bytes) -> bytes:
     return push((bulk(kind), name, integer(count)), c.resp)
 
 
-def _leave(all_: Readers, name: bytes, client: Client) -> None:
-    clients = all_.get(name)
+def _remove_subscriber(subscribers: Subscribers, name: bytes, client: Client) -> None:
+    clients = subscribers.get(name)
     if clients is not None:
         clients.pop(client, None)
         if not clients:
-            del all_[name]
+            del subscribers[name]
 
 
-def _list(c: Client, args: list[bytes], all_: Readers) -> bytes:
+def _list(c: Client, args: list[bytes], subscribers: Subscribers) -> bytes:
     if len(args) > 3:
-        raise unknown_form(args)
-    return bulks([name for name in all_ if len(args) == 2 or matches(args[2], name)])
+        raise subcommand_syntax_error(args)
+    return bulks([name for name in subscribers if len(args) == 2 or matches(args[2], name)])
 
 
-def _count(names: list[bytes], all_: Readers) -> bytes:
+def _count(names: list[bytes], subscribers: Subscribers) -> bytes:
     parts = []
     for name in names:
-        parts += [bulk(name), integer(len(all_.get(name, ())))]
+        parts += [bulk(name), integer(len(subscribers.get(name, ())))]
     return array(parts)

@@ -15,15 +15,15 @@ from typing import Any, Final
 # A timer that fires later than this indicates that the process was busy or stopped.
 _LATE_S: Final = 0.05
 # The first loop iterations read the sockets; the rest run the tasks that awaited the data.
-_TURNS: Final = 5
+_DRAIN_ITERATIONS: Final = 5
 
 
 def after_reading(
-    loop: asyncio.AbstractEventLoop, call: Callable[[], object], turns: int = _TURNS
+    loop: asyncio.AbstractEventLoop, call: Callable[[], object], iterations: int = _DRAIN_ITERATIONS
 ) -> None:
     """Run a callback after all data that has already arrived has been read."""
-    if turns:
-        loop.call_soon(after_reading, loop, call, turns - 1)
+    if iterations:
+        loop.call_soon(after_reading, loop, call, iterations - 1)
     else:
         call()
 
@@ -49,12 +49,12 @@ def call_later(
 
     def run() -> None:
         nonlocal handle
-        mine = handle
+        fired = handle
         del handle  # it refers to this closure, so every timer would leave a reference cycle
         if loop.time() - due < _LATE_S:
             call()
         else:
-            after_reading(loop, partial(_unless_cancelled, mine, call))
+            after_reading(loop, partial(_unless_cancelled, fired, call))
 
     handle = (timer or loop.call_later)(seconds, run, **options)
     return handle

@@ -23,11 +23,11 @@ from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.wire.resp import error
 
 if TYPE_CHECKING:
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 # The input processed per loop iteration before other clients get a turn.
-TURN_BYTES = 64 * 1024
+READ_CHUNK_BYTES = 64 * 1024
 # Output buffer limits are checked above this much unsent data (see Node.check_output).
 SLOW_READER_BYTES = 16 * 1024
 
@@ -46,15 +46,15 @@ class Session(asyncio.Protocol):
         self.pending: list[list[bytes]] = []
         self.pending_bytes = 0
         self.waiting = False
-        self.broken: str | None = None
+        self.protocol_error: str | None = None
         self.slow_reader = False
-        self.has_ended = False
+        self.eof_pending = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Refuse the connection, or create its client."""
         self.transport = cast("asyncio.Transport", transport)
         self.client: Client | None = None
-        refusal = self.node.refuses(self.transport)
+        refusal = self.node.refusal_reason(self.transport)
         if refusal is not None:
             self.transport.write(error(refusal))
             self.transport.close()
@@ -71,9 +71,9 @@ class Session(asyncio.Protocol):
 
     def eof_received(self) -> bool:
         """Reply to the outstanding requests and then close, as Redis does."""
-        if self._is_put_off:
+        if self._is_postponed:
             # A stalled Redis reads nothing, so it sees the EOF only after the requests.
-            self.has_ended = True
+            self.eof_pending = True
             return True
         outbox = self.node.outbox
         if not outbox.holding:
@@ -83,33 +83,33 @@ class Session(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Process received data, splitting a large chunk across loop iterations."""
-        args = self.parser.lone(data)
-        if args is not None and self._run_alone(args, data):
+        args = self.parser.parse_single(data)
+        if args is not None and self._run_single(args, data):
             return
-        if len(data) <= TURN_BYTES:
-            self._take(data, args)
+        if len(data) <= READ_CHUNK_BYTES:
+            self._process_chunk(data, args)
             return
-        cut = data.rfind(b"\r\n*", 0, TURN_BYTES) + 2  # at a request boundary, if possible
+        cut = data.rfind(b"\r\n*", 0, READ_CHUNK_BYTES) + 2  # at a request boundary, if possible
         if cut < 2:
-            cut = TURN_BYTES
-        self._take(data[:cut])
+            cut = READ_CHUNK_BYTES
+        self._process_chunk(data[:cut])
         if not self.transport.is_closing():
             self.transport.pause_reading()
-            self.node.loop.call_soon(self._next_turn, data[cut:])
+            self.node.loop.call_soon(self._process_remainder, data[cut:])
 
-    def _run_alone(self, args: list[bytes], data: bytes) -> bool:
+    def _run_single(self, args: list[bytes], data: bytes) -> bool:
         """Run a single data command on the fast path; return False if it does not qualify."""
         client, node = self.client, self.node
-        if client is None or not client.plain or self.waiting or self.broken is not None:
+        if client is None or not client.plain or self.waiting or self.protocol_error is not None:
             return False
-        entry, serves = node.quick_commands.get(args[0]), node.serves_at_once
+        entry, serves = node.quick_commands.get(args[0]), node.serves_locally
         unbounded = False
         if entry is None:
             entry = node.bounded_commands.get(args[0])
             if entry is None or not node.eviction.has_room_for(growth_bound([args])):
                 return False
             unbounded = entry.name in UNBOUNDED
-        if not entry.least <= len(args) <= entry.most:
+        if not entry.min_arity <= len(args) <= entry.max_arity:
             return False
         if serves is not None and not serves(client, args):
             return False
@@ -124,14 +124,14 @@ class Session(asyncio.Protocol):
         try:
             out.append(entry.handler(client, args))
         except CommandError as failed:
-            out.append(node.failed(entry, failed))
+            out.append(node.failure_reply(entry, failed))
         except Exception as bug:
-            out.append(node.crashed(args, bug))
+            out.append(node.crash_reply(args, bug))
         seconds = clock() - started
         entry.times.append(seconds)
         if seconds >= node.slow_seconds:
-            node.note_slow(client, args, seconds)
-        if engine.propagating and not node.propagation.pass_on(client, data):
+            node.record_slow_command(client, args, seconds)
+        if engine.propagating and not node.propagation.propagate_raw(client, data):
             node.propagate(client, entry, args)
         if engine.ready:
             node.blocking.serve_ready()
@@ -140,35 +140,35 @@ class Session(asyncio.Protocol):
         self.flush()
         return True
 
-    def _next_turn(self, data: bytes) -> None:
+    def _process_remainder(self, data: bytes) -> None:
         """Process the part of a chunk that was deferred to this loop iteration."""
         if self.client is not None and not self.transport.is_closing():
             self.transport.resume_reading()
             self.data_received(data)
 
-    def _take(self, data: bytes, lone: list[bytes] | None = None) -> None:
+    def _process_chunk(self, data: bytes, single: list[bytes] | None = None) -> None:
         """Parse and run a chunk of requests; `single` is its only request, if already parsed."""
         client = self.client
-        if client is None or self.broken is not None:
+        if client is None or self.protocol_error is not None:
             return
         node = self.node
         node.bytes_in += len(data)
         node.reads += 1
         client.last_used = node.loop_time()
         try:
-            commands = self.parser.feed(data) if lone is None else [lone]
-        except ProtocolError as broken:
-            self.broken, commands = broken.args
+            commands = self.parser.feed(data) if single is None else [single]
+        except ProtocolError as exc:
+            self.protocol_error, commands = exc.args
         node.client_memory.changed[client] = None
         if self.waiting:
             self.pending += commands
             self.pending_bytes += len(data)
             node.check_query(self)
             return
-        alone = lone is not None or (len(commands) == 1 and self.parser.canonical)
-        self.run(commands, data if alone else None)
+        is_single = single is not None or (len(commands) == 1 and self.parser.canonical)
+        self.run(commands, data if is_single else None)
         if self.parser.restricted or self.parser.buffered:
-            self._run_rest()
+            self._run_buffered()
 
     def run(self, commands: list[list[bytes]], canonical: bytes | None = None) -> None:
         """Run commands in order and send their replies in one write.
@@ -190,10 +190,10 @@ class Session(asyncio.Protocol):
         if node.bounded_commands and client.plain:
             growth = growth_bound(commands)
             quick = node.bounded_commands if eviction.has_room_for(growth) else {}
-        serves = node.serves_at_once
-        pass_on = node.propagation.pass_on
+        serves = node.serves_locally
+        propagate_raw = node.propagation.propagate_raw
         # Consecutive calls of the same command are counted together.
-        counted: Entry | None = None
+        counted: Command | None = None
         calls = 0
         began = started = clock()
         rest = iter(commands)
@@ -201,7 +201,7 @@ class Session(asyncio.Protocol):
             entry = quick.get(args[0])
             if (
                 entry is not None
-                and entry.least <= len(args) <= entry.most
+                and entry.min_arity <= len(args) <= entry.max_arity
                 and (serves is None or serves(client, args))
             ):
                 if entry is not counted:
@@ -212,15 +212,15 @@ class Session(asyncio.Protocol):
                 try:
                     out.append(entry.handler(client, args))
                 except CommandError as failed:
-                    out.append(node.failed(entry, failed))
+                    out.append(node.failure_reply(entry, failed))
                 except Exception as bug:
-                    out.append(node.crashed(args, bug))
+                    out.append(node.crash_reply(args, bug))
                 now = clock()
                 if now - started >= slow_seconds:
-                    node.note_slow(client, args, now - started)
+                    node.record_slow_command(client, args, now - started)
                 started = now
                 calls += 1
-                if propagating and not (canonical and pass_on(client, canonical)):
+                if propagating and not (canonical and propagate_raw(client, canonical)):
                     node.propagate(client, entry, args)
                 if ready:
                     node.blocking.serve_ready()
@@ -257,9 +257,9 @@ class Session(asyncio.Protocol):
             started = clock()
         if counted is not None:
             counted.count(calls, started - began)
-        if self.broken is not None and not self.waiting and not client.close_after_reply:
-            out.append(error("ERR " + self.broken))
-            node.note_protocol_error(client, self.broken)
+        if self.protocol_error is not None and not self.waiting and not client.close_after_reply:
+            out.append(error("ERR " + self.protocol_error))
+            node.note_protocol_error(client, self.protocol_error)
             client.close_after_reply = True
         self.reply_bytes = self._replies_counted = 0
         changed[client] = None
@@ -280,7 +280,7 @@ class Session(asyncio.Protocol):
             if payload:
                 self.write(payload)
         if self.client is not None and self.client.close_after_reply:
-            self._end()
+            self._close_after_output()
 
     def send(self, data: bytes) -> None:
         """Send out-of-band data; while commands are running, queue it among their replies."""
@@ -307,12 +307,12 @@ class Session(asyncio.Protocol):
             return
         pending, self.pending = self.pending, []
         self.pending_bytes = 0
-        if pending or self.broken is not None:
+        if pending or self.protocol_error is not None:
             self.run(pending)
         if not self.waiting:
-            self._run_rest()
-        if self.has_ended and not self._is_put_off:
-            self._end()
+            self._run_buffered()
+        if self.eof_pending and not self._is_postponed:
+            self._close_after_output()
 
     def pause_writing(self) -> None:
         """Mark the client as a slow reader and check its output buffer."""
@@ -327,27 +327,27 @@ class Session(asyncio.Protocol):
             self.node.client_memory.changed[self.client] = None
 
     @property
-    def _is_put_off(self) -> bool:
+    def _is_postponed(self) -> bool:
         """Whether the client is waiting for a sleeping or suspended node."""
         return self.client is not None and self.client.postponed and self.node.asleep
 
-    def _end(self) -> None:
+    def _close_after_output(self) -> None:
         """Close the connection after all earlier output has been sent."""
         if self.node.outbox.holding:
             self.node.outbox.hold_end(self)
         else:
             self.transport.close()
 
-    def _run_rest(self) -> None:
+    def _run_buffered(self) -> None:
         """Run a restricted parser's buffered commands one by one; check the query buffer limit."""
-        while self.client is not None and not self.waiting and self.broken is None:
+        while self.client is not None and not self.waiting and self.protocol_error is None:
             if self.client.close_after_reply:
                 return
             try:
                 commands = self.parser.feed(b"")
-            except ProtocolError as broken:
-                self.broken, commands = broken.args
-            if not commands and self.broken is None:
+            except ProtocolError as exc:
+                self.protocol_error, commands = exc.args
+            if not commands and self.protocol_error is None:
                 break
             self.run(commands)
         if self.client is not None and self.parser.buffered:

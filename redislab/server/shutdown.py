@@ -25,12 +25,12 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_WORDS = frozenset({"nosave", "save", "now", "force", "abort"})
+_OPTIONS = frozenset({"nosave", "save", "now", "force", "abort"})
 _DENIED = "ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client"
 _FAILED = "ERR Errors trying to SHUTDOWN. Check logs."
 _PAUSE = "shutdown"
 _SIGNALS = ("SIGTERM", "SIGINT")
-_LOOK_S = 0.01  # between checks of the replicas' offsets
+_POLL_INTERVAL_S = 0.01  # between checks of the replicas' offsets
 _FOREVER_S = 1e9
 
 
@@ -38,12 +38,12 @@ _FOREVER_S = 1e9
 def shutdown(c: Client, args: list[bytes]) -> Reply:
     """SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: a successful shutdown sends no reply."""
     words = {word.lower().decode("latin-1") for word in args[1:]}
-    if not words <= _WORDS or {"nosave", "save"} <= words:
+    if not words <= _OPTIONS or {"nosave", "save"} <= words:
         raise syntax_error()
     if "abort" in words:
         if len(words) > 1:
             raise syntax_error()
-        if not c.node.leaving.abort():
+        if not c.node.shutdown.abort():
             raise CommandError("ERR No shutdown in progress.")
         return OK
     if c.deny_blocking and "now" not in words:
@@ -51,10 +51,10 @@ def shutdown(c: Client, args: list[bytes]) -> Reply:
     slow = c.node.scripts.slow
     if slow.client is not None and "nosave" not in words:
         raise CommandError(slow.busy_message())
-    return c.node.leaving.asked_by(c, words)
+    return c.node.shutdown.request(c, words)
 
 
-class Leaving:
+class Shutdown:
     """The shutdown procedure of one node.
 
     Attributes:
@@ -65,7 +65,7 @@ class Leaving:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.by_signal = False
-        self.before_bye: list[Callable[[], None]] = []
+        self.exit_hooks: list[Callable[[], None]] = []
         self._task: asyncio.Task[None] | None = None
         self._signalled: list[str] | None = None  # the options of a pending signal
         self._waiting: dict[Client, Block] = {}
@@ -78,7 +78,7 @@ class Leaving:
             return None
         return max(int((self._deadline - self.node.loop_time()) * 1000), 0)
 
-    def asked_by(self, client: Client, options: Iterable[str]) -> Reply:
+    def request(self, client: Client, options: Iterable[str]) -> Reply:
         """Start a shutdown and block the client, which gets a reply only if it fails."""
         block = Block((), 0, lambda _c, _key: None, b"")
         self._waiting[client] = block
@@ -92,7 +92,7 @@ class Leaving:
             options: SHUTDOWN options: "save", "nosave", "now", "force".
         """
         if self._task is None:
-            self._task = self.node.loop.create_task(self._leave(frozenset(options)))
+            self._task = self.node.loop.create_task(self._run(frozenset(options)))
 
     def begin_soon(self, options: list[str]) -> None:
         """Schedule a shutdown for the next cron run, after a signal."""
@@ -113,11 +113,11 @@ class Leaving:
             self._task.cancel()
         elif self._signalled is None:
             return False
-        self._stay()
+        self._cancel()
         self.node.log.notice("Shutdown manually aborted.")
         return True
 
-    def _stay(self) -> None:
+    def _cancel(self) -> None:
         """Cancel the shutdown: fail the waiting clients and unpause writes."""
         self._task = self._deadline = self._signalled = None
         self.by_signal = False
@@ -128,7 +128,7 @@ class Leaving:
                 self.node.blocking.release(client, error(_FAILED))
         self.node.unpause(_PAUSE)
 
-    async def _leave(self, options: frozenset[str]) -> None:
+    async def _run(self, options: frozenset[str]) -> None:
         node = self.node
         if node.persistence.loading.running or not node.holds_data:
             options = (options - {"save"}) | {"nosave"}  # the dataset is incomplete or absent
@@ -136,19 +136,19 @@ class Leaving:
         if "now" not in options and node.config.shutdown_timeout and self._lagging():
             await self._wait_for_replicas()
         self._deadline = None
-        self._tell_of_replicas()
-        node.stand_still()
+        self._log_replica_status()
+        node.suspend()
         try:
             ended = await self._finish(options)
         finally:
-            node.go_on()
+            node.resume()
         if not ended:
             node.log.warning(
                 "Errors trying to shut down the server. Check the logs for more information."
             )
-            self._stay()
+            self._cancel()
             return
-        for call in self.before_bye:
+        for call in self.exit_hooks:
             call()
         node.log.warning(f"{node.title} is now ready to exit, bye bye...")
         await node.stop()
@@ -164,21 +164,21 @@ class Leaving:
     async def _wait_for_replicas(self) -> None:
         node = self.node
         if not node.pause_mode():
-            node.replication.masterside.ask_for_acknowledgments()
+            node.replication.masterside.request_acks()
         node.pause(_FOREVER_S, "write", _PAUSE)
         node.log.notice("Waiting for replicas before shutting down.")
         self._deadline = node.loop_time() + node.config.shutdown_timeout
         while self._lagging() and node.loop_time() < self._deadline:  # noqa: ASYNC110
-            await asyncio.sleep(_LOOK_S)
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
-    def _tell_of_replicas(self) -> None:
+    def _log_replica_status(self) -> None:
         node, lagging = self.node, self._lagging()
         offset = node.replication.history.offset
         for replica in lagging:
             lag = replica.lag(node.loop_time())
             node.log.warning(
                 f"Lagging replica {replica.address} reported offset {offset - replica.acked} "
-                f"behind master, lag={lag}, state={replica.shown_state}."
+                f"behind master, lag={lag}, state={replica.info_state}."
             )
         count = len(node.replication.masterside.replicas)
         if count:
@@ -194,7 +194,7 @@ class Leaving:
         log, force = node.log, "force" in options
         if persistence.saving.running:
             log.warning("There is a child saving an .rdb. Killing it!")
-            persistence.saving.cancel(tell=False)
+            persistence.saving.cancel(log=False)
         if persistence.rewriting.running:
             if persistence.aof.state is State.WAITS_FOR_REWRITE:
                 if not force:
@@ -217,7 +217,7 @@ class Leaving:
 
     async def _sync_append_only_file(self) -> None:
         aof = self.node.persistence.aof
-        await self.node.persistence.rewriting.settle()
+        await self.node.persistence.rewriting.wait_for_manifest()
         aof.flush(force=True)
         if aof.file is None:
             return
@@ -243,8 +243,8 @@ class Signals:
         on_signals(self.loop, {name: partial(self._received, name) for name in _SIGNALS})
 
     def _received(self, name: str) -> None:
-        node, leaving = self.node, self.node.leaving
-        if leaving.by_signal and name == "SIGINT":
+        node, node_shutdown = self.node, self.node.shutdown
+        if node_shutdown.by_signal and name == "SIGINT":
             self._log("You insist... exiting now.")
             remove(
                 node.environment.disk,
@@ -257,8 +257,8 @@ class Signals:
         else:
             self._log(f"Received {name} scheduling shutdown...")
         config = node.config
-        chosen = config.shutdown_on_sigint if name == "SIGINT" else config.shutdown_on_sigterm
-        leaving.begin_soon(chosen.split())
+        options = config.shutdown_on_sigint if name == "SIGINT" else config.shutdown_on_sigterm
+        node_shutdown.begin_soon(options.split())
 
     def _log(self, message: str) -> None:
         """Log a line in the format of Redis's signal handlers (`serverLogFromHandler`)."""

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 from redislab.engine.arguments import parse_ranged
 from redislab.engine.table import Reply, command
 from redislab.engine.values import INT64_MAX
-from redislab.server.help import help_reply, unknown_form
-from redislab.server.monitor import shown
+from redislab.server.help import help_reply, subcommand_syntax_error
+from redislab.server.monitor import redact
 from redislab.wire.resp import OK, array, bulk, bulks, integer
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 _WORDS_MAX = 32
@@ -57,22 +57,22 @@ class SlowLog:
         self.entries: deque[SlowCommand] = deque()
         self._next_id = 0
 
-    def add(self, client: Client, entry: Entry, args: list[bytes], seconds: float) -> None:
+    def add(self, client: Client, entry: Command, args: list[bytes], seconds: float) -> None:
         """Log a command if it reached the configured threshold."""
         threshold = self.node.config.slowlog_log_slower_than
         microseconds = int(seconds * 1e6)
         if threshold < 0 or microseconds < threshold or "skip_slowlog" in entry.flags:
             return
-        note = SlowCommand(
+        record = SlowCommand(
             self._next_id,
             int(self.node.environment.unix_time()),
             microseconds,
-            _shorten(shown(entry, args)),
+            _shorten(redact(entry, args)),
             client.address,
             client.name,
         )
         self._next_id += 1
-        self.entries.appendleft(note)
+        self.entries.appendleft(record)
         self.trim()
 
     def trim(self) -> None:
@@ -97,7 +97,7 @@ def _shorten(args: list[bytes]) -> tuple[bytes, ...]:
 def slowlog_get(c: Client, args: list[bytes]) -> Reply:
     """SLOWLOG GET [count]."""
     if len(args) > 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     entries = c.node.slowlog.entries
     count = 10
     if len(args) == 3:

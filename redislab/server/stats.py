@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from redislab.engine.memory import STEP_KEYS, MemoryMeter
 
 if TYPE_CHECKING:
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 SAMPLES = 16
@@ -62,7 +62,7 @@ class Stats:
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        self._begin_rates()
+        self._reset_rates()
         self.peak_bytes = 0
         self.rss_bytes = 0
         self.lazyfree_pending_objects = 0
@@ -70,9 +70,9 @@ class Stats:
         self._awaits_idle = False
         node.engine.before_clear = self.note_peak
         node.engine.may_allocate = self._may_allocate
-        self.called: list[Entry] = []
+        self.called: list[Command] = []
         for entry in node.entries:
-            entry.tell_first_call(self.called)
+            entry.register_on_first_call(self.called)
         self._commands, self._counted_at = 0, -1
         self.reset()
 
@@ -87,10 +87,10 @@ class Stats:
         self.errors: dict[str, int] = {}
         self.limit_disconnections = 0
         self.lazyfreed_objects = 0
-        self._begin_rates()
+        self._reset_rates()
         self._counted_at = -1
 
-    def _begin_rates(self) -> None:
+    def _reset_rates(self) -> None:
         self.operations, self.input, self.output = Rate(), Rate(), Rate()
         self.stream_input, self.stream_output = Rate(), Rate()
 
@@ -116,12 +116,12 @@ class Stats:
             self._commands = sum([each._calls + len(each.times) for each in self.called])
         return self._commands
 
-    def fold(self) -> None:
+    def aggregate(self) -> None:
         """Aggregate all command statistics; the cron calls this when commands may have run."""
         total = 0
         for entry in self.called:
             if entry.times:
-                entry.fold()
+                entry.aggregate()
             total += entry._calls
         self._commands, self._counted_at = total, self.activity
 
@@ -140,19 +140,19 @@ class Stats:
 
     def used_memory(self) -> int:
         """Return the bytes that Redis would have allocated."""
-        return self._beside_data(self.client_bytes()) + self._memory.measure()
+        return self._non_data_bytes(self.client_bytes()) + self._memory.measure()
 
     def memory_for_limit(self) -> int:
         """Return the usage to compare with `maxmemory`, without measuring idle clients again."""
-        used = self._beside_data(self.node.client_memory.settle()) + self._memory.measure()
+        used = self._non_data_bytes(self.node.client_memory.settle()) + self._memory.measure()
         self.peak_bytes = max(self.peak_bytes, used)
-        return used - self._not_counted()
+        return used - self._not_counted_for_evict()
 
     def note_peak(self) -> None:
         """Update the peak from the current memory usage."""
         self.peak_bytes = max(self.peak_bytes, self.used_memory())
 
-    def follow_memory(self) -> None:
+    def update_memory(self) -> None:
         """Advance the incremental memory count and the peak by one step; the cron calls this."""
         self.node.client_memory.poll()
         self._catch_up(_CRON_KEYS)
@@ -160,7 +160,7 @@ class Stats:
     def _catch_up(self, keys: int) -> None:
         if not self._memory.catch_up(keys):
             return
-        used = self._beside_data(self.node.client_memory.total) + self._memory.settled
+        used = self._non_data_bytes(self.node.client_memory.total) + self._memory.settled
         self.peak_bytes = max(self.peak_bytes, used)
         if self._memory.is_exact:
             self.node.eviction.recheck()
@@ -208,30 +208,30 @@ class Stats:
         """The total time that memory has been above `maxmemory`."""
         return self._exceeded_s + self.current_eviction_exceeded_s
 
-    def _beside_data(self, client_bytes: int) -> int:
+    def _non_data_bytes(self, client_bytes: int) -> int:
         """Return the memory of the program itself, its clients and the replication buffer."""
         stream = self.node.replication.masterside.buffer_bytes
         return STARTUP_BYTES + _BUSY_BUFFER_BYTES + client_bytes + stream
 
-    def _not_counted(self) -> int:
+    def _not_counted_for_evict(self) -> int:
         """Return the replication buffer bytes beyond the backlog size.
 
         Evicting keys adds to that buffer, so eviction would never end if they counted.
         """
-        kept = self.node.replication.masterside.buffer_bytes
-        return max(kept - self.node.config.repl_backlog_size, 0) if kept else 0
+        buffered = self.node.replication.masterside.buffer_bytes
+        return max(buffered - self.node.config.repl_backlog_size, 0) if buffered else 0
 
     def _may_allocate(self, size: int) -> bool:
         limit = self.node.config.maxmemory
         if not limit:
             return True
-        used = self._beside_data(self.node.client_memory.total) + self._memory.settled
-        return used - self._not_counted() + size <= limit
+        used = self._non_data_bytes(self.node.client_memory.total) + self._memory.settled
+        return used - self._not_counted_for_evict() + size <= limit
 
     def overhead(self) -> int:
         """Return the memory overhead: `_non_data_bytes` plus the keyspace hash tables."""
         keys = sum(len(db) + len(db.expires) for db in self.node.engine.databases)
-        return self._beside_data(self.client_bytes()) + _TABLE_BYTES_PER_KEY * keys
+        return self._non_data_bytes(self.client_bytes()) + _TABLE_BYTES_PER_KEY * keys
 
     def client_bytes(self) -> int:
         """Return the client memory: the sum of `tot-mem` in CLIENT LIST, excluding replicas."""

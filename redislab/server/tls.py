@@ -15,15 +15,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from redislab.server.configuration.kinds import RefusedError
+from redislab.server.configuration.kinds import ConfigValueError
 from redislab.server.exits import ExitError
 
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
     from redislab.server.node import Node
 
-_SWITCHES = ("tls-port", "tls-cluster", "tls-replication")
-_DETAILS = (
+_ENABLING_DIRECTIVES = ("tls-port", "tls-cluster", "tls-replication")
+_CONTEXT_DIRECTIVES = (
     "tls-auth-clients",
     "tls-ca-cert-dir",
     "tls-ca-cert-file",
@@ -38,14 +38,14 @@ _DETAILS = (
     "tls-prefer-server-ciphers",
     "tls-protocols",
 )
-_CLIENTS = {"no": ssl.CERT_NONE, "optional": ssl.CERT_OPTIONAL, "yes": ssl.CERT_REQUIRED}
+_VERIFY_MODES = {"no": ssl.CERT_NONE, "optional": ssl.CERT_OPTIONAL, "yes": ssl.CERT_REQUIRED}
 _PROTOCOLS = {
     "tlsv1": ssl.OP_NO_TLSv1,
     "tlsv1.1": ssl.OP_NO_TLSv1_1,
     "tlsv1.2": ssl.OP_NO_TLSv1_2,
     "tlsv1.3": ssl.OP_NO_TLSv1_3,
 }
-_USUAL_PROTOCOLS = "tlsv1.2 tlsv1.3"
+_DEFAULT_PROTOCOLS = "tlsv1.2 tlsv1.3"
 
 
 class TlsError(Exception):
@@ -76,8 +76,8 @@ class Tls:
         self.node = node
         self.contexts: Contexts | None = None
         self.changed: list[Callable[[], None]] = []
-        for name in (*_SWITCHES, *_DETAILS):
-            node.config.on_change(name, self._follow)
+        for name in (*_ENABLING_DIRECTIVES, *_CONTEXT_DIRECTIVES):
+            node.config.on_change(name, self._on_config_change)
 
     def start(self) -> None:
         """Load the certificates.
@@ -89,9 +89,9 @@ class Tls:
             self.node.log.warning("Failed to configure TLS. Check logs for more info.")
             raise ExitError(1)
 
-    def outgoing(self, *, wanted: bool) -> ssl.SSLContext | None:
+    def outgoing(self, *, enabled: bool) -> ssl.SSLContext | None:
         """Return the context for an outgoing connection, or None for plaintext."""
-        return self.contexts.outgoing if wanted and self.contexts is not None else None
+        return self.contexts.outgoing if enabled and self.contexts is not None else None
 
     def _configure(self) -> bool:
         config, make = self.node.config, self.node.environment.make_tls
@@ -102,15 +102,15 @@ class Tls:
             return False
         try:
             self.contexts = make(config)
-        except TlsError as wrong:
-            self.node.log.warning(str(wrong))
+        except TlsError as error:
+            self.node.log.warning(str(error))
             return False
         return True
 
-    def _follow(self) -> None:
+    def _on_config_change(self) -> None:
         """Rebuild the contexts after CONFIG SET changes a TLS directive."""
         if not self._configure():
-            raise RefusedError("Unable to update TLS configuration. Check server logs.")
+            raise ConfigValueError("Unable to update TLS configuration. Check server logs.")
         for call in self.changed:
             call()
 
@@ -128,14 +128,14 @@ def make_contexts(config: Config) -> Contexts:
         raise TlsError("No tls-cert-file configured!")
     if not config.tls_key_file:
         raise TlsError("No tls-key-file configured!")
-    asks = config.tls_auth_clients != "no" or config.tls_cluster or config.tls_replication
-    if asks and not (config.tls_ca_cert_file or config.tls_ca_cert_dir):
+    verifies_peers = config.tls_auth_clients != "no" or config.tls_cluster or config.tls_replication
+    if verifies_peers and not (config.tls_ca_cert_file or config.tls_ca_cert_dir):
         raise TlsError(
             "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, "
             "tls-replication or tls-auth-clients are enabled!"
         )
     clients = _context(config, ssl.PROTOCOL_TLS_SERVER)
-    clients.verify_mode = _CLIENTS[config.tls_auth_clients]
+    clients.verify_mode = _VERIFY_MODES[config.tls_auth_clients]
     return Contexts(
         clients,
         _context(config, ssl.PROTOCOL_TLS_SERVER),
@@ -148,13 +148,13 @@ def _context(config: Config, side: ssl._SSLMethod) -> ssl.SSLContext:
     context = ssl.SSLContext(side)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_REQUIRED
-    unwanted = _unwanted(config.tls_protocols or _USUAL_PROTOCOLS)
+    disabled = _disabled_protocols(config.tls_protocols or _DEFAULT_PROTOCOLS)
     with warnings.catch_warnings():
         # Python prefers a version range, but the configuration may skip a version.
         warnings.simplefilter("ignore", DeprecationWarning)
         context.minimum_version = ssl.TLSVersion.MINIMUM_SUPPORTED
-        context.options |= unwanted
-    _show(context, config, own=side is ssl.PROTOCOL_TLS_CLIENT)
+        context.options |= disabled
+    _load_certificate(context, config, outgoing=side is ssl.PROTOCOL_TLS_CLIENT)
     if config.tls_ca_cert_file or config.tls_ca_cert_dir:
         try:
             context.load_verify_locations(
@@ -184,11 +184,11 @@ def _context(config: Config, side: ssl._SSLMethod) -> ssl.SSLContext:
     return context
 
 
-def _show(context: ssl.SSLContext, config: Config, *, own: bool) -> None:
+def _load_certificate(context: ssl.SSLContext, config: Config, *, outgoing: bool) -> None:
     """Load the node's certificate, or its client certificate for outgoing connections if set."""
     certificate, key = config.tls_cert_file, config.tls_key_file
     password = config.tls_key_file_pass
-    if own and config.tls_client_cert_file and config.tls_client_key_file:
+    if outgoing and config.tls_client_cert_file and config.tls_client_key_file:
         certificate, key = config.tls_client_cert_file, config.tls_client_key_file
         password = config.tls_client_key_file_pass
     try:
@@ -204,16 +204,16 @@ def _path(config: Config, path: str) -> str | None:
     return config.absolute(path) if path else None
 
 
-def _unwanted(words: str) -> int:
+def _disabled_protocols(words: str) -> int:
     """Return the OpenSSL options that disable all protocol versions not listed."""
-    wanted = words.lower().split()
-    if not set(wanted) <= set(_PROTOCOLS):
+    enabled = words.lower().split()
+    if not set(enabled) <= set(_PROTOCOLS):
         raise TlsError(
             "Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' "
             "and 'TLSv1.3'."
         )
     options = 0
     for name, option in _PROTOCOLS.items():
-        if name not in wanted:
+        if name not in enabled:
             options |= option
     return options

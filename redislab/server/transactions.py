@@ -18,7 +18,7 @@ from redislab.wire.resp import NULL_ARRAY, OK, error
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 _ACL_CHANGED = (
@@ -131,14 +131,14 @@ def exec_(c: Client, args: list[bytes]) -> Reply:
     return _run_all(c, queued)
 
 
-def _run_all(c: Client, queued: list[tuple[Entry, list[bytes]]]) -> bytes:
+def _run_all(c: Client, queued: list[tuple[Command, list[bytes]]]) -> bytes:
     """Run the queued commands and return the reply of EXEC.
 
     The reply mode applies to each element: after CLIENT REPLY OFF, or a command that kills its own
     client, the remaining commands still run but their replies are dropped.
     """
     node = c.node
-    session, itself = c.session, c.executing
+    session, exec_command = c.session, c.executing
     parts = [] if c.reply_mode in _SILENT else [b"*%d\r\n" % len(queued)]
     # Out-of-band output for this client (other than SUBSCRIBE) goes among the replies.
     outer = None if session is None else session.out
@@ -158,14 +158,14 @@ def _run_all(c: Client, queued: list[tuple[Entry, list[bytes]]]) -> bytes:
         if session is not None:
             session.out = outer
         c.deny_blocking = c.in_exec = False
-        c.executing = itself
+        c.executing = exec_command
         discard(c)
         node.end_transaction()
-    heard = b"".join(parts)
+    combined = b"".join(parts)
     if c.reply_mode == "on":
-        return heard
+        return combined
     # The reply of EXEC will be suppressed, so send the part from before the mode changed.
-    c.send(heard)
+    c.send(combined)
     return b""
 
 
@@ -196,19 +196,19 @@ def discard(c: Client) -> None:
     c.refresh()
 
 
-def _run(c: Client, entry: Entry, words: list[bytes]) -> Reply:
+def _run(c: Client, entry: Command, words: list[bytes]) -> Reply:
     """Run one queued command, rechecking permissions because ACL rules may have changed."""
-    if not c.user.plain:
-        reason, position = c.user.check(entry.fact, words)
+    if not c.user.unrestricted:
+        reason, position = c.user.check(entry.spec, words)
         if reason != users.ALLOWED:
-            name = words[position] if position else entry.fact.name
-            c.node.acl.note_denied(c, reason, name)
+            name = words[position] if position else entry.spec.name
+            c.node.acl.log_denied(c, reason, name)
             message = _ACL_CHANGED + _REASONS[reason]
             c.node.count_error(message)
             return error(message)
-        refusal = users.sort_refusal(c.user, entry.fact, words)
+        refusal = users.sort_refusal(c.user, entry.spec, words)
         if refusal is not None:
-            return c.node.failed(entry, CommandError(refusal))
+            return c.node.failure_reply(entry, CommandError(refusal))
     c.executing = entry
     return execute(c, entry, words)
 

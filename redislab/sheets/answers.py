@@ -19,11 +19,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from redislab.sheets.forms import Form, FormError
-from redislab.sheets.sandbox import Function, Strange, Value
+from redislab.sheets.sandbox import Function, UnsupportedValue, Value
 
 
 @dataclass(frozen=True)
-class Chosen:
+class ChosenAnswer:
     """The value that counts as the answer to one question.
 
     Attributes:
@@ -48,13 +48,13 @@ def is_answer(form: Form, value: Value) -> bool:
     return True
 
 
-def shown(form: Form, answer: Any) -> str:
+def render_answer(form: Form, answer: Any) -> str:
     """Render an answer for feedback, whatever its form. A function is shown as its code."""
     if answer is None:
         return ""
     if isinstance(answer, Function):
         return answer.code
-    if isinstance(answer, Strange):
+    if isinstance(answer, UnsupportedValue):
         return f"an object of type {answer.kind}"
     try:
         return form.show(form.read(answer))[:2000]
@@ -62,7 +62,7 @@ def shown(form: Form, answer: Any) -> str:
         return str(answer)[:2000]
 
 
-def choose(name: str, form: Form, values: Sequence[Value], code_cells: int) -> Chosen:
+def choose_answer(name: str, form: Form, values: Sequence[Value], code_cells: int) -> ChosenAnswer:
     """Choose the value to grade, by the rules in the module docstring.
 
     Args:
@@ -80,38 +80,44 @@ def choose(name: str, form: Form, values: Sequence[Value], code_cells: int) -> C
         # An attempt of the wrong form gets more useful feedback than a blank does.
         attempts = [each for each in ran if each.answer is not None and not each.is_starter]
         candidates = attempts or ran
-        return Chosen(candidates[-1] if candidates else None)
+        return ChosenAnswer(candidates[-1] if candidates else None)
     deliberate = [each for each in answers if not each.is_leftover] or answers
     chosen, last = deliberate[-1], ran[-1]
-    graded = f"The last answer before that, {_brief(chosen)}, was graded."
+    graded = f"The last answer before that, {_excerpt(chosen)}, was graded."
     if last.is_starter or last.answer is None:
-        return Chosen(chosen, f"The variable {name} is reset, perhaps by a copied cell. {graded}")
+        return ChosenAnswer(
+            chosen, f"The variable {name} is reset, perhaps by a copied cell. {graded}"
+        )
     if last is not chosen:
         rival = last if is_answer(form, last) else None
-        return Chosen(chosen, f"The variable {name} is later reused. {graded}", rival)
+        return ChosenAnswer(chosen, f"The variable {name} is later reused. {graded}", rival)
     # Steps within one cell are a calculation, not several answers.
     earlier = {each.cell: each for each in deliberate if each.cell != chosen.cell}.values()
-    others = [each for each in earlier if shown(form, each.answer) != shown(form, chosen.answer)]
+    others = [
+        each
+        for each in earlier
+        if render_answer(form, each.answer) != render_answer(form, chosen.answer)
+    ]
     if others:
-        note = f"Several cells give different answers. The last, {_brief(chosen)}, was graded."
-        return Chosen(chosen, note, others[0])
+        note = f"Several cells give different answers. The last, {_excerpt(chosen)}, was graded."
+        return ChosenAnswer(chosen, note, others[0])
     if earlier:
-        return Chosen(chosen, "Several cells give the same answer. It was graded once.")
-    return Chosen(chosen)
+        return ChosenAnswer(chosen, "Several cells give the same answer. It was graded once.")
+    return ChosenAnswer(chosen)
 
 
-def _choose_recovered(form: Form, recovered: Sequence[Value], code_cells: int) -> Chosen:
+def _choose_recovered(form: Form, recovered: Sequence[Value], code_cells: int) -> ChosenAnswer:
     # Code cells come first, and are better evidence than notes in Markdown.
     in_code = [each for each in recovered if each.cell < code_cells]
     by_cell = list({each.cell: each for each in in_code or recovered}.values())
     where = "a cell that has an error" if in_code else "a Markdown or raw cell"
-    if len({shown(form, each.answer) for each in by_cell}) > 1:
+    if len({render_answer(form, each.answer) for each in by_cell}) > 1:
         note = "Cells that do not run give different answers, so none of them was graded."
-        return Chosen(None, note, by_cell[-1])
-    return Chosen(by_cell[-1], f"The answer is in {where}. It was graded anyway.")
+        return ChosenAnswer(None, note, by_cell[-1])
+    return ChosenAnswer(by_cell[-1], f"The answer is in {where}. It was graded anyway.")
 
 
-def _brief(value: Value) -> str:
+def _excerpt(value: Value) -> str:
     if isinstance(value.answer, Function):
         return "the function shown in the feedback"
     text = " ".join(str(value.answer).split())

@@ -18,10 +18,10 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
-from redislab.sheets.handedin import BYTES_MAX, ENDINGS, HandedIn, UnreadableError, read
+from redislab.sheets.handedin import BYTES_MAX, EXTENSIONS, Submission, UnreadableError, read
 from redislab.sheets.uploaders import uploader_in
 
-Parts = tuple[str, ...]
+PathParts = tuple[str, ...]
 
 DEPTH_MAX = 4
 """The maximum nesting depth of zip files, including the platform's download."""
@@ -48,7 +48,7 @@ _CODE_PAGES = (
     *("cp437", "cp850", "cp852", "cp857", "cp866", "cp1252", "cp1251"),
     *("gb18030", "big5", "cp932", "cp949"),
 )
-_DAMAGE = (
+_CORRUPT_ZIP_ERRORS = (
     *(zipfile.BadZipFile, zlib.error, struct.error),
     *(EOFError, NotImplementedError, OSError, OverflowError, ValueError),
 )
@@ -66,8 +66,8 @@ class File:
         solutions: Whether the file is the instructor's edition of a sheet.
     """
 
-    parts: Parts
-    work: HandedIn | None = None
+    parts: PathParts
+    work: Submission | None = None
     reason: str = ""
     lost: bool = False
     solutions: bool = False
@@ -80,7 +80,7 @@ class File:
 
 def collect(
     source: Path,
-    names_student: Callable[[Parts], bool] = lambda _: False,
+    names_student: Callable[[PathParts], bool] = lambda _: False,
     ignore: Collection[Path] = (),
 ) -> list[File]:
     """Return every file in `source`, sorted by name. Names are unique.
@@ -97,19 +97,19 @@ def collect(
     with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
         reader = _Reader(Path(scratch), names_student, {each.resolve() for each in ignore})
         if source.is_dir():
-            found = list(reader.folder(source, ()))
+            found = list(reader.read_folder(source, ()))
         elif _is_zip(source, source.name):
-            found = reader.archive(source, (), 1, None)
+            found = reader.read_archive(source, (), 1, None)
             if not found[0].parts:
                 raise ValueError(f"cannot grade {source}: {found[0].reason}")
         else:
-            found = reader.file(source, reader.parts(os.fsencode(source.name)), 0, None)
+            found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
     return _with_unique_names(found)
 
 
 def _with_unique_names(files: list[File]) -> list[File]:
     """Number the files that share a name, as a zip file allows, in the order of their content."""
-    unique: dict[Parts, File] = {}
+    unique: dict[PathParts, File] = {}
     for file in sorted(set(files), key=lambda each: (each.parts, repr(each))):
         parts, number = file.parts, 1
         while parts in unique:
@@ -141,10 +141,10 @@ class _Budget:
 @dataclass
 class _Reader:
     scratch: Path
-    names_student: Callable[[Parts], bool]
+    names_student: Callable[[PathParts], bool]
     ignore: set[Path]
 
-    def folder(self, path: Path, parts: Parts) -> Iterator[File]:
+    def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
         try:
             children = list(path.iterdir())
         except OSError as error:
@@ -153,25 +153,27 @@ class _Reader:
             yield File(parts, reason=f"the folder cannot be read: {error.strerror}", lost=True)
             return
         for child in children:
-            inner = (*parts, *self.parts(os.fsencode(child.name)))
+            inner = (*parts, *self.decode_path(os.fsencode(child.name)))
             if Path(os.path.realpath(child)) in self.ignore:
                 continue
-            if skipped := _hidden(parts, inner[len(parts) :]):
+            if skipped := _skip_if_hidden(parts, inner[len(parts) :]):
                 yield skipped
             elif child.is_dir() and not child.is_symlink():
-                yield from self.folder(child, inner)
+                yield from self.read_folder(child, inner)
             elif not child.is_file():
                 yield File(inner, reason="it is a link or a special file", lost=True)
-            elif skipped := _wrong_type(inner):
+            elif skipped := _skip_if_wrong_type(inner):
                 yield skipped
             else:
-                yield from self.file(child, inner, 0, None)
+                yield from self.read_file(child, inner, 0, None)
 
-    def file(self, path: Path, parts: Parts, depth: int, budget: _Budget | None) -> list[File]:
+    def read_file(
+        self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
+    ) -> list[File]:
         """Read a notebook or a zip file that lies inside `depth` zip files."""
         try:
             if _is_zip(path, parts[-1]):
-                return self.archive(path, parts, depth + 1, budget)
+                return self.read_archive(path, parts, depth + 1, budget)
             work = replace(read(path), path=Path(*parts))
             return [File(parts, work, solutions=b'"edition_for"' in path.read_bytes())]
         except _OverQuotaError:
@@ -184,7 +186,9 @@ class _Reader:
             reason = f"it is a damaged notebook ({type(error).__name__})"
         return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower())]
 
-    def archive(self, path: Path, parts: Parts, depth: int, budget: _Budget | None) -> list[File]:
+    def read_archive(
+        self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
+    ) -> list[File]:
         """Read a zip file. `budget` is that of the student's zip file around it, if any."""
         if depth > DEPTH_MAX:
             reason = f"zip files are nested more than {DEPTH_MAX} deep"
@@ -194,51 +198,51 @@ class _Reader:
         own = budget or _Budget(DOWNLOAD_MAX if is_download else UPLOAD_MAX)
         try:
             with zipfile.ZipFile(path) as archive:
-                found = self._members(archive, parts, depth, own, None if is_download else own)
+                found = self._read_members(archive, parts, depth, own, None if is_download else own)
         except _OverQuotaError as error:
             if budget is not None:
                 raise
             return [File(parts, reason=str(error), lost=True)]
-        except _DAMAGE:
+        except _CORRUPT_ZIP_ERRORS:
             return [File(parts, reason="the zip file is damaged or incomplete", lost=True)]
         return found or [File(parts, reason="the zip file is empty", lost=True)]
 
-    def _members(
+    def _read_members(
         self,
         archive: zipfile.ZipFile,
-        parts: Parts,
+        parts: PathParts,
         depth: int,
         budget: _Budget,
         inner_budget: _Budget | None,
     ) -> list[File]:
-        found, wanted = [], []
+        found, to_extract = [], []
         for member in archive.infolist():
             if member.filename.endswith(("/", "\\")):
                 continue
-            names = self.parts(_raw_name(member))
+            names = self.decode_path(_raw_name(member))
             inner = (*parts, *names)
-            skipped = _hidden(parts, names)
+            skipped = _skip_if_hidden(parts, names)
             if skipped is None:
-                skipped = _wrong_type(inner) or _not_extractable(member, inner)
+                skipped = _skip_if_wrong_type(inner) or _skip_if_not_extractable(member, inner)
                 # zipfile never returns more than the declared size.
                 budget.spend(1, 0 if skipped else member.file_size)
             if skipped is None:
-                wanted.append((member, inner))
+                to_extract.append((member, inner))
             else:
                 found.append(skipped)
-        for member, inner in wanted:
+        for member, inner in to_extract:
             target = self.scratch / f"{depth}{_suffix(inner[-1])}"
             with target.open("wb") as out:
                 try:
                     with archive.open(member) as data:
                         shutil.copyfileobj(data, out)
-                except _DAMAGE:
+                except _CORRUPT_ZIP_ERRORS:
                     found.append(File(inner, reason="its data in the zip is damaged", lost=True))
                     continue
-            found += self.file(target, inner, depth, inner_budget)
+            found += self.read_file(target, inner, depth, inner_budget)
         return found
 
-    def parts(self, raw: bytes) -> Parts:
+    def decode_path(self, raw: bytes) -> PathParts:
         """Decode and split a path."""
         try:
             return _split(raw.decode("utf-8"))
@@ -247,7 +251,7 @@ class _Reader:
             return next(filter(self.names_student, guesses), guesses[0])
 
 
-def _split(name: str) -> Parts:
+def _split(name: str) -> PathParts:
     """Split a path into normalized parts that are safe to print."""
     text = unicodedata.normalize("NFC", name).replace("\\", "/")
     text = "".join("?" if unicodedata.category(each) == "Cc" else each for each in text)
@@ -276,7 +280,7 @@ def _is_zip(path: Path, name: str) -> bool:
         return file.read(4) == b"PK\x03\x04" or _suffix(name) == ".zip"
 
 
-def _hidden(parts: Parts, names: Parts) -> File | None:
+def _skip_if_hidden(parts: PathParts, names: PathParts) -> File | None:
     """Report a hidden file. A hidden folder is reported once, with everything in it."""
     for at, name in enumerate(names):
         if name.startswith(".") or name.lower() in _SYSTEM_FILES:
@@ -284,24 +288,24 @@ def _hidden(parts: Parts, names: Parts) -> File | None:
     return None
 
 
-def _wrong_type(parts: Parts) -> File | None:
+def _skip_if_wrong_type(parts: PathParts) -> File | None:
     suffix = _suffix(parts[-1])
     if suffix in _OTHER_ARCHIVES:
         return File(parts, reason="only zip archives are read: unpack this one by hand", lost=True)
-    if suffix not in {*ENDINGS, ".zip"}:
+    if suffix not in {*EXTENSIONS, ".zip"}:
         return File(parts, reason="it is not a notebook or a zip file")
     return None
 
 
-def _not_extractable(member: zipfile.ZipInfo, parts: Parts) -> File | None:
-    most = UPLOAD_MAX.megabytes * 1_000_000 if _suffix(parts[-1]) == ".zip" else BYTES_MAX
+def _skip_if_not_extractable(member: zipfile.ZipInfo, parts: PathParts) -> File | None:
+    size_limit = UPLOAD_MAX.megabytes * 1_000_000 if _suffix(parts[-1]) == ".zip" else BYTES_MAX
     if member.flag_bits & 1:
         reason = "it is encrypted with a password"
     # With the other methods, zipfile does not bound the memory that one chunk expands to.
     elif member.compress_type not in {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
         reason = "it is compressed with an unusual method: unpack the zip file by hand"
-    elif member.file_size > most:
-        reason = f"it is larger than {most // 1_000_000} MB"
+    elif member.file_size > size_limit:
+        reason = f"it is larger than {size_limit // 1_000_000} MB"
     else:
         return None
     return File(parts, reason=reason, lost=True)

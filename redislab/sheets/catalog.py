@@ -15,7 +15,7 @@ from redislab.sheets.questions import Question
 
 
 @dataclass(frozen=True)
-class Entry:
+class CatalogEntry:
     """The description of one sheet in the catalog.
 
     Attributes:
@@ -48,36 +48,36 @@ class Entry:
         Raises:
             ValueError: This version of redislab has no such edition.
         """
-        wanted = self.edition if edition is None else edition
-        if not 1 <= wanted <= self.edition:
+        number = self.edition if edition is None else edition
+        if not 1 <= number <= self.edition:
             raise ValueError(
-                f"sheet {self.name} has no edition {wanted} in this version of redislab,"
+                f"sheet {self.name} has no edition {number} in this version of redislab,"
                 f" which knows 1 to {self.edition}: install a newer one"
             )
-        package = "redislab.sheets" if wanted == 1 else f"redislab.sheets.edition{wanted}"
-        home = import_module(f"{package}.{self.module}")
-        found: list[Question] = [getattr(home, name) for name in self.editions[wanted - 1]]
+        package = "redislab.sheets" if number == 1 else f"redislab.sheets.edition{number}"
+        module = import_module(f"{package}.{self.module}")
+        found: list[Question] = [getattr(module, name) for name in self.editions[number - 1]]
         return tuple(found)
 
 
 SHEETS = {
     each.name: each
     for each in (
-        Entry(
+        CatalogEntry(
             "1",
             "Measure",
             "measure",
             "measure",
             (("request", "received", "memory", "clients", "pipeline", "cache"),) * 2,
         ),
-        Entry(
+        CatalogEntry(
             "2",
             "Replicate",
             "replicate",
             "replicate",
             (("broken", "backlog", "heir", "waiting", "rescue", "basket"),) * 2,
         ),
-        Entry(
+        CatalogEntry(
             "3",
             "Sentinel",
             "sentinel",
@@ -85,28 +85,28 @@ SHEETS = {
             (("died", "partition", "acknowledged", "patience", "survivor", "watcher", "drill"),)
             * 2,
         ),
-        Entry(
+        CatalogEntry(
             "4",
             "Cluster",
             "cluster",
             "cluster",
             (("served", "together", "deaths", "stranded", "router", "partial"),) * 2,
         ),
-        Entry(
+        CatalogEntry(
             "5",
             "Shard",
             "shard",
             "shard",
             (("remapped", "joined", "owner", "burden", "ejected", "pool"),) * 2,
         ),
-        Entry(
+        CatalogEntry(
             "6",
             "Choose",
             "choose",
             "choose",
             (("cheapest", "backups", "copies", "machine", "smallest", "limit"),) * 2,
         ),
-        Entry(
+        CatalogEntry(
             "final",
             "All chapters",
             "final",
@@ -117,7 +117,7 @@ SHEETS = {
 }
 
 
-def entry(name: str) -> Entry:
+def find_sheet(name: str) -> CatalogEntry:
     """Look up a sheet by name: "3", "sheet 3" or "sentinel".
 
     Raises:
@@ -127,5 +127,5 @@ def entry(name: str) -> Entry:
     for each in SHEETS.values():
         if word in {each.name, each.file, each.title.casefold()}:
             return each
-    there = ", ".join(f"{each.name} ({each.title})" for each in SHEETS.values())
-    raise ValueError(f"there is no sheet {name!r}, only {there}")
+    available = ", ".join(f"{each.name} ({each.title})" for each in SHEETS.values())
+    raise ValueError(f"there is no sheet {name!r}, only {available}")

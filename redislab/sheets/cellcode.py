@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 
-from redislab.sheets.messages import worded
+from redislab.sheets.messages import describe_error
 
 # Magics whose argument or body is Python.
 _WRAPPERS = frozenset({"time", "timeit", "prun", "capture", "memit"})
@@ -44,7 +44,7 @@ class Statement:
 
 
 @dataclass(frozen=True)
-class Parsed:
+class ParsedCell:
     """A cell split into statements.
 
     Attributes:
@@ -56,17 +56,17 @@ class Parsed:
     error: str = ""
 
 
-def parse(text: str) -> Parsed:
+def parse(text: str) -> ParsedCell:
     """Split a code cell into statements."""
     text = re.sub(r"\r\n?", "\n", text)
     with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
         if "_magic(" not in text:
-            return Parsed(_statements(text))
+            return ParsedCell(_statements(text))
     lines = list(_translated(text))
     try:
-        return Parsed(_statements("".join(lines)))
+        return ParsedCell(_statements("".join(lines)))
     except (SyntaxError, ValueError, RecursionError, MemoryError) as failure:
-        error = worded(failure).replace("<unknown>, ", "")
+        error = describe_error(failure).replace("<unknown>, ", "")
     blocks: list[str] = []
     for line in lines:
         if blocks and (_CONTINUES.match(line) or re.fullmatch(r"(@.*\n)+", blocks[-1])):
@@ -77,7 +77,7 @@ def parse(text: str) -> Parsed:
     for block in blocks:
         with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
             found += _statements(block)
-    return Parsed(tuple(found), error)
+    return ParsedCell(tuple(found), error)
 
 
 def code_in_prose(text: str) -> str:
@@ -86,7 +86,7 @@ def code_in_prose(text: str) -> str:
     return re.sub(r"^`(.+)`[ \t]*$", r"\1", text, flags=re.MULTILINE)
 
 
-def binds(node: ast.AST) -> set[str]:
+def assigned_names(node: ast.AST) -> set[str]:
     """Return the names that a statement assigns in its own scope."""
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
         return {node.name}
@@ -94,13 +94,15 @@ def binds(node: ast.AST) -> set[str]:
         return {node.id} if isinstance(node.ctx, ast.Store) else set()
     if isinstance(node, ast.Lambda | ast.comprehension):
         return set()
-    return {name for child in ast.iter_child_nodes(node) for name in binds(child)}
+    return {name for child in ast.iter_child_nodes(node) for name in assigned_names(child)}
 
 
 def is_leftover(node: ast.stmt, name: str) -> bool:
     """Whether a statement only uses a name as the variable of loops that run to their end."""
     loops = [
-        each for each in ast.walk(node) if isinstance(each, ast.For) and name in binds(each.target)
+        each
+        for each in ast.walk(node)
+        if isinstance(each, ast.For) and name in assigned_names(each.target)
     ]
     stores = sum(
         isinstance(each, ast.Name) and each.id == name and isinstance(each.ctx, ast.Store)
@@ -133,11 +135,11 @@ def _translated(text: str) -> Iterator[str]:
         if found := _HELP.fullmatch(line) or _AUTOMAGIC.fullmatch(line):
             is_variable = line.strip() in {"ls", "pwd"} and bool(found[1])
             yield f"{line}\n" if is_variable else f"{found[1]}pass\n"
-        elif escape and not (escape["sign"] == "%" and _name(escape["rest"]) in _WRAPPERS):
+        elif escape and not (escape["sign"] == "%" and _magic_name(escape["rest"]) in _WRAPPERS):
             while text[end - 2 : end] == "\\\n" and end < len(text):
                 end = text.index("\n", end) + 1
             command = escape["rest"].strip()
-            arguments = (_name(command), command.partition(" ")[2])
+            arguments = (_magic_name(command), command.partition(" ")[2])
             call = f"system({command!r})" if escape["sign"] == "!" else f"run_line_magic{arguments}"
             yield f"{escape['indent']}{escape['target'] or ''}get_ipython().{call}"
             yield "\n" * text.count("\n", position, end)
@@ -147,7 +149,7 @@ def _translated(text: str) -> Iterator[str]:
         position = end
 
 
-def _name(command: str) -> str:
+def _magic_name(command: str) -> str:
     return command.strip().partition(" ")[0]
 
 

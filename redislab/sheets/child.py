@@ -25,13 +25,20 @@ from types import FunctionType
 from typing import Any
 
 from redislab.sheets import sheet as sheets
-from redislab.sheets.cellcode import Statement, binds, code_in_prose, is_leftover, parse
+from redislab.sheets.cellcode import Statement, assigned_names, code_in_prose, is_leftover, parse
 from redislab.sheets.forms import TEXT_MAX
 from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
-from redislab.sheets.messages import ENDLESS, EnoughError, Message, Wire, WireError, worded
+from redislab.sheets.messages import (
+    ENDLESS_LOOP,
+    ChannelError,
+    JsonChannel,
+    LimitExceededError,
+    Message,
+    describe_error,
+)
 
 # Audit events that reach the network or other programs.
-_CLOSED = frozenset(
+_BLOCKED_EVENTS = frozenset(
     [
         "socket.connect",
         "socket.bind",
@@ -51,7 +58,7 @@ _CLOSED = frozenset(
         "os.kill",
     ]
 )
-_CHANGES = frozenset(
+_FILE_CHANGE_EVENTS = frozenset(
     [
         "os.remove",
         "os.rename",
@@ -65,7 +72,7 @@ _CHANGES = frozenset(
     ]
 )
 
-IDLE_TIMES = 4
+IDLE_FACTOR = 4
 """The time that a cell may spend waiting, as a multiple of its CPU limit."""
 
 _GRACE_SECONDS = 1.0
@@ -78,14 +85,14 @@ class _RefusedError(PermissionError):
 
 def main() -> None:
     """Serve the grader's requests until it closes the connection."""
-    wire = _take_the_line()
-    order = wire.receive()
-    _limit(order["memory_bytes"], order["cpu_seconds"])
-    _guard([Path(each) for each in order["private"]])
+    wire = _take_over_stdio()
+    job = wire.receive()
+    _set_resource_limits(job["memory_bytes"], job["cpu_seconds"])
+    _install_audit_hook([Path(each) for each in job["private"]])
     gc.set_threshold(20_000)  # imports and labs create many objects that stay
     random.seed(0)  # grading twice gives the same grade
     sheets.IS_GRADING = True
-    notebook = _Notebook(wire, order)
+    notebook = _Notebook(wire, job)
     notebook.run()
     wire.send(done=True)
     while True:
@@ -97,45 +104,45 @@ def main() -> None:
             wire.send(result=notebook.call(request))
 
 
-def _take_the_line() -> Wire:
+def _take_over_stdio() -> JsonChannel:
     """Keep standard input and output for the grader, and give the notebook dummies."""
     reader, writer = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     nothing = os.open(os.devnull, os.O_RDWR)
     for number in (0, 1, 2):
         os.dup2(nothing, number)
-    sys.stdin, sys.stdout, sys.stderr = io.StringIO(), _Quiet(), _Quiet()
-    return Wire(reader, writer)
+    sys.stdin, sys.stdout, sys.stderr = io.StringIO(), _NullStream(), _NullStream()
+    return JsonChannel(reader, writer)
 
 
-class _Quiet(io.StringIO):
+class _NullStream(io.StringIO):
     """A text stream that discards its output."""
 
     def write(self, text: str) -> int:
         return len(text)
 
 
-def _limit(memory_bytes: int, cpu_seconds: int) -> None:
+def _set_resource_limits(memory_bytes: int, cpu_seconds: int) -> None:
     """Set the limits of the process, where the system supports them."""
     if sys.platform == "win32":
         return
     import resource
 
-    for what, most in (
+    for kind, limit in (
         (resource.RLIMIT_AS, memory_bytes),
         (resource.RLIMIT_FSIZE, 50_000_000),
         (resource.RLIMIT_CORE, 0),
     ):
         with suppress(OSError, ValueError):  # macOS defines some limits but rejects them
-            resource.setrlimit(what, (most, most))
+            resource.setrlimit(kind, (limit, limit))
     with suppress(OSError, ValueError):
         # The soft limit comes first, and its signal tells the grader why the process ended.
         resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds + 2))
 
 
-def _guard(private: list[Path]) -> None:
+def _install_audit_hook(private: list[Path]) -> None:
     """Block the network, subprocesses, writes outside this folder, and the grader's files."""
     here = os.path.realpath(".")
-    closed = [os.path.realpath(each) for each in private]
+    forbidden = [os.path.realpath(each) for each in private]
 
     def is_in(path: Any, folders: list[str]) -> bool:
         if isinstance(path, int):
@@ -144,16 +151,16 @@ def _guard(private: list[Path]) -> None:
         return any(full == each or full.startswith(each + os.sep) for each in folders)
 
     def hook(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in _CLOSED:
+        if event in _BLOCKED_EVENTS:
             raise _RefusedError(f"{event} is not allowed while a sheet is graded")
         if event == "open" and arguments[0] is not None:
             path, mode, flags = arguments
             writes = bool((flags or 0) & (os.O_WRONLY | os.O_RDWR | os.O_CREAT))
             writes |= isinstance(mode, str) and any(letter in mode for letter in "wax+")
             own = isinstance(path, int) or is_in(path, [here]) or path == os.devnull
-            if is_in(path, closed) or (writes and not own):
+            if is_in(path, forbidden) or (writes and not own):
                 raise _RefusedError(f"a notebook may not open {path} while it is graded")
-        elif event in _CHANGES and not is_in(arguments[0], [here]):
+        elif event in _FILE_CHANGE_EVENTS and not is_in(arguments[0], [here]):
             raise _RefusedError(f"{event} is not allowed while a sheet is graded")
 
     sys.addaudithook(hook)
@@ -162,17 +169,17 @@ def _guard(private: list[Path]) -> None:
 class _Notebook:
     """Runs the cells. Code cells come first in the numbering, then Markdown and raw cells."""
 
-    def __init__(self, wire: Wire, order: Message) -> None:
+    def __init__(self, wire: JsonChannel, job: Message) -> None:
         self._wire = wire
-        self._seconds = order["cell_seconds"]
-        self._questions: list[str] = order["names"]
-        self._skip = {tuple(each) for each in order["skip"]}
+        self._seconds = job["cell_seconds"]
+        self._questions: list[str] = job["names"]
+        self._skip = {tuple(each) for each in job["skip"]}
         self._starters = {
             name: {ast.dump(each.node) for each in parse(text).statements}
-            for name, text in order["starters"].items()
+            for name, text in job["starters"].items()
         }
-        self._code_cells = len(order["cells"])
-        self._texts = [*order["cells"], *map(code_in_prose, order["prose"])]
+        self._code_cells = len(job["cells"])
+        self._texts = [*job["cells"], *map(code_in_prose, job["prose"])]
         self._cells = []
         for cell, text in enumerate(self._texts):
             wire.send(at=[cell, -1])
@@ -197,8 +204,8 @@ class _Notebook:
         """Run the statements that `run` did not reach, if they could answer a missing question."""
         for cell, first in self._unreached.items():
             statements = list(enumerate(self._cells[cell].statements))[first:]
-            if any(binds(each.node) & missing for _, each in statements):
-                with _at_most(self._seconds):
+            if any(assigned_names(each.node) & missing for _, each in statements):
+                with _time_limit(self._seconds):
                     for index, statement in statements:
                         if (cell, index) not in self._skip:
                             self._run_statement(cell, index, statement)
@@ -217,16 +224,16 @@ class _Notebook:
         names = self._python.names
         # Check only on the first call, because a function may change its own globals.
         if request["call"] not in self._reused:
-            self._reused[request["call"]] = self._overwritten(function, before)
+            self._reused[request["call"]] = self._overwritten_globals(function, before)
         reused = self._reused[request["call"]]
         self._wire.send(overwritten=reused)
         if request["restore"]:
             names |= {name: before[name] for name in reused}
         try:
-            with _at_most(self._seconds, may_idle=True):
+            with _time_limit(self._seconds, may_idle=True):
                 return call(function, request["order"], send)
-        except (EnoughError, KeyboardInterrupt) as failure:
-            return worded(failure)
+        except (LimitExceededError, KeyboardInterrupt) as failure:
+            return describe_error(failure)
 
     def _run_cell(self, cell: int) -> type[BaseException] | None:
         """Run a cell up to its first error, and return the class of that error."""
@@ -235,18 +242,20 @@ class _Notebook:
         if parsed.error:
             return SyntaxError
         first: BaseException | None = None
-        with _at_most(self._seconds):
+        with _time_limit(self._seconds):
             for index, statement in enumerate(parsed.statements):
                 self._unreached[cell] = index + 1
                 if (cell, index) in self._skip:
-                    return EnoughError
+                    return LimitExceededError
                 failure = self._run_statement(cell, index, statement)
                 if failure is not None and first is None:
-                    first, ours = failure, _is_ours(failure)
-                    self._wire.send(problem=_described(failure), cell=cell, ours=ours)
+                    first, ours = failure, _is_environment_error(failure)
+                    self._wire.send(problem=_describe_failure(failure), cell=cell, ours=ours)
                 # Continue after an error of the grader's environment: the student's Jupyter did not
                 # stop.
-                if isinstance(failure, EnoughError) or (first is not None and not _is_ours(first)):
+                if isinstance(failure, LimitExceededError) or (
+                    first is not None and not _is_environment_error(first)
+                ):
                     break
         if first is None:
             self._remember_globals(cell)
@@ -260,15 +269,15 @@ class _Notebook:
             self._python.run(statement.node)
         except BaseException as raised:  # SystemExit, too
             failure = raised
-        if isinstance(failure, EnoughError):
+        if isinstance(failure, LimitExceededError):
             self._wire.send(stopped=str(failure))
-        names, bound = self._python.names, binds(statement.node)
+        names, bound = self._python.names, assigned_names(statement.node)
         if isinstance(statement.node, ast.FunctionDef | ast.ClassDef) and failure is None:
             defined = names.get(statement.node.name)
             self._sources[id(defined)] = defined, statement.text
         for name in self._questions:
             value = names.get(name)
-            plain = _plain(value)
+            plain = _describe_value(value)
             state = id(value) if "function" in plain else plain
             is_new = self._last.get(name, {"value": None}) != state
             if name not in names or not (is_new or (name in bound and failure is None)):
@@ -277,7 +286,7 @@ class _Notebook:
             if "function" in plain:
                 key = f"{name} {cell} {index}"
                 self._functions[key] = value, dict(names)
-                plain = {"function": key, "code": self._code(value, cell, statement)}
+                plain = {"function": key, "code": self._source_of(value, cell, statement)}
             self._wire.send(
                 name=name,
                 cell=cell,
@@ -293,7 +302,7 @@ class _Notebook:
             if key.split()[1] == str(cell):
                 before.update(self._python.names)
 
-    def _used(self, function: Any) -> list[str]:
+    def _globals_used(self, function: Any) -> list[str]:
         """Return the global names that a function and the notebook's helpers behind it use."""
         from redislab.sheets.standins import names_used
 
@@ -306,7 +315,7 @@ class _Notebook:
                 pending += [names.get(name) for name in new]
         return list(found)
 
-    def _overwritten(self, function: Any, before: dict[str, Any]) -> list[str]:
+    def _overwritten_globals(self, function: Any, before: dict[str, Any]) -> list[str]:
         """Return the function's globals that were later rebound to a different kind of value."""
 
         def kind(value: Any) -> str:
@@ -317,20 +326,20 @@ class _Notebook:
         now = self._python.names
         return [
             name
-            for name in self._used(function)
+            for name in self._globals_used(function)
             if before.get(name) is not None and kind(before[name]) != kind(now.get(name))
         ]
 
-    def _code(self, function: Any, cell: int, statement: Statement) -> str:
+    def _source_of(self, function: Any, cell: int, statement: Statement) -> str:
         """Return the source to show for a function: its cell, after its helpers from others."""
         own = self._texts[cell] if len(self._texts[cell]) <= _CODE_MAX else statement.text
-        used = [function, *map(self._python.names.get, self._used(function))]
+        used = [function, *map(self._python.names.get, self._globals_used(function))]
         helpers = [self._sources[id(each)][1] for each in used if id(each) in self._sources]
         parts = [text for text in dict.fromkeys(helpers) if text not in own]
         return "\n\n\n".join([*parts, own.strip("\n")])[: 2 * _CODE_MAX]
 
 
-def _is_ours(failure: BaseException | None) -> bool:
+def _is_environment_error(failure: BaseException | None) -> bool:
     """Whether an error comes from the grader's environment, and not from a student's mistake."""
     for _ in range(10):  # libraries wrap errors
         if isinstance(failure, _RefusedError | UnavailableError | ImportError | FileNotFoundError):
@@ -339,14 +348,16 @@ def _is_ours(failure: BaseException | None) -> bool:
     return False
 
 
-def _described(failure: BaseException) -> str:
+def _describe_failure(failure: BaseException) -> str:
     return (
-        str(failure) if isinstance(failure, _RefusedError | UnavailableError) else worded(failure)
+        str(failure)
+        if isinstance(failure, _RefusedError | UnavailableError)
+        else describe_error(failure)
     )
 
 
 @contextmanager
-def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
+def _time_limit(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
     """Raise `LimitExceededError` in the block when it exceeds its CPU or idle time limit.
 
     The idle limit is `IDLE_FACTOR` times the CPU limit. Time spent waiting for a CPU does not
@@ -368,7 +379,7 @@ def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
     idle, before = 0, usage()
 
     def out_of_time(*_: Any) -> None:
-        raise EnoughError(f"{ENDLESS} after more than {seconds:g} seconds of computing")
+        raise LimitExceededError(f"{ENDLESS_LOOP} after more than {seconds:g} seconds of computing")
 
     def tick(*_: Any) -> None:
         nonlocal idle, before
@@ -376,8 +387,10 @@ def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
         # Only a process that blocks gives up the CPU voluntarily.
         idle += now[0] > before[0] and now[1] - before[1] < 0.5
         before = now
-        if idle > seconds * IDLE_TIMES:
-            raise EnoughError(f"{ENDLESS} after waiting for {seconds * IDLE_TIMES:g} seconds")
+        if idle > seconds * IDLE_FACTOR:
+            raise LimitExceededError(
+                f"{ENDLESS_LOOP} after waiting for {seconds * IDLE_FACTOR:g} seconds"
+            )
 
     signal.signal(signal.SIGVTALRM, out_of_time)
     signal.signal(signal.SIGALRM, tick)
@@ -391,7 +404,7 @@ def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
             signal.setitimer(timer, 0)
 
 
-def _plain(value: Any) -> Message:
+def _describe_value(value: Any) -> Message:
     """Describe a value: as plain data, as a function, or by its type."""
     if isinstance(value, Unavailable):
         return {"unavailable": value._what}
@@ -415,5 +428,5 @@ def _plain(value: Any) -> Message:
 
 
 if __name__ == "__main__":
-    with suppress(WireError):  # the grader has closed the connection
+    with suppress(ChannelError):  # the grader has closed the connection
         main()

@@ -9,15 +9,15 @@ from redislab.choosing import Choice, choose
 from redislab.labs.sentinel import SentinelLab
 from redislab.sheets.forms import Choice as Letter
 from redislab.sheets.forms import Name, Number
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 
 # -- 1: the cheapest mode that fits ----------------------------------------------------------------
 
-_NEEDS = ("data_gb", "data_year_gb", "reads", "writes", "outage_s", "lost_writes")
+_REQUIREMENTS = ("data_gb", "data_year_gb", "reads", "writes", "outage_s", "lost_writes")
 
 
-def _shop_needs(draw: Draw) -> Numbers:
+def _draw_requirements(draw: Draw) -> Numbers:
     data = draw.whole(10, 90) / 10
     return {
         "data_gb": data,
@@ -29,32 +29,32 @@ def _shop_needs(draw: Draw) -> Numbers:
     }
 
 
-def _planned(numbers: Numbers) -> Choice:
-    return choose({name: numbers[name] for name in _NEEDS}, budget=1_000_000)
+def _plans_for(numbers: Numbers) -> Choice:
+    return choose({name: numbers[name] for name in _REQUIREMENTS}, budget=1_000_000)
 
 
-def _cheapest_numbers(draw: Draw) -> Numbers:
+def _draw_cheapest_mode(draw: Draw) -> Numbers:
     """Draw requirements that at least one mode can meet."""
-    while not _planned(numbers := _shop_needs(draw)).fits:
+    while not _plans_for(numbers := _draw_requirements(draw)).fits:
         pass
     return numbers
 
 
-def _cheapest(numbers: Numbers) -> Solved:
-    plans = _planned(numbers)
+def _solve_cheapest_mode(numbers: Numbers) -> Solution:
+    plans = _plans_for(numbers)
     best = min((plans[mode] for mode in plans.fits), key=lambda plan: plan["cost"])
-    return Solved(
+    return Solution(
         answer=best.name,
         why=f"{best.name} is the cheapest mode that fits, at {best['cost']:,.0f} a month.",
     )
 
 
-def _cheapest_trial(numbers: Numbers, answer: str) -> Verdict:
-    plans = _planned(numbers)
+def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
+    plans = _plans_for(numbers)
     found = [each for each in plans.plans if answer in {each.mode, each.name.casefold()}]
     if not found:
-        there = ", ".join(each.name for each in plans.plans)
-        return Verdict(0.0, f"The modes are {there}.")
+        modes = ", ".join(each.name for each in plans.plans)
+        return Verdict(0.0, f"The modes are {modes}.")
     (plan,) = found
     if not plan.fits:
         return Verdict(0.0, plan.ruled_out)
@@ -68,23 +68,23 @@ cheapest = Question(
     points=3,
     minutes=5,
     form=Name("a mode"),
-    numbers=_cheapest_numbers,
-    solve=_cheapest,
-    trial=_cheapest_trial,
+    numbers=_draw_cheapest_mode,
+    solve=_solve_cheapest_mode,
+    trial=_judge_cheapest_mode,
     learning=True,
 )
 
 # -- 2: writes lost since the last backup ----------------------------------------------------------
 
 
-def _backups_numbers(draw: Draw) -> Numbers:
+def _draw_backup_loss(draw: Draw) -> Numbers:
     return {"writes": draw.whole(110, 9900), "reads": draw.whole(10**4, 10**5)}
 
 
-def _backups(numbers: Numbers) -> Solved:
+def _solve_backup_loss(numbers: Numbers) -> Solution:
     writes = numbers["writes"]
     lost = choose(writes=writes, reads=numbers["reads"])["single"]["lost"]
-    return Solved(
+    return Solution(
         answer=lost,
         why="Everything since the last backup is gone with the machine: an hour of writes.",
         mistakes=(
@@ -100,15 +100,15 @@ backups = Question(
     points=2,
     minutes=3,
     form=Number("writes", share=0.02, whole=True),
-    numbers=_backups_numbers,
-    solve=_backups,
+    numbers=_draw_backup_loss,
+    solve=_solve_backup_loss,
     learning=True,
 )
 
 # -- 3: the number of replicas ---------------------------------------------------------------------
 
 
-def _copies_numbers(draw: Draw) -> Numbers:
+def _draw_replica_count(draw: Draw) -> Numbers:
     return {
         "server_rate": draw.whole(30_000, 60_000),
         "reads": draw.whole(60_000, 190_000),
@@ -116,10 +116,10 @@ def _copies_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _copies(numbers: Numbers) -> Solved:
+def _solve_replica_count(numbers: Numbers) -> Solution:
     plan = choose(dict(numbers))["replicas"]
     rate, reads, writes = (numbers[name] for name in ("server_rate", "reads", "writes"))
-    return Solved(
+    return Solution(
         answer=plan["replicas"],
         why=f"57% of {rate:,} are {0.57 * rate:,.0f} requests a second. Each replica also takes "
         f"all {writes:,} writes, and has the rest for reads.",
@@ -135,32 +135,32 @@ copies = Question(
     points=3,
     minutes=5,
     form=Number("replicas", whole=True),
-    numbers=_copies_numbers,
-    solve=_copies,
+    numbers=_draw_replica_count,
+    solve=_solve_replica_count,
     learning=True,
 )
 
 # -- 4: Sentinels that die with the master ---------------------------------------------------------
 
-_ENDS = {
+_OUTCOMES = {
     "promoted": "The other Sentinels promote a replica.",
     "stuck": "Nobody takes over: the Sentinels that are left are no majority.",
 }
 
 
-def _together_numbers(draw: Draw) -> Numbers:
+def _draw_machine_failure(draw: Draw) -> Numbers:
     sentinels = draw.whole(2, 6)
     return {
         "sentinels": sentinels,
         "there": draw.whole(1, sentinels - 1),
         "down_after_ms": draw.whole(1500, 2999),
-        "moment": draw.moment(),
+        "moment": draw.time_of_day(),
         "_seed": draw.whole(1, SEED_MAX),
     }
 
 
-def _machine(numbers: Numbers) -> Solved:
-    sentinels, there = numbers["sentinels"], numbers["there"]
+def _solve_machine_failure(numbers: Numbers) -> Solution:
+    sentinels, dead = numbers["sentinels"], numbers["there"]
     with SentinelLab(
         seed=numbers["_seed"],
         replicas=1,
@@ -168,14 +168,14 @@ def _machine(numbers: Numbers) -> Solved:
         quorum=1,
         down_after_ms=numbers["down_after_ms"],
     ) as lab:
-        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, there + 1))):
+        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, dead + 1))):
             lab.kill(name)
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
-        promoted = any(event.kind == "+promoted-slave" for event in lab.told())
-    return Solved(
-        answer="promoted" if 2 * there < sentinels else "stuck",
+        promoted = any(event.kind == "+promoted-slave" for event in lab.log_events())
+    return Solution(
+        answer="promoted" if 2 * dead < sentinels else "stuck",
         also=("promoted" if promoted else "stuck",),  # a split vote delays the promotion
-        why=f"{sentinels - there} of {sentinels} Sentinels are left, and it takes "
+        why=f"{sentinels - dead} of {sentinels} Sentinels are left, and it takes "
         f"{sentinels // 2 + 1} to elect a leader, whatever the quorum is.",
         mistakes=(
             Mistake("promoted", "Count all Sentinels for the majority, the dead ones, too."),
@@ -188,15 +188,15 @@ machine = Question(
     name="machine",
     points=2,
     minutes=4,
-    form=Letter(_ENDS),
-    numbers=_together_numbers,
-    solve=_machine,
+    form=Letter(_OUTCOMES),
+    numbers=_draw_machine_failure,
+    solve=_solve_machine_failure,
 )
 
 # -- 5: the smallest server that fits --------------------------------------------------------------
 
 
-def _smallest_numbers(draw: Draw) -> Numbers:
+def _draw_smallest_server(draw: Draw) -> Numbers:
     return {
         "data_gb": draw.whole(80, 400) / 10,
         "writes": draw.whole(100, 900),
@@ -218,16 +218,16 @@ def fits(numbers: Numbers, server_gb: float) -> bool:
     return plan.fits
 
 
-def _smallest(numbers: Numbers) -> Solved:
+def _solve_smallest_server(numbers: Numbers) -> Solution:
     size = next(size for size in range(1, 513) if fits(numbers, size))
-    return Solved(
+    return Solution(
         answer=size,
         why="Every server holds all the data, plus key overhead, room for a save, and a reserve of "
         f"a quarter: {size} GB.",
     )
 
 
-def _smallest_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
     if not 1 <= answer <= 10_000:
         return Verdict(0.0, "The answer is asked for in GB.")
     if not fits(numbers, answer):
@@ -242,29 +242,29 @@ smallest = Question(
     points=3,
     minutes=6,
     form=Number("GB"),
-    numbers=_smallest_numbers,
-    solve=_smallest,
-    trial=_smallest_trial,
+    numbers=_draw_smallest_server,
+    solve=_solve_smallest_server,
+    trial=_judge_smallest_server,
     learning=True,
 )
 
 # -- 6: limit lost writes with min-replicas-max-lag ------------------------------------------------
 
 
-def _limit_numbers(draw: Draw) -> Numbers:
+def _draw_max_lag(draw: Draw) -> Numbers:
     writes = draw.whole(110, 2900)
     return {"writes": writes, "lost_writes": writes * draw.whole(4, 11) + draw.whole(5, writes - 5)}
 
 
-def _limit(numbers: Numbers) -> Solved:
-    writes, most = numbers["writes"], numbers["lost_writes"]
-    plan = choose(writes=writes, lost_writes=most, budget=1_000_000)["sentinel"]
-    return Solved(
+def _solve_max_lag(numbers: Numbers) -> Solution:
+    writes, lost = numbers["writes"], numbers["lost_writes"]
+    plan = choose(writes=writes, lost_writes=lost, budget=1_000_000)["sentinel"]
+    return Solution(
         answer=plan["max_lag_s"],
-        why=f"{most:,} writes are {most / writes:.1f} s. A master that is cut off accepts writes "
+        why=f"{lost:,} writes are {lost / writes:.1f} s. A master that is cut off accepts writes "
         "for the allowed lag and up to two more seconds.",
         mistakes=(
-            Mistake(most // writes, "The master notices up to two seconds later."),
+            Mistake(lost // writes, "The master notices up to two seconds later."),
             Mistake(10, "That is the default, and it would lose too many writes."),
         ),
     )
@@ -275,7 +275,7 @@ limit = Question(
     points=2,
     minutes=4,
     form=Number("s", whole=True),
-    numbers=_limit_numbers,
-    solve=_limit,
+    numbers=_draw_max_lag,
+    solve=_solve_max_lag,
     learning=True,
 )

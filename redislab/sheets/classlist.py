@@ -12,10 +12,10 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from redislab.sheets.roster.columns import Layout, lay_out
-from redislab.sheets.roster.headings import id_rank, word
+from redislab.sheets.roster.columns import Layout, detect_layout
+from redislab.sheets.roster.headings import id_rank, normalize_heading
 from redislab.sheets.roster.platforms import Format, added_by_platform, participant_number
-from redislab.sheets.roster.rows import Pattern, why_no_student
+from redislab.sheets.roster.rows import ValuePattern, non_student_reason
 from redislab.sheets.roster.table import (
     FILE_BYTES_MAX,
     ClassListError,
@@ -25,7 +25,7 @@ from redislab.sheets.roster.table import (
     text_rows,
 )
 from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
-from redislab.sheets.seeds import plain_id
+from redislab.sheets.seeds import normalize_id
 
 __all__ = [
     "ClassListError",
@@ -112,7 +112,7 @@ def read_roster(
         ClassListError: The file is not a class list, or two rows have the same student.
     """
     try:
-        data = _start_of(path)
+        data = _read_capped(path)
     except OSError as failure:
         raise ClassListError(f"{path}: {failure.strerror}") from failure
     if not data.strip():
@@ -151,11 +151,11 @@ def separator_of(path: Path) -> str:
     Raises:
         OSError: The file cannot be read.
     """
-    data = _start_of(path)
+    data = _read_capped(path)
     return "," if data.startswith(_ZIP) else separator_in(decode(data))
 
 
-def _start_of(path: Path) -> bytes:
+def _read_capped(path: Path) -> bytes:
     with path.open("rb") as file:
         return file.read(FILE_BYTES_MAX + 1)
 
@@ -184,7 +184,7 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
 
     def preference(title: str) -> int:
         try:
-            layout = lay_out(sheets[title], id_column, name_column)
+            layout = detect_layout(sheets[title], id_column, name_column)
         except ClassListError:
             return 3
         if id_rank(layout.heading(layout.ids[0])) is not None:
@@ -204,15 +204,15 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
 def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) -> Roster:
     if not rows:
         raise ClassListError("it lists no students")
-    layout = lay_out(rows, id_column, name_column)
-    patterns = {at: Pattern(layout.values(at)) for at in layout.ids}
+    layout = detect_layout(rows, id_column, name_column)
+    patterns = {at: ValuePattern(layout.values(at)) for at in layout.ids}
     skipped = [(row, "a title or heading above the students") for row in layout.titles]
     found: list[tuple[Row, int]] = []
     for row in layout.rows:
         # Only the student with a blank ID falls back to another column. Switching columns for
         # the whole class would change every sheet as soon as one such student enrolls.
         column = next((at for at in layout.ids if _value(row, at)), layout.ids[0])
-        reason = _why_skipped(row, column, layout, patterns[column])
+        reason = _skip_reason(row, column, layout, patterns[column])
         if reason:
             skipped.append((row, reason))
         else:
@@ -237,15 +237,15 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
         *(f"Skipped row {row.line} ({reason}): {row}" for row, reason in skipped),
         *layout.warnings,
     ]
-    return Roster(_with_own_aliases(students), layout, tuple(remarks))
+    return Roster(_with_unique_aliases(students), layout, tuple(remarks))
 
 
-def _why_skipped(row: Row, column: int, layout: Layout, pattern: Pattern) -> str:
+def _skip_reason(row: Row, column: int, layout: Layout, pattern: ValuePattern) -> str:
     filled = [(at, cell) for at, cell in enumerate(row.cells) if cell]
     if all(cell == layout.heading(at) for at, cell in filled):
         return "the headings again"
     name = _name(row, layout) if set(layout.names) - {column} else None
-    return added_by_platform(row, layout.headings) or why_no_student(
+    return added_by_platform(row, layout.headings) or non_student_reason(
         row, _value(row, column), name, pattern
     )
 
@@ -286,17 +286,21 @@ def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
     if layout.format is Format.MOODLE_WORKSHEET:
         values[0] = participant_number(values[0])
     values += [each[:-2] for each in values if re.fullmatch(r"\d+\.0", each)]  # saved as floats
-    usable = (each for each in values if word(each) and not _SPREADSHEET_ERROR.fullmatch(each))
+    usable = (
+        each
+        for each in values
+        if normalize_heading(each) and not _SPREADSHEET_ERROR.fullmatch(each)
+    )
     return tuple(dict.fromkeys(usable))
 
 
-def _with_own_aliases(students: list[Student]) -> list[Student]:
+def _with_unique_aliases(students: list[Student]) -> list[Student]:
     """Drop the aliases that repeat a student's ID, or that several students share."""
-    counts = Counter(alias for each in students for alias in {*map(plain_id, each.aliases)})
+    counts = Counter(alias for each in students for alias in {*map(normalize_id, each.aliases)})
     return [
         replace(
             each,
-            aliases=tuple(a for a in each.aliases if a != each.id and counts[plain_id(a)] == 1),
+            aliases=tuple(a for a in each.aliases if a != each.id and counts[normalize_id(a)] == 1),
         )
         for each in students
     ]
@@ -305,7 +309,7 @@ def _with_own_aliases(students: list[Student]) -> list[Student]:
 def _check_unique(students: list[Student]) -> None:
     seen: dict[str, Student] = {}
     for each in students:
-        other = seen.setdefault(plain_id(each.id), each)
+        other = seen.setdefault(normalize_id(each.id), each)
         if other is not each:
             raise ClassListError(
                 f"rows {other.row} and {each.row} are the same student, {each.id}; if they are"

@@ -12,13 +12,13 @@ from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import directives, in_a_line
+from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Choice, Number, Program, Text
-from redislab.sheets.messages import ENDLESS
+from redislab.sheets.messages import ENDLESS_LOOP
 from redislab.sheets.programs import as_port
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.wires import EnoughError, run_program
+from redislab.sheets.wires import LimitExceededError, run_program
 from redislab.worlds.base import CLIENT, WorldError
 
 SLOTS = 16384
@@ -26,7 +26,7 @@ SLOTS = 16384
 # -- 1: find a key's node --------------------------------------------------------------------------
 
 
-def _served_numbers(draw: Draw) -> Numbers:
+def _draw_key_routing(draw: Draw) -> Numbers:
     ends = [0, *(at * 4096 + draw.whole(-1500, 1500) for at in (1, 2, 3)), SLOTS]
     ranges = list(zip(ends, [end - 1 for end in ends[1:]], strict=False))
     ports = draw.shuffled(range(7001, 7005))
@@ -40,7 +40,7 @@ def _served_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _served(numbers: Numbers) -> Solved:
+def _solve_key_routing(numbers: Numbers) -> Solution:
     key = numbers["key"]
     ranges: dict[int, tuple[int, int]] = numbers["_ranges"]
     with SingleLab(config={"cluster-enabled": "yes"}) as lab:
@@ -53,7 +53,7 @@ def _served(numbers: Numbers) -> Solved:
     def port_of(number: int) -> int:
         return next(port for port, (first, last) in ranges.items() if first <= number <= last)
 
-    return Solved(
+    return Solution(
         answer=port_of(slot),
         why=f"Only the hash tag, the part in braces, is hashed: its CRC16 modulo 16,384 is {slot}.",
         mistakes=(Mistake(port_of(whole), "Which part of the key is hashed?"),),
@@ -65,26 +65,26 @@ served = Question(
     points=2,
     minutes=5,
     form=Number("port", whole=True),
-    numbers=_served_numbers,
-    solve=_served,
+    numbers=_draw_key_routing,
+    solve=_solve_key_routing,
 )
 
 # -- 2: hash tags ----------------------------------------------------------------------------------
 
 
-def _together_numbers(draw: Draw) -> Numbers:
+def _draw_hash_tags(draw: Draw) -> Numbers:
     return {"first": draw.whole(10**4, 10**8), "customers": draw.whole(30, 60)}
 
 
-def _together(_: Numbers) -> Solved:
-    return Solved(
+def _solve_hash_tags(_: Numbers) -> Solution:
+    return Solution(
         answer="basket:{N}\naddress:{N}\norders:{N}\n",
         why="Keys with the same hash tag share a slot. The tag is the customer's number, so the "
         "customers are spread over the cluster.",
     )
 
 
-def _together_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     names = answer.split()
     for word in ("basket", "address", "orders"):
         if sum(word in name for name in names) != 1 or len(names) != 3:
@@ -115,31 +115,31 @@ together = Question(
     points=3,
     minutes=6,
     form=Text("three names"),
-    numbers=_together_numbers,
-    solve=_together,
-    trial=_together_trial,
+    numbers=_draw_hash_tags,
+    solve=_solve_hash_tags,
+    trial=_judge_hash_tags,
     learning=True,
 )
 
 # -- 3: which failures a cluster survives ----------------------------------------------------------
 
-_ENDS = {
+_OUTCOMES = {
     "served": "Replicas take over, and all keys can be read and written again.",
     "gap": "The masters agree on who is dead, but some slots have no server left.",
     "no majority": "Nobody is declared dead, and no replica is elected: too few masters are left.",
 }
 
 
-def _deaths_numbers(draw: Draw) -> Numbers:
+def _draw_node_failures(draw: Draw) -> Numbers:
     masters = draw.whole(3, 5)
     majority = masters // 2 + 1
-    wanted = draw.pick(tuple(_ENDS))
+    outcome = draw.pick(tuple(_OUTCOMES))
     order = draw.shuffled(range(1, masters + 1))
-    if wanted == "no majority":
+    if outcome == "no majority":
         dead = order[: draw.whole(masters - majority + 1, masters - 1)]
     else:
         dead = order[: draw.whole(1, masters - majority)]
-    if wanted == "gap":
+    if outcome == "gap":
         dead = [*dead, dead[0] + masters]
     pairs = [f"redis-{place + masters} follows redis-{place}" for place in range(1, masters + 1)]
     return {
@@ -147,12 +147,12 @@ def _deaths_numbers(draw: Draw) -> Numbers:
         "pairs": ", ".join(pairs),
         "dead": [f"redis-{place}" for place in sorted(dead)],
         "timeout_ms": draw.whole(1500, 2999),
-        "moment": draw.moment(),
+        "moment": draw.time_of_day(),
         "_seed": draw.whole(1, SEED_MAX),
     }
 
 
-def _deaths(numbers: Numbers) -> Solved:
+def _solve_node_failures(numbers: Numbers) -> Solution:
     masters, dead = numbers["masters"], numbers["dead"]
     left = masters - sum(int(name.partition("-")[2]) <= masters for name in dead)
     has_gap = len(dead) > masters - left  # a replica has died with its master
@@ -169,7 +169,7 @@ def _deaths(numbers: Numbers) -> Solved:
         now = lab.snapshot()
         alive = next(name for name in lab.nodes if name not in dead)
         marked = re.search(r"[ ,]fail[ ,]", lab.cli("CLUSTER NODES", alive))
-    return Solved(
+    return Solution(
         answer=answer,
         seen="served" if now.ok else "gap" if marked else "no majority",
         why=f"{left} of {masters} masters are left, and {masters // 2 + 1} are a majority. Only a "
@@ -189,15 +189,15 @@ deaths = Question(
     name="deaths",
     points=3,
     minutes=5,
-    form=Choice(_ENDS),
-    numbers=_deaths_numbers,
-    solve=_deaths,
+    form=Choice(_OUTCOMES),
+    numbers=_draw_node_failures,
+    solve=_solve_node_failures,
 )
 
 # -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
-def _stranded_numbers(draw: Draw) -> Numbers:
+def _draw_minority_writes(draw: Draw) -> Numbers:
     return {
         "timeout_ms": draw.whole(2000, 6999),
         "rate": draw.whole(20, 60),
@@ -206,23 +206,23 @@ def _stranded_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _stranded(numbers: Numbers) -> Solved:
+def _solve_minority_writes(numbers: Numbers) -> Solution:
     rate, timeout = numbers["rate"], numbers["timeout_ms"] / 1000
     key = next(f"note:{number}" for number in range(100) if key_slot(b"note:%d" % number) < 5000)
     written = 0
     with ClusterLab(seed=numbers["_seed"], node_timeout_ms=numbers["timeout_ms"]) as lab:
-        client = lab.place.client("redis-1", CLIENT)
+        client = lab.backend.client("redis-1", CLIENT)
         client.set(key, written)
         lab.partition(["redis-1", CLIENT])
-        begun = lab.now
-        while lab.now < begun + timeout + 4:
+        start = lab.now
+        while lab.now < start + timeout + 4:
             try:
                 client.set(key, written)
             except redis.RedisError:
                 break
             written += 1
             lab.run_for(1 / rate)
-    return Solved(
+    return Solution(
         answer=round(1.25 * timeout * rate),
         seen=written,
         why=f"A master that reaches no majority stops after one to one and a half times "
@@ -243,15 +243,15 @@ stranded = Question(
     points=3,
     minutes=5,
     form=Number("writes", share=0.3, whole=True),
-    numbers=_stranded_numbers,
-    solve=_stranded,
+    numbers=_draw_minority_writes,
+    solve=_solve_minority_writes,
     learning=True,
 )
 
 # -- 5: follow a MOVED redirect --------------------------------------------------------------------
 
 
-def _router_numbers(draw: Draw) -> Numbers:
+def _draw_moved_redirect(draw: Draw) -> Numbers:
     return {
         "keys": draw.whole(8, 15),
         "prefix": f"{draw.pick(('photo', 'song', 'film'))}:{draw.whole(10**4, 10**8)}",
@@ -259,8 +259,8 @@ def _router_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _router(_: Numbers) -> Solved:
-    return Solved(
+def _solve_moved_redirect(_: Numbers) -> Solution:
+    return Solution(
         answer="""
 def router(send, port, command):
     reply = send(port, command)
@@ -273,7 +273,7 @@ def router(send, port, command):
     )
 
 
-def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     keys = [f"{numbers['prefix']}:{number}" for number in range(numbers["keys"])]
     sent = 0
     with ClusterLab(replicas=0, seed=numbers["_seed"], node_timeout_ms=2000) as lab:
@@ -283,7 +283,7 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
             nonlocal sent
             sent += 1
             if sent > 20 * len(keys):
-                raise EnoughError(f"{ENDLESS} after {sent} requests")
+                raise LimitExceededError(f"{ENDLESS_LOOP} after {sent} requests")
             port = as_port(port)
             if port not in ports:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
@@ -294,9 +294,9 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
                 run_program(program, send, min(ports), f"SET {key} x", sleep=lab.run_for)
             except RuntimeError as failure:
                 return Verdict(0.0, f"The program failed: {failure}")
-        there = sum(lab.cli(f"EXISTS {key}", lab.owner(key)).strip().endswith("1") for key in keys)
-    if there < len(keys):
-        return Verdict(0.0, f"Only {there} of {len(keys)} keys were stored.")
+        stored = sum(lab.cli(f"EXISTS {key}", lab.owner(key)).strip().endswith("1") for key in keys)
+    if stored < len(keys):
+        return Verdict(0.0, f"Only {stored} of {len(keys)} keys were stored.")
     if sent > 2 * len(keys):
         return Verdict(0.5, f"All keys were stored, but it took {sent} requests for {len(keys)}.")
     return Verdict(1.0, f"Right. It took {sent} requests for {len(keys)} keys.")
@@ -307,16 +307,16 @@ router = Question(
     points=4,
     minutes=8,
     form=Program("send, port, command"),
-    numbers=_router_numbers,
-    solve=_router,
-    trial=_router_trial,
+    numbers=_draw_moved_redirect,
+    solve=_solve_moved_redirect,
+    trial=_judge_moved_redirect,
     learning=True,
 )
 
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _partial_numbers(draw: Draw) -> Numbers:
+def _draw_partial_coverage(draw: Draw) -> Numbers:
     return {
         "patience": draw.whole(2000, 4999) / 1000,
         "kilobytes": draw.whole(5000, 99_999),
@@ -324,8 +324,8 @@ def _partial_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _partial(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_partial_coverage(numbers: Numbers) -> Solution:
+    return Solution(
         answer=f"""
 cluster-enabled yes
 cluster-node-timeout {round(numbers["patience"] * 1000)}
@@ -336,30 +336,30 @@ maxmemory {numbers["kilobytes"]}kb
     )
 
 
-def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
-    patience = numbers["patience"]
+def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
+    node_timeout = numbers["patience"]
     try:
-        told = directives(answer)
+        config = directives(answer)
     except ValueError as refusal:
         return Verdict(0.0, f"Redis does not start with this file: {refusal}")
-    if str(told.get("cluster-enabled", "")).casefold() != "yes":
+    if str(config.get("cluster-enabled", "")).casefold() != "yes":
         return Verdict(0.0, "Cluster mode is not enabled: cluster-enabled is missing.")
     try:
-        lab = ClusterLab(replicas=0, seed=numbers["_seed"], config=told)
+        lab = ClusterLab(replicas=0, seed=numbers["_seed"], config=config)
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {in_a_line(refusal)}")
+        return Verdict(0.0, f"Redis does not start with this file: {summarize_error(refusal)}")
     except TimeoutError:
         return Verdict(0.0, "The cluster did not come up with this file.")
     with lab:
         alive, dead = lab.masters[0], lab.masters[2]
-        most = re.search(r"maxmemory:(\d+)", lab.cli("INFO memory", alive))
+        maxmemory = re.search(r"maxmemory:(\d+)", lab.cli("INFO memory", alive))
         lab.kill(dead)
-        begun = lab.now
-        while lab.now < begun + 2 * patience + 4:
+        start = lab.now
+        while lab.now < start + 2 * node_timeout + 4:
             if "master,fail " in lab.cli("CLUSTER NODES", alive):
                 break
             lab.run_for(0.25)
-        took = lab.now - begun
+        took = lab.now - start
         lab.run_for(1.0)
         key = next(
             f"note:{number}" for number in range(100) if key_slot(b"note:%d" % number) < 5000
@@ -367,10 +367,10 @@ def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
         reply = lab.cli(f"SET {key} x", alive)
     if "OK" not in reply:
         return Verdict(0.0, f"One server of three died, and another one said: {reply.strip()}")
-    if not patience - 1 <= took <= 2 * patience + 1.5:
+    if not node_timeout - 1 <= took <= 2 * node_timeout + 1.5:
         return Verdict(0.5, f"The dead server was detected after {took:.1f} s.")
-    if most is None or not 0.97 < int(most[1]) / 1024 / numbers["kilobytes"] < 1.03:
-        return Verdict(0.75, f"Its maxmemory is {most[1] if most else 0} bytes.")
+    if maxmemory is None or not 0.97 < int(maxmemory[1]) / 1024 / numbers["kilobytes"] < 1.03:
+        return Verdict(0.75, f"Its maxmemory is {maxmemory[1] if maxmemory else 0} bytes.")
     return Verdict(1.0, f"Right. The dead server was detected after {took:.1f} s.")
 
 
@@ -379,7 +379,7 @@ partial = Question(
     points=3,
     minutes=7,
     form=Text("a redis.conf"),
-    numbers=_partial_numbers,
-    solve=_partial,
-    trial=_partial_trial,
+    numbers=_draw_partial_coverage,
+    solve=_solve_partial_coverage,
+    trial=_judge_partial_coverage,
 )

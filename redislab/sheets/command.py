@@ -17,7 +17,7 @@ from redislab.sheets.printing import PrintingError
 from redislab.sheets.results import VERSION_RULE
 from redislab.sheets.sandbox import Limits
 
-_ABOUT = """\
+_DESCRIPTION = """\
 Make exercise sheets with different numbers for every student, and grade them.
 
 The numbers depend on the student, the sheet and your course key. The grader gets the correct
@@ -37,7 +37,7 @@ writes a secret key to course.key. Keep that file, and either run the other comm
 folder or name it with --key.
 """
 
-_GRADING = f"""\
+_GRADING_HELP = f"""\
 who gets which grade:
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
@@ -85,7 +85,7 @@ def main(argv: list[str]) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="redislab sheets",
-        description=_ABOUT,
+        description=_DESCRIPTION,
         epilog=_EXAMPLES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -97,7 +97,7 @@ def _parser() -> argparse.ArgumentParser:
         commands.add_parser(
             "grade",
             help="grade the notebooks that students handed in",
-            epilog=_GRADING,
+            epilog=_GRADING_HELP,
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
     )
@@ -109,9 +109,9 @@ def _add_make(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=make)
     add = parser.add_argument
     add("sheet", help="the sheet to make, such as 3")
-    whose = parser.add_mutually_exclusive_group(required=True)
-    whose.add_argument("--students", type=Path, metavar="FILE", help="the class list")
-    whose.add_argument("--student", metavar="ID", help="a single student")
+    recipients = parser.add_mutually_exclusive_group(required=True)
+    recipients.add_argument("--students", type=Path, metavar="FILE", help="the class list")
+    recipients.add_argument("--student", metavar="ID", help="a single student")
     _add_columns(parser)
     _add_key(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")

@@ -9,16 +9,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from redislab.sheets import gradebook, grades, report
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Roster
 from redislab.sheets.command_make import roster_of
-from redislab.sheets.console import Progress, count, say
+from redislab.sheets.console import Progress, plural, print_line
 from redislab.sheets.grading import grade
-from redislab.sheets.keys import key_files, key_of
-from redislab.sheets.matching import sort_out
+from redislab.sheets.keys import key_files, load_key
+from redislab.sheets.matching import match_submissions
 from redislab.sheets.overrides import DEFAULT_FILE, Overrides
-from redislab.sheets.records import Grade, Pile
-from redislab.sheets.results import settle
+from redislab.sheets.records import Grade, SubmissionBatch
+from redislab.sheets.results import finalize_grades
 from redislab.sheets.sandbox import Limits
 
 
@@ -34,12 +34,12 @@ def grade_class(options: argparse.Namespace) -> int:
         raise ValueError("--gradebook-column needs --gradebook")
     roster = roster_of(options)
     students = roster.students if roster else []
-    key, _ = key_of(options.key, may_make=False)
+    key, _ = load_key(options.key, may_create=False)
     overrides_file = options.overrides or Path(DEFAULT_FILE)
     overrides = None
     if options.overrides or overrides_file.exists():
         overrides = Overrides(overrides_file, students)
-        say(f"Overrides: {count(len(overrides.rows), 'row')} in {overrides_file}")
+        print_line(f"Overrides: {plural(len(overrides.rows), 'row')} in {overrides_file}")
 
     if options.feedback is None and (table := options.out or options.gradebook):
         options.feedback = table.parent / "feedback"
@@ -48,7 +48,7 @@ def grade_class(options: argparse.Namespace) -> int:
     _check_outputs(outputs, [options.folder, *inputs])
     own_files = [*inputs, *outputs, *filter(None, [options.feedback])]
 
-    pile = sort_out(
+    batch = match_submissions(
         options.folder,
         key,
         students,
@@ -58,23 +58,23 @@ def grade_class(options: argparse.Namespace) -> int:
         overrides=overrides,
         ignore=own_files,
     )
-    if pile.error:
-        raise ValueError(pile.error)
-    if not pile.tasks and not pile.strays:
+    if batch.error:
+        raise ValueError(batch.error)
+    if not batch.tasks and not batch.strays:
         raise ValueError(f"there is no notebook in {options.folder}")
     if overrides is not None:
-        overrides.check(pile, has_class_list=roster is not None)
-    if options.gradebook and roster and pile.editions:
-        _export(options, roster, pile, [])
+        overrides.check(batch, has_class_list=roster is not None)
+    if options.gradebook and roster and batch.editions:
+        _export_gradebook(options, roster, batch, [])
 
-    graded = _run(options, pile, [*_without_python([options.folder, *own_files])])
-    settled = settle(pile, graded, students, overrides)
-    for line in (*report.details(settled, pile), ""):
-        say(line)
+    graded = _grade_notebooks(options, batch, [*_paths_to_hide([options.folder, *own_files])])
+    settled = finalize_grades(batch, graded, students, overrides)
+    for line in (*report.details(settled, batch), ""):
+        print_line(line)
     if settled:
-        _write(options, roster, pile, settled)
-    for line in report.summary(settled, pile, str(overrides_file)):
-        say(line)
+        _write_outputs(options, roster, batch, settled)
+    for line in report.summary(settled, batch, str(overrides_file)):
+        print_line(line)
     return 0 if settled else 1
 
 
@@ -93,7 +93,7 @@ def _check_outputs(outputs: Sequence[Path], inputs: Sequence[Path]) -> None:
         taken.add(path.resolve())
 
 
-def _without_python(paths: Iterable[Path]) -> Iterator[Path]:
+def _paths_to_hide(paths: Iterable[Path]) -> Iterator[Path]:
     """Yield the paths to hide from notebooks, leaving out what Python needs to run them.
 
     `grade .` may well name the folder that holds the virtual environment.
@@ -105,60 +105,65 @@ def _without_python(paths: Iterable[Path]) -> Iterator[Path]:
         if path in needed:
             yield from (each for each in path.iterdir() if each.suffix in {".ipynb", ".zip"})
         elif any(each.is_relative_to(path) for each in needed):
-            yield from _without_python(each for each in path.iterdir() if not each.is_symlink())
+            yield from _paths_to_hide(each for each in path.iterdir() if not each.is_symlink())
         else:
             yield path
 
 
-def _run(options: argparse.Namespace, pile: Pile, private: list[Path]) -> list[Grade]:
-    if not pile.tasks:
+def _grade_notebooks(
+    options: argparse.Namespace, batch: SubmissionBatch, private: list[Path]
+) -> list[Grade]:
+    if not batch.tasks:
         return []
-    say(f"Grading {count(len(pile.tasks), 'notebook')}")
+    print_line(f"Grading {plural(len(batch.tasks), 'notebook')}")
     limits = Limits(seconds=4 * options.seconds, cpu_seconds=options.seconds)
-    progress = Progress("graded", len(pile.tasks))
+    progress = Progress("graded", len(batch.tasks))
     graded = []
-    for each in grade(pile.tasks, jobs=options.jobs, limits=limits, private=private):
+    for each in grade(batch.tasks, jobs=options.jobs, limits=limits, private=private):
         graded.append(each)
         progress.step()
     return graded
 
 
-def _export(
-    options: argparse.Namespace, roster: Roster, pile: Pile, settled: Sequence[Grade]
+def _export_gradebook(
+    options: argparse.Namespace, roster: Roster, batch: SubmissionBatch, settled: Sequence[Grade]
 ) -> gradebook.Export:
-    if len(pile.editions) > 1:
+    if len(batch.editions) > 1:
         raise ValueError(
-            f"the hand-ins have sheets {', '.join(pile.editions)}, but --gradebook takes one:"
+            f"the hand-ins have sheets {', '.join(batch.editions)}, but --gradebook takes one:"
             " choose it with --sheet"
         )
-    ((sheet, edition),) = pile.editions.items()
-    possible = sum(each.points for each in entry(sheet).questions(edition))
+    ((sheet, edition),) = batch.editions.items()
+    possible = sum(each.points for each in find_sheet(sheet).questions(edition))
     points = {each.student.id: None if each.held else each.points for each in settled}
-    label = entry(sheet).label
+    label = find_sheet(sheet).label
     return gradebook.export(roster, label, possible, points, column=options.gradebook_column)
 
 
-def _write(
-    options: argparse.Namespace, roster: Roster | None, pile: Pile, settled: Sequence[Grade]
+def _write_outputs(
+    options: argparse.Namespace,
+    roster: Roster | None,
+    batch: SubmissionBatch,
+    settled: Sequence[Grade],
 ) -> None:
     if questions_file := _questions_file(options):
         separator = "," if roster is None else roster.separator
         table = grades.table(settled, separator=separator, plain=options.plain)
         _save(options.out, table.encode("utf-8-sig"))
-        say(f"Grades: {options.out}")
+        print_line(f"Grades: {options.out}")
         table = grades.question_table(grades.by_question(settled), separator=separator)
         _save(questions_file, table.encode("utf-8-sig"))
-        say(f"Results per question: {questions_file}")
+        print_line(f"Results per question: {questions_file}")
     if options.gradebook and roster:
-        export = _export(options, roster, pile, settled)
+        export = _export_gradebook(options, roster, batch, settled)
         _save(options.gradebook, export.data)
-        say(f"Gradebook to import: {options.gradebook}")
+        print_line(f"Gradebook to import: {options.gradebook}")
         for note in export.notes:
-            say(f"  {note}")
+            print_line(f"  {note}")
     if options.feedback:
         grades.write_pages(settled, options.feedback)
-        say(f"A feedback page for each student: {options.feedback}")
-        say()
+        print_line(f"A feedback page for each student: {options.feedback}")
+        print_line()
 
 
 def _save(path: Path, data: bytes) -> None:

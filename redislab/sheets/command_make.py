@@ -8,12 +8,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 from redislab.sheets import notebooks, printing
-from redislab.sheets.catalog import SHEETS, Entry, entry
+from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.classlist import Roster, Student, read_roster
-from redislab.sheets.console import Progress, count, say
-from redislab.sheets.grades import file_part
-from redislab.sheets.keys import key_of
-from redislab.sheets.seeds import SAMPLE, plain_id, seed_of
+from redislab.sheets.console import Progress, plural, print_line
+from redislab.sheets.grades import safe_filename
+from redislab.sheets.keys import load_key
+from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
 from redislab.sheets.sheet import Sheet
 
 
@@ -23,7 +23,7 @@ def list_sheets(_: argparse.Namespace) -> int:
         questions = each.questions()
         points, minutes = (sum(getattr(q, of) for q in questions) for of in ("points", "minutes"))
         about = f"{len(questions)} questions, {points} points, about {minutes} minutes"
-        say(f"{each.name:<6} {each.title:<22} {about}, edition {each.edition}")
+        print_line(f"{each.name:<6} {each.title:<22} {about}, edition {each.edition}")
     return 0
 
 
@@ -36,64 +36,66 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
     roster = read_roster(
         options.students, id_column=options.id_column, name_column=options.name_column
     )
-    say(roster.describe())
+    print_line(roster.describe())
     return roster
 
 
 def make(options: argparse.Namespace) -> int:
     """Write a notebook for each student. Return 1 if an edited notebook was not overwritten."""
-    chosen = entry(options.sheet)
+    chosen = find_sheet(options.sheet)
     chosen.questions(options.edition)
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
-    key = _key(options, may_make=True)
+    key = _key(options, may_create=True)
     options.out.mkdir(parents=True, exist_ok=True)
     progress = Progress("made", len(students))
-    written, kept = [], []
+    written, not_replaced = [], []
     for student in students:
         sheet = _sheet(chosen, key, student.id, options.edition)
-        made = notebooks.for_student(chosen, sheet)
-        path = options.out / f"sheet-{chosen.name}-{file_part(student.id)}.ipynb"
-        if options.force or _can_replace(path, made, notebooks.for_student):
-            path.write_text(notebooks.dumps(made), encoding="utf-8")
+        notebook = notebooks.for_student(chosen, sheet)
+        path = options.out / f"sheet-{chosen.name}-{safe_filename(student.id)}.ipynb"
+        if options.force or _can_replace(path, notebook, notebooks.for_student):
+            path.write_text(notebooks.dumps(notebook), encoding="utf-8")
             written.append(path)
         else:
-            kept.append(path)
+            not_replaced.append(path)
         if options.print:
-            _write_page(path, printing.page(chosen, sheet, made), printing.browser() is not None)
+            _write_page(
+                path, printing.page(chosen, sheet, notebook), printing.find_browser() is not None
+            )
         progress.step()
     if written:
         where = written[0] if len(students) == 1 else options.out
         about = f"sheet {chosen.name} ({chosen.title}, edition {sheet.edition})"
-        say(f"Made {count(len(written), 'notebook')} of {about}: {where}")
-    if options.print and printing.browser() is None:
-        say("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
-    for path in kept:
-        say(_not_replaced(path))
-    return 1 if kept else 0
+        print_line(f"Made {plural(len(written), 'notebook')} of {about}: {where}")
+    if options.print and printing.find_browser() is None:
+        print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
+    for path in not_replaced:
+        print_line(_not_replaced_message(path))
+    return 1 if not_replaced else 0
 
 
 def answers(options: argparse.Namespace) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
-    chosen = entry(options.sheet)
+    chosen = find_sheet(options.sheet)
     student = _student_id(options)
-    key = _key(options, may_make=plain_id(student) == SAMPLE)
+    key = _key(options, may_create=normalize_id(student) == SAMPLE)
     sheet = _sheet(chosen, key, student, options.edition)
     if options.out is None:
         _print_answers(sheet)
         return 0
-    made = notebooks.for_instructor(chosen, sheet)
+    notebook = notebooks.for_instructor(chosen, sheet)
     suffix = options.out.suffix.lower()
     options.out.parent.mkdir(parents=True, exist_ok=True)
     if suffix in {".html", ".pdf"}:
-        pdf = suffix == ".pdf" or printing.browser() is not None
-        _write_page(options.out, printing.page(chosen, sheet, made), pdf)
-    elif options.force or _can_replace(options.out, made, notebooks.for_instructor):
-        options.out.write_text(notebooks.dumps(made), encoding="utf-8")
+        pdf = suffix == ".pdf" or printing.find_browser() is not None
+        _write_page(options.out, printing.page(chosen, sheet, notebook), pdf)
+    elif options.force or _can_replace(options.out, notebook, notebooks.for_instructor):
+        options.out.write_text(notebooks.dumps(notebook), encoding="utf-8")
     else:
-        say(_not_replaced(options.out))
+        print_line(_not_replaced_message(options.out))
         return 1
-    say(f"The instructor's edition: {options.out}")
+    print_line(f"The instructor's edition: {options.out}")
     return 0
 
 
@@ -104,14 +106,14 @@ def _student_id(options: argparse.Namespace) -> str:
     return student
 
 
-def _key(options: argparse.Namespace, *, may_make: bool) -> str:
-    key, message = key_of(options.key, may_make=may_make)
+def _key(options: argparse.Namespace, *, may_create: bool) -> str:
+    key, message = load_key(options.key, may_create=may_create)
     if message:
-        say(message)
+        print_line(message)
     return key
 
 
-def _sheet(chosen: Entry, key: str, student: str, edition: int | None) -> Sheet:
+def _sheet(chosen: CatalogEntry, key: str, student: str, edition: int | None) -> Sheet:
     seed = seed_of(key, chosen.name, student)
     return Sheet(chosen.name, student=student, seed=seed, edition=edition)
 
@@ -120,11 +122,11 @@ def _print_answers(sheet: Sheet) -> None:
     titles = notebooks.headings(sheet.entry, sheet.edition)
     for name, question in sheet.questions.items():
         solved = sheet.solved(name)
-        say(f"{titles.get(name, name)} ({question.points} points)")
+        print_line(f"{titles.get(name, name)} ({question.points} points)")
         for line in question.form.show(solved.answer).strip().splitlines():
-            say(f"   {line}")
-        say(f"   {solved.why}")
-        say()
+            print_line(f"   {line}")
+        print_line(f"   {solved.why}")
+        print_line()
 
 
 def _write_page(path: Path, page: str, pdf: bool) -> None:
@@ -134,7 +136,7 @@ def _write_page(path: Path, page: str, pdf: bool) -> None:
 
 
 def _can_replace(
-    path: Path, new: notebooks.Notebook, render: Callable[[Entry, Sheet], notebooks.Notebook]
+    path: Path, new: notebooks.Notebook, render: Callable[[CatalogEntry, Sheet], notebooks.Notebook]
 ) -> bool:
     """Return whether the file is missing, or has only text that `render` can produce again."""
     if not path.exists() or not path.stat().st_size:
@@ -154,7 +156,7 @@ def _texts(notebook: notebooks.Notebook) -> list[str]:
     return [text for cell in notebook["cells"] if (text := notebooks.text_of(cell).strip())]
 
 
-def _not_replaced(path: Path) -> str:
+def _not_replaced_message(path: Path) -> str:
     return (
         f"Did not overwrite {path}, because it has answers or other changes. Choose another --out,"
         " or add --force."

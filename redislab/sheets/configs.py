@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 # Directives that depend on the host, which the lab sets itself.
-_OF_A_PLACE = frozenset({"port", "bind", "dir", "daemonize", "pidfile", "logfile"})
+_HOST_DIRECTIVES = frozenset({"port", "bind", "dir", "daemonize", "pidfile", "logfile"})
 # These would make the grader's own process read or create files that a student names.
-_OPENS_FILES = ("include", "aclfile", "unixsocket", "tls-", "loadmodule")
+_FILE_DIRECTIVES = ("include", "aclfile", "unixsocket", "tls-", "loadmodule")
 
 
 def directives(text: str) -> dict[str, str | tuple[str, ...]]:
@@ -20,7 +20,7 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
     for line in text.lstrip("\ufeff").splitlines():
         name, _, rest = line.strip().replace("\t", " ", 1).partition(" ")
         word = name.casefold()
-        if not word or word.startswith(("#", *_OPENS_FILES)) or word in _OF_A_PLACE:
+        if not word or word.startswith(("#", *_FILE_DIRECTIVES)) or word in _HOST_DIRECTIVES:
             continue
         # Redis would also accept a quoted name, or one that ends with other whitespace.
         if not re.fullmatch(r"[\w-]+", word):
@@ -29,7 +29,7 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
     return {name: tuple(values) if values[1:] else values[0] for name, values in found.items()}
 
 
-def in_a_line(refusal: BaseException) -> str:
+def summarize_error(error: BaseException) -> str:
     """Return the last two lines of a startup error as one line, without the banner."""
-    lines = [line.strip() for line in str(refusal).splitlines() if line.strip()]
+    lines = [line.strip() for line in str(error).splitlines() if line.strip()]
     return " ".join(lines[-2:]).removeprefix(">>> ")

@@ -5,14 +5,14 @@ from __future__ import annotations
 import sys
 
 
-def say(text: str = "") -> None:
+def print_line(text: str = "") -> None:
     """Print a line. A name that the terminal cannot encode must not end the command."""
     encoding = sys.stdout.encoding or "utf-8"
     sys.stdout.write(text.encode(encoding, "backslashreplace").decode(encoding) + "\n")
     sys.stdout.flush()
 
 
-def count(number: int, noun: str) -> str:
+def plural(number: int, noun: str) -> str:
     """Return "1 file" or "2 files"."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
 

@@ -17,21 +17,21 @@ from collections.abc import Callable
 
 import redis
 
-from redislab.labs.byhand import Step
+from redislab.labs.byhand import OperatorStep
 from redislab.labs.replication import ReplicationLab
 from redislab.sheets.forms import Text
 from redislab.sheets.programs import as_port
-from redislab.sheets.questions import Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.views.byhand import HandView, HandWatch
+from redislab.views.byhand import ManualFailoverView, ManualFailoverWatch
 
-HAND_SECONDS = 0.4
+MIN_STEP_SECONDS = 0.4
 """The minimum duration of a step, because nobody presses buttons faster."""
 
 _STEPS_MAX = 40
 
 
-class Drill(HandView):
+class Drill(ManualFailoverView):
     """A manual failover view that records the student's steps as an answer."""
 
     @property
@@ -40,15 +40,15 @@ class Drill(HandView):
         incident = next(iter(self.watch.incidents), None)
         if incident is None or incident.fault is None:
             return "Nothing has happened yet: press 'let the master die'."
-        return "".join(_line(step, incident.fault) for step in incident.steps)
+        return "".join(_format_step(step, incident.fault) for step in incident.steps)
 
 
-def _line(step: Step, fault: float) -> str:
+def _format_step(step: OperatorStep, fault: float) -> str:
     words = " ".join(filter(None, (step.what, step.node, step.detail)))
     return f"{step.time - fault:5.1f}  {words}\n"
 
 
-def _drill_numbers(draw: Draw) -> Numbers:
+def _draw_drill(draw: Draw) -> Numbers:
     return {
         "allowed": draw.whole(25_000, 45_000) / 1000,
         "rate": draw.whole(20, 40),
@@ -56,16 +56,16 @@ def _drill_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _watch(numbers: Numbers) -> HandWatch:
+def _make_watch(numbers: Numbers) -> ManualFailoverWatch:
     lab = ReplicationLab(replicas=2, seed=numbers["_seed"], config={"appendonly": "yes"})
-    return HandWatch(lab, rate=numbers["rate"])
+    return ManualFailoverWatch(lab, rate=numbers["rate"])
 
 
-def _stage(numbers: Numbers) -> Drill:
-    return Drill(_watch(numbers))
+def _make_view(numbers: Numbers) -> Drill:
+    return Drill(_make_watch(numbers))
 
 
-def offsets_of(watch: HandWatch) -> dict[str, int]:
+def offsets_of(watch: ManualFailoverWatch) -> dict[str, int]:
     """Return the replication offset of each running server, from INFO replication."""
     return {
         each.name: int(each.info.get("slave_repl_offset", 0))
@@ -74,24 +74,26 @@ def offsets_of(watch: HandWatch) -> dict[str, int]:
     }
 
 
-def _drill(numbers: Numbers) -> Solved:
-    watch = _watch(numbers)
+def _solve_drill(numbers: Numbers) -> Solution:
+    watch = _make_watch(numbers)
     with watch.lab:
         watch.begin()
         offsets = offsets_of(watch)
-    other, heir = sorted(offsets, key=offsets.__getitem__)
-    return Solved(
-        answer=f"5 look\n9 promote {heir}\n10 point {heir}\n12 follow {other} {heir}\n",
-        why=f"{heir} has the greater offset. The client gets its address before anything else is "
+    other, best = sorted(offsets, key=offsets.__getitem__)
+    return Solution(
+        answer=f"5 look\n9 promote {best}\n10 point {best}\n12 follow {other} {best}\n",
+        why=f"{best} has the greater offset. The client gets its address before anything else is "
         "repaired, because the clock runs for it.",
     )
 
 
-def _drill_trial(numbers: Numbers, answer: str) -> Verdict:
-    return replay(_watch(numbers), numbers["allowed"], answer, wrong_replica=0.5)
+def _judge_drill(numbers: Numbers, answer: str) -> Verdict:
+    return replay(_make_watch(numbers), numbers["allowed"], answer, wrong_replica=0.5)
 
 
-def replay(watch: HandWatch, allowed: float, answer: str, *, wrong_replica: float) -> Verdict:
+def replay(
+    watch: ManualFailoverWatch, allowed: float, answer: str, *, wrong_replica: float
+) -> Verdict:
     """Kill the master, replay a student's steps, and close the lab.
 
     Args:
@@ -108,40 +110,40 @@ def replay(watch: HandWatch, allowed: float, answer: str, *, wrong_replica: floa
             return Verdict(0.0, f"Expected 1 to {_STEPS_MAX} steps, one per line: {example}")
         fault = watch.begin().fault or 0.0
         offsets = offsets_of(watch)
-        known: dict[str, Callable[..., object]] = {
+        actions: dict[str, Callable[..., object]] = {
             "look": watch.look,
             "promote": watch.promote,
             "point": watch.point,
             "follow": watch.follow,
             "restart": watch.restart,
         }
-        for at, what, *names in steps:
+        for at, action, *names in steps:
             try:
                 due = fault + float(at.replace(",", "."))
-                watch.think(min(120.0, max(HAND_SECONDS, due - watch.lab.now)))
-                known[what](*(f"redis-{as_port(n)}" if as_port(n) else n for n in names if n))
+                watch.think(min(120.0, max(MIN_STEP_SECONDS, due - watch.lab.now)))
+                actions[action](*(f"redis-{as_port(n)}" if as_port(n) else n for n in names if n))
             except KeyError:
-                return Verdict(0.0, f"Unknown step or server: {what} {' '.join(names)}".rstrip())
+                return Verdict(0.0, f"Unknown step or server: {action} {' '.join(names)}".rstrip())
             except (RuntimeError, TypeError, ValueError, redis.RedisError) as refusal:
-                return Verdict(0.0, f"{what} {' '.join(names)} did not work: {refusal}")
+                return Verdict(0.0, f"{action} {' '.join(names)} did not work: {refusal}")
         watch.think(1.5)
         try:
             run = watch.finish()
         except redis.RedisError:
             return Verdict(0.0, "In the end, the client still has the address of the dead server.")
-        left = {each.name: each.master for each in watch.lab.snapshot().followers}
+        masters = {each.name: each.master for each in watch.lab.snapshot().followers}
     if run.heir == run.master or run.acknowledged == 0:
         return Verdict(0.0, "In the end, the client could not write.")
-    said = (
+    summary = (
         f"Clients could not write for {run.downtime:.1f} s, and {len(run.lost)} writes were lost."
     )
     if offsets.get(run.heir, 0) < max(offsets.values()):
-        return Verdict(wrong_replica, f"{said} Another replica had more of the data.")
+        return Verdict(wrong_replica, f"{summary} Another replica had more of the data.")
     if run.downtime > allowed:
-        return Verdict(0.5, f"{said} That took too long.")
-    if any(left.get(name) != run.heir for name in offsets if name != run.heir):
-        return Verdict(0.75, f"{said} Not every replica follows the new master.")
-    return Verdict(1.0, f"Right. {said}")
+        return Verdict(0.5, f"{summary} That took too long.")
+    if any(masters.get(name) != run.heir for name in offsets if name != run.heir):
+        return Verdict(0.75, f"{summary} Not every replica follows the new master.")
+    return Verdict(1.0, f"Right. {summary}")
 
 
 drill = Question(
@@ -149,9 +151,9 @@ drill = Question(
     points=4,
     minutes=8,
     form=Text("the steps"),
-    numbers=_drill_numbers,
-    solve=_drill,
-    trial=_drill_trial,
-    stage=_stage,
+    numbers=_draw_drill,
+    solve=_solve_drill,
+    trial=_judge_drill,
+    stage=_make_view,
     learning=True,
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import html
 import re
 
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.notebooks import headings
 from redislab.sheets.records import Grade, Mark
 
@@ -35,15 +35,15 @@ ul { padding-left: 1.25rem }
 
 def page(grade: Grade) -> str:
     """Render the feedback for a student as a self-contained HTML page."""
-    sheet = entry(grade.sheet)
+    sheet = find_sheet(grade.sheet)
     titles = headings(sheet, grade.edition)
-    who = html.escape(grade.student.name or grade.student.id)
+    student = html.escape(grade.student.name or grade.student.id)
     title = f"{sheet.label}: {sheet.title}"
     parts = [
-        f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}, {who}</title>',
+        f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}, {student}</title>',
         '<meta name="viewport" content="width=device-width, initial-scale=1">',
         f"<style>{_STYLE}</style><main><h1>{title}</h1>",
-        f"<p>{who}: <b>{grade.points:g} of {grade.possible} points</b></p>",
+        f"<p>{student}: <b>{grade.points:g} of {grade.possible} points</b></p>",
     ]
     if not grade.marks:
         parts.append("<p>We received nothing that could be graded.</p>")

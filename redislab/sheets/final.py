@@ -18,9 +18,9 @@ from redislab.labs.cluster import ClusterLab
 from redislab.labs.replication import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import directives, in_a_line
+from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Choice, Number, Program, Text
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.sentinel import partition
 from redislab.sheets.wires import run_program
@@ -28,7 +28,7 @@ from redislab.worlds.base import CLIENT, WorldError
 
 # -- 1: diagnose an error reply --------------------------------------------------------------------
 
-_CURES = {
+_REMEDIES = {
     "memory": "Give the server more memory, or a policy that lets it drop keys.",
     "role": "Ask who the master is now, and write there.",
     "guard": "Bring a replica back, or ask for fewer of them.",
@@ -36,15 +36,15 @@ _CURES = {
 }
 
 
-def _symptom_numbers(draw: Draw) -> Numbers:
+def _draw_error_diagnosis(draw: Draw) -> Numbers:
     return {
         "key": f"invoice:{draw.whole(10**5, 10**9)}",
-        "moment": draw.moment(),
-        "_cause": draw.pick(tuple(_CURES)),
+        "moment": draw.time_of_day(),
+        "_cause": draw.pick(tuple(_REMEDIES)),
     }
 
 
-def _refusal(cause: str, key: str) -> str:
+def _error_reply(cause: str, key: str) -> str:
     """Return the redis-cli output for a write that a server rejects for this cause."""
     write = f"SET {key} paid"
     if cause == "role":
@@ -62,17 +62,17 @@ def _refusal(cause: str, key: str) -> str:
         return lab.cli(write)
 
 
-def _symptom(numbers: Numbers) -> Solved:
+def _solve_error_diagnosis(numbers: Numbers) -> Solution:
     cause = numbers["_cause"]
-    return Solved(
+    return Solution(
         answer=cause,
         why="The first word of an error is a code that names the cause.",
         mistakes=tuple(
             Mistake(each, "Read the first word of the error: it names the cause.")
-            for each in _CURES
+            for each in _REMEDIES
             if each != cause
         ),
-        shown={"reply": _refusal(cause, numbers["key"]).strip()},
+        shown={"reply": _error_reply(cause, numbers["key"]).strip()},
     )
 
 
@@ -80,15 +80,15 @@ symptom = Question(
     name="symptom",
     points=2,
     minutes=3,
-    form=Choice(_CURES),
-    numbers=_symptom_numbers,
-    solve=_symptom,
+    form=Choice(_REMEDIES),
+    numbers=_draw_error_diagnosis,
+    solve=_solve_error_diagnosis,
 )
 
 # -- 2: writes lost to replication lag -------------------------------------------------------------
 
 
-def _lag_numbers(draw: Draw) -> Numbers:
+def _draw_replication_lag(draw: Draw) -> Numbers:
     return {
         "before": draw.whole(1200, 4900) / 1000,
         "rate": draw.whole(60, 140),
@@ -97,20 +97,20 @@ def _lag_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _lag(numbers: Numbers) -> Solved:
+def _solve_replication_lag(numbers: Numbers) -> Solution:
     before, rate, downtime = numbers["before"], numbers["rate"], numbers["downtime"]
     with ReplicationLab(replicas=1, seed=numbers["_seed"]) as lab:
-        master, heir = lab.nodes.values()
+        master, replica = lab.nodes.values()
         lab.run_for(1.5)  # until the master streams writes to the replica
         writer = FixedWriter(lab, master, rate=rate)
         lab.run_for(0.5)
-        lab.cut(master, heir)
+        lab.cut(master, replica)
         lab.run_for(before)
         lab.kill(master)
         lab.run_for(0.1)
         writer.stop()
-        lost = len(writer.missing(heir))
-    return Solved(
+        lost = len(writer.missing(replica))
+    return Solution(
         answer=lost,
         why=f"The replica lacks {before:g} s at {rate} writes a second, all acknowledged. "
         "The length of the failover doesn't matter: writes during it are never acknowledged.",
@@ -130,15 +130,15 @@ lag = Question(
     points=3,
     minutes=5,
     form=Number("writes", within=3, share=0.05, whole=True),
-    numbers=_lag_numbers,
-    solve=_lag,
+    numbers=_draw_replication_lag,
+    solve=_solve_replication_lag,
     learning=True,
 )
 
 # -- 3: unreachable keys in a cluster --------------------------------------------------------------
 
 
-def _unreachable_numbers(draw: Draw) -> Numbers:
+def _draw_unreachable_keys(draw: Draw) -> Numbers:
     masters = draw.whole(3, 6)
     return {
         "masters": masters,
@@ -149,7 +149,7 @@ def _unreachable_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _unreachable(numbers: Numbers) -> Solved:
+def _solve_unreachable_keys(numbers: Numbers) -> Solution:
     masters, dead, keys = numbers["masters"], numbers["dead"], numbers["keys"]
     with ClusterLab(masters=masters, replicas=0, seed=numbers["_seed"]) as lab:
         gone = {each.name for each in lab.masters[:dead]}
@@ -157,7 +157,7 @@ def _unreachable(numbers: Numbers) -> Solved:
     owners = [now.owner(slot) for slot in range(16384)]
     prefix = numbers["prefix"]
     found = sum(owners[key_slot(f"{prefix}:{n}".encode())] in gone for n in range(0, keys, 5)) * 5
-    return Solved(
+    return Solution(
         answer=found,
         why=f"Slots are divided evenly, and so are keys: {dead}/{masters} of them are gone.",
         mistakes=(
@@ -175,14 +175,14 @@ unreachable = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.08, whole=True),
-    numbers=_unreachable_numbers,
-    solve=_unreachable,
+    numbers=_draw_unreachable_keys,
+    solve=_solve_unreachable_keys,
 )
 
 # -- 5: fix a program that pays twice --------------------------------------------------------------
 
 
-def _payments_numbers(draw: Draw) -> Numbers:
+def _draw_idempotent_retry(draw: Draw) -> Numbers:
     return {
         "first": draw.whole(10**5, 10**9),
         "count": draw.whole(6, 12),
@@ -191,8 +191,8 @@ def _payments_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _payments(_: Numbers) -> Solved:
-    return Solved(
+def _solve_idempotent_retry(_: Numbers) -> Solution:
+    return Solution(
         answer="""
 def payments(client, numbers):
     for number in numbers:
@@ -208,13 +208,13 @@ def payments(client, numbers):
     )
 
 
-def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
-    wanted = [str(numbers["first"] + place) for place in range(numbers["count"])]
+def _judge_idempotent_retry(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    expected = [str(numbers["first"] + place) for place in range(numbers["count"])]
     with ReplicationLab(replicas=0, seed=numbers["_seed"]) as lab:
         (server,) = lab.nodes.values()
 
-        def numbers_in_turn() -> Iterator[str]:
-            for place, number in enumerate(wanted):
+        def payment_numbers() -> Iterator[str]:
+            for place, number in enumerate(expected):
                 if place == numbers["_silent"]:
                     # The request arrives, and the reply does not.
                     lab.cut(server, CLIENT, f"{server}->{CLIENT}")
@@ -223,28 +223,30 @@ def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
 
         client = lab.client(server, socket_timeout=0.3, retry=Retry(NoBackoff(), 0))
         try:
-            run_program(program, client, numbers_in_turn(), sleep=lab.run_for)
+            run_program(program, client, payment_numbers(), sleep=lab.run_for)
         except RuntimeError as failure:
             return Verdict(0.0, f"The program failed: {failure}")
         lab.heal()
-        there = members_of(lab.client(server, decode_responses=True), "paid")
-    if sorted(set(there)) != sorted(wanted):
-        return Verdict(0.0, f"{len(set(there) & set(wanted))} of {len(wanted)} payments are there.")
-    if len(there) > len(wanted):
-        return Verdict(0.0, f"{len(there) - len(wanted)} payments were made twice.")
+        recorded = members_of(lab.client(server, decode_responses=True), "paid")
+    if sorted(set(recorded)) != sorted(expected):
+        return Verdict(
+            0.0, f"{len(set(recorded) & set(expected))} of {len(expected)} payments are there."
+        )
+    if len(recorded) > len(expected):
+        return Verdict(0.0, f"{len(recorded) - len(expected)} payments were made twice.")
     return Verdict(1.0, "Right. Every payment was made, and none of them twice.")
 
 
 def members_of(client: redis.Redis, key: str) -> list[str]:
     """Return the members of a collection key, or else the suffixes of keys with that prefix."""
     reader: Any = client
-    how: Mapping[str, Callable[[], Any]] = {
+    readers: Mapping[str, Callable[[], Any]] = {
         "list": lambda: reader.lrange(key, 0, -1),
         "set": lambda: reader.smembers(key),
         "hash": lambda: reader.hkeys(key),
         "zset": lambda: reader.zrange(key, 0, -1),
     }
-    found = how.get(str(reader.type(key)), lambda: reader.keys(f"{key}*"))()
+    found = readers.get(str(reader.type(key)), lambda: reader.keys(f"{key}*"))()
     return [str(each).removeprefix(key).lstrip(":-_./") for each in found]
 
 
@@ -253,21 +255,21 @@ payments = Question(
     points=4,
     minutes=9,
     form=Program("client, numbers"),
-    numbers=_payments_numbers,
-    solve=_payments,
-    trial=_payments_trial,
+    numbers=_draw_idempotent_retry,
+    solve=_solve_idempotent_retry,
+    trial=_judge_idempotent_retry,
     learning=True,
 )
 
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _durable_numbers(draw: Draw) -> Numbers:
+def _draw_durable_config(draw: Draw) -> Numbers:
     return {"password": f"{draw.pick(('quartz', 'basalt', 'marble'))}-{draw.whole(10**4, 10**7)}"}
 
 
-def _durable(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_durable_config(numbers: Numbers) -> Solution:
+    return Solution(
         answer=f"""
 requirepass {numbers["password"]}
 appendonly yes
@@ -278,21 +280,21 @@ appendfsync always
     )
 
 
-_BEFORE_FAILURES = (27, 11, 8)
+_ORDERS_PER_FAILURE = (27, 11, 8)
 """The orders before each power failure, so that failures do not all follow a full second."""
 
 
-def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
     try:
         lab = SingleLab(config=directives(answer))
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {in_a_line(refusal)}")
+        return Verdict(0.0, f"Redis does not start with this file: {summarize_error(refusal)}")
     with lab:
         if "NOAUTH" not in lab.cli("PING"):
             return Verdict(0.0, "The server does not require a password.")
         client = lab.client(password=numbers["password"])
         written = 0
-        for orders in _BEFORE_FAILURES:
+        for orders in _ORDERS_PER_FAILURE:
             try:
                 for number in range(written, written + orders):
                     client.set(f"order:{number}", "paid")
@@ -300,14 +302,14 @@ def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
             except redis.AuthenticationError:
                 return Verdict(0.0, "It asks for a password, but not for this one.")
             written += orders
-            lab.power_off(kept=0.0)
+            lab.power_off(unsynced_fraction=0.0)
             lab.restart()
             lab.run_for(0.5)
-            there = client.dbsize()
-            if there < written:
+            surviving = client.dbsize()
+            if surviving < written:
                 return Verdict(
-                    0.5 if there else 0.25,
-                    f"The power failed, and {written - there} of {written} orders were gone.",
+                    0.5 if surviving else 0.25,
+                    f"The power failed, and {written - surviving} of {written} orders were gone.",
                 )
     return Verdict(
         1.0, f"Right. The power failed three times, and all {written} orders were there."
@@ -319,9 +321,9 @@ durable = Question(
     points=3,
     minutes=6,
     form=Text("a redis.conf"),
-    numbers=_durable_numbers,
-    solve=_durable,
-    trial=_durable_trial,
+    numbers=_draw_durable_config,
+    solve=_solve_durable_config,
+    trial=_judge_durable_config,
 )
 
 __all__ = ["durable", "lag", "partition", "payments", "symptom", "unreachable"]

@@ -39,7 +39,7 @@ class Form(ABC):
 
     @property
     @abstractmethod
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
 
     def show(self, answer: Any) -> str:
@@ -66,7 +66,7 @@ class Number(Form):
     rounds: bool = False
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return f"a {'whole ' if self._is_exact else ''}number ({self.unit})"
 
@@ -92,7 +92,7 @@ class Number(Form):
                 )
             raise FormError(f"expected one number, not a list of {len(answer)}")
         if isinstance(answer, bool) or not isinstance(answer, Real | Decimal):
-            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
         try:
             number = float(answer)
         except (OverflowError, ValueError):
@@ -133,7 +133,7 @@ class Choice(Form):
         return dict(zip("abcdefgh", self.options, strict=False))
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         first, *_, last = self.letters
         return f'a letter from "{first}" to "{last}"'
@@ -146,7 +146,7 @@ class Choice(Form):
     def read(self, answer: Any) -> str:
         """Return the name of the chosen option."""
         if not isinstance(answer, str):
-            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
         word = answer.strip().strip("()[].:*'\"` ").casefold()
         for letter, name in self.letters.items():
             statement = self.options[name].strip(".").casefold()
@@ -154,7 +154,7 @@ class Choice(Form):
             is_labeled = labeled and statement.startswith((labeled[1] or "").rstrip(". …"))
             if is_labeled or word in {name.casefold(), statement}:
                 return name
-        raise FormError(f"expected {self.wanted}, not {answer[:40]!r}")
+        raise FormError(f"expected {self.expected}, not {answer[:40]!r}")
 
     def show(self, answer: Any) -> str:
         """Format an option as its letter and statement."""
@@ -175,7 +175,7 @@ class Text(Form):
     what: str
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return f"the text of {self.what}"
 
@@ -186,7 +186,7 @@ class Text(Form):
         if isinstance(answer, list | tuple) and all(isinstance(each, str) for each in answer):
             answer = "\n".join(answer)
         if not isinstance(answer, str):
-            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
         if len(answer) > TEXT_MAX:
             raise FormError(f"{len(answer):,} characters are too many for {self.what}")
         text = textwrap.dedent(answer.replace("\r\n", "\n").replace("\u00a0", " ")).strip("\n")
@@ -206,14 +206,14 @@ class Name(Form):
     what: str
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return f"the name of {self.what}"
 
     def read(self, answer: Any) -> str:
         """Return the name in lowercase."""
         if not isinstance(answer, str) or not answer.strip():
-            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
         return " ".join(answer.casefold().split()).strip(".*'\"` ")
 
 
@@ -222,7 +222,7 @@ class Data(Form):
     """An answer of raw bytes, as sent over a connection."""
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return "bytes"
 
@@ -233,7 +233,7 @@ class Data(Form):
         if isinstance(answer, bytearray):
             answer = bytes(answer)
         if not isinstance(answer, bytes):
-            raise FormError(f"expected bytes, not {_kind(answer)}")
+            raise FormError(f"expected bytes, not {_describe_type(answer)}")
         if not 0 < len(answer) <= TEXT_MAX:
             raise FormError(f"expected 1 to {TEXT_MAX:,} bytes, not {len(answer):,}")
         return answer
@@ -254,23 +254,23 @@ class Program(Form):
     arguments: str
 
     @property
-    def wanted(self) -> str:
+    def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return f"a function of ({self.arguments})"
 
     def read(self, answer: Any) -> Callable[..., Any]:
         """Return the answer if it is callable."""
         if not callable(answer):
-            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
-        told: Callable[..., Any] = answer
-        return told
+            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+        function: Callable[..., Any] = answer
+        return function
 
     def show(self, answer: Any) -> str:
         """Return the source code of a solution, or the name of a function."""
         return answer if isinstance(answer, str) else getattr(answer, "__name__", "a function")
 
 
-def _kind(answer: Any) -> str:
+def _describe_type(answer: Any) -> str:
     """Describe the type of an answer, for error messages."""
     if callable(answer):
         return "a function"

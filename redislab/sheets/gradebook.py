@@ -16,28 +16,28 @@ from dataclasses import dataclass
 from redislab.sheets.classlist import ClassListError, Roster, Student
 from redislab.sheets.grades import as_text
 from redislab.sheets.roster.columns import Layout
-from redislab.sheets.roster.headings import EMAILS, LOGINS, word, words
+from redislab.sheets.roster.headings import EMAILS, LOGINS, heading_set, normalize_heading
 from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
 from redislab.sheets.roster.table import Row
 
-_GRADE = words(
+_GRADE = heading_set(
     "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
 )
-_MAXIMUM = words(
+_MAXIMUM = heading_set(
     "maximum grade, bestwertung, note maximale, calificación máxima, voto massimo, nota máxima,"
     "maximumcijfer, максимальная оценка, 最高成绩, 最大評点"
 )
-_SCALE = words("scale, skala, barème, escala, scala")
-_CAN_CHANGE = words("grade can be changed, bewertung kann geändert werden")
+_SCALE = heading_set("scale, skala, barème, escala, scala")
+_CAN_CHANGE = heading_set("grade can be changed, bewertung kann geändert werden")
 _FREE_TEXT = re.compile(r"feedback|comment|kommentar|online|enligne|enlinea")
-_NOT_POINTS = words(
+_NOT_POINTS = heading_set(
     "percentage, letter, feedback, prozent, prozentwert, note, pourcentage, lettre, porcentaje,"
     "letra, retroalimentación"
 )
 _COMPUTED = re.compile(
     r"(Current|Final) (Score|Points|Grade)$|^Course total|^(Weighted )?Total \[|Total Pts: up to"
 )
-_EXCUSED = words("ex, excused, exempt")
+_EXCUSED = heading_set("ex, excused, exempt")
 
 
 @dataclass(frozen=True)
@@ -71,11 +71,11 @@ def export(
     """
     draft = _Draft(roster, item, possible, points, column)
     write = {
-        Format.CANVAS: _canvas,
-        Format.MOODLE_GRADES: _moodle_grades,
-        Format.MOODLE_WORKSHEET: _moodle_worksheet,
-        Format.BLACKBOARD: _blackboard,
-        Format.PLAIN: _plain,
+        Format.CANVAS: _export_canvas,
+        Format.MOODLE_GRADES: _export_moodle_grades,
+        Format.MOODLE_WORKSHEET: _export_moodle_worksheet,
+        Format.BLACKBOARD: _export_blackboard,
+        Format.PLAIN: _export_plain,
     }[roster.layout.format]
     data = write(draft)
     return Export(data, tuple(draft.notes))
@@ -118,26 +118,26 @@ class _Draft:
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
             )
         cells = []
-        excused, replaced, kept = [], [], []
+        excused, replaced, unchanged = [], [], []
         for student, row in zip(self.roster.students, self.rows, strict=True):
             old = "" if self.column is None else row.cell(self.column)
             old_number = _number(old)
             earned = self.points.get(student.id)
-            if earned is None or word(old) in _EXCUSED:
+            if earned is None or normalize_heading(old) in _EXCUSED:
                 cells.append(
                     old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
                 )
                 if earned is not None:
                     excused.append(student)
                 elif old_number is not None:
-                    kept.append(student)
+                    unchanged.append(student)
                 continue
-            cells.append(_shown(earned * factor))
+            cells.append(_format_points(earned * factor))
             if old_number is not None and old_number != float(cells[-1]):
                 replaced.append(student)
         self.note("Excused in the gradebook, and left so", excused)
         self.note("The new points replace a different grade for", replaced)
-        self.note("No new points, so the file repeats the exported grade for", kept)
+        self.note("No new points, so the file repeats the exported grade for", unchanged)
         known = {each.id for each in self.roster.students}
         unknown = [who for who, earned in self.points.items() if earned is not None]
         self.note(
@@ -150,7 +150,7 @@ class _Draft:
         if students:
             self.notes.append(f"{text}: {', '.join(map(str, students))}.")
 
-    def without(self, column: int) -> list[Student]:
+    def students_without(self, column: int) -> list[Student]:
         """Return the students whose cell in a column is blank."""
         pairs = zip(self.roster.students, self.rows, strict=True)
         return [student for student, row in pairs if not row.cell(column)]
@@ -162,26 +162,28 @@ class _Draft:
         def cell(row: Row, at: int) -> str:
             text = row.cell(at)
             # The platform matches identifiers exactly, and these characters call no function.
-            return text if at in keys and re.fullmatch(r"[\w.@+-]+", text) else _guarded(text)
+            return (
+                text if at in keys and re.fullmatch(r"[\w.@+-]+", text) else _escape_formula(text)
+            )
 
         headings = [self.heading if at is None else self.layout.heading(at) for at in columns]
         return [
-            [_guarded(each) for each in headings],
+            [_escape_formula(each) for each in headings],
             *(
-                [_guarded(grade) if at is None else cell(row, at) for at in columns]
+                [_escape_formula(grade) if at is None else cell(row, at) for at in columns]
                 for row, grade in zip(self.rows, grades, strict=True)
             ),
         ]
 
-    def identity(self) -> list[int]:
+    def identity_columns(self) -> list[int]:
         """Return the columns with names and identifiers."""
         return sorted({*self.layout.names, *self.layout.identifiers})
 
 
-def _canvas(draft: _Draft) -> bytes:
+def _export_canvas(draft: _Draft) -> bytes:
     layout = draft.layout
     # Canvas recognizes its student columns by position, up to and including Section.
-    identity = range(layout.under(words("section"))[0] + 1)
+    identity = range(layout.columns_with(heading_set("section"))[0] + 1)
     points_row = next((row for row in layout.rows if is_points_row(row, layout.headings)), None)
     maximum = None
     if draft.column is None:
@@ -192,25 +194,27 @@ def _canvas(draft: _Draft) -> bytes:
     elif points_row is not None:
         maximum = _number(points_row.cell(draft.column))
     if not maximum:
-        draft.notes.append(_check_maximum(draft))
+        draft.notes.append(_check_maximum_note(draft))
     table = draft.table([*identity, None], draft.grades(maximum))
     if maximum is not None:  # importing this row sets the assignment's maximum
-        table.insert(1, ["Points Possible", *[""] * (len(identity) - 1), _shown(maximum)])
+        table.insert(1, ["Points Possible", *[""] * (len(identity) - 1), _format_points(maximum)])
     draft.notes.append("In Canvas, open Grades, choose Import, and review the changes it lists.")
     return _csv(table)
 
 
-def _moodle_grades(draft: _Draft) -> bytes:
+def _export_moodle_grades(draft: _Draft) -> bytes:
     layout = draft.layout
-    identity = draft.identity()
-    emails = layout.under(EMAILS)
+    identity = draft.identity_columns()
+    emails = layout.columns_with(EMAILS)
     # Moodle matches users by one field, and an ID number is optional.
-    key = min(layout.identifiers, key=lambda at: (len(draft.without(at)), at not in emails))
+    key = min(
+        layout.identifiers, key=lambda at: (len(draft.students_without(at)), at not in emails)
+    )
     # With this column, Moodle refuses to overwrite grades that changed after the export.
     exported = export_time_column(layout.headings, draft.rows)
     columns = [*identity, None, *([] if exported is None else [exported])]
     table = draft.table(columns, draft.grades(blank="-"))
-    unmatched = draft.without(key)
+    unmatched = draft.students_without(key)
     draft.note(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
     left_out = {each.row for each in unmatched}
     rows = [
@@ -218,7 +222,7 @@ def _moodle_grades(draft: _Draft) -> bytes:
     ]
     target = "a new grade item" if draft.column is None else "its grade item"
     draft.notes += [
-        _check_maximum(draft),
+        _check_maximum_note(draft),
         (
             "In Moodle, open Grades, Import, CSV file (UTF-8, comma). Identify users by"
             f' "{layout.heading(key)}" under both Map from and Map to, map "{draft.heading}" to'
@@ -233,31 +237,33 @@ def _moodle_grades(draft: _Draft) -> bytes:
     return _csv([table[0], *rows])
 
 
-def _moodle_worksheet(draft: _Draft) -> bytes:
+def _export_moodle_worksheet(draft: _Draft) -> bytes:
     layout, first = draft.layout, draft.rows[0]
     assert draft.column is not None
     # Moodle puts the maximum right after the grade, in any language.
-    beside = next(iter(layout.under(_MAXIMUM)), draft.column + 1)
-    if word(layout.heading(beside)) in _SCALE:
+    beside = next(iter(layout.columns_with(_MAXIMUM)), draft.column + 1)
+    if normalize_heading(layout.heading(beside)) in _SCALE:
         raise ClassListError(
             "this Moodle assignment is graded with a scale: set its grade type to Point, and"
             " download the worksheet again"
         )
     maximum = _number(first.cell(beside))
     if not maximum:
-        draft.notes.append(_check_maximum(draft))
+        draft.notes.append(_check_maximum_note(draft))
     # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
     dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
     end = max(dates[-1], beside) + 1 if dates else len(layout.headings)
     columns = [
         None if at == draft.column else at
         for at in range(max(end, draft.column + 1))
-        if at == draft.column or not _FREE_TEXT.search(word(layout.heading(at)))
+        if at == draft.column or not _FREE_TEXT.search(normalize_heading(layout.heading(at)))
     ]
     table = draft.table(columns, draft.grades(maximum))
-    for at in layout.under(_CAN_CHANGE):
+    for at in layout.columns_with(_CAN_CHANGE):
         pairs = zip(draft.roster.students, draft.rows, strict=True)
-        locked = [student for student, row in pairs if word(row.cell(at)) in {"no", "nein"}]
+        locked = [
+            student for student, row in pairs if normalize_heading(row.cell(at)) in {"no", "nein"}
+        ]
         draft.note("Moodle will skip grades that are locked or overridden", locked)
     if not dates:
         draft.notes.append(
@@ -270,12 +276,12 @@ def _moodle_worksheet(draft: _Draft) -> bytes:
     return _csv(table)
 
 
-def _blackboard(draft: _Draft) -> bytes:
+def _export_blackboard(draft: _Draft) -> bytes:
     stated = re.search(r"\[[^\]\d]*(\d[\d.,]*)[^\]]*\] ?(\|\d+)?$", draft.heading)
     maximum = _number(stated[1]) if stated else None
-    table = draft.table([*draft.identity(), None], draft.grades(maximum))
-    logins = draft.layout.under(LOGINS)
-    unmatched = draft.without(logins[0]) if logins else draft.roster.students
+    table = draft.table([*draft.identity_columns(), None], draft.grades(maximum))
+    logins = draft.layout.columns_with(LOGINS)
+    unmatched = draft.students_without(logins[0]) if logins else draft.roster.students
     draft.note("Blackboard cannot match students without a username", unmatched)
     draft.notes.append("In Blackboard's gradebook, choose Upload, with the comma as delimiter.")
     if draft.column is None:
@@ -284,14 +290,14 @@ def _blackboard(draft: _Draft) -> bytes:
             f" of {draft.possible:g}."
         )
     elif not maximum:
-        draft.notes.append(_check_maximum(draft))
+        draft.notes.append(_check_maximum_note(draft))
     return _csv(table, quote_all=True)
 
 
-def _plain(draft: _Draft) -> bytes:
+def _export_plain(draft: _Draft) -> bytes:
     """Return a table for a spreadsheet, with the separator of the instructor's own list."""
     layout, separator = draft.layout, draft.roster.separator
-    identity = draft.identity()
+    identity = draft.identity_columns()
     unnamed = {**dict.fromkeys(layout.names, "name"), layout.ids[0]: "student id"}
     headings = [layout.heading(at) or unnamed.get(at, "email") for at in identity]
     table = [[as_text(each) for each in (*headings, draft.heading)]]
@@ -310,18 +316,18 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     """Find an item's column by exact name, so "Sheet 3" does not match "Sheet 3 bonus"."""
     reserved = {*layout.identifiers, *layout.names}
     if layout.format is Format.CANVAS:
-        reserved.update(range(layout.under(words("section"))[0] + 1))
+        reserved.update(range(layout.columns_with(heading_set("section"))[0] + 1))
     if layout.format is Format.MOODLE_WORKSHEET and not choice:
-        found = layout.under(_GRADE)[:1]
+        found = layout.columns_with(_GRADE)[:1]
         if not found:
             raise ClassListError("cannot find the worksheet's Grade column: use --gradebook-column")
         return found[0]
     by_name = not (choice or "").strip().isdecimal() and choice not in layout.headings
-    wanted = _tokens(choice or item)
+    target = _tokens(choice or item)
     found = [
         at
         for at, heading in enumerate(layout.headings)
-        if by_name and at not in reserved and wanted in _item_names(heading, layout.format)
+        if by_name and at not in reserved and target in _item_names(heading, layout.format)
     ]
     if len(found) > 1:
         listed = " and ".join(map(layout.label, found))
@@ -344,7 +350,7 @@ def _item_names(heading: str, kind: Format) -> set[str]:
         names = [re.sub(r"( ?\[[^\]]*\])? ?(\|\d+)?$", "", text)]
     elif kind is Format.MOODLE_GRADES:
         match = re.fullmatch(r"(.+?) ?\(([^()]+)\)", text)
-        if match and word(match[2]) in _NOT_POINTS:
+        if match and normalize_heading(match[2]) in _NOT_POINTS:
             return set()
         name = match[1] if match else text
         names = [name, name.partition(":")[2]]
@@ -357,7 +363,7 @@ def _tokens(name: str) -> str:
     return f" {' '.join(part.lstrip('0') or '0' for part in parts)} "
 
 
-def _check_maximum(draft: _Draft) -> str:
+def _check_maximum_note(draft: _Draft) -> str:
     return (
         f"The points are out of {draft.possible:g}, and the export shows no maximum to compare:"
         f" make sure that the gradebook item's maximum is {draft.possible:g}."
@@ -370,11 +376,11 @@ def _number(cell: str) -> float | None:
     return float(f"{re.sub('[.,]', '', match[1])}.{match[2] or 0}") if match else None
 
 
-def _shown(number: float) -> str:
+def _format_points(number: float) -> str:
     return f"{number:.2f}".rstrip("0").rstrip(".")
 
 
-def _guarded(cell: str) -> str:
+def _escape_formula(cell: str) -> str:
     """Keep a spreadsheet from running a cell as a formula, if someone opens the file to look."""
     is_formula = cell.startswith(("=", "+", "-", "@")) and cell != "-" and _number(cell) is None
     return f"'{cell}" if is_formula else cell

@@ -29,21 +29,21 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             grade that needs review. Otherwise, text that a spreadsheet would evaluate or strip of
             leading zeros is escaped.
     """
-    most = max((len(grade.marks) for grade in grades), default=0)
+    max_questions = max((len(grade.marks) for grade in grades), default=0)
     point = "," if separator == ";" else "."
-    said = str if plain else as_text
+    escape = str if plain else as_text
     out = io.StringIO()
     writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
-    asked = [f"question {number}" for number in range(1, most + 1)]
-    writer.writerow(["student", "name", "sheet", "points", "of", *asked, "notes"])
+    question_headings = [f"question {number}" for number in range(1, max_questions + 1)]
+    writer.writerow(["student", "name", "sheet", "points", "of", *question_headings, "notes"])
     for grade in grades:
         numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
         shown = [f"{number:g}".replace(".", point) for number in numbers]
         if grade.held and (plain or not grade.marks):
             shown = ["", shown[1]]
-        blank = [""] * (most + 2 - len(shown))
-        who = (said(grade.student.id), said(grade.student.name), grade.sheet)
-        writer.writerow([*who, *shown, *blank, said(notes_for_instructor(grade))])
+        blank = [""] * (max_questions + 2 - len(shown))
+        identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
+        writer.writerow([*identity, *shown, *blank, escape(notes_for_instructor(grade))])
     return out.getvalue()
 
 
@@ -113,14 +113,14 @@ def write_pages(grades: Sequence[Grade], folder: Path) -> None:
     """Write a feedback page for each student with a graded notebook or an override."""
     folder.mkdir(parents=True, exist_ok=True)
     for grade in grades:
-        path = folder / f"sheet-{grade.sheet}-{file_part(grade.student.id)}.html"
+        path = folder / f"sheet-{grade.sheet}-{safe_filename(grade.student.id)}.html"
         if grade.marks or grade.override is not None:
             path.write_text(page(grade), encoding="utf-8")
         else:
             path.unlink(missing_ok=True)  # a page from an earlier run would show a wrong grade
 
 
-def file_part(student: str) -> str:
+def safe_filename(student: str) -> str:
     """Convert a student ID into a file name component that is valid on any system."""
     part = re.sub(r"[^\w@.+-]+", "-", student).strip(".-")
     # The checksum keeps IDs apart that differ only in the replaced characters.

@@ -22,17 +22,26 @@ from pathlib import Path
 from typing import Any
 
 from redislab.sheets import notebooks
-from redislab.sheets.answers import choose, is_answer, shown
+from redislab.sheets.answers import choose_answer, is_answer, render_answer
 from redislab.sheets.forms import Program
-from redislab.sheets.handedin import HandedIn
-from redislab.sheets.matching import ID_IN_PATH_MIN, sort_out
-from redislab.sheets.messages import GraderError, worded
+from redislab.sheets.handedin import Submission
+from redislab.sheets.matching import ID_IN_PATH_MIN, match_submissions
+from redislab.sheets.messages import GraderError, describe_error
 from redislab.sheets.questions import Question, Verdict
-from redislab.sheets.records import Grade, Mark, Pile, Task
-from redislab.sheets.sandbox import Function, Limits, Sandbox, Strange, running
+from redislab.sheets.records import Grade, Mark, SubmissionBatch, Task
+from redislab.sheets.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
 from redislab.sheets.sheet import Sheet
 
-__all__ = ["ID_IN_PATH_MIN", "Grade", "Mark", "Pile", "Task", "grade", "graded", "sort_out"]
+__all__ = [
+    "ID_IN_PATH_MIN",
+    "Grade",
+    "Mark",
+    "SubmissionBatch",
+    "Task",
+    "grade",
+    "grade_task",
+    "match_submissions",
+]
 
 JUDGE_SECONDS = 60.0
 """The CPU time that the lab may use to judge one answer."""
@@ -49,7 +58,7 @@ def grade(
 ) -> Iterator[Grade]:
     """Grade notebooks, several at a time, and yield each grade when it is ready."""
     if jobs == 1 or len(tasks) <= 1:
-        yield from (graded(task, limits, private) for task in tasks)
+        yield from (grade_task(task, limits, private) for task in tasks)
         return
     left = list(tasks)
     while left:
@@ -77,7 +86,9 @@ def _in_pool(
     pool = ProcessPoolExecutor(jobs, get_context("spawn"), gc.set_threshold, (20_000,))
     done = set()
     try:
-        futures = {pool.submit(graded, task, limits, private): n for n, task in enumerate(tasks)}
+        futures = {
+            pool.submit(grade_task, task, limits, private): n for n, task in enumerate(tasks)
+        }
         for future in as_completed(futures):
             if not isinstance(future.exception(), BrokenProcessPool):
                 done.add(futures[future])
@@ -92,10 +103,12 @@ def _in_pool(
 def _ungraded(task: Task, reason: str) -> Grade:
     sheet = Sheet(task.work.sheet, edition=task.work.edition)
     marks = [Mark(q.name, 0, q.points, words=_NOT_GRADED) for q in sheet.questions.values()]
-    return _grade(task, sheet, marks, [f"{NEEDS_REVIEW}: nothing was graded, because {reason}."])
+    return _make_grade(
+        task, sheet, marks, [f"{NEEDS_REVIEW}: nothing was graded, because {reason}."]
+    )
 
 
-def _grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[str]) -> Grade:
+def _make_grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[str]) -> Grade:
     return Grade(
         student=task.student,
         sheet=sheet.entry.name,
@@ -107,7 +120,7 @@ def _grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[str]
     )
 
 
-def graded(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
+def grade_task(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
     """Run one notebook, and judge its answers.
 
     If the grader fails, the grade has a note that starts with `NEEDS_REVIEW`.
@@ -124,12 +137,15 @@ def graded(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
             ]
             if missing:
                 sandbox.recover(missing)
-            marks = [_mark(sheet, each, work, sandbox, notes) for each in sheet.questions.values()]
+            marks = [
+                _mark_question(sheet, each, work, sandbox, notes)
+                for each in sheet.questions.values()
+            ]
             notes += _problem_notes(sheet, work, sandbox, marks)
     except Exception as failure:
-        return _ungraded(task, f"the grader failed ({worded(failure)})")
+        return _ungraded(task, f"the grader failed ({describe_error(failure)})")
     notes.sort(key=lambda note: not note.startswith(NEEDS_REVIEW))
-    return _grade(task, sheet, marks, notes)
+    return _make_grade(task, sheet, marks, notes)
 
 
 def _starters(sheet: Sheet) -> dict[str, str]:
@@ -145,12 +161,12 @@ def _label(sheet: Sheet, name: str) -> str:
     return f"Question {list(sheet.questions).index(name) + 1} ({name})"
 
 
-def _mark(
-    sheet: Sheet, question: Question, work: HandedIn, sandbox: Sandbox, notes: list[str]
+def _mark_question(
+    sheet: Sheet, question: Question, work: Submission, sandbox: Sandbox, notes: list[str]
 ) -> Mark:
     """Judge one question, and append what the student or the instructor should know to `notes`."""
     name, form, label = question.name, question.form, _label(sheet, question.name)
-    chosen = choose(name, form, sandbox.values[name], len(work.cells))
+    chosen = choose_answer(name, form, sandbox.values[name], len(work.cells))
     answer = chosen.value.answer if chosen.value else None
     if chosen.value and chosen.value.is_starter and not isinstance(answer, Function):
         answer = None
@@ -184,12 +200,12 @@ def _mark(
         why = solved.why
     # A lab that one answer has brought down must not cost the other answers their points.
     except Exception as failure:
-        notes.append(f"{NEEDS_REVIEW}: {label}: the grader failed ({worded(failure)}).")
+        notes.append(f"{NEEDS_REVIEW}: {label}: the grader failed ({describe_error(failure)}).")
     return Mark(
         question=name,
         points=round(verdict.share * question.points, 2),
         possible=question.points,
-        answer=shown(form, answer),
+        answer=render_answer(form, answer),
         words=verdict.words,
         right=right,
         why=why,
@@ -197,20 +213,20 @@ def _mark(
 
 
 def _judge(sheet: Sheet, name: str, answer: Any) -> Verdict:
-    if isinstance(answer, Strange):
-        wanted = sheet.question(name).form.wanted
-        return Verdict(0.0, f"The answer should be {wanted}, but its type is {answer.kind}.")
+    if isinstance(answer, UnsupportedValue):
+        expected = sheet.question(name).form.expected
+        return Verdict(0.0, f"The answer should be {expected}, but its type is {answer.kind}.")
     with _cpu_limit(JUDGE_SECONDS):
         return sheet.judge(name, answer)
 
 
 def _problem_notes(
-    sheet: Sheet, work: HandedIn, sandbox: Sandbox, marks: Sequence[Mark]
+    sheet: Sheet, work: Submission, sandbox: Sandbox, marks: Sequence[Mark]
 ) -> list[str]:
     """Describe the cells that failed, by their questions where possible."""
     lost = {mark.question for mark in marks if mark.points < mark.possible}
     reviews, notes = [], []
-    after_ours = False
+    after_environment_error = False
     for cell, problem in sorted(sandbox.problems.items()):
         if cell >= len(work.cells) or problem.text.startswith("NotImplementedError"):
             continue
@@ -229,9 +245,11 @@ def _problem_notes(
             first = text.strip().partition("\n")[0][:40]
             note = f'The cell that starts with "{first}" failed: {problem.text}'
         # A name may be undefined because the grader could not run an earlier cell.
-        is_ours = problem.is_ours or (after_ours and problem.text.startswith("NameError"))
-        after_ours |= problem.is_ours
-        if is_ours and lost.intersection(names):
+        is_environment_error = problem.is_environment_error or (
+            after_environment_error and problem.text.startswith("NameError")
+        )
+        after_environment_error |= problem.is_environment_error
+        if is_environment_error and lost.intersection(names):
             reviews.append(f"{NEEDS_REVIEW}: {note}")
         else:
             notes.append(note)

@@ -16,7 +16,7 @@ from typing import Any
 
 from redislab.sheets.notebooks import question_of, text_of
 
-ENDINGS = (".ipynb", ".py", ".txt", ".json")
+EXTENSIONS = (".ipynb", ".py", ".txt", ".json")
 """The file extensions to read. Some browsers and platforms change a notebook's extension."""
 
 BYTES_MAX = 50_000_000
@@ -28,7 +28,7 @@ class UnreadableError(ValueError):
 
 
 @dataclass(frozen=True)
-class HandedIn:
+class Submission:
     """A submitted notebook.
 
     Attributes:
@@ -56,11 +56,11 @@ def files_in(folder: Path) -> Iterator[Path]:
     """Yield the files in a folder that could be notebooks, sorted by path."""
     for path in sorted(folder.rglob("*")):
         hidden = any(part.startswith((".", "__MACOSX")) for part in path.relative_to(folder).parts)
-        if path.suffix.lower() in ENDINGS and path.is_file() and not hidden:
+        if path.suffix.lower() in EXTENSIONS and path.is_file() and not hidden:
             yield path
 
 
-def read(path: Path) -> HandedIn:
+def read(path: Path) -> Submission:
     """Read a submitted file.
 
     Raises:
@@ -69,36 +69,36 @@ def read(path: Path) -> HandedIn:
     try:
         if path.stat().st_size > BYTES_MAX:
             raise UnreadableError(f"it is larger than {BYTES_MAX // 1_000_000} MB")
-        text = decoded(path.read_bytes())
+        text = decode_text(path.read_bytes())
     except OSError as failure:
         raise UnreadableError(f"it cannot be read: {failure.strerror}") from failure
     notebook: Any = None
     code: list[dict[str, Any]] = []
     prose: list[str] = []
     if text.lstrip()[:1] == "{":
-        notebook = _parsed(text)
+        notebook = _parse_json(text)
         code = [cell for cell in _cells_of(notebook) if cell.get("cell_type") == "code"]
         cells = [_text(cell) for cell in code]
         prose = [_prose(cell) for cell in _cells_of(notebook) if cell.get("cell_type") != "code"]
     else:
         cells = re.split(r"^# (?:%%|In\[).*\n", text, flags=re.MULTILINE)
-    about = {**_said_in(cells), **_metadata(notebook)}
-    if "sheet" not in about:
+    header = {**_header_from_code(cells), **_metadata(notebook)}
+    if "sheet" not in header:
         raise UnreadableError("it is not an exercise sheet: it has no line with Sheet(...)")
-    edition = str(about.get("edition", ""))
-    return HandedIn(
+    edition = str(header.get("edition", ""))
+    return Submission(
         path=path,
         cells=tuple(cells),
-        sheet=str(about["sheet"]),
+        sheet=str(header["sheet"]),
         edition=int(edition) if edition.isdecimal() else None,
-        student=str(about.get("student", "")),
-        seed=str(about.get("seed", "")),
+        student=str(header.get("student", "")),
+        seed=str(header.get("seed", "")),
         prose=tuple(filter(None, prose)),
         answer_cells=tuple(map(_question, code)),
     )
 
 
-def decoded(data: bytes) -> str:
+def decode_text(data: bytes) -> str:
     """Decode a file as UTF-16, UTF-8 or Windows-1252."""
     if not data.strip():
         raise UnreadableError("it is empty")
@@ -112,7 +112,7 @@ def decoded(data: bytes) -> str:
     return text.replace("\r\n", "\n")
 
 
-def _parsed(text: str) -> dict[str, Any]:
+def _parse_json(text: str) -> dict[str, Any]:
     try:
         notebook = json.loads(text, strict=False)
     except (ValueError, RecursionError) as failure:
@@ -159,15 +159,15 @@ def _prose(cell: dict[str, Any]) -> str:
 
 def _metadata(notebook: Any) -> dict[str, Any]:
     """Return the sheet, edition, student and seed from the metadata, if present."""
-    about = notebook.get("metadata", {}) if isinstance(notebook, dict) else {}
-    told = about.get("redislab", {}) if isinstance(about, dict) else {}
-    if not isinstance(told, dict):
+    metadata = notebook.get("metadata", {}) if isinstance(notebook, dict) else {}
+    section = metadata.get("redislab", {}) if isinstance(metadata, dict) else {}
+    if not isinstance(section, dict):
         return {}
     names = ("sheet", "edition", "student", "seed")
-    return {name: told[name] for name in names if name in told}
+    return {name: section[name] for name in names if name in section}
 
 
-def _said_in(cells: list[str]) -> dict[str, str]:
+def _header_from_code(cells: list[str]) -> dict[str, str]:
     """Extract the sheet, edition, student and seed from the code; editors may drop metadata."""
     code = "\n".join(cells)
     found = {}
@@ -177,7 +177,7 @@ def _said_in(cells: list[str]) -> dict[str, str]:
         ("student", r"""^\s*student\s*=\s*["']([^"'\n]*)["']"""),
         ("seed", r"""^\s*seed\s*=\s*["']([^"'\n]*)["']"""),
     ):
-        told = re.search(pattern, code, re.MULTILINE)
-        if told is not None:
-            found[name] = told[1]
+        match = re.search(pattern, code, re.MULTILINE)
+        if match is not None:
+            found[name] = match[1]
     return found

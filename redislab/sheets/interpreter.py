@@ -123,18 +123,18 @@ class Interpreter:
     def run_line_magic(self, name: str, line: str) -> Unavailable:
         """Run `%redis`, which can change a lab, and skip any other magic."""
         if name == "redis":
-            from redislab.labs.typed import find_lab, one_command
+            from redislab.labs.typed import find_lab, run_command
 
-            one_command(find_lab(self.names), self._expanded(line))
+            run_command(find_lab(self.names), self._expanded(line))
         return Unavailable(f"the result of %{name}")
 
     def run_cell_magic(self, name: str, line: str, body: str) -> None:
         """Run `%%redis` and `%%writefile`, whose effects an answer can use, and skip the others."""
         line = self._expanded(line)
         if name == "redis":
-            from redislab.labs.typed import find_lab, session
+            from redislab.labs.typed import find_lab, run_session
 
-            list(session(find_lab(self.names), line.strip(), body))
+            list(run_session(find_lab(self.names), line.strip(), body))
         elif name in {"writefile", "file"}:
             *options, path = line.split()
             mode = "a" if {"-a", "--append"} & set(options) else "w"

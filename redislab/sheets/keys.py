@@ -23,30 +23,30 @@ def key_files(given: str | None) -> list[Path]:
     return [Path(name) for name in (KEY_FILE, given) if name and os.path.isfile(name)]  # noqa: PTH113
 
 
-def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
+def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
     """Return the course key and a message for the user, which may be empty.
 
     Args:
-        told: The key itself, or a file that contains it. None means `course.key` in the current
+        key_or_path: The key itself, or a file that contains it. None means `course.key` in the current
             folder.
-        may_make: Whether to create `course.key` if it does not exist.
+        may_create: Whether to create `course.key` if it does not exist.
 
     Raises:
         KeyMissingError: There is no key, or it is empty.
     """
-    path = Path(KEY_FILE if told is None else told)
-    if told is not None and path not in key_files(told):
-        if path.suffix == ".key" or os.sep in told:
-            raise KeyMissingError(f"there is no file {told} with the key of your course")
-        if not told.strip():
+    path = Path(KEY_FILE if key_or_path is None else key_or_path)
+    if key_or_path is not None and path not in key_files(key_or_path):
+        if path.suffix == ".key" or os.sep in key_or_path:
+            raise KeyMissingError(f"there is no file {key_or_path} with the key of your course")
+        if not key_or_path.strip():
             raise KeyMissingError("the key is empty")
-        return told.strip(), ""
+        return key_or_path.strip(), ""
     if path.is_file():
         key = path.read_text(encoding="utf-8-sig").strip()
         if not key:
             raise KeyMissingError(f"{path} is empty")
         return key, ""
-    if not may_make:
+    if not may_create:
         raise KeyMissingError(
             f"there is no {KEY_FILE} here: go to the folder where you made the sheets, or name the"
             " file with --key"

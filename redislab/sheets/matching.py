@@ -13,21 +13,21 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from redislab.sheets.archives import File, collect
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
-from redislab.sheets.handedin import HandedIn
+from redislab.sheets.handedin import Submission
 from redislab.sheets.overrides import Overrides
-from redislab.sheets.records import Flag, Hold, Pile, Task
-from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, plain_id, seed_of
+from redislab.sheets.records import Flag, Hold, SubmissionBatch, Task
+from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, normalize_id, seed_of
 from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
 
-__all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "sort_out"]
+__all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "match_submissions"]
 
 VERSIONS_MAX = 10
 """The maximum number of versions of one sheet that are graded for a student."""
 
 
-def sort_out(
+def match_submissions(
     folder: Path,
     key: str,
     students: Sequence[Student] = (),
@@ -37,7 +37,7 @@ def sort_out(
     edition: int | None = None,
     overrides: Overrides | None = None,
     ignore: Collection[Path] = (),
-) -> Pile:
+) -> SubmissionBatch:
     """Collect the submitted files and match them to students.
 
     Args:
@@ -59,19 +59,19 @@ def sort_out(
     senders = directory.senders([file.parts for file in files], folder.resolve().name)
     if not students:
         ids = sorted({file.work.student for file in files if file.work and file.work.student})
-        students = list({plain_id(each): Student(each) for each in ids}.values())
+        students = list({normalize_id(each): Student(each) for each in ids}.values())
         directory = Directory(students)
-    sorter = _Sorter(key, students, directory, sheet and entry(sheet).name, edition)
+    matcher = _Matcher(key, students, directory, sheet and find_sheet(sheet).name, edition)
     files = [_with_known_sheet(file, edition) for file in files]
-    sheets = {sorter.sheet} if sorter.sheet else {f.work.sheet for f in files if f.work}
+    sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
     assigned = overrides.assignments(files, sheets, directory) if overrides else {}
-    sorter.with_sheets = {s.account for f, s in zip(files, senders, strict=True) if f.work}
+    matcher.with_sheets = {s.account for f, s in zip(files, senders, strict=True) if f.work}
     for file, sender in zip(files, senders, strict=True):
-        sorter.add(file, sender, assigned)
-    pile = sorter.finish(sheets)
+        matcher.add(file, sender, assigned)
+    batch = matcher.finish(sheets)
     root = folder if folder.is_dir() else folder.parent
-    pile.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in pile.tasks]
-    return pile
+    batch.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in batch.tasks]
+    return batch
 
 
 def full_name(student: Student) -> str:
@@ -84,7 +84,7 @@ def _with_known_sheet(file: File, edition: int | None) -> File:
     if file.work is None:
         return file
     try:
-        sheet = entry(file.work.sheet)
+        sheet = find_sheet(file.work.sheet)
         if edition is None:
             sheet.questions(file.work.edition)
     except ValueError as problem:
@@ -102,7 +102,7 @@ class _Upload:
     """
 
     file: File
-    work: HandedIn
+    work: Submission
     sender: Sender
     named: Student | None
     seeded: Student | None
@@ -119,7 +119,7 @@ class _Upload:
         return self.named == student or not self.work.student
 
 
-class _Sorter:
+class _Matcher:
     """Builds a `SubmissionBatch` from files that are added one by one."""
 
     def __init__(
@@ -135,7 +135,7 @@ class _Sorter:
         self.directory = directory
         self.sheet = sheet
         self.edition = edition
-        self.pile = Pile()
+        self.batch = SubmissionBatch()
         self.uploads: list[_Upload] = []
         self.other_sheets: set[str] = set()
         self.unverified: set[str] = set()
@@ -146,7 +146,7 @@ class _Sorter:
         if file.name in assigned:
             student = assigned[file.name]
             if student is None:
-                self.pile.strays[file.name] = "the overrides assign it to nobody"
+                self.batch.strays[file.name] = "the overrides assign it to nobody"
                 return
             self._flag_reassignment(file, sender, student)
             sender = Sender(Evidence.ACCOUNT, (student,))
@@ -155,7 +155,7 @@ class _Sorter:
             self._skip(file, sender.students, file.reason, lost=file.lost)
             is_only_upload = sender.account and sender.account not in self.with_sheets
             if not sender.students and (file.lost or is_only_upload):
-                self._could_be_anyones(file, "")
+                self._flag_unknown_sender(file, "")
             return
         if work.sheet not in self.seeds:
             self.seeds[work.sheet] = {seed_of(self.key, work.sheet, s.id): s for s in self.students}
@@ -171,39 +171,39 @@ class _Sorter:
     def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
         if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
             text = f"the overrides assign their file {file.name} to {full_name(student)}"
-            self.pile.flags.append(Flag(sender.students[0], file.work.sheet, text))
+            self.batch.flags.append(Flag(sender.students[0], file.work.sheet, text))
 
     def _skip(
         self, file: File, students: Sequence[Student], reason: str, *, lost: bool = False
     ) -> None:
         """Record a file that has no sheet to grade. Its sender gets no automatic zero."""
-        self.pile.strays[file.name] = reason
+        self.batch.strays[file.name] = reason
         text = f"{file.name} was not graded: {reason}"
         hold: Hold = "if zero" if lost else "if missing"
-        self.pile.flags += [Flag(each, "", text, hold, quiet=not lost) for each in students]
+        self.batch.flags += [Flag(each, "", text, hold, quiet=not lost) for each in students]
 
-    def _could_be_anyones(self, file: File, sheet: str) -> None:
-        self.pile.unmatched.append(file.name)
+    def _flag_unknown_sender(self, file: File, sheet: str) -> None:
+        self.batch.unmatched.append(file.name)
         text = "an unmatched file may be theirs"
-        self.pile.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
+        self.batch.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
 
-    def finish(self, sheets: set[str]) -> Pile:
-        self.pile.error = self._error()
+    def finish(self, sheets: set[str]) -> SubmissionBatch:
+        self.batch.error = self._class_wide_error()
         for sheet in sorted(sheets):
             uploads = [each for each in self.uploads if each.work.sheet == sheet]
             self._choose_edition(sheet, uploads)
             for student, own in self._by_student(uploads).items():
                 self._add_tasks(student, self._from_one_account(student, own))
         if self.unverified:
-            self.pile.warnings.append(
+            self.batch.warnings.append(
                 "These students were matched only by the ID on their sheet, because the uploader"
                 f" could not be checked against a class list: {', '.join(sorted(self.unverified))}."
             )
-        self.pile.strays = dict(sorted(self.pile.strays.items()))
-        self.pile.unmatched.sort()
-        return self.pile
+        self.batch.strays = dict(sorted(self.batch.strays.items()))
+        self.batch.unmatched.sort()
+        return self.batch
 
-    def _error(self) -> str:
+    def _class_wide_error(self) -> str:
         """Explain why the grades would be wrong for the whole class, if they would."""
         if self.other_sheets and not self.uploads:
             found = ", ".join(sorted(self.other_sheets))
@@ -235,13 +235,13 @@ class _Sorter:
         return ""
 
     def _choose_edition(self, sheet: str, uploads: list[_Upload]) -> None:
-        entry(sheet).questions(self.edition)
+        find_sheet(sheet).questions(self.edition)
         counts = Counter(each.work.edition for each in uploads if each.work.edition)
-        usual = max(sorted(counts), key=counts.__getitem__, default=entry(sheet).edition)
-        self.pile.editions[sheet] = usual if self.edition is None else self.edition
+        usual = max(sorted(counts), key=counts.__getitem__, default=find_sheet(sheet).edition)
+        self.batch.editions[sheet] = usual if self.edition is None else self.edition
         if len(counts) > 1 and self.edition is None:
             mix = ", ".join(f"{counts[each]} of edition {each}" for each in sorted(counts))
-            self.pile.warnings.append(
+            self.batch.warnings.append(
                 f"Sheet {sheet} was handed in in mixed editions ({mix}), and each notebook was"
                 " graded as the edition that it names. Students can edit that number, so if you"
                 " handed out only one edition, name it with --edition."
@@ -275,14 +275,14 @@ class _Sorter:
     def _unmatched(self, upload: _Upload, reason: str) -> None:
         """Set aside a sheet, and flag it for every student that it may belong to."""
         file, work, owner = upload.file, upload.work, upload.owner
-        self.pile.strays[file.name] = reason + (
+        self.batch.strays[file.name] = reason + (
             f"; it is the sheet of {full_name(owner)}" if owner else ""
         )
         students = dict.fromkeys(filter(None, (owner, *upload.sender.students)))
         for student in students:
-            what = "their sheet" if student == owner else "the file"
-            text = f"conflict: {what} {file.name} was not graded, because {reason}"
-            self.pile.flags.append(Flag(student, work.sheet, text, "if missing"))
+            subject = "their sheet" if student == owner else "the file"
+            text = f"conflict: {subject} {file.name} was not graded, because {reason}"
+            self.batch.flags.append(Flag(student, work.sheet, text, "if missing"))
         # A genuine sheet for an ID outside the class list belongs to no student in this class.
         is_genuine = work.seed != SAMPLE and work.seed == seed_of(
             self.key, work.sheet, work.student
@@ -290,9 +290,9 @@ class _Sorter:
         sender = upload.sender
         is_anonymous = sender.account and sender.evidence is Evidence.NONE and not sender.students
         if (students or is_genuine) and not is_anonymous:
-            self.pile.unmatched.append(file.name)
+            self.batch.unmatched.append(file.name)
         else:
-            self._could_be_anyones(file, work.sheet)
+            self._flag_unknown_sender(file, work.sheet)
 
     def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
         """Keep the uploads of the one account that is the student's, if that can be decided."""
@@ -304,13 +304,13 @@ class _Sorter:
         best = [account for account, rank in ranks.items() if rank == max(ranks.values())]
         is_clear = len(best) == 1 or all(ranks[each][0] is Evidence.ACCOUNT for each in best)
         labels = " and ".join(sorted({u.sender.label for u in uploads if u.sender.account}))
-        kept = []
+        accepted = []
         for upload in uploads:
             if not upload.sender.account or (is_clear and upload.sender.account in best):
-                kept.append(upload)
+                accepted.append(upload)
             else:
                 self._unmatched(upload, f"{labels} each handed in as {student.id}")
-        return kept
+        return accepted
 
     def _add_tasks(self, student: Student, uploads: list[_Upload]) -> None:
         """Queue a student's versions. Someone else's sheet is graded only if they have no other."""
@@ -321,7 +321,7 @@ class _Sorter:
             if upload not in own:
                 problem = self._report_foreign(student, upload)
                 if own:
-                    self.pile.strays[name] = f"it {problem}, and {student.id} has their own sheet"
+                    self.batch.strays[name] = f"it {problem}, and {student.id} has their own sheet"
                     self._flag(student, upload, f"conflict: {name} {problem}", "if zero")
                     continue
                 text = f"conflict: {name} {problem}"
@@ -332,12 +332,12 @@ class _Sorter:
                 )
             if len(own or uploads) > VERSIONS_MAX:
                 reason = f"{student.id} handed in more than {VERSIONS_MAX} versions of this sheet"
-                self.pile.strays[name] = reason
+                self.batch.strays[name] = reason
                 self._flag(student, upload, reason, "always")
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = seed_of(self.key, sheet, student.id)
-            self.pile.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
+            self.batch.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
             if upload.file.solutions:
                 self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
             if upload.sender.account and upload.sender.evidence is Evidence.NONE:
@@ -357,7 +357,7 @@ class _Sorter:
         return "has a seed that does not come from this course key"
 
     def _edition_of(self, student: Student, upload: _Upload) -> int:
-        usual, stated = self.pile.editions[upload.work.sheet], upload.work.edition
+        usual, stated = self.batch.editions[upload.work.sheet], upload.work.edition
         used = self.edition or stated or usual
         if stated not in {None, usual}:
             text = f"the notebook names edition {stated}, not {usual}, and was graded as {used}"
@@ -365,4 +365,4 @@ class _Sorter:
         return used
 
     def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold = "never") -> None:
-        self.pile.flags.append(Flag(student, upload.work.sheet, text, hold))
+        self.batch.flags.append(Flag(student, upload.work.sheet, text, hold))

@@ -7,9 +7,9 @@ import redis
 from redislab.labs.replication import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import directives, in_a_line
+from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Data, Number, Text
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.wire.resp import request as encoded
 from redislab.worlds.base import CLIENT, WorldError
@@ -19,19 +19,19 @@ CITIES = ("Paris", "Lisbon", "Oslo", "Vienna", "Athens", "Dublin", "Warsaw", "He
 # -- 1: write a request ----------------------------------------------------------------------------
 
 
-def _request_numbers(draw: Draw) -> Numbers:
+def _draw_resp_request(draw: Draw) -> Numbers:
     return {"key": f"city:{draw.whole(10**5, 10**9)}", "city": draw.pick(CITIES)}
 
 
-def _request(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_resp_request(numbers: Numbers) -> Solution:
+    return Solution(
         answer=encoded((b"SET", numbers["key"].encode(), numbers["city"].encode())),
         why="A request is an array of strings: *3 for three of them, then each after its length. "
         "Every line ends with CRLF.",
     )
 
 
-def _request_trial(numbers: Numbers, answer: bytes) -> Verdict:
+def _judge_resp_request(numbers: Numbers, answer: bytes) -> Verdict:
     with SingleLab() as lab:
         reply = lab.exchange(answer, wait_s=0.2)
         stored = lab.client().get(numbers["key"])
@@ -53,16 +53,16 @@ request = Question(
     points=3,
     minutes=6,
     form=Data(),
-    numbers=_request_numbers,
-    solve=_request,
-    trial=_request_trial,
+    numbers=_draw_resp_request,
+    solve=_solve_resp_request,
+    trial=_judge_resp_request,
     learning=True,
 )
 
 # -- 2: count bytes --------------------------------------------------------------------------------
 
 
-def _received_numbers(draw: Draw) -> Numbers:
+def _draw_input_bytes(draw: Draw) -> Numbers:
     return {
         "count": draw.whole(1100, 9900),
         "key_bytes": draw.whole(11, 60),
@@ -70,22 +70,22 @@ def _received_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _received(numbers: Numbers) -> Solved:
+def _solve_input_bytes(numbers: Numbers) -> Solution:
     count, key, value = numbers["count"], numbers["key_bytes"], numbers["value_bytes"]
     data = encoded((b"SET", b"k" * key, b"v" * value))
     with SingleLab() as lab:
         client = lab.client()
 
-        def so_far() -> int:
+        def input_bytes() -> int:
             return int(client.info("stats")["total_net_input_bytes"])
 
-        before = so_far()
-        asking = so_far() - before  # INFO is a request too
+        before = input_bytes()
+        info_bytes = input_bytes() - before  # INFO is a request too
         lab.exchange(data)
-        each = so_far() - before - 2 * asking
-    return Solved(
-        answer=each * count,
-        why=f"A request has {each} bytes: {key + value} of key and value, and {each - key - value} "
+        size = input_bytes() - before - 2 * info_bytes
+    return Solution(
+        answer=size * count,
+        why=f"A request has {size} bytes: {key + value} of key and value, and {size - key - value} "
         "for the array, the lengths, SET, and the line ends.",
         mistakes=(
             Mistake(
@@ -93,7 +93,7 @@ def _received(numbers: Numbers) -> Solved:
                 "Those are keys and values alone. The request also has the word SET, lengths, and "
                 "line ends.",
             ),
-            Mistake(each, "That is one request."),
+            Mistake(size, "That is one request."),
         ),
     )
 
@@ -103,15 +103,15 @@ received = Question(
     points=3,
     minutes=6,
     form=Number("bytes", share=0.002, whole=True),
-    numbers=_received_numbers,
-    solve=_received,
+    numbers=_draw_input_bytes,
+    solve=_solve_input_bytes,
     learning=True,
 )
 
 # -- 3: predict memory usage -----------------------------------------------------------------------
 
 
-def _memory_numbers(draw: Draw) -> Numbers:
+def _draw_memory_usage(draw: Draw) -> Numbers:
     return {
         "value_bytes": draw.whole(60, 400),
         "first": 1000,
@@ -120,7 +120,7 @@ def _memory_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _memory(numbers: Numbers) -> Solved:
+def _solve_memory_usage(numbers: Numbers) -> Solution:
     with SingleLab() as lab:
         client = lab.client()
 
@@ -136,10 +136,10 @@ def _memory(numbers: Numbers) -> Solved:
         begun = used()
         fill(numbers["first"], numbers["more"])
         full = used()
-    each = (begun - empty) / numbers["first"]
-    return Solved(
+    bytes_per_key = (begun - empty) / numbers["first"]
+    return Solution(
         answer=round(full / 1000),
-        why=f"A key takes {each:.0f} bytes, overhead included. Add that for every key to "
+        why=f"A key takes {bytes_per_key:.0f} bytes, overhead included. Add that for every key to "
         "what the empty server uses.",
         mistakes=(
             Mistake(
@@ -160,15 +160,15 @@ memory = Question(
     points=3,
     minutes=6,
     form=Number("kB", share=0.04),
-    numbers=_memory_numbers,
-    solve=_memory,
+    numbers=_draw_memory_usage,
+    solve=_solve_memory_usage,
     learning=True,
 )
 
 # -- 4: read a benchmark report --------------------------------------------------------------------
 
 
-def _clients_numbers(draw: Draw) -> Numbers:
+def _draw_client_count(draw: Draw) -> Numbers:
     return {
         "_clients": draw.whole(12, 98),
         "payload": draw.whole(3, 900),
@@ -177,12 +177,12 @@ def _clients_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _clients(numbers: Numbers) -> Solved:
+def _solve_client_count(numbers: Numbers) -> Solution:
     count = numbers["_clients"]
     with SingleLab(seed=numbers["_seed"]) as lab:
         found = lab.measure("SET", clients=count, requests=12 * count, payload=numbers["payload"])
     rate, latency = round(found.throughput, 1), round(found.mean_ms, 4)
-    return Solved(
+    return Solution(
         answer=count,
         why="Requests in flight = throughput times latency (Little's law), and each "
         "client has one in flight.",
@@ -202,14 +202,14 @@ clients = Question(
     points=3,
     minutes=5,
     form=Number("clients", share=0.08),
-    numbers=_clients_numbers,
-    solve=_clients,
+    numbers=_draw_client_count,
+    solve=_solve_client_count,
 )
 
 # -- 5: time saved by pipelining -------------------------------------------------------------------
 
 
-def _pipeline_numbers(draw: Draw) -> Numbers:
+def _draw_pipeline_time(draw: Draw) -> Numbers:
     return {
         "way": draw.whole(5100, 48_900) / 1000,
         "commands": draw.whole(210, 790),
@@ -217,13 +217,13 @@ def _pipeline_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _pipeline(numbers: Numbers) -> Solved:
-    way, left, batch = numbers["way"], numbers["commands"], numbers["batch"]
+def _solve_pipeline_time(numbers: Numbers) -> Solution:
+    delay, left, batch = numbers["way"], numbers["commands"], numbers["batch"]
     with ReplicationLab(replicas=0) as lab:
-        lab.delay(CLIENT, lab.master, way / 1000)
+        lab.delay(CLIENT, lab.master, delay / 1000)
         client = lab.client()
         client.ping()  # connected
-        begun = lab.now
+        start = lab.now
         trips = 0
         while left > 0:
             pipe = client.pipeline(transaction=False)
@@ -232,18 +232,18 @@ def _pipeline(numbers: Numbers) -> Solved:
             pipe.execute()
             left -= batch
             trips += 1
-        took = lab.now - begun
-    commands = numbers["commands"]
-    return Solved(
+        took = lab.now - start
+    total = numbers["commands"]
+    return Solution(
         answer=took,
-        why=f"{commands} commands in batches of {batch} are {trips} round trips of {2 * way:g} ms.",
+        why=f"{total} commands in batches of {batch} are {trips} round trips of {2 * delay:g} ms.",
         mistakes=(
             Mistake(took / 2, "A round trip takes twice the one-way delay."),
             Mistake(
-                commands * 2 * way / 1000,
+                total * 2 * delay / 1000,
                 "That is without a pipeline. A batch takes one round trip.",
             ),
-            Mistake(2 * way / 1000, "That is one batch."),
+            Mistake(2 * delay / 1000, "That is one batch."),
         ),
     )
 
@@ -253,23 +253,23 @@ pipeline = Question(
     points=3,
     minutes=5,
     form=Number("s", within=0.008, share=0.05),
-    numbers=_pipeline_numbers,
-    solve=_pipeline,
+    numbers=_draw_pipeline_time,
+    solve=_solve_pipeline_time,
     learning=True,
 )
 
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _cache_numbers(draw: Draw) -> Numbers:
+def _draw_cache_config(draw: Draw) -> Numbers:
     return {
         "password": f"{draw.pick(('maple', 'birch', 'cedar', 'alder'))}-{draw.whole(10**4, 10**6)}",
         "megabytes": draw.whole(2, 5),
     }
 
 
-def _cache(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_cache_config(numbers: Numbers) -> Solution:
+    return Solution(
         answer=f"""
 requirepass {numbers["password"]}
 maxmemory {numbers["megabytes"]}mb
@@ -280,18 +280,18 @@ maxmemory-policy allkeys-lru
     )
 
 
-def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
-    most = numbers["megabytes"] * 1024 * 1024
+def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
+    limit = numbers["megabytes"] * 1024 * 1024
     try:
         lab = SingleLab(config=directives(answer))
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {in_a_line(refusal)}")
+        return Verdict(0.0, f"Redis does not start with this file: {summarize_error(refusal)}")
     with lab:
-        stranger = lab.cli("GET page:1")
-        if "NOAUTH" not in stranger:
+        anonymous_reply = lab.cli("GET page:1")
+        if "NOAUTH" not in anonymous_reply:
             return Verdict(0.0, "The server does not require a password.")
         client = lab.client(password=numbers["password"])
-        pages = most // 40_000 * 2
+        pages = limit // 40_000 * 2
         try:
             client.set("page:used", "x")
             for number in range(pages):
@@ -304,15 +304,15 @@ def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
             return Verdict(
                 0.5, "When the memory was full, it refused new pages. A cache drops old ones."
             )
-        used, there = int(client.info("memory")["used_memory"]), client.dbsize()
-        is_used_there = bool(client.exists("page:used"))
-    if there > pages or used > 1.1 * most:
+        used, key_count = int(client.info("memory")["used_memory"]), client.dbsize()
+        hot_page_exists = bool(client.exists("page:used"))
+    if key_count > pages or used > 1.1 * limit:
         return Verdict(0.5, f"It used {used / 2**20:.1f} MB, and dropped nothing.")
-    if used < 0.7 * most:
+    if used < 0.7 * limit:
         return Verdict(0.5, f"It used no more than {used / 2**20:.1f} MB.")
-    if not is_used_there:
+    if not hot_page_exists:
         return Verdict(0.5, "It dropped a page that was read all the time.")
-    return Verdict(1.0, f"Right. The lab wrote {pages} pages, and {there} were left.")
+    return Verdict(1.0, f"Right. The lab wrote {pages} pages, and {key_count} were left.")
 
 
 cache = Question(
@@ -320,8 +320,8 @@ cache = Question(
     points=4,
     minutes=9,
     form=Text("a redis.conf"),
-    numbers=_cache_numbers,
-    solve=_cache,
-    trial=_cache_trial,
+    numbers=_draw_cache_config,
+    solve=_solve_cache_config,
+    trial=_judge_cache_config,
     learning=True,
 )

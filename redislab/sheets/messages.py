@@ -10,17 +10,17 @@ from typing import Any, BinaryIO
 LINE_MAX = 8_000_000
 """The maximum length of a message line, in bytes."""
 
-ENDLESS = "it seems to be in an endless loop, and was stopped"
+ENDLESS_LOOP = "it seems to be in an endless loop, and was stopped"
 """The start of every message about an exceeded running-time limit."""
 
 Message = dict[str, Any]
 
 
-class WireError(Exception):
+class ChannelError(Exception):
     """The other process is gone, or sent something that is not a message."""
 
 
-class EnoughError(BaseException):
+class LimitExceededError(BaseException):
     """Stops a student's function that does not finish. `except Exception` does not catch it."""
 
 
@@ -28,7 +28,7 @@ class GraderError(Exception):
     """The grader or its lab failed, so nothing is known about the answer."""
 
 
-class Wire:
+class JsonChannel:
     """One end of a JSON-lines connection between two processes.
 
     Args:
@@ -50,7 +50,7 @@ class Wire:
             self._writer.write(json.dumps(message).encode() + b"\n")
             self._writer.flush()
         except (OSError, ValueError) as failure:
-            raise WireError(str(failure)) from failure
+            raise ChannelError(str(failure)) from failure
 
     def receive(self) -> Message:
         """Wait for the next message.
@@ -61,17 +61,17 @@ class Wire:
         try:
             message = json.loads(self._reader.readline(LINE_MAX))
         except (OSError, ValueError, RecursionError) as failure:
-            raise WireError(str(failure)) from failure
+            raise ChannelError(str(failure)) from failure
         if not isinstance(message, dict):
-            raise WireError("not a message")
+            raise ChannelError("not a message")
         return message
 
 
-def _refuse(value: Any) -> Any:
+def _reject_value(value: Any) -> Any:
     raise TypeError(f"the lab takes numbers, text, bytes and lists, not {type(value).__name__}")
 
 
-def packed(value: Any, describe: Callable[[Any], Message] = _refuse) -> Any:
+def pack(value: Any, describe: Callable[[Any], Message] = _reject_value) -> Any:
     """Convert a value to what JSON can hold; `describe` converts anything that is not data."""
     if value is None or isinstance(value, bool | str):
         return value
@@ -80,28 +80,28 @@ def packed(value: Any, describe: Callable[[Any], Message] = _refuse) -> Any:
     if isinstance(value, bytes | bytearray | memoryview):
         return {"bytes": bytes(value).decode("latin-1")}
     if isinstance(value, tuple | list | set | frozenset):
-        return [packed(each, describe) for each in value]
+        return [pack(each, describe) for each in value]
     if isinstance(value, dict):
-        return {"pairs": [[packed(k, describe), packed(v, describe)] for k, v in value.items()]}
+        return {"pairs": [[pack(k, describe), pack(v, describe)] for k, v in value.items()]}
     return describe(value)
 
 
-def unpacked(value: Any, stand_in: Callable[[Message], Any] = _refuse) -> Any:
+def unpack(value: Any, stand_in: Callable[[Message], Any] = _reject_value) -> Any:
     """Reverse `pack`; `stand_in` builds an object from its description."""
     if isinstance(value, list):
-        return [unpacked(each, stand_in) for each in value]
+        return [unpack(each, stand_in) for each in value]
     if isinstance(value, dict):
         if "bytes" in value:
             return str(value["bytes"]).encode("latin-1")
         if "pairs" in value:
-            return {unpacked(k, stand_in): unpacked(v, stand_in) for k, v in value["pairs"]}
+            return {unpack(k, stand_in): unpack(v, stand_in) for k, v in value["pairs"]}
         return stand_in(value)
     return value
 
 
-def worded(failure: BaseException) -> str:
+def describe_error(failure: BaseException) -> str:
     """Describe an exception in one line."""
     text = " ".join(str(failure).split())[:300]
-    if isinstance(failure, EnoughError | GraderError):
+    if isinstance(failure, LimitExceededError | GraderError):
         return text
     return f"{type(failure).__name__}: {text}".removesuffix(": ")

@@ -25,7 +25,7 @@ from typing import Any
 import yaml
 
 import redislab
-from redislab.sheets.catalog import Entry
+from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
 
@@ -35,7 +35,7 @@ Cell = dict[str, Any]
 FORMAT = 1
 """The format version of the `redislab` section in a notebook's metadata."""
 
-_ADDRESS = "REPOSITORY_ADDRESS"
+_REPOSITORY_PLACEHOLDER = "REPOSITORY_ADDRESS"
 _VALUE = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
@@ -47,7 +47,9 @@ _SOLUTION = re.compile(
 _HIDDEN = re.compile(
     r"^### BEGIN HIDDEN TESTS\n.*?^### END HIDDEN TESTS\n?", re.MULTILINE | re.DOTALL
 )
-_MARKS = re.compile(r"^[ \t]*### (?:BEGIN|END) (?:SOLUTION|HIDDEN TESTS)\n?", re.MULTILINE)
+_NBGRADER_MARKERS = re.compile(
+    r"^[ \t]*### (?:BEGIN|END) (?:SOLUTION|HIDDEN TESTS)\n?", re.MULTILINE
+)
 
 
 def folder() -> Path:
@@ -63,7 +65,7 @@ def repository() -> str:
     for path in (folder() / "_config.yml", folder().parent.parent / "_config.yml"):
         if path.is_file():
             return str(yaml.safe_load(_read(path))["repository"]["url"])
-    return _ADDRESS
+    return _REPOSITORY_PLACEHOLDER
 
 
 @cache
@@ -71,10 +73,10 @@ def _read(path: Path) -> str:
     return path.read_text(encoding="utf-8")
 
 
-def source(entry: Entry, edition: int | None = None) -> Notebook:
+def source(entry: CatalogEntry, edition: int | None = None) -> Notebook:
     """Load the source notebook of a sheet's edition, by default the newest."""
-    home = folder() if edition in {None, entry.edition} else folder() / f"edition-{edition}"
-    notebook: Notebook = json.loads(_read(home / f"{entry.file}.ipynb"))
+    directory = folder() if edition in {None, entry.edition} else folder() / f"edition-{edition}"
+    notebook: Notebook = json.loads(_read(directory / f"{entry.file}.ipynb"))
     return notebook
 
 
@@ -85,89 +87,89 @@ def has_tag(cell: Cell, tag: str) -> bool:
 
 def text_of(cell: Cell) -> str:
     """Return the text of a cell, which may be stored as one string or as lines."""
-    told = cell.get("source", "")
-    return told if isinstance(told, str) else "".join(map(str, told))
+    content = cell.get("source", "")
+    return content if isinstance(content, str) else "".join(map(str, content))
 
 
-def put(cell: Cell, text: str) -> None:
+def set_text(cell: Cell, text: str) -> None:
     """Replace the text of a cell."""
     cell["source"] = text.splitlines(keepends=True)
 
 
 def question_of(cell: Cell) -> str:
     """Return the name of the question that a cell answers, or ""."""
-    about = cell.get("metadata", {}).get("nbgrader", {})
-    return str(about["grade_id"]) if about.get("solution") else ""
+    nbgrader = cell.get("metadata", {}).get("nbgrader", {})
+    return str(nbgrader["grade_id"]) if nbgrader.get("solution") else ""
 
 
-def headings(entry: Entry, edition: int | None = None) -> dict[str, str]:
+def headings(entry: CatalogEntry, edition: int | None = None) -> dict[str, str]:
     """Return the heading of each question in a sheet's notebook, by question name."""
     found: dict[str, str] = {}
     last = ""
     for cell in source(entry, edition)["cells"]:
         if cell["cell_type"] == "markdown":
-            told = re.search(r"^## (.+)$", text_of(cell), re.MULTILINE)
-            last = told[1] if told else last
+            match = re.search(r"^## (.+)$", text_of(cell), re.MULTILINE)
+            last = match[1] if match else last
         elif name := question_of(cell):
             found[name] = last.replace("`", "")
     return found
 
 
-def filled(notebook: Notebook, sheet: Sheet) -> Notebook:
+def fill_in_values(notebook: Notebook, sheet: Sheet) -> Notebook:
     """Return a copy of the notebook with another student's values, keeping the markers."""
-    made = deepcopy(notebook)
+    result = deepcopy(notebook)
     question = ""
-    for cell in reversed(made["cells"]):
+    for cell in reversed(result["cells"]):
         question = question_of(cell) or question
         if cell["cell_type"] == "markdown":
-            put(cell, _with_values(text_of(cell), sheet, question))
-    return made
+            set_text(cell, _with_values(text_of(cell), sheet, question))
+    return result
 
 
 def _with_values(text: str, sheet: Sheet, question: str) -> str:
     def value(found: re.Match[str]) -> str:
-        told = sheet.text(question, found["name"])
-        return f"{found['begin']}{found['before']}{told}{found['after']}{found['end']}"
+        replacement = sheet.text(question, found["name"])
+        return f"{found['begin']}{found['before']}{replacement}{found['after']}{found['end']}"
 
     return _VALUE.sub(value, text)
 
 
-def for_student(entry: Entry, sheet: Sheet) -> Notebook:
+def for_student(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     """Return a student's notebook, with their numbers and without solutions."""
-    return _without_solutions(_personal(entry, sheet))
+    return _without_solutions(_personalize(entry, sheet))
 
 
-def for_paper(entry: Entry, sheet: Sheet) -> Notebook:
+def for_paper(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     """Return a student's sheet for printing, without the parts that need a computer."""
-    return _without_solutions(_personal(entry, sheet, omit="screen-only"))
+    return _without_solutions(_personalize(entry, sheet, omit="screen-only"))
 
 
-def _without_solutions(made: Notebook) -> Notebook:
-    for cell in made["cells"]:
+def _without_solutions(notebook: Notebook) -> Notebook:
+    for cell in notebook["cells"]:
         text = text_of(cell)
         if cell["cell_type"] == "code":
             text = _HIDDEN.sub("", _SOLUTION.sub("", text))
-        put(cell, text.rstrip("\n"))
-    return made
+        set_text(cell, text.rstrip("\n"))
+    return notebook
 
 
-def for_instructor(entry: Entry, sheet: Sheet) -> Notebook:
+def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     """Return the instructor's edition, with solutions, explanations and common mistakes."""
-    made = _personal(entry, sheet)
+    notebook = _personalize(entry, sheet)
     cells: list[Cell] = []
-    for cell in made["cells"]:
+    for cell in notebook["cells"]:
         if cell["cell_type"] == "code":
-            put(cell, _MARKS.sub("", _HIDDEN.sub("", text_of(cell))).rstrip("\n"))
+            set_text(cell, _NBGRADER_MARKERS.sub("", _HIDDEN.sub("", text_of(cell))).rstrip("\n"))
         cells.append(cell)
         if name := question_of(cell):
-            notes = _cell(f"{cell.get('id', name)}-notes", notes_on(sheet, name))
+            notes = _markdown_cell(f"{cell.get('id', name)}-notes", instructor_notes(sheet, name))
             cells.append(notes)
-    made["cells"] = cells
-    made["metadata"]["redislab"]["edition_for"] = "instructor"
-    return made
+    notebook["cells"] = cells
+    notebook["metadata"]["redislab"]["edition_for"] = "instructor"
+    return notebook
 
 
-def notes_on(sheet: Sheet, name: str) -> str:
+def instructor_notes(sheet: Sheet, name: str) -> str:
     """Return the solution, explanation and common mistakes of a question, in Markdown."""
     question, solved = sheet.question(name), sheet.solved(name)
     answer = question.form.show(solved.answer)
@@ -193,51 +195,51 @@ def examples() -> str:
     return "\n\n".join(_example(each) for each in SHEETS.values())
 
 
-def _example(entry: Entry) -> str:
+def _example(entry: CatalogEntry) -> str:
     """Describe a sheet and show its first question with the sample student's answer."""
     questions = entry.questions()
     first = questions[0].name
     sheet = Sheet(entry.name)
     points, minutes = (sum(getattr(each, of) for each in questions) for of in ("points", "minutes"))
-    asked, code = "", ""
+    prompt, code = "", ""
     for cell in source(entry)["cells"]:
         if has_tag(cell, "paper-only") or has_tag(cell, "screen-only"):
             continue
         if question_of(cell) == first:
-            code = _MARKS.sub("", text_of(cell)).partition("\n")[2]
+            code = _NBGRADER_MARKERS.sub("", text_of(cell)).partition("\n")[2]
             break
-        asked = text_of(cell)
-    text = re.sub(r"<!--(?:=\w+|/)-->", "", asked.partition("minutes*")[2].partition("\n")[2])
+        prompt = text_of(cell)
+    text = re.sub(r"<!--(?:=\w+|/)-->", "", prompt.partition("minutes*")[2].partition("\n")[2])
     title = headings(entry)[first].partition(" ")[2]
     return (
         f"## {entry.label}: {entry.title}\n\n"
         f"{len(questions)} questions, {points} points, about {minutes} minutes. For example:\n\n"
-        f":::{{admonition}} {title}\n{_close(text)}\n\n"
+        f":::{{admonition}} {title}\n{_collapse_blank_lines(text)}\n\n"
         f"```python\n{code.strip()}\n```\n\n{sheet.solved(first).why}\n:::"
     )
 
 
-def _close(text: str) -> str:
+def _collapse_blank_lines(text: str) -> str:
     """Collapse the runs of blank lines that removed comments leave behind."""
     return re.sub(r"\n{3,}", "\n\n", text.strip())
 
 
-def _personal(entry: Entry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
+def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
     """Return the source with one student's numbers, ID and seed, and without its comments."""
     original = source(entry, sheet.edition)
     original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
-    made = filled(original, sheet)
-    for cell in made["cells"]:
+    notebook = fill_in_values(original, sheet)
+    for cell in notebook["cells"]:
         if has_tag(cell, "parameters"):
             text = text_of(cell)
             for name, value in (("student", sheet.student), ("seed", sheet.seed)):
                 sample = f"{name} = {json.dumps(SAMPLE)}"
                 text = text.replace(sample, f"{name} = {json.dumps(value, ensure_ascii=False)}")
-            put(cell, text)
+            set_text(cell, text)
         elif cell["cell_type"] == "markdown":
-            text = _close(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
-            put(cell, text.replace(_ADDRESS, repository()))
-    made["metadata"]["redislab"] = {
+            text = _collapse_blank_lines(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
+            set_text(cell, text.replace(_REPOSITORY_PLACEHOLDER, repository()))
+    notebook["metadata"]["redislab"] = {
         "format": FORMAT,
         "sheet": entry.name,
         "edition": sheet.edition,
@@ -245,12 +247,12 @@ def _personal(entry: Entry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
         "seed": sheet.seed,
         "version": redislab.__version__,
     }
-    return made
+    return notebook
 
 
-def _cell(name: str, text: str) -> Cell:
+def _markdown_cell(name: str, text: str) -> Cell:
     cell: Cell = {"cell_type": "markdown", "id": name[:64], "metadata": {}, "source": []}
-    put(cell, text)
+    set_text(cell, text)
     return cell
 
 
@@ -259,12 +261,12 @@ def dumps(notebook: Notebook) -> str:
     return json.dumps(notebook, ensure_ascii=False, indent=1) + "\n"
 
 
-def refreshed(entry: Entry) -> str:
+def refreshed_source(entry: CatalogEntry) -> str:
     """Return the text of the source notebook with the sample student's current values.
 
     After changing a question, update the sources with `python -m redislab.sheets.notebooks`.
     """
-    return dumps(filled(source(entry), Sheet(entry.name, student=SAMPLE, seed=SAMPLE)))
+    return dumps(fill_in_values(source(entry), Sheet(entry.name, student=SAMPLE, seed=SAMPLE)))
 
 
 def main() -> None:
@@ -272,7 +274,7 @@ def main() -> None:
     from redislab.sheets.catalog import SHEETS
 
     for each in SHEETS.values():
-        (folder() / f"{each.file}.ipynb").write_text(refreshed(each), encoding="utf-8")
+        (folder() / f"{each.file}.ipynb").write_text(refreshed_source(each), encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -17,13 +17,13 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from redislab.sheets.archives import File, Parts
-from redislab.sheets.catalog import entry
+from redislab.sheets.archives import File, PathParts
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.questions import Question
-from redislab.sheets.records import Grade, Mark, Pile
+from redislab.sheets.records import Grade, Mark, SubmissionBatch
 from redislab.sheets.roster.table import decode
-from redislab.sheets.seeds import plain_id
+from redislab.sheets.seeds import normalize_id
 from redislab.sheets.uploaders import Directory
 
 DEFAULT_FILE = "overrides.csv"
@@ -44,7 +44,7 @@ class Override:
     sheet: str
     question: str
     points: float | None
-    file: Parts
+    file: PathParts
     reason: str
 
 
@@ -85,7 +85,7 @@ class Overrides:
             if not row.file or row.sheet not in sheets:
                 continue
             candidates = [f for f in files if f.work is None or f.work.sheet == row.sheet]
-            places = _places(row.file, candidates)
+            places = _matching_paths(row.file, candidates)
             name = "/".join(row.file)
             if len(places) != 1:
                 many = f"{len(places)} files are called {name}: write the whole path"
@@ -101,7 +101,7 @@ class Overrides:
         self._reject(problems)
         return found
 
-    def check(self, pile: Pile, *, has_class_list: bool) -> None:
+    def check(self, batch: SubmissionBatch, *, has_class_list: bool) -> None:
         """Check the points against each student's edition, before any notebook runs.
 
         Raises:
@@ -109,26 +109,29 @@ class Overrides:
         """
         problems = []
         seen: dict[tuple[str, str, str], int] = {}
-        involved = [*(t.student for t in pile.tasks), *(f.student for f in pile.flags if f.student)]
+        involved = [
+            *(t.student for t in batch.tasks),
+            *(f.student for f in batch.flags if f.student),
+        ]
         for row in self.rows:
-            if row.points is None or row.sheet not in pile.editions:
+            if row.points is None or row.sheet not in batch.editions:
                 continue
-            student = plain_id(row.student)
+            student = normalize_id(row.student)
             editions = {
-                task.work.edition or pile.editions[row.sheet]
-                for task in pile.tasks
-                if (plain_id(task.student.id), task.work.sheet) == (student, row.sheet)
+                task.work.edition or batch.editions[row.sheet]
+                for task in batch.tasks
+                if (normalize_id(task.student.id), task.work.sheet) == (student, row.sheet)
             }
             try:
-                for edition in sorted(editions or {pile.editions[row.sheet]}):
-                    question = _check_points(row, entry(row.sheet).questions(edition))
+                for edition in sorted(editions or {batch.editions[row.sheet]}):
+                    question = _check_points(row, find_sheet(row.sheet).questions(edition))
             except ValueError as problem:
                 problems.append((row.row, str(problem)))
                 continue
             first = seen.setdefault((student, row.sheet, question), row.row)
             if first != row.row:
                 problems.append((row.row, f"row {first} already sets these points"))
-            if not has_class_list and student not in {plain_id(each.id) for each in involved}:
+            if not has_class_list and student not in {normalize_id(each.id) for each in involved}:
                 problems.append((row.row, f"{row.student} handed in nothing: add --students"))
         self._reject(problems)
 
@@ -137,13 +140,16 @@ class Overrides:
         notes, total = [], None
         marks = list(grade.marks)
         for row in self.rows:
-            if (plain_id(row.student), row.sheet) != (plain_id(grade.student.id), grade.sheet):
+            if (normalize_id(row.student), row.sheet) != (
+                normalize_id(grade.student.id),
+                grade.sheet,
+            ):
                 continue
             if row.points is None:
                 notes.append(f"The instructor assigned a file to this student: {row.reason}")
             elif row.question:
                 marks = marks or [Mark(q.name, 0, q.points, words="Not graded.") for q in questions]
-                at = _index(row.question, [mark.question for mark in marks])
+                at = _question_index(row.question, [mark.question for mark in marks])
                 change = f"to {row.points:g} (was {marks[at].points:g}): {row.reason}"
                 notes.append(f"The instructor set the points for question {at + 1} {change}")
                 words = f"The instructor set the points {change}"
@@ -215,16 +221,16 @@ def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> O
     parts = tuple(filter(None, re.split(r"[/\\]", unicodedata.normalize("NFC", file))))
     if file and not parts:
         raise ValueError(f"{file!r} is not the name of a file")
-    return Override(number, student, entry(sheet).name, question, value, parts, reason)
+    return Override(number, student, find_sheet(sheet).name, question, value, parts, reason)
 
 
-def _places(wanted: Parts, files: Sequence[File]) -> list[Parts]:
+def _matching_paths(path: PathParts, files: Sequence[File]) -> list[PathParts]:
     """Return the files and folders with this path, or else those whose path ends with it."""
     paths = {file.parts[: end + 1] for file in files for end in range(len(file.parts))}
-    return [wanted] if wanted in paths else [p for p in paths if p[-len(wanted) :] == wanted]
+    return [path] if path in paths else [p for p in paths if p[-len(path) :] == path]
 
 
-def _index(question: str, names: Sequence[str]) -> int:
+def _question_index(question: str, names: Sequence[str]) -> int:
     word = question.casefold().removeprefix("question").strip()
     for at, name in enumerate(names):
         if word in {str(at + 1), name.casefold()}:
@@ -237,7 +243,7 @@ def _index(question: str, names: Sequence[str]) -> int:
 def _check_points(row: Override, questions: Sequence[Question]) -> str:
     """Return the name of the row's question, or "" for the total."""
     if row.question:
-        questions = [questions[_index(row.question, [each.name for each in questions])]]
+        questions = [questions[_question_index(row.question, [each.name for each in questions])]]
     possible = sum(each.points for each in questions)
     if (row.points or 0) > possible:
         raise ValueError(f"{row.points:g} points are more than the possible {possible}")

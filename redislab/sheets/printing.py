@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from redislab.sheets.catalog import Entry
+from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.forms import Program, Text
 from redislab.sheets.notebooks import Notebook, for_paper, has_tag, question_of, text_of
 from redislab.sheets.sheet import Sheet
@@ -30,8 +30,8 @@ pre, ul, blockquote { break-inside: avoid }
 blockquote { border-left: 3px solid #999; margin-left: 0; padding-left: .8rem }
 @media screen { body { padding: 1rem } }
 """
-_SPACE = '<div class="space"></div>'
-_LINES = 3
+_BLANK_LINE = '<div class="space"></div>'
+_ANSWER_LINES = 3
 """The number of blank lines for an answer that is not code."""
 
 
@@ -39,7 +39,7 @@ class PrintingError(RuntimeError):
     """A sheet cannot be printed; the message says what is missing."""
 
 
-def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
+def page(entry: CatalogEntry, sheet: Sheet, notebook: Notebook) -> str:
     """Render a student's notebook or the instructor's edition as a printable HTML page.
 
     Raises:
@@ -55,11 +55,11 @@ def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
     is_for_students = "edition_for" not in notebook["metadata"]["redislab"]
     if is_for_students and sheet.edition > 1:  # the first edition has no text of its own for paper
         notebook = for_paper(entry, sheet)
-    who = html.escape(sheet.student)
+    student = html.escape(sheet.student)
     parts = [
         '<!doctype html><html lang="en"><meta charset="utf-8">',
-        f"<title>{entry.label}, {who}</title><style>{_STYLE}</style>",
-        f'<p class="who"><span>{entry.label}: {entry.title}</span><span>{who}</span></p>',
+        f"<title>{entry.label}, {student}</title><style>{_STYLE}</style>",
+        f'<p class="who"><span>{entry.label}: {entry.title}</span><span>{student}</span></p>',
     ]
     if is_for_students:
         parts.append('<p class="name">Name:<span></span></p>')
@@ -72,12 +72,12 @@ def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
             if isinstance(form, Program) or not is_for_students:
                 parts.append(f"<pre>{html.escape(text)}</pre>")
             if is_for_students:
-                lines = _LINES * 4 if isinstance(form, Program | Text) else _LINES
-                parts.append(f'<div class="answer">{_SPACE * lines}</div>')
+                lines = _ANSWER_LINES * 4 if isinstance(form, Program | Text) else _ANSWER_LINES
+                parts.append(f'<div class="answer">{_BLANK_LINE * lines}</div>')
     return "\n".join(parts) + "\n"
 
 
-def browser() -> str | None:
+def find_browser() -> str | None:
     """Return the path of a Chromium or Chrome executable, or None."""
     return next((found for name in _BROWSERS if (found := shutil.which(name))), None)
 
@@ -88,7 +88,7 @@ def to_pdf(source: Path, target: Path) -> None:
     Raises:
         PrintingError: Chromium is not installed, or it failed.
     """
-    program = browser()
+    program = find_browser()
     if program is None:
         raise PrintingError("creating a PDF requires Chromium: print the HTML page instead")
     with tempfile.TemporaryDirectory(prefix="redislab-print-") as profile:
@@ -108,7 +108,7 @@ def to_pdf(source: Path, target: Path) -> None:
             timeout=300,
         )
     if done.returncode or not target.exists():
-        said = done.stderr.decode(errors="replace").strip().splitlines()
+        errors = done.stderr.decode(errors="replace").strip().splitlines()
         raise PrintingError(
-            f"{program} failed to create a PDF: {said[-1] if said else 'no reason given'}"
+            f"{program} failed to create a PDF: {errors[-1] if errors else 'no reason given'}"
         )

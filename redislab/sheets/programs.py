@@ -34,17 +34,17 @@ def failure_of(program: Callable[..., object], *arguments: Any, lab: Lab) -> str
 def survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     """Kill the master while a function stores orders, and score how far it recovers."""
     first, dies_at = numbers["first"], numbers["_dies_at"]
-    wanted = [f"order:{number}" for number in range(first, first + numbers["orders"])]
+    keys = [f"order:{number}" for number in range(first, first + numbers["orders"])]
     with SentinelLab(
         seed=numbers["_seed"], replicas=2, down_after_ms=2000, failover_timeout_ms=5000
     ) as lab:
-        finder: Any = lab.sentinel_client(decode_responses=True)
+        sentinel: Any = lab.sentinel_client(decode_responses=True)
         servers = {each.port: each for each in lab.servers}
         killed = asked_again = False
 
         def orders() -> Iterator[str]:
             nonlocal killed
-            for place, order in enumerate(wanted):
+            for place, order in enumerate(keys):
                 lab.run_for(0.1)
                 if place == dies_at:
                     lab.kill("redis-1")
@@ -55,7 +55,7 @@ def survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
             nonlocal asked_again
             asked_again |= killed
             lab.run_for(FAILURE_SECONDS)  # so that a loop that only asks still moves the clock
-            return int(finder.sentinel_get_master_addr_by_name(lab.service)[1])
+            return int(sentinel.sentinel_get_master_addr_by_name(lab.service)[1])
 
         def connect(port: object) -> redis.Redis:
             if as_port(port) not in servers:
@@ -68,7 +68,7 @@ def survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
         if not killed:
             return Verdict(0.0, failure or "Your function did not go through the orders.")
         lab.wait_until(lambda now: now.master is not None and now.master.up, timeout=60, every=0.5)
-        values: Any = lab.client(lab.master, at=OBSERVER).mget(wanted)
+        values: Any = lab.client(lab.master, at=OBSERVER).mget(keys)
     return _survivor_verdict(values, dies_at, failure, asked_again=asked_again)
 
 

@@ -77,13 +77,13 @@ def _factor(words: str, unit: str) -> float:
     first, _, rest = words.strip(" .()").partition(" ")
     if not first:
         return 1.0
-    wanted, word = _singular(unit), _singular(first)
+    target, word = _singular(unit), _singular(first)
     if unit == "bytes" and first in _REDIS_SIZES:
         return _REDIS_SIZES[first]
     for sizes in (_SECONDS, _BYTES):
-        if wanted in sizes and word in sizes:
-            return sizes[word] / sizes[wanted]
-    is_count = wanted not in _SECONDS and wanted not in _BYTES
+        if target in sizes and word in sizes:
+            return sizes[word] / sizes[target]
+    is_count = target not in _SECONDS and target not in _BYTES
     # Before a unit of time or size, a lone letter is likely a typo for "ms" or "kB".
     if word in _MULTIPLIERS and (is_count or unit == "bytes" or len(word) > 1):
         return _MULTIPLIERS[word] * _factor(rest, unit)

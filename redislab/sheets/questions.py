@@ -39,7 +39,7 @@ class Mistake:
 
 
 @dataclass(frozen=True)
-class Solved:
+class Solution:
     """The solution of a question, computed by simulation.
 
     Attributes:
@@ -95,12 +95,12 @@ class Question:
     minutes: int
     form: Form
     numbers: Callable[[Draw], Numbers]
-    solve: Callable[[Numbers], Solved]
+    solve: Callable[[Numbers], Solution]
     trial: Callable[[Numbers, Any], Verdict] | None = None
     stage: Callable[[Numbers], Any] | None = None
     learning: bool = False
 
-    def judge(self, numbers: Numbers, solved: Callable[[], Solved], answer: Any) -> Verdict:
+    def judge(self, numbers: Numbers, solved: Callable[[], Solution], answer: Any) -> Verdict:
         """Judge an answer.
 
         Args:
@@ -119,7 +119,7 @@ class Question:
         return compare(self.form, read, solved())
 
 
-def compare(form: Form, answer: Any, solved: Solved) -> Verdict:
+def compare(form: Form, answer: Any, solved: Solution) -> Verdict:
     """Compare an answer with the solution and with the common mistakes."""
     if any(matches(form, answer, right) for right in (solved.answer, *solved.also)):
         return Verdict(1.0, f"Right. {solved.why}")
@@ -129,8 +129,8 @@ def compare(form: Form, answer: Any, solved: Solved) -> Verdict:
     if isinstance(form, Number) and form.unit in {"s", "ms"}:
         factor, other = (1000, "milliseconds") if form.unit == "s" else (0.001, "seconds")
         if matches(form, answer / factor, solved.answer):
-            asked = "seconds" if form.unit == "s" else "milliseconds"
-            return Verdict(0.0, f"That is right in {other}. The question asks for {asked}.")
+            unit_name = "seconds" if form.unit == "s" else "milliseconds"
+            return Verdict(0.0, f"That is right in {other}. The question asks for {unit_name}.")
     return Verdict(0.0, "That is not the right answer.")
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from redislab.sheets.classlist import Student
-from redislab.sheets.handedin import HandedIn
+from redislab.sheets.handedin import Submission
 
 
 @dataclass(frozen=True)
@@ -88,7 +88,7 @@ class Task:
         assigned: Whether the instructor assigned the file to the student.
     """
 
-    work: HandedIn
+    work: Submission
     student: Student
     seed: str
     notes: tuple[str, ...] = ()
@@ -120,7 +120,7 @@ class Flag:
 
 
 @dataclass
-class Pile:
+class SubmissionBatch:
     """The submissions of a class, matched to students.
 
     Attributes:

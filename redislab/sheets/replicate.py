@@ -8,30 +8,30 @@ from redislab.labs.outages import outage
 from redislab.labs.replication import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.forms import Choice, Number, Program
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.wires import run_program
 
 # -- 1: predict the resync after an outage ---------------------------------------------------------
 
-_COPIES = {
+_OUTCOMES = {
     "not noticed": "Nothing special: nobody notices the outage.",
     "partial": "A partial copy: the bytes that it missed.",
     "full": "A full copy of all data.",
 }
 
 
-def _broken_numbers(draw: Draw) -> Numbers:
+def _draw_resync_kind(draw: Draw) -> Numbers:
     timeout = draw.whole(5, 9)
-    wanted = draw.pick(tuple(_COPIES))
+    outcome = draw.pick(tuple(_OUTCOMES))
     seconds = (
         draw.whole(1000, 650 * timeout)
-        if wanted == "not noticed"
+        if outcome == "not noticed"
         else draw.whole(1500 * timeout, 2500 * timeout)
     )
     backlog = draw.whole(300, 900) * 1024
     # Far enough from the threshold that the second needed to reconnect does not matter.
-    fill = draw.whole(30, 60) if wanted == "partial" else draw.whole(160, 300)
+    fill = draw.whole(30, 60) if outcome == "partial" else draw.whole(160, 300)
     return {
         "timeout": timeout,
         "seconds": seconds / 1000,
@@ -41,7 +41,7 @@ def _broken_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _broken(numbers: Numbers) -> Solved:
+def _solve_resync_kind(numbers: Numbers) -> Solution:
     config = {
         "repl-timeout": numbers["timeout"],
         "repl-ping-replica-period": 1,
@@ -50,7 +50,7 @@ def _broken(numbers: Numbers) -> Solved:
     seconds, rate, backlog = numbers["seconds"], numbers["rate"], numbers["backlog"]
     with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
         found = outage(lab, seconds, rate, value_bytes=8000)
-    return Solved(
+    return Solution(
         answer=found.verdict,
         why=f"An outage shorter than repl-timeout, {numbers['timeout']} s, goes unnoticed. After a "
         f"longer one the replica lacks {seconds:g} s times {rate:,} bytes, or "
@@ -78,15 +78,15 @@ broken = Question(
     name="broken",
     points=3,
     minutes=5,
-    form=Choice(_COPIES),
-    numbers=_broken_numbers,
-    solve=_broken,
+    form=Choice(_OUTCOMES),
+    numbers=_draw_resync_kind,
+    solve=_solve_resync_kind,
 )
 
 # -- 2: size the backlog ---------------------------------------------------------------------------
 
 
-def _backlog_numbers(draw: Draw) -> Numbers:
+def _draw_backlog_size(draw: Draw) -> Numbers:
     return {
         "seconds": draw.whole(9000, 18_000) / 1000,
         "rate": draw.whole(21_000, 58_000),
@@ -94,16 +94,16 @@ def _backlog_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _backlog(numbers: Numbers) -> Solved:
+def _solve_backlog_size(numbers: Numbers) -> Solution:
     missed = numbers["seconds"] * numbers["rate"]
-    return Solved(
+    return Solution(
         answer=round(1.5 * missed),
         why=f"The replica misses {missed:,.0f} bytes, and some more until it is connected again. "
         "The backlog must hold them all.",
     )
 
 
-def _backlog_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     missed = numbers["seconds"] * numbers["rate"]
     if answer < 16 * 1024:
         return Verdict(0.0, "Redis makes no backlog below 16 kB. The answer is asked for in bytes.")
@@ -126,16 +126,16 @@ backlog = Question(
     points=3,
     minutes=6,
     form=Number("bytes", whole=True, rounds=True),
-    numbers=_backlog_numbers,
-    solve=_backlog,
-    trial=_backlog_trial,
+    numbers=_draw_backlog_size,
+    solve=_solve_backlog_size,
+    trial=_judge_backlog_size,
     learning=True,
 )
 
 # -- 3: choose the replica to promote --------------------------------------------------------------
 
 
-def _heir_numbers(draw: Draw) -> Numbers:
+def _draw_best_replica(draw: Draw) -> Numbers:
     return {
         "_rate": draw.whole(40, 90),
         "_before": draw.whole(2, 9) / 10,
@@ -145,40 +145,40 @@ def _heir_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _heir(numbers: Numbers) -> Solved:
+def _solve_best_replica(numbers: Numbers) -> Solution:
     """Cut off two of three replicas, one after the other, and then kill the master.
 
     The third replica has all the data and is the only one that notices the failure. The others
     report their link as up until `repl-timeout` expires.
     """
     with ReplicationLab(replicas=3, seed=numbers["_seed"]) as lab:
-        master, *copies = lab.nodes.values()
+        master, *replicas = lab.nodes.values()
         client = lab.client(master)
         order = 0
-        cuts = dict(zip(copies, numbers["_cuts"], strict=True))
+        cuts = dict(zip(replicas, numbers["_cuts"], strict=True))
         lab.run_for(numbers["_before"])
-        begun = lab.now
-        while lab.now < begun + 2.0:
-            for copy in [each for each, at in cuts.items() if lab.now >= begun + at]:
-                lab.cut(master, copy)
-                del cuts[copy]
+        start = lab.now
+        while lab.now < start + 2.0:
+            for replica in [each for each, at in cuts.items() if lab.now >= start + at]:
+                lab.cut(master, replica)
+                del cuts[replica]
             client.set(f"{numbers['prefix']}:{order}", order)
             order += 1
             lab.run_for(1 / numbers["_rate"])
         lab.kill(master)
         lab.run_for(0.3)
-        said = []
+        lines = []
         keys = {}
-        for copy in copies:
-            info = lab.client(copy).info("replication")
-            keys[copy.port] = lab.client(copy).dbsize()
-            said.append(
-                f"{copy.port}  master_link_status:{info['master_link_status']}"
+        for replica in replicas:
+            info = lab.client(replica).info("replication")
+            keys[replica.port] = lab.client(replica).dbsize()
+            lines.append(
+                f"{replica.port}  master_link_status:{info['master_link_status']}"
                 f"  slave_repl_offset:{info['slave_repl_offset']}"
             )
     best = max(keys, key=keys.__getitem__)
     worst = min(keys, key=keys.__getitem__)
-    return Solved(
+    return Solution(
         answer=best,
         why=f"The replica with the highest offset has the most data: {keys[best]} of {order} "
         "orders. The link status only says whether a replica has noticed the failure.",
@@ -186,7 +186,7 @@ def _heir(numbers: Numbers) -> Solved:
             Mistake(worst, "This replica has the smallest offset, so it lacks the most orders."),
             Mistake(6379, "The master is dead."),
         ),
-        shown={"told": "\n".join(said), "orders": order},
+        shown={"told": "\n".join(lines), "orders": order},
     )
 
 
@@ -195,46 +195,49 @@ heir = Question(
     points=2,
     minutes=4,
     form=Number("port", whole=True),
-    numbers=_heir_numbers,
-    solve=_heir,
+    numbers=_draw_best_replica,
+    solve=_solve_best_replica,
 )
 
 # -- 4: how long WAIT takes ------------------------------------------------------------------------
 
 
-def _waiting_numbers(draw: Draw) -> Numbers:
-    ways = [
+def _draw_wait_latency(draw: Draw) -> Numbers:
+    delays = [
         draw.whole(low * 1000, high * 1000) / 1000 for low, high in ((3, 12), (25, 45), (80, 140))
     ]
-    return {"ways": draw.shuffled(ways), "wanted": draw.whole(1, 3)}
+    return {"ways": draw.shuffled(delays), "wanted": draw.whole(1, 3)}
 
 
-def _waiting(numbers: Numbers) -> Solved:
-    ways, wanted = numbers["ways"], numbers["wanted"]
+def _solve_wait_latency(numbers: Numbers) -> Solution:
+    delays, num_replicas = numbers["ways"], numbers["wanted"]
     with ReplicationLab(replicas=3) as lab:
-        master, *copies = lab.nodes.values()
-        for copy, way in zip(copies, ways, strict=True):
-            lab.delay(master, copy, way / 1000)
+        master, *replicas = lab.nodes.values()
+        for replica, delay in zip(replicas, delays, strict=True):
+            lab.delay(master, replica, delay / 1000)
         client = lab.client(master)
         lab.run_for(1.0)
         client.set("paid", 1)
-        begun = lab.now
-        client.wait(wanted, 10_000)
-        took = (lab.now - begun) * 1000
-    slowest = sorted(ways)[wanted - 1]
-    return Solved(
+        start = lab.now
+        client.wait(num_replicas, 10_000)
+        took = (lab.now - start) * 1000
+    slowest = sorted(delays)[num_replicas - 1]
+    return Solution(
         answer=round(took, 1),
-        why=f"WAIT {wanted} returns when that many replicas have confirmed. The last of them is "
+        why=f"WAIT {num_replicas} returns when that many replicas have confirmed. The last of them is "
         f"{slowest:g} ms away, and its confirmation takes as long again.",
         mistakes=(
             Mistake(slowest, "That is the one-way delay. The confirmation must come back too."),
             *(
-                Mistake(2 * way, f"Sort the replicas by delay. WAIT returns after number {wanted}.")
-                for way in ways
-                if way != slowest
+                Mistake(
+                    2 * delay,
+                    f"Sort the replicas by delay. WAIT returns after number {num_replicas}.",
+                )
+                for delay in delays
+                if delay != slowest
             ),
             Mistake(
-                2 * sum(sorted(ways)[:wanted]),
+                2 * sum(sorted(delays)[:num_replicas]),
                 "The replicas confirm in parallel, so their delays don't add up.",
             ),
         ),
@@ -246,17 +249,17 @@ waiting = Question(
     points=2,
     minutes=4,
     form=Number("ms", within=2.0, share=0.08),
-    numbers=_waiting_numbers,
-    solve=_waiting,
+    numbers=_draw_wait_latency,
+    solve=_solve_wait_latency,
     learning=True,
 )
 
 # -- 5: truncate the append-only file --------------------------------------------------------------
 
-_LOG = "appendonlydir/appendonly.aof.1.incr.aof"
+_AOF_PATH = "appendonlydir/appendonly.aof.1.incr.aof"
 
 
-def _rescue_numbers(draw: Draw) -> Numbers:
+def _draw_aof_truncation(draw: Draw) -> Numbers:
     return {
         "invoices": draw.whole(40, 90),
         "first": draw.whole(10**5, 10**8),
@@ -264,7 +267,7 @@ def _rescue_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _files(numbers: Numbers) -> dict[str, bytes]:
+def _files_after_flushall(numbers: Numbers) -> dict[str, bytes]:
     """Return the server's files after an accidental FLUSHALL."""
     with SingleLab(config={"appendonly": "yes", "appendfsync": "always"}) as lab:
         client = lab.client()
@@ -276,10 +279,10 @@ def _files(numbers: Numbers) -> dict[str, bytes]:
         return lab.files()
 
 
-def _rescue(numbers: Numbers) -> Solved:
-    log = _files(numbers)[_LOG]
+def _solve_aof_truncation(numbers: Numbers) -> Solution:
+    log = _files_after_flushall(numbers)[_AOF_PATH]
     at = log.lower().index(b"*1\r\n$8\r\nflushall")
-    return Solved(
+    return Solution(
         answer=at,
         why="All requests up to the one before FLUSHALL must stay, and nothing after them.",
         mistakes=(Mistake(len(log), "That is the whole file, and FLUSHALL is in it."),),
@@ -287,25 +290,25 @@ def _rescue(numbers: Numbers) -> Solved:
     )
 
 
-def _rescue_trial(numbers: Numbers, answer: float) -> Verdict:
-    files = _files(numbers)
-    if not 0 <= answer <= len(files[_LOG]):
-        return Verdict(0.0, f"The file has {len(files[_LOG]):,} bytes.")
+def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
+    files = _files_after_flushall(numbers)
+    if not 0 <= answer <= len(files[_AOF_PATH]):
+        return Verdict(0.0, f"The file has {len(files[_AOF_PATH]):,} bytes.")
     with SingleLab(config={"appendonly": "yes"}) as lab:
         lab.kill()
-        lab.put_files(files | {_LOG: files[_LOG][: int(answer)]})
+        lab.put_files(files | {_AOF_PATH: files[_AOF_PATH][: int(answer)]})
         lab.restart()
         lab.run_for(0.5)
         client = lab.client()
-        there = len(list(client.scan_iter("invoice:*", count=1000)))
-    wanted = numbers["invoices"]
-    if there == wanted:
-        return Verdict(1.0, f"Right. A server that loaded these bytes had all {wanted} invoices.")
-    if there == 0:
-        is_flushed = b"flushall\r\n" in files[_LOG][: int(answer)].lower()
+        restored = len(list(client.scan_iter("invoice:*", count=1000)))
+    expected = numbers["invoices"]
+    if restored == expected:
+        return Verdict(1.0, f"Right. A server that loaded these bytes had all {expected} invoices.")
+    if restored == 0:
+        is_flushed = b"flushall\r\n" in files[_AOF_PATH][: int(answer)].lower()
         cause = "FLUSHALL is in them" if is_flushed else "they end before the first one"
         return Verdict(0.0, f"A server that loaded these bytes had no invoice: {cause}.")
-    return Verdict(0.5, f"A server that loaded these bytes had {there} of {wanted} invoices.")
+    return Verdict(0.5, f"A server that loaded these bytes had {restored} of {expected} invoices.")
 
 
 rescue = Question(
@@ -313,15 +316,15 @@ rescue = Question(
     points=4,
     minutes=8,
     form=Number("bytes", whole=True),
-    numbers=_rescue_numbers,
-    solve=_rescue,
-    trial=_rescue_trial,
+    numbers=_draw_aof_truncation,
+    solve=_solve_aof_truncation,
+    trial=_judge_aof_truncation,
 )
 
 # -- 6: fix a stale read ---------------------------------------------------------------------------
 
 
-def _basket_numbers(draw: Draw) -> Numbers:
+def _draw_read_your_writes(draw: Draw) -> Numbers:
     return {
         "way": draw.whole(20_000, 90_000) / 1000,
         "items": draw.whole(3, 6),
@@ -329,8 +332,8 @@ def _basket_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _basket(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_read_your_writes(numbers: Numbers) -> Solution:
+    return Solution(
         answer="def basket(master, replica, item, show):\n"
         '    master.rpush("basket", item)\n'
         "    master.wait(1, 1000)\n"
@@ -340,29 +343,29 @@ def _basket(numbers: Numbers) -> Solved:
     )
 
 
-def _basket_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     with ReplicationLab(replicas=1) as lab:
-        master, copy = lab.nodes.values()
-        lab.delay(master, copy, numbers["way"] / 1000)
+        master, replica = lab.nodes.values()
+        lab.delay(master, replica, numbers["way"] / 1000)
         lab.run_for(1.0)
-        clients = lab.client(master), lab.client(copy)
-        put: list[bytes] = []
+        clients = lab.client(master), lab.client(replica)
+        added: list[bytes] = []
         for number in range(numbers["items"]):
-            put.append(b"item-%d" % (numbers["first"] + number))
+            added.append(b"item-%d" % (numbers["first"] + number))
             shown: list[object] = []
-            begun = lab.now
+            start = lab.now
             try:
-                run_program(program, *clients, put[-1], shown.append, sleep=lab.run_for)
+                run_program(program, *clients, added[-1], shown.append, sleep=lab.run_for)
             except RuntimeError as failure:
                 return Verdict(0.0, f"The program failed: {failure}")
             if not shown:
                 return Verdict(0.0, "The program showed nothing: it has to call show().")
-            if not isinstance(shown[-1], list) or shown[-1] != put:
+            if not isinstance(shown[-1], list) or shown[-1] != added:
                 return Verdict(
-                    0.0, f"A customer put {len(put)} items in, and saw {shown[-1]!r:.80}."
+                    0.0, f"A customer put {len(added)} items in, and saw {shown[-1]!r:.80}."
                 )
-            if lab.now - begun > 1.0:
-                return Verdict(0.5, f"The customer waited for {lab.now - begun:.1f} s.")
+            if lab.now - start > 1.0:
+                return Verdict(0.5, f"The customer waited for {lab.now - start:.1f} s.")
     return Verdict(1.0, "Right. Every customer saw what they had put in.")
 
 
@@ -371,8 +374,8 @@ basket = Question(
     points=3,
     minutes=7,
     form=Program("master, replica, item, show"),
-    numbers=_basket_numbers,
-    solve=_basket,
-    trial=_basket_trial,
+    numbers=_draw_read_your_writes,
+    solve=_solve_read_your_writes,
+    trial=_judge_read_your_writes,
     learning=True,
 )

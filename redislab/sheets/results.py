@@ -6,19 +6,19 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.grading import NEEDS_REVIEW
 from redislab.sheets.overrides import Overrides
-from redislab.sheets.records import Flag, Grade, Pile, Task
-from redislab.sheets.seeds import plain_id
+from redislab.sheets.records import Flag, Grade, SubmissionBatch, Task
+from redislab.sheets.seeds import normalize_id
 
 VERSION_RULE = "All versions of a sheet are graded, and the one with the most points counts."
-NOTHING = "nothing was handed in"
+NOTHING_SUBMITTED = "nothing was handed in"
 
 
-def settle(
-    pile: Pile,
+def finalize_grades(
+    batch: SubmissionBatch,
     graded: Iterable[Grade],
     students: Sequence[Student] = (),
     overrides: Overrides | None = None,
@@ -26,40 +26,40 @@ def settle(
     """Return the final grades, by sheet and then in the order of the class list.
 
     Args:
-        pile: The matched submissions.
+        batch: The matched submissions.
         graded: A grade for each task of the batch, in any order.
         students: The class. By default, everyone who is named in the batch.
         overrides: The instructor's decisions.
     """
     by_file = {each.file: each for each in graded}
     versions: dict[tuple[str, str], list[tuple[Task, Grade]]] = defaultdict(list)
-    for task in pile.tasks:
+    for task in batch.tasks:
         versions[task.work.sheet, task.student.id].append((task, by_file[str(task.work.path)]))
-    settled = []
-    for sheet, edition in pile.editions.items():
-        questions = entry(sheet).questions(edition)
+    final = []
+    for sheet, edition in batch.editions.items():
+        questions = find_sheet(sheet).questions(edition)
         possible = sum(each.points for each in questions)
-        flags = [each for each in pile.flags if each.sheet in {"", sheet}]
-        named = {t.student for t in pile.tasks if t.work.sheet == sheet}
+        flags = [each for each in batch.flags if each.sheet in {"", sheet}]
+        named = {t.student for t in batch.tasks if t.work.sheet == sheet}
         named |= {each.student for each in flags if each.student}
-        for student in students or sorted(named, key=lambda each: plain_id(each.id)):
+        for student in students or sorted(named, key=lambda each: normalize_id(each.id)):
             own = versions[sheet, student.id]
-            grade = _best(own) if own else Grade(student, sheet, possible)
-            grade = _flagged(grade, [each for each in flags if each.student in {None, student}])
-            grade = _on_scale(grade, possible)
+            grade = _best_version(own) if own else Grade(student, sheet, possible)
+            grade = _apply_flags(grade, [each for each in flags if each.student in {None, student}])
+            grade = _hold_if_total_differs(grade, possible)
             if not own and not grade.held:
-                grade = replace(grade, notes=(NOTHING,))
+                grade = replace(grade, notes=(NOTHING_SUBMITTED,))
             if overrides is not None:
                 grade = overrides.apply(grade, questions)
-            grade = _with_doubts(grade, own)
+            grade = _hold_if_review_needed(grade, own)
             if grade.held and grade.marks:
                 note = "This grade is provisional until the instructor has reviewed it."
                 grade = replace(grade, notes=(*grade.notes, note))
-            settled.append(grade)
-    return settled
+            final.append(grade)
+    return final
 
 
-def _best(versions: list[tuple[Task, Grade]]) -> Grade:
+def _best_version(versions: list[tuple[Task, Grade]]) -> Grade:
     """Pick the version with the highest score, breaking ties by file name."""
     ranked = sorted(versions, key=lambda each: (-each[1].points / each[1].possible, each[0].name))
     task, best = ranked[0]
@@ -67,7 +67,7 @@ def _best(versions: list[tuple[Task, Grade]]) -> Grade:
         return replace(best, file=task.name)
     # The name of an assigned file may be another student's.
     shown = ", ".join(
-        f"{'an assigned file' if task.assigned else _short(task, versions)}"
+        f"{'an assigned file' if task.assigned else _short_name(task, versions)}"
         f" ({grade.points:g} of {grade.possible})"
         for task, grade in ranked
     )
@@ -75,13 +75,13 @@ def _best(versions: list[tuple[Task, Grade]]) -> Grade:
     return replace(best, file=task.name, notes=(note, *best.notes))
 
 
-def _short(task: Task, versions: list[tuple[Task, Grade]]) -> str:
+def _short_name(task: Task, versions: list[tuple[Task, Grade]]) -> str:
     """Return the file's name, with its folders only if another version has the same name."""
     names = [each.work.path.name for each, _ in versions]
     return task.name if names.count(task.work.path.name) > 1 else task.work.path.name
 
 
-def _flagged(grade: Grade, flags: Sequence[Flag]) -> Grade:
+def _apply_flags(grade: Grade, flags: Sequence[Flag]) -> Grade:
     holds = {
         "never": False,
         "if missing": not grade.marks,
@@ -93,7 +93,7 @@ def _flagged(grade: Grade, flags: Sequence[Flag]) -> Grade:
     return replace(grade, remarks=(*grade.remarks, *remarks), held=held)
 
 
-def _on_scale(grade: Grade, possible: int) -> Grade:
+def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
     """Hold a grade whose edition has another total than the gradebook's column."""
     if grade.possible == possible:
         return grade
@@ -101,7 +101,7 @@ def _on_scale(grade: Grade, possible: int) -> Grade:
     return replace(grade, remarks=(*grade.remarks, remark), held=True)
 
 
-def _with_doubts(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
+def _hold_if_review_needed(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
     """Hold a grade if any version needs review, unless an override resolves the issue."""
     settled = [f": Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
     doubts = [

@@ -19,15 +19,15 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import redislab
-from redislab.sheets.handedin import HandedIn
-from redislab.sheets.messages import ENDLESS, GraderError, Message, Wire, WireError
+from redislab.sheets.handedin import Submission
+from redislab.sheets.messages import ENDLESS_LOOP, ChannelError, GraderError, JsonChannel, Message
 from redislab.sheets.wires import RemoteFunction
 
-TRIES = 8
+ATTEMPTS_MAX = 8
 """The maximum number of runs of a notebook. Each skips the statement that ended the last one."""
 
 _VALUES_MAX = 200
-_MALFORMED = (WireError, KeyError, IndexError, TypeError, ValueError)
+_PROTOCOL_ERRORS = (ChannelError, KeyError, IndexError, TypeError, ValueError)
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class Limits:
 
 
 @dataclass(frozen=True)
-class Strange:
+class UnsupportedValue:
     """An answer that is neither plain data nor a function.
 
     Attributes:
@@ -79,7 +79,7 @@ class Value:
 
 
 @dataclass(frozen=True)
-class Problem:
+class CellFailure:
     """The reason why a cell failed.
 
     Attributes:
@@ -89,7 +89,7 @@ class Problem:
     """
 
     text: str
-    is_ours: bool = False
+    is_environment_error: bool = False
 
 
 class Function(RemoteFunction):
@@ -124,15 +124,15 @@ class Sandbox:
         problems: The failures, by cell index.
     """
 
-    def __init__(self, order: Message, limits: Limits, folder: str) -> None:
+    def __init__(self, job: Message, limits: Limits, folder: str) -> None:
         self.values: dict[str, list[Value]] = {}
-        self.problems: dict[int, Problem] = {}
-        self._order = order
+        self.problems: dict[int, CellFailure] = {}
+        self._job = job
         self._limits = limits
         self._folder = folder
         self._process: subprocess.Popen[bytes] | None = None
-        self._wire: Wire
-        self._skip: dict[tuple[int, int], Problem] = {}
+        self._channel: JsonChannel
+        self._skip: dict[tuple[int, int], CellFailure] = {}
         self._missing: list[str] = []
         self._at: tuple[int, int] | None = None
         self._progress = 0
@@ -144,35 +144,35 @@ class Sandbox:
         Raises:
             GraderError: The process does not start, or keeps dying.
         """
-        for _ in range(TRIES):
+        for _ in range(ATTEMPTS_MAX):
             self._launch()
             try:
-                with self._watched():
-                    self._wire.send(**self._order, skip=list(self._skip))
+                with self._watchdog():
+                    self._channel.send(**self._job, skip=list(self._skip))
                     self._collect(recovering=False)
                     if self._missing:
-                        self._wire.send(recover=self._missing)
+                        self._channel.send(recover=self._missing)
                         self._collect(recovering=True)
-            except _MALFORMED:
-                problem = self._why_ended()
+            except _PROTOCOL_ERRORS:
+                problem = self._exit_reason()
                 if self._at is None:
                     raise GraderError("Python did not start") from None
                 self._skip[self._at] = problem
             else:
                 self.problems |= {cell: problem for (cell, _), problem in self._skip.items()}
                 return
-        raise GraderError(f"the notebook ended its process {TRIES} times")
+        raise GraderError(f"the notebook ended its process {ATTEMPTS_MAX} times")
 
     def recover(self, missing: Sequence[str]) -> None:
         """Look for the answers to some questions in Markdown cells and after failed statements."""
         self._missing = list(missing)
         try:
-            with self._watched():
-                self._wire.send(recover=self._missing)
+            with self._watchdog():
+                self._channel.send(recover=self._missing)
                 self._collect(recovering=True)
-        except _MALFORMED:
+        except _PROTOCOL_ERRORS:
             assert self._at is not None, "the notebook has run"
-            self._skip[self._at] = self._why_ended()
+            self._skip[self._at] = self._exit_reason()
             self.start()
 
     def call(
@@ -186,16 +186,16 @@ class Sandbox:
         if self._process is None:
             self.start()
         try:
-            with self._watched():
-                self._wire.send(call=function.key, order=order, restore=function.restore)
+            with self._watchdog():
+                self._channel.send(call=function.key, order=order, restore=function.restore)
                 while "result" not in (message := self._receive()):
                     if "overwritten" in message:
                         function.overwritten = [str(name)[:80] for name in message["overwritten"]]
                     else:
-                        self._wire.send(**handle(message))
-        except _MALFORMED:
-            problem = self._why_ended()
-            if problem.is_ours:
+                        self._channel.send(**handle(message))
+        except _PROTOCOL_ERRORS:
+            problem = self._exit_reason()
+            if problem.is_environment_error:
                 raise GraderError(problem.text) from None
             return problem.text
         except BaseException:
@@ -214,8 +214,10 @@ class Sandbox:
                     pipe.close()
 
     def _launch(self) -> None:
-        kept = {name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ}
-        environment = kept | {
+        inherited = {
+            name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ
+        }
+        environment = inherited | {
             "HOME": self._folder,
             "TMPDIR": self._folder,
             "PYTHONPATH": str(Path(redislab.__file__).parent.parent),
@@ -233,17 +235,19 @@ class Sandbox:
             env=environment,
             start_new_session=True,
         )
-        self._wire = Wire(cast("BinaryIO", process.stdout), cast("BinaryIO", process.stdin))
-        self.values = {name: [] for name in self._order["names"]}
+        self._channel = JsonChannel(
+            cast("BinaryIO", process.stdout), cast("BinaryIO", process.stdin)
+        )
+        self.values = {name: [] for name in self._job["names"]}
         self.problems, self._at, self._timed_out = {}, None, False
 
     def _receive(self) -> Message:
-        message = self._wire.receive()
+        message = self._channel.receive()
         self._progress += 1
         return message
 
     @contextmanager
-    def _watched(self) -> Iterator[None]:
+    def _watchdog(self) -> Iterator[None]:
         """Kill the process if it sends nothing for `Limits.seconds`."""
         process, finished = self._process, threading.Event()
         assert process is not None, "it was started"
@@ -263,24 +267,24 @@ class Sandbox:
             finished.set()
 
     def _collect(self, *, recovering: bool) -> None:
-        cells = range(len(self._order["cells"]) + len(self._order["prose"]))
+        cells = range(len(self._job["cells"]) + len(self._job["prose"]))
         while "done" not in (message := self._receive()):
             if "at" in message:
                 cell, index = message["at"]
                 self._at = cells[cell], int(index)
             elif "stopped" in message and self._at is not None:
-                self._skip[self._at] = Problem(str(message["stopped"])[:400])
+                self._skip[self._at] = CellFailure(str(message["stopped"])[:400])
             elif "problem" in message:
                 cell = cells[message["cell"]]
                 self.problems.pop(cell, None)
                 if text := str(message["problem"])[:400]:
-                    self.problems[cell] = Problem(text, bool(message.get("ours")))
+                    self.problems[cell] = CellFailure(text, bool(message.get("ours")))
             else:
                 cell, values = cells[message["cell"]], self.values[message["name"]]
                 if "unavailable" in message:
-                    what = str(message["unavailable"])[:100]
-                    text = f"it needs {what}, which the grader does not have"
-                    self.problems[cell] = Problem(text, is_ours=True)
+                    missing = str(message["unavailable"])[:100]
+                    text = f"it needs {missing}, which the grader does not have"
+                    self.problems[cell] = CellFailure(text, is_environment_error=True)
                     continue
                 flags = bool(message["starter"]), bool(message["leftover"]), recovering
                 values.append(Value(self._answer(message), cell, *flags))
@@ -290,10 +294,10 @@ class Sandbox:
         if "function" in message:
             return Function(self, str(message["function"]), str(message["code"]))
         if "strange" in message:
-            return Strange(str(message["strange"])[:40])
+            return UnsupportedValue(str(message["strange"])[:40])
         return message["value"]
 
-    def _why_ended(self) -> Problem:
+    def _exit_reason(self) -> CellFailure:
         """Stop the process if it is still running, and explain why the connection broke."""
         process, limits = self._process, self._limits
         assert process is not None, "it was started"
@@ -304,22 +308,26 @@ class Sandbox:
         self.close()
         by_signal = {-each: each.name for each in signal.Signals}.get(code or 0)
         if self._timed_out:
-            return Problem(f"it made no progress for {limits.seconds:g} seconds", is_ours=True)
+            return CellFailure(
+                f"it made no progress for {limits.seconds:g} seconds", is_environment_error=True
+            )
         if by_signal == "SIGPROF":
-            return Problem(
-                f"{ENDLESS} after more than {limits.cell_seconds:g} seconds of computing"
+            return CellFailure(
+                f"{ENDLESS_LOOP} after more than {limits.cell_seconds:g} seconds of computing"
             )
         if by_signal == "SIGXCPU":
             text = f"the notebook used up its {limits.cpu_seconds:g} seconds of computing here"
-            return Problem(text, is_ours=True)
+            return CellFailure(text, is_environment_error=True)
         if by_signal:
-            return Problem(f"the process ended here with {by_signal}", is_ours=True)
-        return Problem("the process ended here")
+            return CellFailure(
+                f"the process ended here with {by_signal}", is_environment_error=True
+            )
+        return CellFailure("the process ended here")
 
 
 @contextmanager
 def running(
-    work: HandedIn, starters: Mapping[str, str], limits: Limits, private: Sequence[Path] = ()
+    work: Submission, starters: Mapping[str, str], limits: Limits, private: Sequence[Path] = ()
 ) -> Iterator[Sandbox]:
     """Run a notebook, and keep its process alive until the end of the block.
 
@@ -332,7 +340,7 @@ def running(
     Raises:
         GraderError: The notebook could not be run.
     """
-    order = {
+    job = {
         "cells": work.cells,
         # Most prose cannot be an answer, and may hold large images.
         "prose": [text[:100_000] for text in work.prose if any(name in text for name in starters)],
@@ -344,7 +352,7 @@ def running(
         "cpu_seconds": max(1, round(limits.cpu_seconds)),
     }
     with tempfile.TemporaryDirectory(prefix="redislab-sheet-") as folder:
-        sandbox = Sandbox(order, limits, folder)
+        sandbox = Sandbox(job, limits, folder)
         try:
             sandbox.start()
             yield sandbox

@@ -25,7 +25,7 @@ SEED_MAX = 2**31 - 1
 """The largest seed of a lab."""
 
 
-def plain_id(student: str) -> str:
+def normalize_id(student: str) -> str:
     """Normalize a student ID for comparison, however it was typed or exported.
 
     Spaces, letter case and full-width digits make no difference. Neither do the leading zeros of a
@@ -37,10 +37,10 @@ def plain_id(student: str) -> str:
 
 def seed_of(key: str, sheet: str, student: str) -> str:
     """Return the seed of a student's sheet, as 32 hexadecimal digits."""
-    if plain_id(student) == SAMPLE:
+    if normalize_id(student) == SAMPLE:
         return SAMPLE
-    told = f"{sheet}/{plain_id(student)}".encode()
-    return hmac.new(key.encode(), told, hashlib.sha256).hexdigest()[:32]
+    message = f"{sheet}/{normalize_id(student)}".encode()
+    return hmac.new(key.encode(), message, hashlib.sha256).hexdigest()[:32]
 
 
 class Draw:
@@ -69,16 +69,16 @@ class Draw:
         """
         return (low << self.whole(0, doublings - 1)) * self.whole(1000, 1999) // 1000
 
-    def pick(self, things: Sequence[T]) -> T:
+    def pick(self, items: Sequence[T]) -> T:
         """Draw one of the items."""
-        return things[self.whole(0, len(things) - 1)]
+        return items[self.whole(0, len(items) - 1)]
 
-    def moment(self) -> str:
+    def time_of_day(self) -> str:
         """Draw a time of day, such as 09:41:07."""
         minutes, seconds = divmod(self.whole(0, 86_399), 60)
         return f"{minutes // 60:02}:{minutes % 60:02}:{seconds:02}"
 
-    def shuffled(self, things: Sequence[T]) -> list[T]:
+    def shuffled(self, items: Sequence[T]) -> list[T]:
         """Return the items in random order."""
-        left = list(things)
-        return [left.pop(self.whole(0, len(left) - 1)) for _ in things]
+        left = list(items)
+        return [left.pop(self.whole(0, len(left) - 1)) for _ in items]

@@ -17,20 +17,20 @@ from redis.retry import Retry
 from redislab.labs.replication import ReplicationLab
 from redislab.labs.sentinel import SentinelLab
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import directives, in_a_line
+from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.drill import drill
 from redislab.sheets.forms import Choice, Number, Program, Text
-from redislab.sheets.messages import ENDLESS
+from redislab.sheets.messages import ENDLESS_LOOP
 from redislab.sheets.programs import survivor_trial
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.wires import EnoughError, run_program
+from redislab.sheets.wires import LimitExceededError, run_program
 from redislab.worlds.base import CLIENT, OBSERVER, NodeSpec, WorldError
 
 # -- 1: read a log ---------------------------------------------------------------------------------
 
 
-def _died_numbers(draw: Draw) -> Numbers:
+def _draw_downtime_from_log(draw: Draw) -> Numbers:
     return {
         "down_after_ms": draw.whole(4000, 13999),
         "service": f"shop-{draw.whole(10**3, 10**5)}",
@@ -39,7 +39,7 @@ def _died_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _died(numbers: Numbers) -> Solved:
+def _solve_downtime_from_log(numbers: Numbers) -> Solution:
     down_after = numbers["down_after_ms"] / 1000
     with SentinelLab(
         seed=numbers["_seed"],
@@ -50,17 +50,17 @@ def _died(numbers: Numbers) -> Solved:
         killed = lab.now
         lab.kill(lab.servers[0])
         lab.run_for(down_after + 4.5)
-        told = [event for event in lab.told() if event.time > killed]
-        leader = next(event.node for event in told if event.kind == "+elected-leader")
+        events = [event for event in lab.log_events() if event.time > killed]
+        leader = next(event.node for event in events if event.kind == "+elected-leader")
         lines = [
             re.sub(r"^(\d+:X) .*(\d\d:\d\d:\d\d\.\d+) [#*] ", r"\1 \2 # ", line)
             for line in lab.log(leader).splitlines()
             if re.search(r"# (\+sdown|\+odown|\+elected|\+selected|\+promoted|\+switch)", line)
         ]
-    at = {event.kind: event.time for event in told if event.node == leader}
+    at = {event.kind: event.time for event in events if event.node == leader}
     suspected, switched = round(at["+sdown"], 3), round(at["+switch-master"], 3)
     dead = switched - killed
-    return Solved(
+    return Solution(
         answer=round(dead, 2),
         why=f"A Sentinel logs +sdown when the master has been silent for {down_after:g} s, so the "
         f"master died about that long before the line +sdown. Add the time from +sdown to "
@@ -86,8 +86,8 @@ died = Question(
     points=3,
     minutes=6,
     form=Number("s", within=1.2),
-    numbers=_died_numbers,
-    solve=_died,
+    numbers=_draw_downtime_from_log,
+    solve=_solve_downtime_from_log,
     learning=True,
 )
 
@@ -102,46 +102,46 @@ _OUTCOMES = {
 }
 
 
-def _partition_numbers(draw: Draw) -> Numbers:
+def _draw_partition_outcome(draw: Draw) -> Numbers:
     sentinels = draw.pick((4, 5, 6))
     # To make all four outcomes equally likely, draw the outcome first and then a setup for it.
     majority = sentinels // 2 + 1
-    wanted = draw.pick(tuple(_OUTCOMES))
-    if wanted in {"promoted", "no replica"}:
+    outcome = draw.pick(tuple(_OUTCOMES))
+    if outcome in {"promoted", "no replica"}:
         quorum = draw.whole(2, sentinels - 1)
-        there = draw.whole(max(majority, quorum), sentinels)
-    elif wanted == "no leader":
-        there = draw.whole(2, majority - 1)
-        quorum = draw.whole(2, there)
+        on_side_b = draw.whole(max(majority, quorum), sentinels)
+    elif outcome == "no leader":
+        on_side_b = draw.whole(2, majority - 1)
+        quorum = draw.whole(2, on_side_b)
     else:
-        there = draw.whole(1, sentinels - 1)
-        quorum = draw.whole(there + 1, sentinels)
+        on_side_b = draw.whole(1, sentinels - 1)
+        quorum = draw.whole(on_side_b + 1, sentinels)
     names = draw.shuffled([f"sentinel-{number}" for number in range(1, sentinels + 1)])
     replicas = draw.shuffled(["redis-2", "redis-3"])
-    far = 0 if wanted == "no replica" else draw.whole(1, 2)
+    replicas_b = 0 if outcome == "no replica" else draw.whole(1, 2)
     return {
         "sentinels": sentinels,
         "quorum": quorum,
         "down_after_ms": draw.whole(2000, 9999),
-        "side_a": sorted(["redis-1", *replicas[far:], *names[there:]]),
-        "side_b": sorted([*replicas[:far], *names[:there]]),
+        "side_a": sorted(["redis-1", *replicas[replicas_b:], *names[on_side_b:]]),
+        "side_b": sorted([*replicas[:replicas_b], *names[:on_side_b]]),
         "_seed": draw.whole(1, SEED_MAX),
     }
 
 
-def _partition(numbers: Numbers) -> Solved:
+def _solve_partition_outcome(numbers: Numbers) -> Solution:
     with SentinelLab(
         seed=numbers["_seed"],
         sentinels=numbers["sentinels"],
         quorum=numbers["quorum"],
         down_after_ms=numbers["down_after_ms"],
     ) as lab:
-        begun = lab.now
+        start = lab.now
         lab.partition(numbers["side_a"], numbers["side_b"])
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
-        told = [event for event in lab.told() if event.time > begun]
-    kinds = {event.kind for event in told if event.node in numbers["side_b"]}
-    answer = (
+        events = [event for event in lab.log_events() if event.time > start]
+    kinds = {event.kind for event in events if event.node in numbers["side_b"]}
+    observed = (
         "promoted"
         if "+promoted-slave" in kinds
         else "no replica"
@@ -150,18 +150,18 @@ def _partition(numbers: Numbers) -> Solved:
         if "+odown" in kinds
         else "no quorum"
     )
-    there = sum(name.startswith("sentinel") for name in numbers["side_b"])
+    on_side_b = sum(name.startswith("sentinel") for name in numbers["side_b"])
     majority = numbers["sentinels"] // 2 + 1
-    if there < numbers["quorum"]:
+    if on_side_b < numbers["quorum"]:
         expected = "no quorum"
-    elif there < majority:
+    elif on_side_b < majority:
         expected = "no leader"
     else:
-        expected = "no replica" if there == len(numbers["side_b"]) else "promoted"
-    return Solved(
+        expected = "no replica" if on_side_b == len(numbers["side_b"]) else "promoted"
+    return Solution(
         answer=expected,
-        also=(answer,),  # after a split vote, the run ends before a leader is elected
-        why=f"Side B has {there} of {numbers['sentinels']} Sentinels. Agreeing that the master is "
+        also=(observed,),  # after a split vote, the run ends before a leader is elected
+        why=f"Side B has {on_side_b} of {numbers['sentinels']} Sentinels. Agreeing that the master is "
         f"down takes {numbers['quorum']}, the quorum. Electing a leader takes "
         f"{max(majority, numbers['quorum'])}: a majority of all Sentinels, and at least the "
         "quorum.",
@@ -189,15 +189,15 @@ partition = Question(
     points=3,
     minutes=6,
     form=Choice(_OUTCOMES),
-    numbers=_partition_numbers,
-    solve=_partition,
+    numbers=_draw_partition_outcome,
+    solve=_solve_partition_outcome,
 )
 
 
 # -- 3: count the writes that an isolated master acknowledges --------------------------------------
 
 
-def _acknowledged_numbers(draw: Draw) -> Numbers:
+def _draw_acknowledged_writes(draw: Draw) -> Numbers:
     return {
         "rate": draw.whole(20, 60),
         "lag": draw.whole(4, 9),
@@ -206,18 +206,18 @@ def _acknowledged_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _acknowledged(numbers: Numbers) -> Solved:
+def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
     rate, lag, cut = numbers["rate"], numbers["lag"], numbers["cut"]
     guard = {"min-replicas-to-write": 1, "min-replicas-max-lag": lag}
     with SentinelLab(seed=numbers["_seed"], sentinels=1, quorum=1, config=guard) as lab:
         writer = lab.writer(rate=rate)
         lab.run_for(0.5)
-        begun = lab.now
+        start = lab.now
         lab.partition(["redis-1", CLIENT, "sentinel-1"])
         lab.run_for(lag + 2.5)  # from then on it refuses every write
-        after = [write for write in writer.acknowledged if (write.ended or 0) > begun]
+        after = [write for write in writer.acknowledged if (write.ended or 0) > start]
         writer.stop()
-    return Solved(
+    return Solution(
         answer=len(after),
         also=((lag + 1) * rate,),
         why=f"The master accepts writes until its replicas have been silent for {lag} s, and it "
@@ -239,8 +239,8 @@ acknowledged = Question(
     points=3,
     minutes=5,
     form=Number("writes", share=0.25, whole=True),
-    numbers=_acknowledged_numbers,
-    solve=_acknowledged,
+    numbers=_draw_acknowledged_writes,
+    solve=_solve_acknowledged_writes,
     learning=True,
 )
 
@@ -248,7 +248,7 @@ acknowledged = Question(
 # -- 4: choose down-after-milliseconds -------------------------------------------------------------
 
 
-def _patience_numbers(draw: Draw) -> Numbers:
+def _draw_down_after(draw: Draw) -> Numbers:
     pause = draw.whole(3200, 7200)
     return {
         "pause": pause / 1000,
@@ -257,16 +257,16 @@ def _patience_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _patience(numbers: Numbers) -> Solved:
+def _solve_down_after(numbers: Numbers) -> Solution:
     low, high = numbers["pause"], numbers["allowed"]
-    return Solved(
+    return Solution(
         answer=round(500 * (low + high - 2)),
         why=f"The timeout must be longer than the outage, {low:g} s. The failover takes about two"
         f" more seconds, and must be over within {high:g} s.",
     )
 
 
-def _patience_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
     pause, allowed = numbers["pause"], numbers["allowed"]
     if not 1 <= answer <= 10_000_000:
         return Verdict(0.0, f"{answer:g} ms is not a usable timeout.")
@@ -281,7 +281,7 @@ def _patience_trial(numbers: Numbers, answer: float) -> Verdict:
         lab.run_for(pause)
         lab.heal()
         lab.run_for(1.5)
-        if any(event.kind == "+switch-master" for event in lab.told()):
+        if any(event.kind == "+switch-master" for event in lab.log_events()):
             writer.stop()
             return Verdict(
                 0.0,
@@ -291,16 +291,18 @@ def _patience_trial(numbers: Numbers, answer: float) -> Verdict:
         killed = lab.now
         lab.kill("redis-1")
         lab.run_for(allowed)
-        again = [write.ended or 0.0 for write in writer.acknowledged]
-        again = [ended for ended in again if ended > killed]
+        ack_times = [write.ended or 0.0 for write in writer.acknowledged]
+        ack_times = [ended for ended in ack_times if ended > killed]
         writer.stop()
-    if not again:
+    if not ack_times:
         return Verdict(
             0.5,
             "No write was lost in the short outage. But when the master was dead, nobody could "
             f"write for more than {allowed:g} s.",
         )
-    return Verdict(1.0, f"Right. Clients wrote again {again[0] - killed:.1f} s after the death.")
+    return Verdict(
+        1.0, f"Right. Clients wrote again {ack_times[0] - killed:.1f} s after the death."
+    )
 
 
 patience = Question(
@@ -308,20 +310,20 @@ patience = Question(
     points=4,
     minutes=8,
     form=Number("ms", whole=True, rounds=True),
-    numbers=_patience_numbers,
-    solve=_patience,
-    trial=_patience_trial,
+    numbers=_draw_down_after,
+    solve=_solve_down_after,
+    trial=_judge_down_after,
     learning=True,
 )
 
 
 # -- 5: fix a client to survive a failover ---------------------------------------------------------
 
-_ASKED_MAX = 300
+_LOOKUPS_MAX = 300
 """The number of master lookups after which a program counts as an endless loop."""
 
 
-def _survivor_numbers(draw: Draw) -> Numbers:
+def _draw_failover_client(draw: Draw) -> Numbers:
     return {
         "orders": draw.whole(12, 25),
         "first": draw.whole(10**4, 10**8),
@@ -330,8 +332,8 @@ def _survivor_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _survivor(_: Numbers) -> Solved:
-    return Solved(
+def _solve_failover_client(_: Numbers) -> Solution:
+    return Solution(
         answer="""
 def survivor(orders, ask_sentinel, connect):
     client = connect(ask_sentinel())
@@ -349,7 +351,7 @@ def survivor(orders, ask_sentinel, connect):
     )
 
 
-def _survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_failover_client(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     """Return the better of two trials, because the first one fails some correct programs.
 
     The first trial has a single replica, so `WAIT 1` never succeeds after the failover, and it
@@ -363,24 +365,24 @@ def _survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
 
 def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     with SentinelLab(seed=numbers["_seed"], replicas=1, down_after_ms=2000) as lab:
-        finder: Any = lab.sentinel_client(decode_responses=True)
-        begun, asked = lab.now, 0
+        sentinel: Any = lab.sentinel_client(decode_responses=True)
+        start, lookups = lab.now, 0
         first, count = numbers["first"], numbers["orders"]
-        wanted = [f"order:{number}" for number in range(first, first + count)]
+        keys = [f"order:{number}" for number in range(first, first + count)]
 
         def orders() -> Iterator[str]:
-            for place, order in enumerate(wanted):
+            for place, order in enumerate(keys):
                 lab.run_for(0.1)
                 if place == numbers["_dies_at"]:
                     lab.kill("redis-1")
                 yield order
 
         def ask_sentinel() -> int:
-            nonlocal asked
-            asked += 1
-            if asked > _ASKED_MAX or lab.now > begun + 60:
-                raise EnoughError(f"{ENDLESS} after a minute or {_ASKED_MAX} tries")
-            return int(finder.sentinel_get_master_addr_by_name(lab.service)[1])
+            nonlocal lookups
+            lookups += 1
+            if lookups > _LOOKUPS_MAX or lab.now > start + 60:
+                raise LimitExceededError(f"{ENDLESS_LOOP} after a minute or {_LOOKUPS_MAX} tries")
+            return int(sentinel.sentinel_get_master_addr_by_name(lab.service)[1])
 
         def connect(port: int) -> redis.Redis:
             node = next((each for each in lab.servers if each.port == port), None)
@@ -392,9 +394,9 @@ def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object])
             run_program(program, orders(), ask_sentinel, connect, sleep=lab.run_for)
         except RuntimeError as failure:
             return Verdict(0.0, f"Your function failed: {failure}")
-        there = lab.client("redis-2", at=OBSERVER).exists(*wanted)
-    if there < count:
-        return Verdict(0.25, f"The new master has {there} of {count} orders.")
+        stored = lab.client("redis-2", at=OBSERVER).exists(*keys)
+    if stored < count:
+        return Verdict(0.25, f"The new master has {stored} of {count} orders.")
     return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
 
 
@@ -403,9 +405,9 @@ survivor = Question(
     points=4,
     minutes=10,
     form=Program("orders, ask_sentinel, connect"),
-    numbers=_survivor_numbers,
-    solve=_survivor,
-    trial=_survivor_trial,
+    numbers=_draw_failover_client,
+    solve=_solve_failover_client,
+    trial=_judge_failover_client,
     learning=True,
 )
 
@@ -413,7 +415,7 @@ survivor = Question(
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _watcher_numbers(draw: Draw) -> Numbers:
+def _draw_sentinel_conf(draw: Draw) -> Numbers:
     return {
         "service": f"{draw.pick(('orders', 'carts', 'stock', 'users'))}-{draw.whole(100, 999)}",
         "password": f"{draw.pick(('amber', 'cobalt', 'sienna'))}-{draw.whole(1000, 9999)}",
@@ -422,9 +424,9 @@ def _watcher_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _watcher(numbers: Numbers) -> Solved:
+def _solve_sentinel_conf(numbers: Numbers) -> Solution:
     service, down_after = numbers["service"], round(numbers["patience"] * 1000)
-    return Solved(
+    return Solution(
         answer=f"""
 sentinel monitor {service} 127.0.0.1 6379 2
 sentinel auth-pass {service} {numbers["password"]}
@@ -435,38 +437,40 @@ sentinel down-after-milliseconds {service} {down_after}
     )
 
 
-def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
-    patience, password = numbers["patience"], numbers["password"]
+def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
+    down_after, password = numbers["patience"], numbers["password"]
     config = {"requirepass": password}
     with ReplicationLab(seed=numbers["_seed"], replicas=1, config=config) as lab:
         master, replica = lab.nodes.values()
-        heir = lab.client(replica, at=OBSERVER, password=password)
+        replica_client = lab.client(replica, at=OBSERVER, password=password)
 
-        def promoted(seconds: float) -> float:
+        def wait_for_promotion(seconds: float) -> float:
             """Run the lab until the replica is a master or time is up; return the elapsed time."""
-            begun = lab.now
-            while lab.now < begun + seconds:
-                if heir.role()[0] == b"master":
+            start = lab.now
+            while lab.now < start + seconds:
+                if replica_client.role()[0] == b"master":
                     break
                 lab.run_for(0.25)
-            return lab.now - begun
+            return lab.now - start
 
         watchers = ("watcher-1", "watcher-2", "watcher-3")
         try:
             for name in watchers:
-                lab.place.start(NodeSpec(name, directives(answer), program="sentinel"))
+                lab.backend.start(NodeSpec(name, directives(answer), program="sentinel"))
         except (StartupExit, WorldError, ValueError) as refusal:
-            return Verdict(0.0, f"Sentinel does not start with this file: {in_a_line(refusal)}")
+            return Verdict(
+                0.0, f"Sentinel does not start with this file: {summarize_error(refusal)}"
+            )
         names = re.findall(r"\+monitor master (\S+)", lab.log(watchers[0]))
         if numbers["service"] not in names:
             watched = ", ".join(names) or "no master"
             return Verdict(0.0, f"It watches {watched}, and not {numbers['service']}.")
-        if promoted(patience + 1.5) < patience + 1.5:
+        if wait_for_promotion(down_after + 1.5) < down_after + 1.5:
             return Verdict(
                 0.0, "A healthy master was replaced. Do the Sentinels know its password?"
             )
         lab.cut(watchers[0], master)
-        if promoted(patience + 2.5) < patience + 2.5:
+        if wait_for_promotion(down_after + 2.5) < down_after + 2.5:
             return Verdict(
                 0.25,
                 "One Sentinel lost its link to the master, and that was enough to replace it: this "
@@ -474,16 +478,16 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
             )
         lab.kill(watchers[0])
         lab.kill(master)
-        took = promoted(patience + 6)
-    if took >= patience + 6:
+        took = wait_for_promotion(down_after + 6)
+    if took >= down_after + 6:
         return Verdict(
             0.25,
             f"The master was dead for {took:.0f} s, and nobody replaced it. One of the three "
             "Sentinels was dead, too. Are the other two enough, and do they know the password?",
         )
-    if took < patience - 1:
+    if took < down_after - 1:
         return Verdict(0.5, f"The master was replaced after {took:.1f} s: too early.")
-    if took > patience + 3:
+    if took > down_after + 3:
         return Verdict(0.5, f"The master was replaced after {took:.1f} s: too late.")
     return Verdict(1.0, f"Right. The lab ran it: a dead master was replaced after {took:.1f} s.")
 
@@ -493,9 +497,9 @@ watcher = Question(
     points=4,
     minutes=10,
     form=Text("a sentinel.conf"),
-    numbers=_watcher_numbers,
-    solve=_watcher,
-    trial=_watcher_trial,
+    numbers=_draw_sentinel_conf,
+    solve=_solve_sentinel_conf,
+    trial=_judge_sentinel_conf,
 )
 
 __all__ = ["acknowledged", "died", "drill", "partition", "patience", "survivor", "watcher"]

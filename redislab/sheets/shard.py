@@ -10,19 +10,19 @@ import yaml
 from redislab.labs.ring import RingLab
 from redislab.ring import Modulo, Ring
 from redislab.ring.proxy.conf import ConfError, read_conf
-from redislab.sheets.configs import in_a_line
+from redislab.sheets.configs import summarize_error
 from redislab.sheets.forms import Name, Number, Text
-from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.worlds.base import CLIENT, NodeSpec, WorldError
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
-PLACES = ("amber", "basil", "cedar", "dahlia", "elder", "fennel", "ginger", "hazel")
+SERVER_NAMES = ("amber", "basil", "cedar", "dahlia", "elder", "fennel", "ginger", "hazel")
 
 # -- 1 and 2: add a server -------------------------------------------------------------------------
 
 
-def _more_numbers(draw: Draw) -> Numbers:
+def _draw_added_server(draw: Draw) -> Numbers:
     return {
         "servers": draw.whole(4, 9),
         "keys": draw.whole(20_000, 60_000),
@@ -34,11 +34,11 @@ def _keys(numbers: Numbers) -> list[str]:
     return [f"{numbers['prefix']}:{number}" for number in range(numbers["keys"])]
 
 
-def _remapped(numbers: Numbers) -> Solved:
+def _solve_modulo_remapping(numbers: Numbers) -> Solution:
     keys, servers = _keys(numbers), numbers["servers"]
     before = Modulo([f"cache-{number}" for number in range(servers)], hash="murmur")
     moved = before.moved(before.add("cache-new"), keys).moved
-    return Solved(
+    return Solution(
         answer=moved,
         why=f"A key stays only if its hash is the same modulo {servers} and modulo "
         f"{servers + 1}. That is one key in {servers + 1}.",
@@ -57,17 +57,17 @@ remapped = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.05, whole=True),
-    numbers=_more_numbers,
-    solve=_remapped,
+    numbers=_draw_added_server,
+    solve=_solve_modulo_remapping,
     learning=True,
 )
 
 
-def _joined(numbers: Numbers) -> Solved:
+def _solve_ring_remapping(numbers: Numbers) -> Solution:
     keys, servers = _keys(numbers), numbers["servers"]
     before = Ring([f"cache-{number}" for number in range(servers)], hash="murmur")
     moved = before.moved(before.add("cache-new"), keys).moved
-    return Solved(
+    return Solution(
         answer=moved,
         also=(len(keys) / (servers + 1),),
         why=f"Keys move to the new server only, and it gets its share: one key in {servers + 1}.",
@@ -88,16 +88,16 @@ joined = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.3, whole=True),
-    numbers=_more_numbers,
-    solve=_joined,
+    numbers=_draw_added_server,
+    solve=_solve_ring_remapping,
     learning=True,
 )
 
 # -- 3 and 4: read a hash ring ---------------------------------------------------------------------
 
 
-def _circle_numbers(draw: Draw) -> Numbers:
-    names = draw.shuffled(PLACES)[:5]
+def _draw_ring(draw: Draw) -> Numbers:
+    names = draw.shuffled(SERVER_NAMES)[:5]
     # One point in each fifth of the ring, none of them close to the next.
     places = [(at * 200 + draw.whole(20, 150)) / 1000 for at in range(5)]
     return {
@@ -111,12 +111,12 @@ def _circle_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _owner(numbers: Numbers) -> Solved:
+def _solve_key_owner(numbers: Numbers) -> Solution:
     ring = Ring.placed(numbers["_places"])
     place, answer = ring.place(numbers["key"]) / 2**32, ring.owner(numbers["key"])
     names = list(numbers["_places"])
     before = names[names.index(answer) - 1]
-    return Solved(
+    return Solution(
         answer=answer,
         # The sheet shows three digits, so a key just past a point seems to be on it.
         also=tuple(name for name, at in numbers["_places"].items() if at == round(place, 3)),
@@ -132,24 +132,24 @@ owner = Question(
     points=2,
     minutes=3,
     form=Name("a server"),
-    numbers=_circle_numbers,
-    solve=_owner,
+    numbers=_draw_ring,
+    solve=_solve_key_owner,
 )
 
 
-def _burden(numbers: Numbers) -> Solved:
+def _solve_inherited_load(numbers: Numbers) -> Solution:
     before = Ring.placed(numbers["_places"])
     left = {name: at for name, at in numbers["_places"].items() if name != numbers["dead"]}
     after = Ring.placed(left)
     shares, rate = before.shares(), numbers["rate"]
-    heir = max(left, key=lambda name: after.shares()[name] - shares[name])
-    return Solved(
-        answer=round(rate * after.shares()[heir]),
-        why=f"{heir} is the next point after {numbers['dead']} and inherits all of its part, "
+    successor = max(left, key=lambda name: after.shares()[name] - shares[name])
+    return Solution(
+        answer=round(rate * after.shares()[successor]),
+        why=f"{successor} is the next point after {numbers['dead']} and inherits all of its part, "
         "on top of its own. With one point per server, no other server takes any of it.",
         mistakes=(
-            Mistake(rate * shares[heir], f"That is what {heir} had before."),
-            Mistake(rate * shares[numbers["dead"]], f"That is only what {heir} inherits."),
+            Mistake(rate * shares[successor], f"That is what {successor} had before."),
+            Mistake(rate * shares[numbers["dead"]], f"That is only what {successor} inherits."),
             Mistake(rate / 4, "The servers' shares of the ring are not equal."),
         ),
     )
@@ -160,15 +160,15 @@ burden = Question(
     points=3,
     minutes=6,
     form=Number("requests a second", share=0.02),
-    numbers=_circle_numbers,
-    solve=_burden,
+    numbers=_draw_ring,
+    solve=_solve_inherited_load,
     learning=True,
 )
 
 # -- 5: a shard that hangs -------------------------------------------------------------------------
 
 
-def _ejected_numbers(draw: Draw) -> Numbers:
+def _draw_ejection_time(draw: Draw) -> Numbers:
     return {
         "timeout": draw.whole(120, 900),
         "limit": draw.whole(2, 5),
@@ -177,7 +177,7 @@ def _ejected_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _ejected(numbers: Numbers) -> Solved:
+def _solve_ejection_time(numbers: Numbers) -> Solution:
     timeout, limit = numbers["timeout"], numbers["limit"]
     with RingLab(
         shards=2,
@@ -188,15 +188,15 @@ def _ejected(numbers: Numbers) -> Solved:
         client = lab.client()
         client.set(numbers["key"], "x")
         lab.pause(lab.owner(numbers["key"]))
-        begun = lab.now
+        start = lab.now
         for _ in range(10 * limit):
             try:
                 client.get(numbers["key"])
             except redis.RedisError:
                 continue
             break
-        took = (lab.now - begun) * 1000
-    return Solved(
+        took = (lab.now - start) * 1000
+    return Solution(
         answer=round(took),
         why=f"Each request waits for {timeout} ms, and the proxy ejects the server after "
         f"{limit} failures.",
@@ -216,18 +216,18 @@ ejected = Question(
     points=2,
     minutes=4,
     form=Number("ms", within=15, share=0.03),
-    numbers=_ejected_numbers,
-    solve=_ejected,
+    numbers=_draw_ejection_time,
+    solve=_solve_ejection_time,
     learning=True,
 )
 
 # The gap between user IDs. Some hashes do badly on keys that differ only in the last digit.
-_STRIDE = 7919
+_USER_ID_STRIDE = 7919
 
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------
 
 
-def _pool_numbers(draw: Draw) -> Numbers:
+def _draw_pool_config(draw: Draw) -> Numbers:
     return {
         "service": f"{draw.pick(('pages', 'users', 'carts'))}-{draw.whole(10**3, 10**5)}",
         "timeout": draw.whole(150, 600),
@@ -235,8 +235,8 @@ def _pool_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _pool(numbers: Numbers) -> Solved:
-    return Solved(
+def _solve_pool_config(numbers: Numbers) -> Solution:
+    return Solution(
         answer=f"""
 {numbers["service"]}:
   listen: 127.0.0.1:22121
@@ -280,38 +280,40 @@ def _yaml_word(value: Any) -> str:
 
 def keys_by_user(lab: RingLab, client: redis.Redis) -> dict[str, set[str]]:
     """Write two keys for each of 30 users through a proxy; return the servers that got them."""
-    for user in range(0, 30 * _STRIDE, _STRIDE):
-        for what in ("name", "cart"):
-            client.set(f"{{user:{user}}}:{what}", "x")
-    homes: dict[str, set[str]] = {}
+    for user in range(0, 30 * _USER_ID_STRIDE, _USER_ID_STRIDE):
+        for suffix in ("name", "cart"):
+            client.set(f"{{user:{user}}}:{suffix}", "x")
+    servers_by_user: dict[str, set[str]] = {}
     for shard in lab.shards:
         for key in lab.client(shard, decode_responses=True).scan_iter(count=1000):
-            homes.setdefault(key.partition("}")[0], set()).add(shard.name)
-    return homes
+            servers_by_user.setdefault(key.partition("}")[0], set()).add(shard.name)
+    return servers_by_user
 
 
-def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
     timeout = numbers["timeout"]
     with RingLab(shards=3, seed=numbers["_seed"]) as lab:
         try:
             name, spec = proxy_spec(answer, numbers["service"])
-            lab.place.start(spec)
+            lab.backend.start(spec)
         except (ConfError, WorldError, ValueError, AttributeError, TypeError) as refusal:
-            return Verdict(0.0, f"The proxy does not start with this file: {in_a_line(refusal)}")
+            return Verdict(
+                0.0, f"The proxy does not start with this file: {summarize_error(refusal)}"
+            )
         if name != numbers["service"]:
             return Verdict(0.0, f"The file has no pool named {numbers['service']}.")
-        client = lab.place.client("proxy-mine", CLIENT, **CLIENT_OPTIONS)
+        client = lab.backend.client("proxy-mine", CLIENT, **CLIENT_OPTIONS)
         try:
-            homes = keys_by_user(lab, client)
+            servers_by_user = keys_by_user(lab, client)
         except redis.RedisError as failure:
             return Verdict(0.0, f"A write through the proxy failed: {failure}")
-        if len(set.union(*homes.values())) < 3:
+        if len(set.union(*servers_by_user.values())) < 3:
             return Verdict(0.25, "Not all three servers got keys.")
-        if any(len(each) > 1 for each in homes.values()):
+        if any(len(each) > 1 for each in servers_by_user.values()):
             return Verdict(0.5, "The keys of one user are on different servers.")
-        victim = next(iter(homes["{user:0"]))
+        victim = next(iter(servers_by_user["{user:0"]))
         lab.pause(victim)
-        begun = lab.now
+        start = lab.now
         for _ in range(2):
             try:
                 client.set("{user:0}:name", "y")
@@ -320,7 +322,7 @@ def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
             break
         else:
             return Verdict(0.5, "A server hung, and a client got an error twice.")
-        took = (lab.now - begun) * 1000
+        took = (lab.now - start) * 1000
     if took > timeout + 30:
         return Verdict(0.75, f"A server hung, and a client waited for {took:.0f} ms.")
     return Verdict(1.0, "Right. One server hung, and another one took its keys.")
@@ -331,8 +333,8 @@ pool = Question(
     points=4,
     minutes=10,
     form=Text("a nutcracker.yml"),
-    numbers=_pool_numbers,
-    solve=_pool,
-    trial=_pool_trial,
+    numbers=_draw_pool_config,
+    solve=_solve_pool_config,
+    trial=_judge_pool_config,
     learning=True,
 )

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
 
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, FormError
-from redislab.sheets.questions import Question, Solved, Verdict
+from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 
 IS_GRADING = False
@@ -82,13 +82,13 @@ class Sheet:
     def __init__(
         self, name: str, *, student: str = SAMPLE, seed: str = SAMPLE, edition: int | None = None
     ) -> None:
-        self.entry = entry(name)
+        self.entry = find_sheet(name)
         self.student = student
         self.seed = seed
         self.edition = self.entry.edition if edition is None else edition
         self.questions = {each.name: each for each in self.entry.questions(edition)}
         self._numbers: dict[str, dict[str, Any]] = {}
-        self._solved: dict[str, Solved] = {}
+        self._solved: dict[str, Solution] = {}
 
     def __repr__(self) -> str:
         points = sum(each.points for each in self.questions.values())
@@ -115,7 +115,7 @@ class Sheet:
             self._numbers[name] = dict(question.numbers(Draw(self.seed, question.name)))
         return self._numbers[name]
 
-    def solved(self, name: str) -> Solved:
+    def solved(self, name: str) -> Solution:
         """Return the solution of a question, running its simulation on first use."""
         if name not in self._solved:
             with _without_stderr():
@@ -124,8 +124,8 @@ class Sheet:
 
     def given(self, name: str) -> SimpleNamespace:
         """Return the numbers given in a question's text, for use in calculations."""
-        told = {**self.numbers(name), **self.solved(name).shown}
-        return SimpleNamespace(**{k: v for k, v in told.items() if not k.startswith("_")})
+        values = {**self.numbers(name), **self.solved(name).shown}
+        return SimpleNamespace(**{k: v for k, v in values.items() if not k.startswith("_")})
 
     def stage(self, name: str) -> Any:
         """Create the interactive view for a hands-on question.
@@ -140,11 +140,11 @@ class Sheet:
 
     def text(self, question: str, name: str) -> str:
         """Format the value of a named placeholder in a question's text."""
-        asked = self.question(question)
+        definition = self.question(question)
         if name in {"points", "minutes"}:
-            return str(getattr(asked, name))
-        if name == "choices" and isinstance(asked.form, Choice):
-            return asked.form.listed
+            return str(getattr(definition, name))
+        if name == "choices" and isinstance(definition.form, Choice):
+            return definition.form.listed
         numbers = self.numbers(question)
         value = numbers[name] if name in numbers else self.solved(question).shown[name]
         if isinstance(value, int) and value >= 10_000 and not name.endswith(("_ms", "port")):
@@ -168,7 +168,7 @@ class Sheet:
         """Check an answer's format and, if `Question.learning` is set, its correctness."""
         question = self.question(name)
         if answer is None:
-            return Note(name, "not answered", f"The answer should be {question.form.wanted}.")
+            return Note(name, "not answered", f"The answer should be {question.form.expected}.")
         try:
             question.form.read(answer)
         except FormError as problem:

@@ -29,7 +29,14 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.sheets.messages import ENDLESS, EnoughError, Message, packed, unpacked, worded
+from redislab.sheets.messages import (
+    ENDLESS_LOOP,
+    LimitExceededError,
+    Message,
+    describe_error,
+    pack,
+    unpack,
+)
 from redislab.worlds.clock import use_clock
 from redislab.worlds.common import stock_client
 from redislab.worlds.sim import blocking
@@ -66,7 +73,7 @@ def call(
     """
     namespace = getattr(function, "__globals__", {})
     run = _Run(send, order["now"], namespace)
-    arguments = unpacked(order["arguments"], run.stand_in)
+    arguments = unpack(order["arguments"], run.stand_in)
     with use_clock(run, namespace):
         _rebind_captured(function, namespace)
         try:
@@ -75,7 +82,7 @@ def call(
         except KeyboardInterrupt:
             raise
         except BaseException as failure:
-            return run.stopped or worded(failure)
+            return run.stopped or describe_error(failure)
         else:
             return run.stopped or None
         finally:
@@ -83,7 +90,7 @@ def call(
             run.finished = True
 
 
-def _is_students(names: dict[str, Any], namespace: dict[str, Any]) -> bool:
+def _is_student_code(names: dict[str, Any], namespace: dict[str, Any]) -> bool:
     return names is namespace or names.get("__name__", "__main__") == "__main__"
 
 
@@ -106,27 +113,27 @@ class _Run:
         self._random = Random(0)
         self._lines = 0
         self._reads = 0
-        self._asking = False
+        self._in_request = False
 
-    def ask(self, action: str, *arguments: Any) -> Any:
+    def request(self, action: str, *arguments: Any) -> Any:
         """Make a request, and return its result or raise its error."""
         if self.finished:
             raise RuntimeError("this belongs to an earlier call of your function, which has ended")
         if not self.stopped:
-            request = {"do": action, "with": packed(arguments), "closed": self.closed}
-            self.closed, self._asking = [], True
+            request = {"do": action, "with": pack(arguments), "closed": self.closed}
+            self.closed, self._in_request = [], True
             sys.settrace(self.outer_trace)  # tracing would slow the simulation down
             try:
                 reply = self._send(request)
             finally:
-                self._asking = False
+                self._in_request = False
                 sys.settrace(self.trace)
             if "stopped" not in reply:
                 if reply["now"] != self.now:
                     self.now, self._reads = reply["now"], 0
                 if "error" in reply:
-                    raise _error_class(reply["error"])(*unpacked(reply["args"]))
-                return unpacked(reply["value"], self.stand_in)
+                    raise _error_class(reply["error"])(*unpack(reply["args"]))
+                return unpack(reply["value"], self.stand_in)
             self.stopped = reply["stopped"]
         # A bare `except:` catches the error below, so the next line raises it again. Python turns
         # tracing off whenever a trace function raises.
@@ -135,31 +142,31 @@ class _Run:
         while frame is not None and frame.f_code is not call.__code__:
             frame.f_trace = self.trace(frame, "call", None)
             frame = frame.f_back
-        raise EnoughError(self.stopped)
+        raise LimitExceededError(self.stopped)
 
     def trace(self, frame: FrameType, event: str, _: Any) -> Any:
         """Count the student's lines. Unlike a timer, this gives the same result everywhere."""
         if event == "call":
-            if not _is_students(frame.f_globals, self._namespace):
+            if not _is_student_code(frame.f_globals, self._namespace):
                 return None
             if _SELF_JUMP in frame.f_code.co_code:
                 frame.f_trace_opcodes = True
         elif event == "opcode" and frame.f_code.co_code.startswith(_SELF_JUMP, frame.f_lasti):
-            self.stopped = ENDLESS
-            raise EnoughError(self.stopped)
+            self.stopped = ENDLESS_LOOP
+            raise LimitExceededError(self.stopped)
         if event == "line":
             self._lines += 1
             if self._lines > LINES_MAX and not self.stopped:
-                self.stopped = f"{ENDLESS} after {LINES_MAX:,} steps"
+                self.stopped = f"{ENDLESS_LOOP} after {LINES_MAX:,} steps"
             if self.stopped:
-                raise EnoughError(self.stopped)
+                raise LimitExceededError(self.stopped)
         return self.trace
 
     def time(self) -> float:
         return EPOCH + self.monotonic()
 
     def monotonic(self) -> float:
-        if not self._asking:
+        if not self._in_request:
             self._reads += 1
             if self._reads >= _SPIN_READS:
                 self.sleep(_SPIN_SECONDS)
@@ -169,7 +176,7 @@ class _Run:
         if math.isnan(seconds) or seconds < 0:
             raise ValueError("sleep length must be non-negative")
         # Never zero, so that a loop that waits for a deadline reaches it.
-        self.ask("sleep", max(float(seconds), POLL_SECONDS))
+        self.request("sleep", max(float(seconds), POLL_SECONDS))
 
     def stand_in(self, description: Message) -> Any:
         """Build the stand-in for one of the trial's objects."""
@@ -178,12 +185,12 @@ class _Run:
             return self._clients[-1]
         if "iterator" in description:
             return self._items(description["iterator"])
-        return lambda *args, **kwargs: self.ask("call", description["function"], args, kwargs)
+        return lambda *args, **kwargs: self.request("call", description["function"], args, kwargs)
 
     def _items(self, number: int) -> Iterator[Any]:
         with suppress(StopIteration):
             while True:
-                yield self.ask("next", number)
+                yield self.request("next", number)
 
     def _client(self, description: Message) -> redis.Redis:
         backoff = SeededBackoff(self._random) if description["backoff"] else NoBackoff()
@@ -191,7 +198,9 @@ class _Run:
         driver: Any = _Driver(self, self._random)
 
         def connect(connection: Any) -> _Socket:
-            opened = self.ask("connect", description["client"], connection.socket_connect_timeout)
+            opened = self.request(
+                "connect", description["client"], connection.socket_connect_timeout
+            )
             return _Socket(self, *opened, timeout=connection.socket_timeout)
 
         base = blocking_connections(driver, options)
@@ -200,8 +209,8 @@ class _Run:
 
 
 def _error_class(name: str) -> type[BaseException]:
-    if name == EnoughError.__name__:
-        return EnoughError
+    if name == LimitExceededError.__name__:
+        return LimitExceededError
     if name.startswith("redis."):
         return getattr(redis.exceptions, name.removeprefix("redis."), redis.RedisError)
     return getattr(builtins, name, ValueError)
@@ -210,7 +219,7 @@ def _error_class(name: str) -> type[BaseException]:
 class _Driver:
     """The subset of the simulation's driver and loop that redis-py's blocking calls need."""
 
-    patience_seconds = math.inf  # the host enforces the limit
+    max_wait_s = math.inf  # the host enforces the limit
     one_thread = SimpleNamespace(note_use=lambda: None)
 
     def __init__(self, run: _Run, random: Random) -> None:
@@ -231,7 +240,7 @@ class _Driver:
         self._run.sleep(seconds)
 
     def wait(self, ready: Callable[[], bool], seconds: float | None) -> None:
-        self._run.ask("sleep", seconds)
+        self._run.request("sleep", seconds)
 
 
 class _Socket:
@@ -247,17 +256,19 @@ class _Socket:
 
     @property
     def pending(self) -> bool:
-        return bool(self._run.ask("pending", self._number))
+        return bool(self._run.request("pending", self._number))
 
     def settimeout(self, timeout: float | None) -> None:
         self._timeout = timeout
 
     def recv(self, size: int) -> bytes:
-        return bytes(self._run.ask("receive", self._number, self._timeout, size))
+        return bytes(self._run.request("receive", self._number, self._timeout, size))
 
     def sendall(self, data: bytes) -> None:
         for start in range(0, len(data), _CHUNK_BYTES):
-            self._run.ask("send", self._number, self._timeout, data[start : start + _CHUNK_BYTES])
+            self._run.request(
+                "send", self._number, self._timeout, data[start : start + _CHUNK_BYTES]
+            )
 
     def shutdown(self, how: int) -> None:
         """Do nothing; `close` ends the connection."""
@@ -306,30 +317,30 @@ def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
             if (new := swapped(value)) is not value:
                 store(key, new)
 
-    for thing in pending:  # grows during the loop
-        kind = type(thing)
+    for obj in pending:  # grows during the loop
+        kind = type(obj)
         if kind is FunctionType:
-            for cell in thing.__closure__ or ():
+            for cell in obj.__closure__ or ():
                 with suppress(ValueError):  # an empty cell
                     cell.cell_contents = swapped(cell.cell_contents)
-            if _is_students(thing.__globals__, namespace):
-                thing.__defaults__ = thing.__defaults__ and tuple(map(swapped, thing.__defaults__))
-                swapped(thing.__kwdefaults__)
-                for name in names_used(thing.__code__):
-                    swapped(thing.__globals__.get(name))
+            if _is_student_code(obj.__globals__, namespace):
+                obj.__defaults__ = obj.__defaults__ and tuple(map(swapped, obj.__defaults__))
+                swapped(obj.__kwdefaults__)
+                for name in names_used(obj.__code__):
+                    swapped(obj.__globals__.get(name))
         elif kind is partial:
-            swapped(thing.keywords)
-            state = swapped(thing.func), tuple(map(swapped, thing.args)), thing.keywords, None
-            thing.__setstate__(state)
+            swapped(obj.keywords)
+            state = swapped(obj.func), tuple(map(swapped, obj.args)), obj.keywords, None
+            obj.__setstate__(state)
         elif kind in {MethodType, classmethod}:
-            swapped(thing.__func__)
-            swapped(getattr(thing, "__self__", None))
+            swapped(obj.__func__)
+            swapped(getattr(obj, "__self__", None))
         elif kind in {dict, list}:
-            swap_in(thing.items() if kind is dict else enumerate(thing), thing.__setitem__)
-        elif isinstance(thing, type):
-            if thing.__module__ == "__main__":
-                swap_in(vars(thing).items(), partial(setattr, thing))
-                swapped(list(thing.__bases__))
+            swap_in(obj.items() if kind is dict else enumerate(obj), obj.__setitem__)
+        elif isinstance(obj, type):
+            if obj.__module__ == "__main__":
+                swap_in(vars(obj).items(), partial(setattr, obj))
+                swapped(list(obj.__bases__))
         elif kind is SimpleNamespace or kind.__module__ == "__main__":
             swapped(kind)
-            swapped(getattr(thing, "__dict__", None))
+            swapped(getattr(obj, "__dict__", None))

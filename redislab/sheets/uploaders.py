@@ -20,7 +20,7 @@ from enum import IntEnum
 from functools import lru_cache
 
 from redislab.sheets.classlist import Student
-from redislab.sheets.seeds import plain_id
+from redislab.sheets.seeds import normalize_id
 
 ID_IN_PATH_MIN = 4
 """The minimum length of a student ID that is searched for in file names."""
@@ -116,19 +116,19 @@ class Directory:
     def __init__(self, students: Sequence[Student], platform: str = "") -> None:
         self._students = students
         self._platform = platform.casefold()
-        self._ids = {plain_id(each.id): each for each in students}
+        self._ids = {normalize_id(each.id): each for each in students}
         self._aliases: dict[str, list[Student]] = defaultdict(list)
         for student in students:
-            for alias in {plain_id(each) for each in student.aliases if each}:
+            for alias in {normalize_id(each) for each in student.aliases if each}:
                 self._aliases[alias].append(student)
 
     def by_id(self, text: str) -> Student | None:
         """Return the student with this ID."""
-        return self._ids.get(plain_id(text))
+        return self._ids.get(normalize_id(text))
 
     def by_alias(self, text: str) -> Student | None:
         """Return the only student with this platform ID, login or email address."""
-        found = self._aliases.get(plain_id(text), [])
+        found = self._aliases.get(normalize_id(text), [])
         return found[0] if len(found) == 1 else None
 
     def by_name(self, name: str, *, lossy: bool = False) -> tuple[Student, ...]:
@@ -139,8 +139,8 @@ class Directory:
         """
         folds: list[Callable[[str], str]] = [str, _without_accents]
         for fold in [*folds, _ascii_only] if lossy else folds:
-            wanted = _words(fold(name))
-            found = tuple(s for s in self._students if _same(wanted, _words(fold(s.name))))
+            target = _words(fold(name))
+            found = tuple(s for s in self._students if _same_name(target, _words(fold(s.name))))
             if found:
                 return found
         return ()
@@ -162,7 +162,7 @@ class Directory:
             identify = self._by_username if platform == "Blackboard" else self._by_number
             known |= identify(group)
         return [
-            self._unlabeled(parts) if uploader is None else known[uploader]
+            self._sender_from_path(parts) if uploader is None else known[uploader]
             for parts, uploader in zip(paths, uploaders, strict=True)
         ]
 
@@ -233,7 +233,7 @@ class Directory:
     def _by_login(self, login: str) -> Student | None:
         return self.by_alias(login) or self.by_id(login)
 
-    def _unlabeled(self, parts: Sequence[str]) -> Sender:
+    def _sender_from_path(self, parts: Sequence[str]) -> Sender:
         """Look for a folder named after a student, or for an ID, from the outside in."""
         for at, part in enumerate(parts):
             words = {*re.split(r"[^\w@.-]+|[_-]|\.(?=\w+$)", part), part}
@@ -264,7 +264,7 @@ def _ascii_only(name: str) -> str:
     return unicodedata.normalize("NFC", name).encode("ascii", "ignore").decode()
 
 
-def _same(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
+def _same_name(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
     """Return whether the words of either name, in some order, spell the other."""
     first, second = "".join(one), "".join(other)
     if not first or len(first) != len(second):

@@ -19,21 +19,29 @@ import redis
 from redis.backoff import NoBackoff
 
 from redislab.sheets.messages import (
-    ENDLESS,
-    EnoughError,
+    ENDLESS_LOOP,
+    ChannelError,
     GraderError,
+    JsonChannel,
+    LimitExceededError,
     Message,
-    Wire,
-    WireError,
-    packed,
-    unpacked,
-    worded,
+    describe_error,
+    pack,
+    unpack,
 )
 from redislab.sheets.standins import CLIENT_OPTIONS, call
 from redislab.worlds.sim.client import BlockingSocket
 from redislab.worlds.sim.loop import SimLoop
 
-__all__ = ["EnoughError", "Host", "RemoteFunction", "Wire", "WireError", "run_program", "worded"]
+__all__ = [
+    "ChannelError",
+    "Host",
+    "JsonChannel",
+    "LimitExceededError",
+    "RemoteFunction",
+    "describe_error",
+    "run_program",
+]
 
 SECONDS_MAX = 300.0
 """The simulated seconds that one call of a student's function may take."""
@@ -85,7 +93,7 @@ def run_program(
     """
     host = Host(sleep, now)
     try:
-        order = host.order(arguments)
+        order = host.start_message(arguments)
         if isinstance(program, RemoteFunction):
             problem = program(order, host.handle)
         else:
@@ -93,7 +101,7 @@ def run_program(
     finally:
         host.close()
     if host.failure is not None:
-        raise GraderError(worded(host.failure)) from host.failure
+        raise GraderError(describe_error(host.failure)) from host.failure
     if host.stopped or problem is not None:
         raise RuntimeError(host.stopped or problem)
 
@@ -122,18 +130,18 @@ class Host:
         self._clients: list[redis.Redis] = []
         self._sockets: list[BlockingSocket] = []
 
-    def order(self, arguments: tuple[Any, ...]) -> Message:
+    def start_message(self, arguments: tuple[Any, ...]) -> Message:
         """Return the message that starts the call."""
-        return {"arguments": packed(arguments, self._describe), "now": self._now()}
+        return {"arguments": pack(arguments, self._describe), "now": self._now()}
 
     def handle(self, request: Message) -> Message:
         """Carry out a request, and return the reply."""
         self._requests += 1
         if self._requests > REQUESTS_MAX:
-            self.stopped = self.stopped or f"{ENDLESS} after thousands of requests"
+            self.stopped = self.stopped or f"{ENDLESS_LOOP} after thousands of requests"
         reply = {} if self.stopped else self._reply(request)
         if self._now() >= self._deadline and not self.stopped:
-            self.stopped = f"{ENDLESS} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
+            self.stopped = f"{ENDLESS_LOOP} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
         return {"stopped": self.stopped} if self.stopped else {**reply, "now": self._now()}
 
     def close(self) -> None:
@@ -147,15 +155,15 @@ class Host:
     def _reply(self, request: Message) -> Message:
         try:
             try:
-                return {"value": packed(self._perform(request), self._describe)}
+                return {"value": pack(self._perform(request), self._describe)}
             except OSError as error:
                 if not isinstance(error, BlockingIOError | TimeoutError):
                     self._sleep(FAILURE_SECONDS)
-                return {"error": type(error).__name__, "args": packed(error.args)}
+                return {"error": type(error).__name__, "args": pack(error.args)}
         except redis.RedisError as error:
             return {"error": f"redis.{type(error).__name__}", "args": [str(error)]}
-        except (EnoughError, StopIteration, *_CALLER_ERRORS) as error:
-            self._requests += _IGNORED_STOP_COST * isinstance(error, EnoughError)
+        except (LimitExceededError, StopIteration, *_CALLER_ERRORS) as error:
+            self._requests += _IGNORED_STOP_COST * isinstance(error, LimitExceededError)
             text = re.sub(r"^\S+<locals>\.", "", str(error))
             return {"error": type(error).__name__, "args": [text]}
         except Exception as failure:
@@ -165,7 +173,7 @@ class Host:
     def _perform(self, request: Message) -> Any:
         for number in request.get("closed", ()):
             self._sockets[number].close()
-        match request["do"], *unpacked(request["with"]):
+        match request["do"], *unpack(request["with"]):
             case "call", number, args, kwargs:
                 return self._functions[number](*args, **kwargs)
             case "next", number:
@@ -198,12 +206,12 @@ class Host:
         left = self._deadline - self._now() + 0.001
         return left if seconds is None else max(0.0, min(left, float(seconds)))
 
-    def _describe(self, thing: Any) -> Message:
+    def _describe(self, obj: Any) -> Message:
         """Keep one of the trial's objects, and describe the stand-in for it."""
-        if isinstance(thing, redis.Redis):
+        if isinstance(obj, redis.Redis):
             self._requests += _CLIENT_COST
-            self._clients.append(thing)
-            pool: Any = thing.connection_pool
+            self._clients.append(obj)
+            pool: Any = obj.connection_pool
             if self._loop is None:
                 self._loop = loop = pool.connection_class.sim_driver.loop
                 self._offset = self._slept - loop.now
@@ -214,10 +222,10 @@ class Host:
                 "retries": options["retry"].get_retries(),
                 "backoff": not isinstance(options["retry"]._backoff, NoBackoff),
             }
-        if isinstance(thing, Iterator):
-            self._iterators.append(thing)
+        if isinstance(obj, Iterator):
+            self._iterators.append(obj)
             return {"iterator": len(self._iterators) - 1}
-        if callable(thing):
-            self._functions.append(thing)
+        if callable(obj):
+            self._functions.append(obj)
             return {"function": len(self._functions) - 1}
-        raise GraderError(f"a trial cannot pass a {type(thing).__name__} to a student's function")
+        raise GraderError(f"a trial cannot pass a {type(obj).__name__} to a student's function")

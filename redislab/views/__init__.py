@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from redislab.views.benchmark import BenchmarkDashboard
-    from redislab.views.byhand import HandView, HandWatch
+    from redislab.views.byhand import ManualFailoverView, ManualFailoverWatch
     from redislab.views.choosing import ChoosingView
     from redislab.views.cluster import ClusterView, ClusterWatch
     from redislab.views.durability import DurabilityView
@@ -53,8 +53,8 @@ __all__ = [
     "Finding",
     "Frame",
     "GossipView",
-    "HandView",
-    "HandWatch",
+    "ManualFailoverView",
+    "ManualFailoverWatch",
     "Prediction",
     "ProxyView",
     "ProxyWatch",
@@ -87,7 +87,7 @@ __all__ = [
     "vrrp",
 ]
 
-_HOMES = {
+_MODULE_OF = {
     "BacklogView": "replication",
     "BenchmarkDashboard": "benchmark",
     "ChoosingView": "choosing",
@@ -134,17 +134,17 @@ _HOMES = {
 
 def __getattr__(name: str) -> Any:
     """Import a public name lazily from its module; raise AttributeError for any other name."""
-    home = _HOMES.get(name)
-    if home is None:
+    module_name = _MODULE_OF.get(name)
+    if module_name is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"redislab.views.{home}"), name)
+    return getattr(import_module(f"redislab.views.{module_name}"), name)
 
 
 class _Package(ModuleType):
     """Keeps an imported submodule from replacing the public function of the same name."""
 
     def __setattr__(self, name: str, value: object) -> None:
-        if name in _HOMES and isinstance(value, ModuleType):
+        if name in _MODULE_OF and isinstance(value, ModuleType):
             # `redislab.views.failover.record_failover` keeps working as an attribute.
             public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
             value = __getattr__(name)

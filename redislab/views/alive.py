@@ -32,7 +32,7 @@ VIEWS = {
 }
 """The module and class of the live view for each kind of recording."""
 
-SCRIPTED = {
+SCRIPTED_VIEWS = {
     "ring": ("ring", "RingView"),
     "gossip": ("gossip", "GossipView"),
     "byhand": ("byhand", "ManualFailoverView"),
@@ -41,7 +41,7 @@ SCRIPTED = {
 """The module and class of each view that records its own steps (`script.py`)."""
 
 
-def take_over(recording: Recording | str | bytes, time: float | None = None) -> View:
+def resume_recording(recording: Recording | str | bytes, time: float | None = None) -> View:
     """Return a live view positioned at a moment of a recording.
 
     The view starts with the recording's frames up to that moment.
@@ -58,11 +58,11 @@ def take_over(recording: Recording | str | bytes, time: float | None = None) -> 
     scenario = recording.meta.get("scenario")
     if not scenario:
         raise refusal(ValueError(f"this recording has no scenario to replay: {recording.title}"))
-    return revive(recording.kind, str(scenario), time, recording)
+    return resume_scenario(recording.kind, str(scenario), time, recording)
 
 
-def revive(
-    kind: str, scenario: str, time: float | None = None, seen: Recording | None = None
+def resume_scenario(
+    kind: str, scenario: str, time: float | None = None, recording: Recording | None = None
 ) -> View:
     """Return a live view from a recording's kind and scenario.
 
@@ -70,15 +70,17 @@ def revive(
         kind: The kind of the recording.
         scenario: The recording's `meta["scenario"]`.
         time: See `resume_recording`.
-        seen: The recording whose frames the view starts with. Without it, the view samples its own
+        recording: The recording whose frames the view starts with. Without it, the view samples its own
             frames during the replay, which is slower.
 
     Raises:
         ValueError: This kind has no live view, or the scenario is invalid.
     """
-    if kind in SCRIPTED:
-        told = script.read(scenario)
-        played: View = _shown(*SCRIPTED[kind]).played(told, math.inf if time is None else time)
+    if kind in SCRIPTED_VIEWS:
+        script_data = script.read(scenario)
+        played: View = _view_class(*SCRIPTED_VIEWS[kind]).from_script(
+            script_data, math.inf if time is None else time
+        )
         return played
     if kind not in VIEWS:
         raise refusal(ValueError(f"a recording of the kind {kind!r} cannot be resumed"))
@@ -88,12 +90,12 @@ def revive(
         module, name = "stack", "StackView"
     lab = run.start("sim")
     try:
-        view: View = _shown(module, name).revived(lab, run, time, seen)
+        view: View = _view_class(module, name).from_replay(lab, run, time, recording)
     except BaseException:
         lab.close()
         raise
     return view
 
 
-def _shown(module: str, name: str) -> Any:
+def _view_class(module: str, name: str) -> Any:
     return getattr(import_module(f"redislab.views.{module}"), name)

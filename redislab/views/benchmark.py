@@ -19,7 +19,7 @@ from typing import Any, Protocol
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
-from redislab.benchmark.virtual import coroutine
+from redislab.benchmark.virtual import run_async
 from redislab.labs.refusals import refusal
 from redislab.views.controls import Control
 from redislab.views.display import View
@@ -27,7 +27,7 @@ from redislab.views.errors import describe, require_open
 from redislab.views.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
 
-BUCKETS_A_DECADE = 10
+BUCKETS_PER_DECADE = 10
 TITLE = "Benchmark runs side by side"
 LIST_LENGTH = 100  # what LRANGE_100 reads
 TESTS = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
@@ -38,7 +38,7 @@ PIPELINES = (1, 2, 4, 8, 16, 32, 64)
 IN_FLIGHT_BYTES_MAX = 128_000_000
 _VALUES_PER_REQUEST = {"LRANGE_100": LIST_LENGTH, "MSET": 10}
 _WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
-WIDE = "min(100%, 26rem)"
+SLIDER_WIDTH = "min(100%, 26rem)"
 
 
 def label_of(settings: Settings) -> str:
@@ -59,13 +59,13 @@ def coarse_buckets(histogram: Histogram) -> list[tuple[int, int]]:
     """
     buckets: dict[int, int] = {}
     for value_us, count in histogram.counts:
-        bucket = math.floor(math.log10(max(value_us, 1)) * BUCKETS_A_DECADE + 1e-9)
+        bucket = math.floor(math.log10(max(value_us, 1)) * BUCKETS_PER_DECADE + 1e-9)
         buckets[bucket] = buckets.get(bucket, 0) + count
     return sorted(buckets.items())
 
 
 @dataclass
-class _RunSoFar:
+class _RunAccumulator:
     label: str
     requests: int = 0
     seconds: float = 0.0
@@ -96,14 +96,14 @@ class RunsRecorder:
     """Records consecutive benchmark runs, with one frame per window."""
 
     def __init__(self, title: str = TITLE) -> None:
-        self._runs: list[_RunSoFar] = []
+        self._runs: list[_RunAccumulator] = []
         self._begun_at = 0.0  # start of the current run on the recording's time axis
         self.recorder = Recorder(
             "benchmark",
             title,
             now=lambda: self._begun_at,
             sample=dict,
-            meta={"runs": [], "buckets_a_decade": BUCKETS_A_DECADE},
+            meta={"runs": [], "buckets_a_decade": BUCKETS_PER_DECADE},
         )
 
     @property
@@ -123,7 +123,7 @@ class RunsRecorder:
         """Start a new run; later windows belong to it."""
         if self._runs:
             self._begun_at = round(self._begun_at + self._runs[-1].seconds, 6)
-        self._runs.append(_RunSoFar(label))
+        self._runs.append(_RunAccumulator(label))
         self.recorder.note(f"run {len(self._runs)}", "start", label, time=self._begun_at)
         self.recorder.set_meta(runs=[{"label": run.label} for run in self._runs])
 
@@ -133,8 +133,8 @@ class RunsRecorder:
             raise ValueError("no run has started: call begin first")
         run = self._runs[-1]
         run.add(window)
-        whole = run.histogram
-        buckets: list[Json] = [list(pair) for pair in coarse_buckets(whole)]
+        cumulative = run.histogram
+        buckets: list[Json] = [list(pair) for pair in coarse_buckets(cumulative)]
         state: dict[str, Json] = {
             "run": len(self._runs) - 1,
             "elapsed": round(run.seconds, 3),
@@ -149,10 +149,10 @@ class RunsRecorder:
             "histogram": buckets,
             "total": {
                 "rps": round(run.requests / run.seconds, 1) if run.seconds > 0 else 0.0,
-                "p50": whole.percentile_us(50.0) / 1000,
-                "p95": whole.percentile_us(95.0) / 1000,
-                "p99": whole.percentile_us(99.0) / 1000,
-                "max": whole.max_us / 1000,
+                "p50": cumulative.percentile_us(50.0) / 1000,
+                "p95": cumulative.percentile_us(95.0) / 1000,
+                "p99": cumulative.percentile_us(99.0) / 1000,
+                "max": cumulative.max_us / 1000,
             },
         }
         self.recorder.add(Frame(round(self._begun_at + run.seconds, 6), state))
@@ -174,7 +174,7 @@ def runs_recording(
     return runs.recorder.recording
 
 
-def write_what_is_read(client: Any, test: str, payload: int) -> None:
+def seed_read_keys(client: Any, test: str, payload: int) -> None:
     """Store values of `payload` bytes under the keys that redis-benchmark's read tests use.
 
     redis-benchmark itself does not do this: its GET reads whatever happens to be there.
@@ -208,7 +208,7 @@ class _VirtualRun:
 
     def stream(self) -> Iterator[Window]:
         windows: list[Window] = []
-        self._lab.run(coroutine(self._settings, on_window=windows.append))
+        self._lab.run(run_async(self._settings, on_window=windows.append))
         yield from windows
 
     def stop(self) -> None:
@@ -241,7 +241,7 @@ class BenchmarkDashboard(View):
         self._address = {"host": host, "port": port}
         self._seconds = seconds
         self._background = background
-        self.in_cells_only = not background
+        self.cell_thread_only = not background
         self._prepare = prepare
         self._run: Run | None = None
         self._thread: Thread | None = None
@@ -259,7 +259,7 @@ class BenchmarkDashboard(View):
 
         def prepare(test: str, payload: int) -> None:
             require_open(lab)
-            write_what_is_read(lab.client(), test, payload)
+            seed_read_keys(lab.client(), test, payload)
 
         return cls(
             start_run,
@@ -316,11 +316,11 @@ class BenchmarkDashboard(View):
         stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
         return [
             [Control("choice", "test", options=TESTS)],
-            [Control("slider", "clients", options=CLIENTS, value=50, width=WIDE)],
-            [Control("slider", "payload (bytes)", options=PAYLOADS, value=3, width=WIDE)],
-            [Control("slider", "pipeline", options=PIPELINES, value=1, width=WIDE)],
+            [Control("slider", "clients", options=CLIENTS, value=50, width=SLIDER_WIDTH)],
+            [Control("slider", "payload (bytes)", options=PAYLOADS, value=3, width=SLIDER_WIDTH)],
+            [Control("slider", "pipeline", options=PIPELINES, value=1, width=SLIDER_WIDTH)],
             [self.button("Start", self._start_from_fields), stop],
-            [Control("progress", "progress", value=0.0, most=self._seconds, width=WIDE)],
+            [Control("progress", "progress", value=0.0, maximum=self._seconds, width=SLIDER_WIDTH)],
         ]
 
     def _start_from_fields(self) -> None:
@@ -348,7 +348,7 @@ class BenchmarkDashboard(View):
                 refusal(error)
             if not self._background:
                 raise
-            self.panel.complain("Start", describe(error))
+            self.panel.set_error("Start", describe(error))
 
 
 @fallback_for("benchmark")

@@ -22,17 +22,17 @@ from typing import Any
 
 import redis
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.byhand import (
-    SETTLE_SECONDS,
+    SYNC_TIMEOUT_SECONDS,
     FixedWriter,
-    Run,
-    Step,
-    failures_of,
-    longest_silence,
-    run_of,
-    settle,
-    silent_since,
+    ManualFailoverResult,
+    OperatorStep,
+    count_failures,
+    longest_outage,
+    outage_start,
+    summarize_failover,
+    wait_for_replication,
 )
 from redislab.labs.refusals import refusal
 from redislab.labs.replication import ReplicationLab, ReplicationSnapshot
@@ -41,8 +41,8 @@ from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.labview import LabView, LabWatch
 from redislab.views.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
 from redislab.views.replication import NodeState, node_states
-from redislab.views.script import Script, do_again, lab_of, scripted, told_with
-from redislab.views.sentinel import Stretch, stretches
+from redislab.views.script import Script, lab_of, replay_script, script_meta, scripted
+from redislab.views.sentinel import WriteSpan, write_spans
 from redislab.views.tables import Table
 from redislab.worlds.base import Event
 
@@ -53,7 +53,7 @@ BEHIND_SECONDS = (0.5, 3.0)  # how long a replica is cut off before the master d
 THINK_SECONDS_MAX = 120.0  # in `sim`, the most time that a reader is charged for one step
 
 # Steps that the lab already logs as events.
-_TOLD_BY_THE_LAB = frozenset({"kill", "restart"})
+_LOGGED_BY_LAB = frozenset({"kill", "restart"})
 
 
 @dataclass(slots=True)
@@ -77,17 +77,17 @@ class Incident:
     master: str
     writer: FixedWriter
     fault: float | None = None
-    steps: list[Step] = field(default_factory=list)
+    steps: list[OperatorStep] = field(default_factory=list)
     lost: dict[str, tuple[float, str]] = field(default_factory=dict)
-    run: Run | None = None
+    run: ManualFailoverResult | None = None
     ended: float = 0.0
 
-    def seen(self) -> list[Stretch]:
+    def write_spans(self) -> list[WriteSpan]:
         """Return the outcomes of the client's writes so far."""
-        return stretches(self.writer.name, list(self.writer.writes), self.lost)
+        return write_spans(self.writer.name, list(self.writer.writes), self.lost)
 
 
-class HandWatch(LabWatch):
+class ManualFailoverWatch(LabWatch):
     """Stages master failures and performs the steps of a manual failover.
 
     Args:
@@ -110,17 +110,17 @@ class HandWatch(LabWatch):
         self.rate = rate
         self.boot_seconds = boot_seconds
         self.incidents: list[Incident] = []
-        self._done: list[Stretch] = []  # of finished incidents
+        self._finished_spans: list[WriteSpan] = []  # of finished incidents
         self.script = Script(lambda: self.lab.now, {"rate": rate, "boot_seconds": boot_seconds})
         began = lab.now
-        self._looked: dict[str, dict[str, Json]] = {}
+        self._last_info: dict[str, dict[str, Json]] = {}
         self.recorder = Recorder(
             "byhand",
             "A failover by hand",
             now=lambda: self.lab.now,
             sample=dict,
             meta={"writes": [], "runs": []},
-            late_meta=lambda: told_with(self.script, lab, began),
+            late_meta=lambda: script_meta(self.script, lab, began),
             frames_max=FRAMES_MAX,
         )
 
@@ -130,7 +130,7 @@ class HandWatch(LabWatch):
         return self.incidents[-1] if self.incidents else None
 
     @property
-    def runs(self) -> list[Run]:
+    def runs(self) -> list[ManualFailoverResult]:
         """The results of the finished incidents."""
         return [each.run for each in self.incidents if each.run is not None]
 
@@ -146,7 +146,7 @@ class HandWatch(LabWatch):
     # -- faults --------------------------------------------------------------------------------
 
     @scripted
-    def begin(self, behind: Named | None = None, behind_seconds: float | None = None) -> Incident:
+    def begin(self, behind: NodeRef | None = None, behind_seconds: float | None = None) -> Incident:
         """Start an incident: sync the servers, start a client, cut off a replica, kill the master.
 
         Args:
@@ -159,28 +159,28 @@ class HandWatch(LabWatch):
         """
         if self.incident is not None and self.incident.run is None:
             raise refusal(RuntimeError("the last incident is not over: count the losses first"))
-        master = self._in_step()
+        master = self._resync_all()
         number = len(self.incidents) + 1
-        chance = Random(f"incident/{self.lab.seed}/{number}")
+        rng = Random(f"incident/{self.lab.seed}/{number}")
         others = [name for name in self.lab.nodes if name != master]
-        late = chance.choice(others) if behind is None else self.lab.find(behind).name
-        drawn = round(chance.uniform(*BEHIND_SECONDS), 1)
+        lagging = rng.choice(others) if behind is None else self.lab.find(behind).name
+        drawn = round(rng.uniform(*BEHIND_SECONDS), 1)
         seconds = drawn if behind_seconds is None else behind_seconds
         began = self.lab.now
         writer = FixedWriter(self.lab, master, name=f"order-{number}", rate=self.rate)
         incident = Incident(number, began, master, writer)
         self.incidents.append(incident)
-        self._look()
+        self._read_info()
         self.sample()
-        self.let_pass(QUIET_SECONDS)
-        self.lab.cut(master, late)
-        self.let_pass(seconds)
+        self.advance_time(QUIET_SECONDS)
+        self.lab.cut(master, lagging)
+        self.advance_time(seconds)
         incident.fault = self.lab.now
         self.do(lambda: self.lab.kill(master))
-        self.let_pass(FIRST_SECONDS)
+        self.advance_time(FIRST_SECONDS)
         return incident
 
-    def _in_step(self) -> str:
+    def _resync_all(self) -> str:
         """Repair all faults, make all servers follow one master, and return its name."""
         self.lab.heal()
         for handle in self.lab.nodes.values():
@@ -190,82 +190,82 @@ class HandWatch(LabWatch):
         master = self.lab.master.name if previous is None else previous.writer.address
         # It may be a replica of a server that was restarted in its earlier role.
         if self.lab.snapshot().node(master).role != "master":
-            self._insist(master, partial(self.lab.promote, master))
+            self._retry_while_loading(master, partial(self.lab.promote, master))
         for name in self.lab.nodes:
-            if name != master and self._follows(name) != master:
-                self._insist(name, partial(self.lab.follow, name, master))
-        settle(self.lab, master)
+            if name != master and self._master_of(name) != master:
+                self._retry_while_loading(name, partial(self.lab.follow, name, master))
+        wait_for_replication(self.lab, master)
         return master
 
-    def _start(self, node: Named) -> None:
+    def _start(self, node: NodeRef) -> None:
         """Start a server and wait until it has loaded its data; until then it refuses commands."""
         self.lab.restart(node)
-        self._load(node)
+        self._wait_until_loaded(node)
 
-    def _insist(self, node: Named, command: Callable[[], object]) -> None:
+    def _retry_while_loading(self, node: NodeRef, command: Callable[[], object]) -> None:
         """Run a command, and retry it for as long as the server replies LOADING."""
         while True:
             try:
                 command()
             except redis.BusyLoadingError:
-                self._load(node)
+                self._wait_until_loaded(node)
             else:
                 return
 
-    def _load(self, node: Named) -> None:
+    def _wait_until_loaded(self, node: NodeRef) -> None:
         """Wait until a server has loaded its data."""
         self.lab.wait_until(
-            lambda now: now.node(node).info.get("loading") == 0, timeout=SETTLE_SECONDS
+            lambda now: now.node(node).info.get("loading") == 0, timeout=SYNC_TIMEOUT_SECONDS
         )
 
-    def _follows(self, name: str) -> str:
+    def _master_of(self, name: str) -> str:
         followers = {one.name: one.master for one in self.lab.snapshot().followers}
         return followers.get(name, "")
 
-    def go_on_to(self, moment: float) -> None:
+    def advance_to(self, moment: float) -> None:
         """Advance the lab's clock to a given time."""
         if moment > self.lab.now:
-            self.let_pass(moment - self.lab.now)
+            self.advance_time(moment - self.lab.now)
 
     # -- the operator's steps ------------------------------------------------------------------
 
     @scripted
     def think(self, seconds: float) -> None:
         """Advance time, to model an operator who reads and types."""
-        self.let_pass(seconds)
+        self.advance_time(seconds)
 
     @scripted
     def look(self) -> dict[str, dict[str, Json]]:
         """Return every server's offset and link state, from INFO replication."""
-        self._step("look", "", self._look)
-        return dict(self._looked)
+        self._step("look", "", self._read_info)
+        return dict(self._last_info)
 
     @scripted
-    def promote(self, node: Named) -> None:
+    def promote(self, node: NodeRef) -> None:
         """Promote a server with REPLICAOF NO ONE."""
         command = partial(self.lab.promote, node)
-        self._step("promote", node, lambda: self._insist(node, command))
+        self._step("promote", node, lambda: self._retry_while_loading(node, command))
 
     @scripted
-    def follow(self, node: Named, master: Named) -> None:
+    def follow(self, node: NodeRef, master: NodeRef) -> None:
         """Make a server a replica of `master` with REPLICAOF."""
         command = partial(self.lab.follow, node, master)
-        self._step("follow", node, lambda: self._insist(node, command), str(master))
+        self._step("follow", node, lambda: self._retry_while_loading(node, command), str(master))
 
     @scripted
-    def point(self, node: Named) -> None:
+    def point(self, node: NodeRef) -> None:
         """Give the client the address of this server."""
-        incident = self._under_way()
+        incident = self._current_incident()
         self._step("point", node, lambda: incident.writer.point_at(node))
 
     @scripted
-    def restart(self, node: Named) -> None:
+    def restart(self, node: NodeRef) -> None:
         """Restart a dead server once its machine has booted, and heal the network.
 
         Raises:
             RuntimeError: The machine is still booting.
         """
-        incident = self._under_way()
+        incident = self._current_incident()
         left = (incident.fault or 0.0) + self.boot_seconds - self.lab.now
         if str(node) == incident.master and left > 0:
             raise refusal(RuntimeError(f"the machine is still starting, for {left:.0f} s more"))
@@ -277,39 +277,43 @@ class HandWatch(LabWatch):
         self._step("restart", node, start)
 
     @scripted
-    def finish(self) -> Run:
+    def finish(self) -> ManualFailoverResult:
         """End the incident and return its downtime, failed writes and lost writes.
 
         Raises:
             RuntimeError: No incident is in progress.
             redis.RedisError: The server at the client's address does not answer.
         """
-        incident = self._under_way()
+        incident = self._current_incident()
         fault = incident.began if incident.fault is None else incident.fault
-        run = run_of(incident.writer, incident.master, began=fault, steps=incident.steps)
+        run = summarize_failover(
+            incident.writer, incident.master, began=fault, steps=incident.steps
+        )
         incident.writer.stop()
         with self._lock:
             incident.ended = self.lab.now
             incident.lost = dict.fromkeys(run.lost, (incident.ended, f"not at {run.heir}"))
             incident.run = run
-            self._done += incident.seen()
-            told: list[Json] = [_run_row(each) for each in self.incidents]
-            self.recorder.set_meta(runs=told)
+            self._finished_spans += incident.write_spans()
+            run_rows: list[Json] = [_run_row(each) for each in self.incidents]
+            self.recorder.set_meta(runs=run_rows)
         self.sample()
         return run
 
-    def _under_way(self) -> Incident:
+    def _current_incident(self) -> Incident:
         if self.incident is None or self.incident.run is not None:
             error = RuntimeError("no incident is under way: start one")
             raise refusal(error, 'Nothing has failed yet. Press "let the master die" first.')
         return self.incident
 
-    def _step(self, what: str, node: Named, action: Callable[[], object], detail: str = "") -> None:
+    def _step(
+        self, step_name: str, node: NodeRef, action: Callable[[], object], detail: str = ""
+    ) -> None:
         """Perform an operator's step and record when it finished."""
-        incident = self._under_way()
+        incident = self._current_incident()
         self.sample()
         action()
-        incident.steps.append(Step(self.lab.now, what, str(node), detail))
+        incident.steps.append(OperatorStep(self.lab.now, step_name, str(node), detail))
         self.sample()
 
     # -- recording -----------------------------------------------------------------------------
@@ -320,11 +324,15 @@ class HandWatch(LabWatch):
             snapshot = self.lab.snapshot()
             incident = self.incident
             over = incident is None or incident.run is not None
-            seen = self._done if over else [*self._done, *(incident.seen() if incident else [])]
-            writes: list[Json] = [each.to_plain() for each in seen]
+            spans = (
+                self._finished_spans
+                if over
+                else [*self._finished_spans, *(incident.write_spans() if incident else [])]
+            )
+            writes: list[Json] = [each.to_plain() for each in spans]
             if writes != self.recorder.meta["writes"]:
                 self.recorder.set_meta(writes=writes)
-            self.recorder.take_events(self._events())
+            self.recorder.sync_events(self._events())
             state: dict[str, Json] = {"nodes": self._nodes(snapshot), **self._client(snapshot.time)}
             last = self.recorder.last
             # Record no unchanged frames between incidents, however long the pause is.
@@ -338,7 +346,7 @@ class HandWatch(LabWatch):
                 "state": each.state,
                 "role": each.role,
                 "follows": each.follows,
-                "seen": self._looked.get(each.name),
+                "seen": self._last_info.get(each.name),
             }
             for each in node_states(snapshot, {})
         ]
@@ -350,8 +358,8 @@ class HandWatch(LabWatch):
                     "acknowledged": 0, "failed": 0, "lost": 0, "over": True}  # fmt: skip
         writes = list(incident.writer.writes)
         run = incident.run
-        silent = None if run is not None else silent_since(writes)
-        begin, end = longest_silence(writes, now) if run is None else (0.0, run.downtime)
+        silent = None if run is not None else outage_start(writes)
+        begin, end = longest_outage(writes, now) if run is None else (0.0, run.downtime)
         acknowledged = sum(write.acknowledged for write in writes)
         lost = len(incident.lost)
         return {
@@ -362,7 +370,7 @@ class HandWatch(LabWatch):
             # The normal gap between writes (40 ms at 25 per second) is not downtime.
             "downtime": round(end - begin, 3) if end - begin > 2 / self.rate else 0.0,
             "acknowledged": acknowledged - lost,
-            "failed": failures_of(writes).total(),
+            "failed": count_failures(writes).total(),
             "lost": lost,
             "over": run is not None,
         }
@@ -370,23 +378,23 @@ class HandWatch(LabWatch):
     def _events(self) -> list[Event]:
         """Return the lab's events and the operator's steps since the first incident began."""
         begun = self.incidents[0].began if self.incidents else self.lab.now
-        told = [event for event in self.lab.events if event.time >= begun]
-        done = [
+        lab_events = [event for event in self.lab.events if event.time >= begun]
+        step_events = [
             Event(step.time, step.node, step.what, step.detail and f"to {step.detail}")
             for each in self.incidents
             for step in each.steps
-            if step.what not in _TOLD_BY_THE_LAB
+            if step.what not in _LOGGED_BY_LAB
         ]
-        return sorted([*told, *done], key=lambda event: event.time)
+        return sorted([*lab_events, *step_events], key=lambda event: event.time)
 
-    def _look(self) -> None:
+    def _read_info(self) -> None:
         snapshot = self.lab.snapshot()
         for each in node_states(snapshot, {}):
             if each.state == "running":
-                self._looked[each.name] = _what_info_says(each, snapshot.time)
+                self._last_info[each.name] = _info_summary(each, snapshot.time)
 
 
-def _what_info_says(node: NodeState, now: float) -> dict[str, Json]:
+def _info_summary(node: NodeState, now: float) -> dict[str, Json]:
     return {
         "at": round(now, TIME_DIGITS),
         "offset": node.offset,
@@ -408,7 +416,7 @@ def _run_row(incident: Incident) -> dict[str, Json]:
     }
 
 
-class HandView(LabView):
+class ManualFailoverView(LabView):
     """A view of servers, a client and a clock, with a button for each failover step.
 
     Args:
@@ -416,18 +424,20 @@ class HandView(LabView):
         clock: Returns the reader's real time in seconds; in `sim` each step is charged by it.
     """
 
-    watch: HandWatch
+    watch: ManualFailoverWatch
 
-    def __init__(self, watch: HandWatch, *, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, watch: ManualFailoverWatch, *, clock: Callable[[], float] = time.monotonic
+    ) -> None:
         super().__init__(watch, watch.recorder)
         self._clock = clock
-        self._pressed = clock()
+        self._last_press_at = clock()
 
     @classmethod
-    def played(cls, told: Mapping[str, Any], time: float) -> HandView:
+    def from_script(cls, script_data: Mapping[str, Any], time: float) -> ManualFailoverView:
         """Return the view that results from replaying a script up to a time of the lab's clock."""
-        watch = HandWatch(lab_of(told), **told["made"])
-        do_again(watch, told, time)
+        watch = ManualFailoverWatch(lab_of(script_data), **script_data["made"])
+        replay_script(watch, script_data, time)
         return cls(watch)
 
     def rows(self) -> list[list[Control]]:
@@ -468,7 +478,7 @@ class HandView(LabView):
 
     def _step(self, label: str, action: Callable[[], object], hint: str) -> Control:
         """Return a button whose action is charged the reader's thinking time."""
-        return self.button(label, lambda: self._in_time(action), hint)
+        return self.button(label, lambda: self._run_timed(action), hint)
 
     def _promote(self) -> None:
         self.watch.promote(self.server)
@@ -484,23 +494,23 @@ class HandView(LabView):
 
     def _begin(self) -> None:
         self.watch.begin()
-        self._pressed = self._clock()
+        self._last_press_at = self._clock()
 
-    def _in_time(self, action: Callable[[], object]) -> None:
+    def _run_timed(self, action: Callable[[], object]) -> None:
         """Run an action after advancing the clock by the time the reader took.
 
         In `sim`, `FIRST_SECONDS` pass afterward so that the effect is visible. They are deducted
         from the next step.
         """
-        took = self._clock() - self._pressed - FIRST_SECONDS
+        took = self._clock() - self._last_press_at - FIRST_SECONDS
         in_sim = self.watch.lab.world == "sim"
         if in_sim:
             self.watch.think(min(max(took, 0.0), THINK_SECONDS_MAX))
-        self._pressed = self._clock()
+        self._last_press_at = self._clock()
         action()
         if in_sim:
             self.watch.think(FIRST_SECONDS)
-        self._pressed = self._clock()
+        self._last_press_at = self._clock()
 
 
 @fallback_for("byhand")
@@ -508,7 +518,7 @@ def _byhand_fallback(recording: Recording) -> str:
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     state = recording.frames[-1].state
-    said = (
+    summary = (
         f"<p>The client writes to {html.escape(str(state['client'])) or 'nobody'}. Its writes:"
         f" {cell_text(state['acknowledged'])} acknowledged, {cell_text(state['failed'])} failed,"
         f" {cell_text(state['lost'])} acknowledged and lost; down for"
@@ -519,7 +529,7 @@ def _byhand_fallback(recording: Recording) -> str:
     names = ("number", "heir", "downtime", "failed", "lost")
     head = ("run", "promoted", "downtime (s)", "failed", "lost")
     runs = table_html(head, _rows(recording.meta["runs"], names), numbers=(0, 2, 3, 4))
-    return said + nodes + runs
+    return summary + nodes + runs
 
 
 def _rows(listed: Json, names: tuple[str, ...]) -> list[list[str]]:

@@ -128,10 +128,13 @@ class Channel:
         """Send new frames, and any changes to the recording's events and metadata."""
         with self._lock:
             recorder = self._view.recorder
-            message: Message = {"type": "grow", "frames": [self._new_in(each) for each in frames]}
+            message: Message = {
+                "type": "grow",
+                "frames": [self._frame_delta(each) for each in frames],
+            }
             events, meta = recorder.events, recorder.meta
             if events != self._events:
-                keep = _common(self._events, events)
+                keep = _common_prefix_length(self._events, events)
                 message["events"] = {
                     "keep": keep,
                     "add": [event_to_plain(each) for each in events[keep:]],
@@ -148,7 +151,7 @@ class Channel:
         self._events, self._meta = recording.events, recording.meta
         return recording.to_plain()
 
-    def _new_in(self, frame: Frame) -> Json:
+    def _frame_delta(self, frame: Frame) -> Json:
         before, self._state = self._state, frame.state
         if before is None or before.keys() != frame.state.keys():
             return {**frame_to_plain(frame), "whole": True}
@@ -160,7 +163,7 @@ def _changed(before: Mapping[str, Json], now: Mapping[str, Json]) -> Message:
     return {name: each for name, each in now.items() if name not in before or before[name] != each}
 
 
-def _common(before: tuple[Event, ...], now: tuple[Event, ...]) -> int:
+def _common_prefix_length(before: tuple[Event, ...], now: tuple[Event, ...]) -> int:
     """Return the number of leading events that are equal in both tuples."""
     if now[: len(before)] == before:
         return len(before)

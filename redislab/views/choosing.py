@@ -44,7 +44,9 @@ class ChoosingView(View):
         self.choice: Choice = choose(needs, rules=rules, **more)
         meta: dict[str, Json] = {"rules": rules.to_plain(), "needs": dict(self.choice.needs)}
         super().__init__(
-            Recorder("choosing", title, now=lambda: 0.0, sample=dict, meta={**meta, **self._told()})
+            Recorder(
+                "choosing", title, now=lambda: 0.0, sample=dict, meta={**meta, **self._table_meta()}
+            )
         )
 
     @property
@@ -55,13 +57,13 @@ class ChoosingView(View):
     def receive(self, message: dict[str, Any]) -> None:
         """Update the plans from the slider values in a message."""
         self.choice = choose(message["needs"], rules=self.choice.rules)
-        self.recorder.set_meta(needs=dict(self.choice.needs), **self._told())
+        self.recorder.set_meta(needs=dict(self.choice.needs), **self._table_meta())
 
     def text(self) -> str:
         """Return the plans as a text table, for a terminal."""
         return str(self.choice)
 
-    def _told(self) -> dict[str, Json]:
+    def _table_meta(self) -> dict[str, Json]:
         """Return the plans as table rows, for a page without scripts."""
         return {"table": [list(row) for row in self.choice.rows]}
 

@@ -16,9 +16,9 @@ from typing import Any
 import redis
 
 from redislab.labs.cluster import ClusterLab
-from redislab.labs.clusterstate import ClusterSnapshot, Member, Share, in_shares
+from redislab.labs.clusterstate import ClusterSnapshot, Member, OwnedRange, to_slot_ranges
 from redislab.labs.refusals import refusal
-from redislab.labs.writer import Lost
+from redislab.labs.writer import LostWrite
 from redislab.views.controls import Control
 from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
@@ -70,19 +70,21 @@ def cluster_states(
 def _state(
     member: Member, snapshot: ClusterSnapshot, before: ClusterNodeState | None
 ) -> ClusterNodeState:
-    node, own = member.node, member.self_sight
-    seen = {
-        each.node.name: sight
+    node, own = member.node, member.myself
+    peer_views = {
+        each.node.name: node_view
         for each in snapshot.members
-        if each is not member and (sight := each.sights.get(node.name)) is not None
+        if each is not member and (node_view := each.sights.get(node.name)) is not None
     }
-    opinions: dict[str, Any] = {
-        "suspected_by": tuple(name for name, sight in seen.items() if sight.suspected),
-        "failed_by": tuple(name for name, sight in seen.items() if sight.failed),
+    failure_reports: dict[str, Any] = {
+        "suspected_by": tuple(
+            name for name, node_view in peer_views.items() if node_view.suspected
+        ),
+        "failed_by": tuple(name for name, node_view in peer_views.items() if node_view.failed),
     }
     state = "silent" if node.state == "running" else node.state
     if own is None:
-        return replace(before or ClusterNodeState(node.name, state), state=state, **opinions)
+        return replace(before or ClusterNodeState(node.name, state), state=state, **failure_reports)
     return ClusterNodeState(
         name=node.name,
         state=node.state if node.up else state,
@@ -93,7 +95,7 @@ def _state(
         keys=node.keys if node.up else None,
         ok=bool(member.ok),
         on_their_way=len(own.migrating) + len(own.importing),
-        **opinions,
+        **failure_reports,
     )
 
 
@@ -114,44 +116,44 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             now=lambda: self.lab.now,
             sample=dict,
             meta={"world": lab.world},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
             frames_max=FRAMES_MAX,
         )
 
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            snapshot = self.lab.glance()
+            snapshot = self.lab.brief_snapshot()
             nodes = cluster_states(snapshot, self._nodes)
             self._nodes = {each.name: each for each in nodes}
             state: dict[str, Json] = {
                 "nodes": [asdict(each) for each in nodes],
-                "shares": _rows(snapshot.shares()),
-                "moving": [list(move) for move in snapshot.moving()],
+                "shares": _rows(snapshot.slot_ranges()),
+                "moving": [list(move) for move in snapshot.migrations()],
                 "client": self._client(),
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],
             }
             self.add(self.recorder, Frame(snapshot.time, state))
 
-    def remember(self, state: Mapping[str, Json]) -> None:
+    def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the last known node states and the lost-write count from a frame."""
-        told: Any = state
-        self._nodes = {each["name"]: ClusterNodeState(**each) for each in told["nodes"]}
-        self._lost = told["client"]["lost"] if told["client"] else None
+        frame_state: Any = state
+        self._nodes = {each["name"]: ClusterNodeState(**each) for each in frame_state["nodes"]}
+        self._lost = frame_state["client"]["lost"] if frame_state["client"] else None
 
     def _client(self) -> Json:
         """Return the first writer's slot map, and the write and redirect totals of all writers."""
         if not self.lab.writers:
             return None
-        told = [writer.told for writer in self.lab.writers]
+        redirects = [writer.redirects for writer in self.lab.writers]
         return {
-            "table": _rows(in_shares(self.lab.writers[0].table)),
+            "table": _rows(to_slot_ranges(self.lab.writers[0].slot_map)),
             "acknowledged": sum(len(writer.acknowledged) for writer in self.lab.writers),
             "failed": sum(len(writer.failed) for writer in self.lab.writers),
             "lost": self._lost,
-            "moved": sum(each.moved for each in told),
-            "asked": sum(each.asked for each in told),
+            "moved": sum(each.moved for each in redirects),
+            "asked": sum(each.asked for each in redirects),
         }
 
     def failover(self, replica: str) -> None:
@@ -162,7 +164,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         """Move slots from all other masters to a node; raise like `ClusterLab.reshard`."""
         self.do(lambda: self.lab.reshard(target, slots))
 
-    def find_lost(self) -> list[Lost]:
+    def find_lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that are missing from the cluster.
 
         Raises:
@@ -174,7 +176,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         return lost
 
 
-def _rows(shares: Sequence[Share]) -> Json:
+def _rows(shares: Sequence[OwnedRange]) -> Json:
     return [list(share) for share in shares]
 
 
@@ -182,7 +184,7 @@ class ClusterView(WriterView[ClusterLab]):
     """A view of the slot map and of the nodes that serve the slots."""
 
     watch: ClusterWatch
-    watched_by = ClusterWatch
+    watch_class = ClusterWatch
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time, slots and clients."""
@@ -200,7 +202,7 @@ class ClusterView(WriterView[ClusterLab]):
         ]
 
     def _failover(self) -> None:
-        if self.lab.place.state(self.node) != "running":
+        if self.lab.backend.state(self.node) != "running":
             raise refusal(ValueError(f"{self.node} is not running. Restart or resume it first."))
         try:
             self.watch.failover(self.node)
@@ -221,13 +223,13 @@ def _cluster_fallback(recording: Recording) -> str:
     nodes = state["nodes"] if isinstance(state["nodes"], list | tuple) else []
     rows = [[cell_text(each[name]) for name in names] for each in nodes if isinstance(each, dict)]
     client = state["client"]
-    said = ""
+    summary = ""
     if isinstance(client, dict):
         lost = "" if client["lost"] is None else f", {cell_text(client['lost'])} found lost"
-        said = (
+        summary = (
             f"<p>Writes: {cell_text(client['acknowledged'])} acknowledged,"
             f" {cell_text(client['failed'])} failed{lost}."
             f" Told MOVED {cell_text(client['moved'])} times.</p>"
         )
     head = ("node", "state", "role", "follows", "slots", "epoch", "keys")
-    return said + table_html(head, rows, numbers=(4, 5, 6))
+    return summary + table_html(head, rows, numbers=(4, 5, 6))

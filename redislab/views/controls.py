@@ -40,8 +40,8 @@ class Control:
         hint: The tooltip.
         value: The initial value. A field with options defaults to the first option.
         options: The values to choose from, or a (label, value) pair for each.
-        least: The minimum of a number.
-        most: The maximum of a number or a progress bar.
+        minimum: The minimum of a number.
+        maximum: The maximum of a number or a progress bar.
         width: The CSS width; "" is the default width.
 
     Attributes:
@@ -57,16 +57,16 @@ class Control:
         hint: str = "",
         value: Value = None,
         options: Iterable[Value | Option] = (),
-        least: float | None = None,
-        most: float | None = None,
+        minimum: float | None = None,
+        maximum: float | None = None,
         width: str = "",
     ) -> None:
         self.kind = kind
         self.name = self._label = label
         self.do = do
         self.hint = hint
-        self.least = least
-        self.most = most
+        self.minimum = minimum
+        self.maximum = maximum
         self.width = width
         self.listener: Listener = lambda _: None
         self._options = _pairs(options)
@@ -84,7 +84,7 @@ class Control:
     def label(self, label: str) -> None:
         if label != self._label:
             self._label = label
-            self._tell(label=label)
+            self._notify(label=label)
 
     @property
     def value(self) -> Any:
@@ -95,7 +95,7 @@ class Control:
     def value(self, value: Value) -> None:
         if value != self._value:
             self._value = value
-            self._tell(value=value)
+            self._notify(value=value)
 
     @property
     def options(self) -> tuple[Option, ...]:
@@ -107,7 +107,7 @@ class Control:
         """The values to choose from."""
         return [value for _, value in self._options]
 
-    def offer(self, options: Iterable[Value | Option]) -> None:
+    def set_options(self, options: Iterable[Value | Option]) -> None:
         """Replace the options, keeping the selected value if it is still among them."""
         offered = _pairs(options)
         if offered == self._options:
@@ -115,9 +115,9 @@ class Control:
         self._options = offered
         if self._value not in self.values:
             self._value = offered[0][1] if offered else None
-        self._tell(options=[list(each) for each in offered], value=self._value)
+        self._notify(options=[list(each) for each in offered], value=self._value)
 
-    def accept(self, told: object) -> Value:
+    def accept(self, raw_value: object) -> Value:
         """Validate a value from the reader and return it, clamped or converted as needed.
 
         Raises:
@@ -125,22 +125,22 @@ class Control:
         """
         if self.kind in _WITH_OPTIONS:
             for _, value in self._options:
-                if value == told:
+                if value == raw_value:
                     return value
-        elif self.kind == "check" and isinstance(told, bool):
-            return told
-        elif self.kind == "text" and isinstance(told, str):
-            return well_formed(told)
-        elif self.kind == "number" and _is_whole(told):
-            least = told if self.least is None else max(told, self.least)
-            return int(least if self.most is None else min(least, self.most))
+        elif self.kind == "check" and isinstance(raw_value, bool):
+            return raw_value
+        elif self.kind == "text" and isinstance(raw_value, str):
+            return well_formed(raw_value)
+        elif self.kind == "number" and _is_integer(raw_value):
+            clamped = raw_value if self.minimum is None else max(raw_value, self.minimum)
+            return int(clamped if self.maximum is None else min(clamped, self.maximum))
         reason = "takes a whole number" if self.kind == "number" else "does not offer that value"
-        error = ValueError(f"{self.name} cannot be {told!r:.60}")
+        error = ValueError(f"{self.name} cannot be {raw_value!r:.60}")
         raise refusal(error, f'The field "{self.name}" {reason}.')
 
     def resend(self) -> None:
         """Send the value again, because a reader's field shows one that was not accepted."""
-        self._tell(value=self._value)
+        self._notify(value=self._value)
 
     def to_plain(self) -> dict[str, Json]:
         """Return the control as JSON data, omitting default values."""
@@ -149,10 +149,10 @@ class Control:
             plain["value"] = self._value
         if self._options:
             plain["options"] = [list(each) for each in self._options]
-        more = {"hint": self.hint, "least": self.least, "most": self.most, "width": self.width}
+        more = {"hint": self.hint, "least": self.minimum, "most": self.maximum, "width": self.width}
         return plain | {name: each for name, each in more.items() if each not in {"", None}}
 
-    def _tell(self, **changed: Json) -> None:
+    def _notify(self, **changed: Json) -> None:
         self.listener({"type": "control", "control": self.name, **changed})
 
 
@@ -165,11 +165,11 @@ def _pairs(options: Iterable[Value | Option]) -> tuple[Option, ...]:
     return tuple(each if isinstance(each, tuple) else (str(each), each) for each in options)
 
 
-def _is_whole(told: object) -> TypeGuard[int | float]:
+def _is_integer(raw_value: object) -> TypeGuard[int | float]:
     """Return whether a value is a whole number, which JavaScript may send as a float."""
-    if isinstance(told, bool):
+    if isinstance(raw_value, bool):
         return False
-    return isinstance(told, int) or (isinstance(told, float) and told.is_integer())
+    return isinstance(raw_value, int) or (isinstance(raw_value, float) and raw_value.is_integer())
 
 
 class Panel:
@@ -188,14 +188,14 @@ class Panel:
 
     def __init__(self, rows: Sequence[Sequence[Control]]) -> None:
         self.rows = rows
-        self.complaint = ("", "")
+        self.last_error = ("", "")
         self._by_name: dict[str, Control] = {}
         self._listeners: list[Listener] = []
         for control in (each for row in rows for each in row):
             if control.name in self._by_name:
                 raise ValueError(f"two controls are called {control.name!r}")
             self._by_name[control.name] = control
-            control.listener = self._tell
+            control.listener = self._notify
 
     def __getitem__(self, name: str) -> Control:
         return self._by_name[name]
@@ -215,13 +215,13 @@ class Panel:
         """Unregister a listener."""
         self._listeners.remove(listener)
 
-    def complain(self, label: str = "", text: str = "") -> None:
+    def set_error(self, label: str = "", text: str = "") -> None:
         """Show an error for a control, or clear the error if called without arguments."""
-        if (label, text) != self.complaint:
-            self.complaint = (label, text)
-            self._tell({"type": "complaint", "label": label, "text": text})
+        if (label, text) != self.last_error:
+            self.last_error = (label, text)
+            self._notify({"type": "complaint", "label": label, "text": text})
 
-    def obey(self, command: Mapping[str, Any]) -> None:
+    def handle_command(self, command: Mapping[str, Any]) -> None:
         """Handle a button press or a field change from the reader.
 
         Args:
@@ -249,12 +249,12 @@ class Panel:
 
     def to_plain(self) -> dict[str, Json]:
         """Return {"rows": [[control, ...], ...], "complaint": {"label": ..., "text": ...}}."""
-        label, text = self.complaint
+        label, text = self.last_error
         return {
             "rows": [[each.to_plain() for each in row] for row in self.rows],
             "complaint": {"label": label, "text": text},
         }
 
-    def _tell(self, change: dict[str, Json]) -> None:
+    def _notify(self, change: dict[str, Json]) -> None:
         for listener in list(self._listeners):
             listener(change)

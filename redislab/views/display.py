@@ -47,7 +47,7 @@ class View:
         channels: The channels to all open front ends.
     """
 
-    in_cells_only = False
+    cell_thread_only = False
 
     def __init__(self, recorder: Recorder) -> None:
         self.recorder = recorder
@@ -58,7 +58,7 @@ class View:
         self._display_id: str | None = None
         self._displayed_revision = -1
         self._shell: Any = None  # the IPython shell whose cell events are subscribed to
-        self._home: tuple[int, asyncio.AbstractEventLoop] | None = None
+        self._cell_thread: tuple[int, asyncio.AbstractEventLoop] | None = None
         recorder.listen(self._send)
 
     @property
@@ -86,9 +86,9 @@ class View:
 
     def button(self, label: str, action: Callable[[], object], hint: str = "") -> Control:
         """Return a button that runs an action and reports failures under the controls."""
-        return Control("button", label, lambda: self.act(label, action), hint=hint)
+        return Control("button", label, lambda: self.run_action(label, action), hint=hint)
 
-    def act(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
+    def run_action(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
         """Run a control's action, and show any error to the reader instead of raising it.
 
         Args:
@@ -100,12 +100,12 @@ class View:
             Whether the action succeeded.
         """
         if clears:
-            self.panel.complain()  # first, because an action that succeeds may leave a remark
+            self.panel.set_error()  # first, because an action that succeeds may leave a remark
         try:
             self.before_action()
             action()
         except Exception as error:
-            self.panel.complain(label, describe(error))
+            self.panel.set_error(label, describe(error))
             return False
         return True
 
@@ -114,11 +114,11 @@ class View:
 
     def take(self, command: Mapping[str, Any]) -> None:
         """Handle a command from a front end; `channel.py` lists the commands."""
-        self.hand_over(lambda: self._obey(dict(command)))
+        self.dispatch_call(lambda: self._handle_command(dict(command)))
 
-    def _obey(self, command: dict[str, Any]) -> None:
+    def _handle_command(self, command: dict[str, Any]) -> None:
         if command.get("type") in {"press", "set"}:
-            self.panel.obey(command)
+            self.panel.handle_command(command)
         else:
             self.receive(command)
 
@@ -133,7 +133,7 @@ class View:
             from redislab.views.widget import ReplayWidget
 
             with suppress(RuntimeError):  # no loop runs outside notebooks
-                self._home = threading.get_ident(), asyncio.get_running_loop()
+                self._cell_thread = threading.get_ident(), asyncio.get_running_loop()
             self._replay = ReplayWidget(self)
             self._widget = ipywidgets.VBox([*self.controls(), self._replay])
         return self._widget
@@ -142,27 +142,27 @@ class View:
         """Return the controls as ipywidgets: one per row, plus the error line."""
         if not self.panel.rows:
             return []
-        from redislab.views.widget import fields
+        from redislab.views.widget import panel_widgets
 
-        return fields(self.panel, self.take)
+        return panel_widgets(self.panel, self.take)
 
-    def hand_over(self, call: Callable[[], object]) -> None:
+    def dispatch_call(self, call: Callable[[], object]) -> None:
         """Run a call in the current thread, or in the cell thread if the view requires that."""
-        if self.in_cells_only:
-            self.hand_home(call)
+        if self.cell_thread_only:
+            self.call_in_cell_thread(call)
         else:
             call()
 
-    def hand_home(self, call: Callable[[], object]) -> None:
+    def call_in_cell_thread(self, call: Callable[[], object]) -> None:
         """Run a call in the thread that runs the cells, between two cells.
 
         JupyterLab delivers widget messages in a separate thread (a subshell), so that they are
         handled even while a cell runs.
         """
-        if self._home is None or self._home[0] == threading.get_ident():
+        if self._cell_thread is None or self._cell_thread[0] == threading.get_ident():
             call()
         else:
-            self._home[1].call_soon_threadsafe(call)
+            self._cell_thread[1].call_soon_threadsafe(call)
 
     def receive(self, message: dict[str, Any]) -> None:
         """Handle a view-specific message from the drawing.
@@ -180,7 +180,7 @@ class View:
         for channel in list(self.channels):
             channel.send(message)
 
-    def tell(self, text: str) -> None:
+    def show_message(self, text: str) -> None:
         """Show a message, such as an error, under the drawing; "" clears it."""
         self.send({"type": "tell", "text": text})
 
@@ -228,7 +228,7 @@ class View:
         if not _can_update(get_ipython()):
             return
         if self._replay is not None:
-            self._replay.keep()
+            self._replay.save_recording()
         self._displayed_revision = self.recorder.revision
         display(self.bundle(), raw=True, display_id=self._display_id, update=True)  # type: ignore[no-untyped-call]
 

@@ -10,7 +10,13 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import Any
 
-from redislab.labs.plug import Fault, Mode, Plug, Whereabouts, pull_the_plug
+from redislab.labs.plug import (
+    CrashResult,
+    DurabilityOffsets,
+    Fault,
+    PersistenceMode,
+    measure_crash_loss,
+)
 from redislab.labs.single import SingleLab
 from redislab.views.display import View
 from redislab.views.fallback import fallback_for, line_chart_svg, table_html
@@ -24,13 +30,13 @@ class DurabilityView(View):
         mode: The persistence mode.
         fault: The kind of crash.
         moment: The time of the crash, in seconds.
-        options: Further arguments for `redislab.labs.plug.pull_the_plug`.
+        options: Further arguments for `redislab.labs.plug.measure_crash_loss`.
 
     Attributes:
         plug: The result of the crash.
     """
 
-    def __init__(self, mode: Mode, fault: Fault, moment: float, **options: Any) -> None:
+    def __init__(self, mode: PersistenceMode, fault: Fault, moment: float, **options: Any) -> None:
         super().__init__(
             Recorder(
                 "durability",
@@ -42,17 +48,19 @@ class DurabilityView(View):
         )
         acknowledged = [0]
 
-        def look(lab: SingleLab, where: Whereabouts) -> None:
+        def record_frame(lab: SingleLab, offsets: DurabilityOffsets) -> None:
             recorder = self.recorder
-            recorder.take_events(lab.events)
+            recorder.sync_events(lab.events)
             is_over = any(event.kind in {"kill", "crash"} for event in lab.events)
             if not is_over:
-                acknowledged[0] = where.acknowledged
-            lost = max(0, acknowledged[0] - where.acknowledged) if is_over else 0
-            state: dict[str, Json] = {**asdict(where), "over": is_over, "lost": lost}
+                acknowledged[0] = offsets.acknowledged
+            lost = max(0, acknowledged[0] - offsets.acknowledged) if is_over else 0
+            state: dict[str, Json] = {**asdict(offsets), "over": is_over, "lost": lost}
             recorder.add(Frame(lab.now, state))
 
-        self.plug: Plug = pull_the_plug(mode, fault, moment, on_look=look, **options)
+        self.plug: CrashResult = measure_crash_loss(
+            mode, fault, moment, on_sample=record_frame, **options
+        )
 
 
 @fallback_for("durability")

@@ -19,7 +19,7 @@ UNEXPECTED = "The lab ran into a bug of its own. Start it again, and please repo
 _log = logging.getLogger(__name__)
 # What redis-py puts before the reply to a command of a pipeline.
 _PIPELINE_PREFIX = re.compile(r"Command # \d+ \(.*?\) of pipeline caused error: ", re.DOTALL)
-_NAMED = re.compile(r"(\w*(?:Error|Exception)): ?(.*)", re.DOTALL)
+_CLASS_AND_MESSAGE = re.compile(r"(\w*(?:Error|Exception)): ?(.*)", re.DOTALL)
 # redis-py replaces the first word of these replies with a class of its own.
 _REPLY_CODES = {
     "BusyLoadingError": "LOADING",
@@ -61,7 +61,7 @@ def explain(error: BaseException) -> str | None:
 
 def without_class_name(failure: str) -> str:
     """Reword a client's record of a failed request, "TimeoutError: ...", for a drawing."""
-    named = _NAMED.fullmatch(failure)
+    named = _CLASS_AND_MESSAGE.fullmatch(failure)
     if named is None:
         return failure
     name, message = named.groups()

@@ -15,7 +15,7 @@ from redislab.labs.numbered import Write
 from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel import SentinelLab
-from redislab.labs.writer import Writer
+from redislab.labs.writer import SentinelWriter
 from redislab.views.controls import Control
 from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.labview import LabView
@@ -30,7 +30,7 @@ TITLE = "Three servers, three Sentinels, and a client that writes"
 KILL = "kill the master"
 REPLICAS = 2
 # Keyed by the number of servers that are down.
-_COPIES = {0: "two replicas copy every write", 1: "one replica copies every write"}
+_REPLICA_CAPTIONS = {0: "two replicas copy every write", 1: "one replica copies every write"}
 
 
 def record_failover(seed: int = 7) -> Recording:
@@ -38,8 +38,8 @@ def record_failover(seed: int = 7) -> Recording:
 
     A page opens the recording just before the kill. The same seed gives the same recording.
     """
-    patience = DOWN_AFTER_SECONDS * 1000
-    with SentinelLab(seed=seed, replicas=REPLICAS, down_after_ms=patience) as lab:
+    down_after_ms = DOWN_AFTER_SECONDS * 1000
+    with SentinelLab(seed=seed, replicas=REPLICAS, down_after_ms=down_after_ms) as lab:
         lab.writer(rate=WRITE_RATE)
         view = FailoverView(FailoverWatch(lab))
         watch = view.watch
@@ -61,25 +61,25 @@ class FailoverWatch(ScenarioWatch[SentinelLab]):
             now=lambda: lab.now,
             sample=dict,
             meta={"world": lab.world},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
         )
 
     @property
     def master(self) -> str:
         """The name of the server that the Sentinels consider the master."""
-        return self.lab.snapshot().named
+        return self.lab.snapshot().master_name
 
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
             self.recorder.add(Frame(self.lab.now, _state(self.lab)))
 
-    def go_to(
+    def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
     ) -> None:
         """Replay a scenario, at least until its client has started, since every frame shows it."""
         started = next((each.at for each in scenario.actions if each.do == "write"), 0.0)
-        super().go_to(scenario, None if until is None else max(until, started + 0.001), seen)
+        super().replay_until(scenario, None if until is None else max(until, started + 0.001), seen)
 
     def kill(self, node: str) -> None:
         """Kill a node with `kill -9`. Kills are the only events that this recording marks."""
@@ -97,7 +97,7 @@ class FailoverView(LabView):
     """The failover demo, with a button that kills the master."""
 
     watch: FailoverWatch
-    watched_by = FailoverWatch
+    watch_class = FailoverWatch
 
     def __init__(self, watch: FailoverWatch) -> None:
         super().__init__(watch, watch.recorder)
@@ -114,7 +114,7 @@ class FailoverView(LabView):
 
     def _kill(self) -> None:
         master = self.watch.master
-        if self.watch.lab.place.state(master) != "running":
+        if self.watch.lab.backend.state(master) != "running":
             raise refusal(ValueError(f"{master} is already down, and has no successor yet."))
         self.watch.kill(master)
 
@@ -136,7 +136,7 @@ class FailoverView(LabView):
             super().receive(message)
             return
         target = str(message.get("target"))
-        self.act(target, lambda: self._toggle(target))
+        self.run_action(target, lambda: self._toggle(target))
 
 
 def _state(lab: SentinelLab) -> dict[str, Json]:
@@ -146,7 +146,7 @@ def _state(lab: SentinelLab) -> dict[str, Json]:
     ended = [write for write in writer.writes if write.ended is not None]
     down = {each.name for each in now.nodes if not each.up}
     return {
-        "master": now.named,
+        "master": now.master_name,
         "nodes": [
             {"name": each.name, "up": each.up, "follows": follows.get(each.name, "")}
             for each in now.nodes
@@ -161,11 +161,11 @@ def _state(lab: SentinelLab) -> dict[str, Json]:
         "writes": bool(ended) and ended[-1].acknowledged,
         "acknowledged": sum(write.acknowledged for write in ended),
         "failed": sum(not write.acknowledged for write in ended),
-        "words": _words(now.named, down, [each.s_down for each in now.sentinels], writer),
+        "words": _caption(now.master_name, down, [each.s_down for each in now.sentinels], writer),
     }
 
 
-def _words(master: str, down: set[str], suspicions: list[bool], writer: Writer) -> str:
+def _caption(master: str, down: set[str], suspicions: list[bool], writer: SentinelWriter) -> str:
     """Return one or two sentences that describe the current state."""
     if master not in down:
         ended = [write for write in writer.writes if write.ended is not None]
@@ -174,7 +174,7 @@ def _words(master: str, down: set[str], suspicions: list[bool], writer: Writer) 
         gap = _last_gap(ended)
         if down and gap is not None:
             return f"{master} is the new master. The client writes again, after {gap:.1f} seconds."
-        copies = _COPIES.get(len(down), "no replica copies the writes")
+        copies = _REPLICA_CAPTIONS.get(len(down), "no replica copies the writes")
         return f"{master} is the master. A client writes to it, and {copies}."
     if len(down) > REPLICAS:
         return "All servers are killed. Nobody can take over until you start one."
@@ -204,11 +204,11 @@ def _last_gap(ended: list[Write]) -> float | None:
 @fallback_for("failover")
 def _failover_fallback(recording: Recording) -> str:
     """Return a table of the captions in order, followed by the write counts."""
-    told: dict[str, float] = {}
+    first_shown: dict[str, float] = {}
     for frame in recording.frames:
-        told.setdefault(str(frame.state["words"]), frame.time - recording.frames[0].time)
+        first_shown.setdefault(str(frame.state["words"]), frame.time - recording.frames[0].time)
     last = recording.frames[-1].state
-    rows = [[f"{seconds:.1f} s", words] for words, seconds in told.items()]
+    rows = [[f"{seconds:.1f} s", words] for words, seconds in first_shown.items()]
     return table_html(("time", "what happens"), rows) + (
         f"<p>Writes: {html.escape(cell_text(last['acknowledged']))} acknowledged,"
         f" {html.escape(cell_text(last['failed']))} failed.</p>"

@@ -14,8 +14,8 @@ from redislab.views.recording import Json, Recording
 
 Fallback = Callable[[Recording], str]
 
-_KINDS: dict[str, Fallback] = {}
-_HOMES = {
+_RENDERERS: dict[str, Fallback] = {}
+_MODULE_OF = {
     "server": "redislab.views.server",
     "replication": "redislab.views.replication",
     "backlog": "redislab.views.replication",
@@ -45,7 +45,7 @@ def fallback_for(kind: str) -> Callable[[Fallback], Fallback]:
     """Return a decorator that registers the fallback renderer for a kind of recording."""
 
     def register(function: Fallback) -> Fallback:
-        _KINDS[kind] = function
+        _RENDERERS[kind] = function
         return function
 
     return register
@@ -53,10 +53,12 @@ def fallback_for(kind: str) -> Callable[[Fallback], Fallback]:
 
 def fallback_html(recording: Recording) -> str:
     """Render a recording as static HTML: its title, its kind's fallback, and its last events."""
-    home = _HOMES.get(recording.kind)
-    if home is not None:  # a recording may come from a file before its view was ever imported
-        import_module(home)
-    draw = _KINDS.get(recording.kind, last_frame_table)
+    module_name = _MODULE_OF.get(recording.kind)
+    if (
+        module_name is not None
+    ):  # a recording may come from a file before its view was ever imported
+        import_module(module_name)
+    draw = _RENDERERS.get(recording.kind, last_frame_table)
     title = f'<p class="rl-title">{html.escape(recording.title)}</p>'
     return title + draw(recording) + _events(recording)
 

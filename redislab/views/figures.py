@@ -28,7 +28,7 @@ PERCENTILE_TICKS = (0.0, 50.0, 90.0, 99.0, 99.9, 99.99, 99.999)
 plotly.io.renderers.default = "plotly_mimetype"
 
 
-def house_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
+def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
     """Return an empty figure in the book's style; `x` and `y` are the axis titles."""
     axis = {"gridcolor": GRID, "zerolinecolor": GRID, "linecolor": GRID, "ticks": ""}
     return go.Figure(
@@ -60,7 +60,7 @@ def house_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> 
 def throughput(results: Mapping[str, Result], *, title: str = "Throughput over time") -> go.Figure:
     """Plot the requests per second in each window of each labeled run."""
     summary = "; ".join(f"{name}: {one.throughput:,.0f} a second" for name, one in results.items())
-    figure = house_figure(
+    figure = styled_figure(
         title,
         alt=f"Line chart of requests a second over time. On the whole: {summary}.",
         x="seconds since the run began",
@@ -87,7 +87,7 @@ def latency(results: Mapping[str, Result], *, title: str = "Latency by percentil
         f"{name}: median {one.p50_ms:.3g} ms, 99th percentile {one.p99_ms:.3g} ms"
         for name, one in results.items()
     )
-    figure = house_figure(
+    figure = styled_figure(
         title,
         alt=f"Latency against percentile on an axis that counts nines. {summary}.",
         x="percentile",
@@ -122,9 +122,10 @@ def latency_curve(result: Result, points_max: int = 200) -> list[tuple[float, fl
     histogram = result.histogram
     if not histogram.total:
         return []
-    most = 100.0 * (1 - 1 / max(histogram.total, 2))
+    last_percentile = 100.0 * (1 - 1 / max(histogram.total, 2))
     steps = [
-        100.0 - 100.0 * 10 ** -(at * _nines(most) / points_max) for at in range(points_max + 1)
+        100.0 - 100.0 * 10 ** -(at * _nines(last_percentile) / points_max)
+        for at in range(points_max + 1)
     ]
     return [(step, histogram.percentile_us(step) / 1000) for step in steps]
 
@@ -139,12 +140,12 @@ def littles_law(
     """
     if not results:
         raise ValueError("no run to check the law on")
-    asked = [one.settings.clients * one.settings.pipeline for one in results.values()]
+    configured = [one.settings.clients * one.settings.pipeline for one in results.values()]
     measured = [one.concurrency for one in results.values()]
-    top = max([*asked, *measured, 1.0]) * 1.3
-    low = min([*asked, *measured]) / 4
-    ratios = ", ".join(f"{b / a:.2f}" for a, b in zip(asked, measured, strict=True))
-    figure = house_figure(
+    top = max([*configured, *measured, 1.0]) * 1.3
+    low = min([*configured, *measured]) / 4
+    ratios = ", ".join(f"{b / a:.2f}" for a, b in zip(configured, measured, strict=True))
+    figure = styled_figure(
         title,
         alt="Throughput times mean response time against clients times pipeline, one point a run. "
         f"The law says they are equal; measured over asked for: {ratios}.",
@@ -160,7 +161,7 @@ def littles_law(
         hoverinfo="skip",
     )
     figure.add_scatter(
-        x=asked,
+        x=configured,
         y=[round(value, 3) for value in measured],
         text=list(results),
         name="runs",
@@ -184,7 +185,7 @@ def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = Tr
         f"{x}: {one.throughput:,.0f} a second, p99 {one.p99_ms:.3g} ms"
         for x, one in zip(xs, results, strict=True)
     )
-    figure = house_figure(
+    figure = styled_figure(
         title or f"Throughput and latency against {by}",
         alt=f"Throughput and 99th percentile of latency by {by}. {summary}.",
         x=by,
@@ -268,7 +269,7 @@ def capacity(plans: Mapping[str, CapacityPlan], *, title: str = "Nodes needed") 
     summary = "; ".join(
         f"{name}: {plan.nodes:,} nodes, because of {plan.reason}" for name, plan in plans.items()
     )
-    figure = house_figure(title, alt=f"Bar chart of nodes needed. {summary}.", x="nodes", y="")
+    figure = styled_figure(title, alt=f"Bar chart of nodes needed. {summary}.", x="nodes", y="")
     reasons = list(dict.fromkeys(reason for plan in plans.values() for reason in plan.needs))
     for reason in reasons:
         counts = [plan.needs.get(reason, 0) for plan in plans.values()]
@@ -313,7 +314,7 @@ def read_scaling(
         f"{rule(writes, replicas_max):,.0f} with {replicas_max}"
         for writes in shares
     )
-    figure = house_figure(
+    figure = styled_figure(
         "Replicas multiply reads; writes set the limit",
         alt=f"Requests a second against the number of replicas, by the rule. {summary}.",
         x="replicas",
@@ -350,23 +351,23 @@ def outage_map(
     The curve is the predicted boundary: a partial resync works as long as the backlog holds
     everything written during the outage and the `reconnect_seconds` after it.
     """
-    looks = {
+    marker_styles = {
         "not noticed": (COLORS[5], "circle-open"),
         "partial": (COLORS[1], "circle"),
         "full": (COLORS[4], "x"),
     }
     tally = ", ".join(
-        f"{verdict}: {sum(one.verdict == verdict for one in outages)}" for verdict in looks
+        f"{verdict}: {sum(one.verdict == verdict for one in outages)}" for verdict in marker_styles
     )
     size = f"{backlog_bytes / 2**20:g} MB"
-    figure = house_figure(
+    figure = styled_figure(
         f"What an outage costs, with a backlog of {size}",
         alt="Each outage by its length and the rate of writes. Those below the curve of the rule "
         f"were repaired by a partial copy, those above it by a full one. {tally}.",
         x="outage (s)",
         y="written meanwhile (kB/s)",
     )
-    for verdict, (color, symbol) in looks.items():
+    for verdict, (color, symbol) in marker_styles.items():
         points = [one for one in outages if one.verdict == verdict]
         figure.add_scatter(
             x=[one.seconds for one in points],
@@ -402,7 +403,7 @@ def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -
         f"{name}: at most {max((one.waiting for one in result.windows), default=0):,}"
         for name, result in results.items()
     )
-    figure = house_figure(
+    figure = styled_figure(
         title,
         alt=f"Line chart of requests that wait for a free connection over time. {summary}.",
         x="seconds since the run began",

@@ -11,7 +11,7 @@ from __future__ import annotations
 import html
 from dataclasses import dataclass
 
-from redislab.views.predictions import APART
+from redislab.views.predictions import DEFAULT_MISMATCH_NOTE
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class Finding:
 
     claim: str
     holds: bool
-    otherwise: str = APART
+    otherwise: str = DEFAULT_MISMATCH_NOTE
 
     def __str__(self) -> str:
         if self.holds:

@@ -14,35 +14,35 @@ from collections.abc import Mapping
 from math import isinf
 from typing import Any
 
-from redislab.cluster.rhythm import LOOKS_A_SECOND
+from redislab.cluster.rhythm import CRON_HZ
 from redislab.labs.busmodel import (
     Bus,
-    Happened,
+    BusEvent,
     Node,
-    Sent,
-    add,
+    SentMessage,
+    add_node,
     make_bus,
     run,
     silence,
     step,
     wake,
 )
-from redislab.labs.gossip import DEFAULT_TIMEOUT, most_messages
+from redislab.labs.gossip import DEFAULT_TIMEOUT, max_messages_per_node
 from redislab.labs.refusals import refusal
 from redislab.views.controls import Control
 from redislab.views.fallback import fallback_for, table_html
 from redislab.views.recording import Json, Recorder, Recording
-from redislab.views.script import Script, do_again, scripted
+from redislab.views.script import Script, replay_script, scripted
 from redislab.views.timed import TICK_SECONDS, TimedView
 
 NODES_MIN, NODES_MAX = 3, 16
 TIMEOUTS = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
 FRAME_SECONDS = 0.2
 FRAMES_MAX = 200  # some 200 kB with a dozen nodes
-BELIEVE = "believe gossip (Redis 4)"
+TRUST_LABEL = "believe gossip (Redis 4)"
 RATE_SECONDS = 1.0  # the window over which the message rate is measured
 
-WORDS = {
+LETTER_MEANINGS = {
     "-": "itself",
     ".": "not known",
     "p": "had a PONG",
@@ -83,32 +83,38 @@ class GossipView(TimedView):
     ) -> None:
         self._title = title
         self._seed = seed
-        self._owed = 0.0  # tenths of a second requested but not yet simulated
-        made = {"nodes": nodes, "timeout": timeout, "trusts": trusts, "seed": seed, "title": title}
-        self.script = Script(lambda: self.now, made)
+        self._pending_ticks = 0.0  # tenths of a second requested but not yet simulated
+        init_args = {
+            "nodes": nodes,
+            "timeout": timeout,
+            "trusts": trusts,
+            "seed": seed,
+            "title": title,
+        }
+        self.script = Script(lambda: self.now, init_args)
         super().__init__(self._begin(nodes, timeout, trusts=trusts), steps_time=True)
 
     @classmethod
-    def played(cls, told: Mapping[str, Any], time: float) -> GossipView:
+    def from_script(cls, script_data: Mapping[str, Any], time: float) -> GossipView:
         """Return the view that results from replaying a script up to a time in seconds."""
-        view = cls(**told["made"])
-        do_again(view, told, time)
+        view = cls(**script_data["made"])
+        replay_script(view, script_data, time)
         return view
 
-    def go_on_to(self, time: float) -> None:
+    def advance_to(self, time: float) -> None:
         """Advance the model's clock to a given time."""
-        if time - self.now > 1 / (2 * LOOKS_A_SECOND):
+        if time - self.now > 1 / (2 * CRON_HZ):
             self.run_for(time - self.now)
 
     # -- what a reader does ----------------------------------------------------------------------
 
     def run_for(self, seconds: float) -> None:
         """Advance time, recording a frame every fifth of a second."""
-        looks = round(seconds * LOOKS_A_SECOND)
-        each = round(FRAME_SECONDS * LOOKS_A_SECOND)
-        for done in range(1, looks + 1):
-            self._look()
-            if done % each == 0 or done == looks:
+        ticks = round(seconds * CRON_HZ)
+        ticks_per_frame = round(FRAME_SECONDS * CRON_HZ)
+        for done in range(1, ticks + 1):
+            self._tick()
+            if done % ticks_per_frame == 0 or done == ticks:
                 self.recorder.sample()
 
     @scripted
@@ -124,10 +130,10 @@ class GossipView(TimedView):
         talking = [node.number for node in self.bus.nodes if node.number not in self.bus.silent]
         if not talking:
             raise refusal(ValueError("all nodes are silent: none could meet a new node"))
-        friend = talking[0]
-        new = name_of(add(self.bus, friend))
+        seed_node = talking[0]
+        new = name_of(add_node(self.bus, seed_node))
         self.recorder.set_meta(names=self.names)
-        self._say(new, "joins", f"MEET has introduced it to {name_of(friend)}")
+        self._record_action(new, "joins", f"MEET has introduced it to {name_of(seed_node)}")
         return new
 
     @scripted
@@ -136,7 +142,7 @@ class GossipView(TimedView):
         number = self._find(name)
         if number not in self.bus.silent:
             silence(self.bus, number)
-            self._say(name, "falls silent")
+            self._record_action(name, "falls silent")
 
     @scripted
     def wake(self, name: str) -> None:
@@ -144,22 +150,27 @@ class GossipView(TimedView):
         number = self._find(name)
         if number in self.bus.silent:
             wake(self.bus, number)
-            self._say(name, "talks again")
+            self._record_action(name, "talks again")
 
     @scripted
     def trust(self, *, others: bool) -> None:
         """Set whether gossip entries count as pongs; before Redis 4.0 they did not."""
-        if self.bus.trusts != others:
-            self.bus.trusts = others
-            self._say("all nodes", "believe others" if others else "believe nobody")
+        if self.bus.trust_gossip != others:
+            self.bus.trust_gossip = others
+            self._record_action("all nodes", "believe others" if others else "believe nobody")
 
     def restart(self, nodes: int, timeout: float) -> None:
         """Start over with a new cluster; raise ValueError for invalid parameters."""
         self.hold()
-        made = {**self.script.made, "nodes": nodes, "timeout": timeout, "trusts": self.bus.trusts}
-        self.script = Script(lambda: self.now, made)
-        self.show(self._begin(nodes, timeout, trusts=self.bus.trusts))
-        self._follow()
+        init_args = {
+            **self.script.init_args,
+            "nodes": nodes,
+            "timeout": timeout,
+            "trusts": self.bus.trust_gossip,
+        }
+        self.script = Script(lambda: self.now, init_args)
+        self.show(self._begin(nodes, timeout, trusts=self.bus.trust_gossip))
+        self._sync_controls()
 
     @property
     def names(self) -> list[Json]:
@@ -169,7 +180,7 @@ class GossipView(TimedView):
     @property
     def now(self) -> float:
         """Seconds since the view began."""
-        return self.bus.now - self._zero
+        return self.bus.now - self._start_time
 
     # -- in a notebook ---------------------------------------------------------------------------
 
@@ -180,10 +191,10 @@ class GossipView(TimedView):
 
     def pass_time(self, seconds: float) -> None:
         """Advance by a short time, carrying any remainder below 0.1 s over to the next call."""
-        self._owed += seconds * LOOKS_A_SECOND
-        looks, self._owed = divmod(self._owed + 1e-9, 1)
-        if looks:
-            self.run_for(looks / LOOKS_A_SECOND)
+        self._pending_ticks += seconds * CRON_HZ
+        ticks, self._pending_ticks = divmod(self._pending_ticks + 1e-9, 1)
+        if ticks:
+            self.run_for(ticks / CRON_HZ)
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for the cluster, its nodes, and time."""
@@ -194,15 +205,15 @@ class GossipView(TimedView):
                     "number",
                     "nodes",
                     value=self.bus.masters,
-                    least=NODES_MIN,
-                    most=NODES_MAX,
+                    minimum=NODES_MIN,
+                    maximum=NODES_MAX,
                     width="190px",
                 ),
                 Control(
                     "choice", "timeout", options=timeouts, value=self.bus.timeout, width="190px"
                 ),
                 self.button("new cluster", self._restart, "begin again with these"),
-                Control("check", BELIEVE, self._trust, value=self.bus.trusts),
+                Control("check", TRUST_LABEL, self._trust, value=self.bus.trust_gossip),
             ],
             [
                 self.button("add a node", self.add, "CLUSTER MEET with one of them"),
@@ -238,14 +249,14 @@ class GossipView(TimedView):
         self.wake(self._node)
 
     def _trust(self) -> None:
-        self.trust(others=self.panel[BELIEVE].value)
+        self.trust(others=self.panel[TRUST_LABEL].value)
 
     def _restart(self) -> None:
         self.restart(self.panel["nodes"].value, self.panel["timeout"].value)
 
-    def _follow(self) -> None:
+    def _sync_controls(self) -> None:
         """Update the options of the node field to the current nodes."""
-        self.panel["node"].offer(map(str, self.names))
+        self.panel["node"].set_options(map(str, self.names))
 
     # -- internals -------------------------------------------------------------------------------
 
@@ -254,12 +265,12 @@ class GossipView(TimedView):
             raise ValueError(f"{NODES_MIN} to {NODES_MAX} nodes can be drawn, not {nodes}")
         if timeout <= 0:
             raise ValueError(f"the timeout must be above zero, not {timeout:g} s")
-        self.bus = make_bus(nodes, timeout, seed=self._seed, trusts=trusts)
+        self.bus = make_bus(nodes, timeout, seed=self._seed, trust_gossip=trusts)
         run(self.bus, timeout)
         self.bus.sent = []
-        self._zero = self.bus.now
-        self._owed = 0.0
-        self._told = len(self.bus.events)
+        self._start_time = self.bus.now
+        self._pending_ticks = 0.0
+        self._events_seen = len(self.bus.events)
         self._recent: deque[tuple[float, int]] = deque()
         recorder = Recorder(
             "gossip",
@@ -270,7 +281,7 @@ class GossipView(TimedView):
                 "names": self.names,
                 "founders": nodes,
                 "timeout": timeout,
-                "most": most_messages(nodes, timeout),
+                "most": max_messages_per_node(nodes, timeout),
             },
             late_meta=lambda: {"scenario": self.script.to_json()},
             frames_max=FRAMES_MAX,
@@ -278,30 +289,30 @@ class GossipView(TimedView):
         recorder.sample()
         return recorder
 
-    def _look(self) -> None:
+    def _tick(self) -> None:
         """Run one cron tick on all nodes and record the resulting events."""
         before = self.bus.pings + self.bus.pongs
         step(self.bus)
         self._recent.append((self.now, self.bus.pings + self.bus.pongs - before))
         while self._recent[0][0] <= self.now - RATE_SECONDS + 1e-6:
             self._recent.popleft()
-        for event in self.bus.events[self._told :]:
+        for event in self.bus.events[self._events_seen :]:
             # A FAIL is broadcast, so record only the node that decided it, not those that adopt it.
             # Also skip a new node's discovery of the existing nodes.
-            took_over = event.what == "fail" and event.node != event.source
-            is_new = event.what == "hears" and event.node > event.about
-            if not (took_over or is_new):
+            adopted = event.kind == "fail" and event.node != event.source
+            is_new = event.kind == "hears" and event.node > event.about
+            if not (adopted or is_new):
                 self.recorder.note(
-                    name_of(event.node), *_words(event), time=event.time - self._zero
+                    name_of(event.node), *_describe_event(event), time=event.time - self._start_time
                 )
-        self._told = len(self.bus.events)
+        self._events_seen = len(self.bus.events)
 
-    def _say(self, who: str, what: str, detail: str = "") -> None:
+    def _record_action(self, node: str, kind: str, detail: str = "") -> None:
         """Record an action of the reader as an event and a frame."""
-        self._told = len(self.bus.events)
-        self.recorder.note(who, what, detail)
+        self._events_seen = len(self.bus.events)
+        self.recorder.note(node, kind, detail)
         self.recorder.sample()
-        self._follow()
+        self._sync_controls()
 
     def _find(self, name: str) -> int:
         if name not in self.names:
@@ -312,7 +323,7 @@ class GossipView(TimedView):
         bus, sent = self.bus, self.bus.sent or []
         state = frame_of(bus, sent)
         # Measure over the last second, or over less at the start.
-        seconds = len(self._recent) / LOOKS_A_SECOND
+        seconds = len(self._recent) / CRON_HZ
         count = sum(number for _, number in self._recent)
         state["rate"] = round(count / len(bus.nodes) / seconds, 2) if seconds else None
         bus.sent = []
@@ -324,7 +335,7 @@ def name_of(number: int) -> str:
     return f"n{number + 1}"
 
 
-def frame_of(bus: Bus, sent: list[Sent]) -> dict[str, Json]:
+def frame_of(bus: Bus, sent: list[SentMessage]) -> dict[str, Json]:
     """Return the frame state: what all nodes know, and the messages sent since the last frame.
 
     `ages` has a row per node, with the tenths of a second since its last known pong from each other
@@ -333,14 +344,20 @@ def frame_of(bus: Bus, sent: list[Sent]) -> dict[str, Json]:
     ages: list[Json] = [
         [_age(bus, node, about) for about in range(len(bus.nodes))] for node in bus.nodes
     ]
-    how: list[Json] = [
+    letters: list[Json] = [
         "".join(_letter(node, about) for about in range(len(bus.nodes))) for node in bus.nodes
     ]
     messages: list[Json] = [
-        [one.sender, one.receiver, one.why[0], int(one.answered)] for one in sent
+        [one.sender, one.receiver, one.reason[0], int(one.answered)] for one in sent
     ]
     silent: list[Json] = [*bus.silent]
-    return {"ages": ages, "how": how, "sent": messages, "silent": silent, "trusts": bus.trusts}
+    return {
+        "ages": ages,
+        "how": letters,
+        "sent": messages,
+        "silent": silent,
+        "trusts": bus.trust_gossip,
+    }
 
 
 def _age(bus: Bus, node: Node, about: int) -> int:
@@ -360,10 +377,10 @@ def _letter(node: Node, about: int) -> str:
     return "p" if node.source[about] == node.number else "g"
 
 
-def _words(event: Happened) -> tuple[str, str]:
+def _describe_event(event: BusEvent) -> tuple[str, str]:
     """Return an event's kind and a detail that says how the node learned of it."""
     other = name_of(event.about)
-    if event.what == "hears":
+    if event.kind == "hears":
         by = "" if event.source == event.node else f"{name_of(event.source)} has told of it"
         return f"hears of {other}", by
     details = {
@@ -371,7 +388,7 @@ def _words(event: Happened) -> tuple[str, str]:
         "fail": "a majority says so; it tells everybody",
         "well": "it has had a PONG again",
     }
-    return f"{other}: {event.what}", details[event.what]
+    return f"{other}: {event.kind}", details[event.kind]
 
 
 @fallback_for("gossip")
@@ -384,20 +401,20 @@ def _gossip_fallback(recording: Recording) -> str:
     if not (isinstance(names, list) and isinstance(ages, list) and isinstance(how, list)):
         return "<p>Nothing was recorded.</p>"
     rows = []
-    for name, mine, letters in zip(names, ages, how, strict=False):
-        if isinstance(mine, list) and isinstance(letters, str):
-            cells = [_cell(age, letter) for age, letter in zip(mine, letters, strict=True)]
+    for name, node_ages, letters in zip(names, ages, how, strict=False):
+        if isinstance(node_ages, list) and isinstance(letters, str):
+            cells = [_cell(age, letter) for age, letter in zip(node_ages, letters, strict=True)]
             rows.append([str(name), *cells])
     head = ("node", *map(str, names))
-    said = (
+    caption = (
         "Seconds since the last PONG that each node (rows) knows of each other one (columns); "
         "in brackets if it was told of it."
     )
-    return f"<p>{said}</p>" + table_html(head, rows, numbers=range(1, len(head)))
+    return f"<p>{caption}</p>" + table_html(head, rows, numbers=range(1, len(head)))
 
 
 def _cell(age: Json, letter: str) -> str:
     if letter in "-.sx":
-        return {"-": "", ".": "not known"}.get(letter, WORDS[letter])
+        return {"-": "", ".": "not known"}.get(letter, LETTER_MEANINGS[letter])
     seconds = f"{age / 10:.1f}" if isinstance(age, int) and age >= 0 else "none yet"
     return f"({seconds})" if letter == "g" else seconds

@@ -41,10 +41,10 @@ def view_of(lab: Lab, name: str = "") -> View:
     kinds = [each.__name__ for each in type(lab).__mro__ if each.__name__ in VIEWS]
     if not kinds:
         raise ValueError(f"there is no view of a {type(lab).__name__}")
-    pictures = VIEWS[kinds[0]]
-    if name and name not in pictures:
-        raise ValueError(f"a {kinds[0]} has the views {', '.join(pictures)}, not {name!r}")
-    module, view = pictures[name or next(iter(pictures))]
-    made: Any = getattr(import_module(f"redislab.views.{module}"), view)
-    found: View = made.of(lab)
+    views = VIEWS[kinds[0]]
+    if name and name not in views:
+        raise ValueError(f"a {kinds[0]} has the views {', '.join(views)}, not {name!r}")
+    module, view = views[name or next(iter(views))]
+    view_class: Any = getattr(import_module(f"redislab.views.{module}"), view)
+    found: View = view_class.of(lab)
     return found

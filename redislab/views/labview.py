@@ -34,7 +34,7 @@ Signal = Literal["kill", "pause", "resume"]
 
 def check_signal(lab: Any, node: str, action: Signal) -> None:
     """Raise a refusal if a signal would not change a node, so that its button gives an answer."""
-    state = lab.place.state(node)
+    state = lab.backend.state(node)
     if state not in {"running", "paused"}:
         raise refusal(ValueError(f'{node} is not running. Press "restart" to bring it back.'))
     if (action, state) == ("pause", "paused"):
@@ -57,9 +57,9 @@ class LabWatch(ABC):
     @classmethod
     def of(cls, lab: Any) -> Self:
         """Return the lab's shared watch of this class, creating it on first use."""
-        if cls.__name__ not in lab.beside:
-            lab.beside[cls.__name__] = cls(lab)
-        watch: Self = lab.beside[cls.__name__]
+        if cls.__name__ not in lab.attachments:
+            lab.attachments[cls.__name__] = cls(lab)
+        watch: Self = lab.attachments[cls.__name__]
         return watch
 
     @abstractmethod
@@ -114,7 +114,7 @@ class LabWatch(ABC):
             if time.perf_counter() - began > TICK_WORK_SECONDS:
                 break
 
-    def let_pass(self, seconds: float) -> None:
+    def advance_time(self, seconds: float) -> None:
         """Advance the lab's clock, recording frames along the way."""
         steps = max(1, min(SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
         for _ in range(steps):
@@ -135,7 +135,7 @@ class LabWatch(ABC):
         """Add a frame, and the lab's events, to a recording."""
         if self.lab.closed:  # closed while sampling, so unresponsive nodes are not real failures
             return
-        recorder.take_events(self.lab.events)
+        recorder.sync_events(self.lab.events)
         last = recorder.last
         # In `sim`, only the sampling itself advances time between cells; skip such unchanged
         # frames.
@@ -150,7 +150,7 @@ class LabView(TimedView):
     `sim`, where time is frozen between cells, frames are sampled as time is advanced.
     """
 
-    watched_by: ClassVar[type[Any]]
+    watch_class: ClassVar[type[Any]]
     """The class of the watch that records this view's frames."""
 
     def __init__(self, watch: LabWatch, recorder: Recorder) -> None:
@@ -166,12 +166,12 @@ class LabView(TimedView):
     def of(cls, lab: Any) -> Self:
         """Return a view of a lab."""
         make: Any = cls
-        view: Self = make(cls.watched_by.of(lab))
+        view: Self = make(cls.watch_class.of(lab))
         return view
 
     @classmethod
-    def revived(
-        cls, lab: Any, run: Scenario, time: float | None = None, seen: Recording | None = None
+    def from_replay(
+        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
     ) -> Self:
         """Replay a scenario on a fresh lab up to a given time, and return the lab's view.
 
@@ -179,9 +179,9 @@ class LabView(TimedView):
             lab: A lab created by `run.start`.
             run: The scenario to replay.
             time: The time to stop at, in seconds of the lab's clock; None means the end.
-            seen: A recording of the run, whose frames the view starts with.
+            recording: A recording of the run, whose frames the view starts with.
         """
-        cls.watched_by.of(lab).go_to(run, time, seen)
+        cls.watch_class.of(lab).replay_until(run, time, recording)
         return cls.of(lab)
 
     def close(self) -> None:
@@ -195,7 +195,7 @@ class LabView(TimedView):
         """Sample a frame after a cell, which may have changed the lab directly."""
         if not self._closed.is_set() and not self.watch.lab.closed:
             self.watch.sample()
-            self.offer()
+            self.update_choices()
 
     @property
     def is_over(self) -> bool:
@@ -252,7 +252,7 @@ class LabView(TimedView):
         ]
 
     def _run(self, seconds: float) -> None:
-        self.watch.let_pass(seconds)
+        self.watch.advance_time(seconds)
 
     def _heal(self) -> None:
         self.watch.heal()
@@ -268,18 +268,18 @@ class LabView(TimedView):
         a, b = str(self.panel["link"].value).split(" - ")
         return a, b
 
-    def go_on_with(self, watch: LabWatch, recorder: Recorder) -> None:
+    def switch_watch(self, watch: LabWatch, recorder: Recorder) -> None:
         """Switch the view and its buttons to another lab's watch and recorder."""
         self.hold()
         self.watch = watch
         self.show(recorder)
-        self.offer()
+        self.update_choices()
 
-    def offer(self) -> None:
+    def update_choices(self) -> None:
         """Update the node and link selectors, keeping each selection if it still exists."""
-        for name, there in (("node", self._nodes()), ("link", self._links())):
+        for name, options in (("node", self._nodes()), ("link", self._links())):
             if name in self.panel:
-                self.panel[name].offer(there)
+                self.panel[name].set_options(options)
 
     def _nodes(self) -> list[str]:
         return list(self.watch.lab.nodes)
@@ -300,8 +300,8 @@ class LabView(TimedView):
             return
         target = str(message.get("target", ""))
         field = "link" if " - " in target else "node"
-        back = " - ".join(reversed(target.split(" - ")))
-        for chosen in (target, back):
+        reversed_target = " - ".join(reversed(target.split(" - ")))
+        for chosen in (target, reversed_target):
             if field in self.panel and chosen in self.panel[field].values:
                 self.panel[field].value = chosen
 

@@ -27,13 +27,13 @@ from redislab.worlds.sim.journal import Message
 Tone = Literal["request", "reply", "data", "error", "quiet"]
 
 ENTRIES_MAX = 400  # more would not fit on a page or be readable
-WORDS_MAX = 60  # characters of one command on an arrow
+LABEL_CHARS_MAX = 60  # characters of one command on an arrow
 COMMANDS_MAX = 3  # shown per message
-TOGETHER_SECONDS = 0.001  # data chunks sent within this interval become one arrow
+MERGE_SECONDS = 0.001  # data chunks sent within this interval become one arrow
 _ID = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
 # The handshake commands that a client library sends before its first request.
 _GREETINGS = frozenset({b"HELLO", b"CLIENT"})
-_SIGNS = {
+_CONNECTION_LABELS = {
     "open": "connects",
     "fin": "closes",
     "rst": "resets the connection",
@@ -58,7 +58,9 @@ Describe = Callable[[Message], Label | None]
 def describe(message: Message) -> Label:
     """Label a message by parsing it as RESP commands or a RESP reply."""
     if message.kind != "data":
-        return Label(_SIGNS[message.kind], "error" if message.kind == "rst" else "quiet")
+        return Label(
+            _CONNECTION_LABELS[message.kind], "error" if message.kind == "rst" else "quiet"
+        )
     data = message.data
     if data.startswith((b"$EOF:", b"REDIS00")) or b"\r\nREDIS00" in data[:64]:
         return Label("data set", "data")
@@ -91,8 +93,8 @@ def _commands(data: bytes) -> Label | None:
 
 def _short(data: bytes) -> str:
     """Return bytes as text that fits beside an arrow, with 40-digit IDs cut to six digits."""
-    text = _ID.sub(r"\1…", printable(data[: 4 * WORDS_MAX]))
-    return text if len(text) <= WORDS_MAX else f"{text[: WORDS_MAX - 2]} …"
+    text = _ID.sub(r"\1…", printable(data[: 4 * LABEL_CHARS_MAX]))
+    return text if len(text) <= LABEL_CHARS_MAX else f"{text[: LABEL_CHARS_MAX - 2]} …"
 
 
 def _reply(data: bytes) -> Label | None:
@@ -163,51 +165,51 @@ def entries(
         greetings: Whether to show the handshake of client libraries (HELLO, CLIENT).
         events: Whether to show events.
     """
-    strangers: dict[int, str] = {}  # by connection, the client still in its handshake
-    for one in journal:
-        if isinstance(one, Event):
-            shown = not hosts or one.node in hosts or not one.node
-            if events and shown and since <= one.time <= until:
-                text = f"{one.kind} {one.detail}".strip()
-                yield Entry("event", one.node, "", one.time, one.time, text, "quiet")
+    handshaking: dict[int, str] = {}  # by connection, the client still in its handshake
+    for entry in journal:
+        if isinstance(entry, Event):
+            shown = not hosts or entry.node in hosts or not entry.node
+            if events and shown and since <= entry.time <= until:
+                text = f"{entry.kind} {entry.detail}".strip()
+                yield Entry("event", entry.node, "", entry.time, entry.time, text, "quiet")
             continue
-        if not greetings and _is_greeting(one, strangers):
+        if not greetings and _is_greeting(entry, handshaking):
             continue
-        ends = {one.source, one.target}
+        ends = {entry.source, entry.target}
         if OBSERVER in ends or (hosts and not ends <= set(hosts)):
             continue
-        label = describe(one) if since <= one.sent <= until else None
+        label = describe(entry) if since <= entry.sent <= until else None
         if label is not None:
             yield Entry(
                 "message",
-                one.source,
-                one.target,
-                one.sent,
-                one.delivered,
+                entry.source,
+                entry.target,
+                entry.sent,
+                entry.delivered,
                 label.text,
                 label.tone,
-                len(one.data),
-                one.lost,
-                one.connection,
+                len(entry.data),
+                entry.lost,
+                entry.connection,
             )
 
 
-def together(shown: Iterable[Entry]) -> Iterator[Entry]:
+def merge_chunks(shown: Iterable[Entry]) -> Iterator[Entry]:
     """Yield the entries, merging data chunks that were sent back to back.
 
     A merged entry has the first chunk's label, the total size, and the last chunk's arrival time.
     """
     held: Entry | None = None
     pieces = 0
-    for one in shown:
-        if held is not None and _continues(held, one):
-            late = None if None in {held.delivered, one.delivered} else one.delivered
-            held = replace(held, delivered=late, size=held.size + one.size)
+    for entry in shown:
+        if held is not None and _continues(held, entry):
+            delivered = None if None in {held.delivered, entry.delivered} else entry.delivered
+            held = replace(held, delivered=delivered, size=held.size + entry.size)
             pieces += 1
             continue
         if held is not None:
             yield _with_size(held, pieces)
-        held, pieces = one, 1
+        held, pieces = entry, 1
     if held is not None:
         yield _with_size(held, pieces)
 
@@ -216,27 +218,27 @@ def _continues(first: Entry, second: Entry) -> bool:
     return (
         first.tone == second.tone == "data"
         and (first.source, first.connection) == (second.source, second.connection)
-        and second.sent - first.sent < TOGETHER_SECONDS
+        and second.sent - first.sent < MERGE_SECONDS
     )
 
 
-def _with_size(one: Entry, pieces: int) -> Entry:
-    if one.tone != "data":
-        return one
+def _with_size(entry: Entry, pieces: int) -> Entry:
+    if entry.tone != "data":
+        return entry
     many = f" in {pieces} messages" if pieces > 1 else ""
-    return replace(one, text=f"{one.text}: {one.size:,} bytes{many}")
+    return replace(entry, text=f"{entry.text}: {entry.size:,} bytes{many}")
 
 
-def _is_greeting(message: Message, strangers: dict[int, str]) -> bool:
+def _is_greeting(message: Message, handshaking: dict[int, str]) -> bool:
     """Return whether a message is part of a client handshake, and update `handshaking`."""
     if message.kind != "data":
         return False
     first = message.data.split(b"\r\n", 3)[2:3]
     if first and message.data.startswith(b"*") and first[0].upper() in _GREETINGS:
-        strangers[message.connection] = message.source
-    elif strangers.get(message.connection) == message.source:
-        del strangers[message.connection]
-    return message.connection in strangers
+        handshaking[message.connection] = message.source
+    elif handshaking.get(message.connection) == message.source:
+        del handshaking[message.connection]
+    return message.connection in handshaking
 
 
 class SpaceTimeView(View):
@@ -258,7 +260,7 @@ class SpaceTimeView(View):
         hosts: Sequence[str] = (),
         title: str = "Messages between hosts",
     ) -> None:
-        drawn = list(together(shown))
+        drawn = list(merge_chunks(shown))
         if not drawn:
             raise ValueError("there are no messages and no events here to draw")
         if len(drawn) > ENTRIES_MAX:
@@ -266,7 +268,7 @@ class SpaceTimeView(View):
                 f"{len(drawn):,} messages and events are more than a diagram can show"
                 f" ({ENTRIES_MAX}): choose a shorter time, or fewer hosts"
             )
-        seen = [host for one in drawn for host in (one.source, one.target) if host]
+        seen = [host for entry in drawn for host in (entry.source, entry.target) if host]
         lines: list[Json] = list(hosts or dict.fromkeys(seen))
         recorder = Recorder(
             "spacetime",
@@ -276,8 +278,8 @@ class SpaceTimeView(View):
             meta={"hosts": lines, "pace": "steps"},
             frames_max=ENTRIES_MAX,
         )
-        for one in drawn:
-            recorder.add(Frame(one.sent, asdict(one)))
+        for entry in drawn:
+            recorder.add(Frame(entry.sent, asdict(entry)))
         super().__init__(recorder)
 
 
@@ -286,7 +288,7 @@ def spacetime(
     *,
     hosts: Sequence[Any] = (),
     title: str = "Messages between hosts",
-    **choice: Any,
+    **filters: Any,
 ) -> SpaceTimeView:
     """Return a space-time diagram of the messages of a lab in `sim`.
 
@@ -294,28 +296,28 @@ def spacetime(
         lab: Any lab.
         hosts: The hosts from left to right: node handles, node names, or "client".
         title: The title, also used by screen readers.
-        choice: Options that select journal entries; see `entries`.
+        filters: Options that select journal entries; see `entries`.
 
     Raises:
         ValueError: There is nothing to draw, or too much.
     """
     names = [str(host) for host in hosts]
-    return SpaceTimeView(entries(lab.journal, hosts=names, **choice), hosts=names, title=title)
+    return SpaceTimeView(entries(lab.journal, hosts=names, **filters), hosts=names, title=title)
 
 
 @fallback_for("spacetime")
 def _spacetime_fallback(recording: Recording) -> str:
     rows = []
     for frame in recording.frames:
-        one = frame.state
-        way = str(one["source"]) + (f" → {one['target']}" if one["target"] else "")
-        arrived = one["delivered"]
+        entry = frame.state
+        route = str(entry["source"]) + (f" → {entry['target']}" if entry["target"] else "")
+        arrived = entry["delivered"]
         after = (
             f"{(float(arrived) - frame.time) * 1000:.2f} ms"
-            if isinstance(arrived, int | float) and one["target"]
+            if isinstance(arrived, int | float) and entry["target"]
             else ""
         )
-        size = cell_text(one["size"]) if one["target"] else ""
-        rows.append((f"{frame.time:.4f}", way, str(one["text"]), size, after))
+        size = cell_text(entry["size"]) if entry["target"] else ""
+        rows.append((f"{frame.time:.4f}", route, str(entry["text"]), size, after))
     head = ("time (s)", "from → to", "what", "bytes", "on the way")
     return table_html(head, rows, numbers=(0, 3, 4))

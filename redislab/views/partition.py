@@ -22,14 +22,14 @@ import redis
 
 from redislab.labs.refusals import refusal
 from redislab.labs.sentinel import SentinelLab
-from redislab.labs.sentinelstate import Opinion, SentinelSnapshot
-from redislab.labs.writer import Lost, Writer
+from redislab.labs.sentinelstate import SentinelSnapshot, SentinelStatus
+from redislab.labs.writer import LostWrite, SentinelWriter
 from redislab.views.controls import Control
 from redislab.views.errors import describe, require_open
 from redislab.views.fallback import fallback_for, table_html
 from redislab.views.labview import LabView, LabWatch
 from redislab.views.recording import Frame, Json, Recorder, Recording
-from redislab.views.script import Script, do_again, lab_of, scripted, told_with
+from redislab.views.script import Script, lab_of, replay_script, script_meta, scripted
 from redislab.worlds.base import OBSERVER
 
 SIDES = ("A", "B")
@@ -116,7 +116,7 @@ def takes_writes(side: Side, rules: Rules) -> bool:
     return side.has_client and replicas >= rules.min_replicas
 
 
-def foretell(a: Side, b: Side, rules: Rules) -> dict[str, str]:
+def expected_answers(a: Side, b: Side, rules: Rules) -> dict[str, str]:
     """Derive the answers to `QUESTIONS` from the hosts on each side."""
     judges = {
         "quorum": has_quorum,
@@ -125,11 +125,12 @@ def foretell(a: Side, b: Side, rules: Rules) -> dict[str, str]:
         "writes": takes_writes,
     }
     return {
-        key: choice(in_a=judge(a, rules), in_b=judge(b, rules)) for key, judge in judges.items()
+        key: side_choice(in_a=judge(a, rules), in_b=judge(b, rules))
+        for key, judge in judges.items()
     }
 
 
-def choice(*, in_a: bool, in_b: bool) -> str:
+def side_choice(*, in_a: bool, in_b: bool) -> str:
     """Return the entry of `CHOICES` that names the sides on which a condition holds."""
     return CHOICES[{(True, False): 0, (False, True): 1, (True, True): 2}.get((in_a, in_b), 3)]
 
@@ -193,7 +194,7 @@ class PartitionWatch(LabWatch):
         self.rules = self._rules()
         self.rounds: list[Round] = []
         self.is_cut = False
-        self._known: set[str] = set()  # keys that an earlier round reported as lost
+        self._reported_lost: set[str] = set()  # keys that an earlier round reported as lost
         self._cut_at = 0.0
         meta: dict[str, Json] = {
             "questions": [list(pair) for pair in QUESTIONS.items()],
@@ -206,7 +207,7 @@ class PartitionWatch(LabWatch):
             now=lambda: self.lab.now,
             sample=dict,
             meta=meta,
-            late_meta=lambda: told_with(self.script, lab, began),
+            late_meta=lambda: script_meta(self.script, lab, began),
             frames_max=FRAMES_MAX,
         )
         self._begin_round(self._first_sides())
@@ -235,7 +236,7 @@ class PartitionWatch(LabWatch):
         if last.lost is not None:
             self._begin_round(dict(last.sides))
         self.rounds[-1].sides.update(dict.fromkeys(map(str, hosts), side))
-        self._foretell()
+        self._update_expected()
 
     @scripted
     def answer(self, **answers: str) -> None:
@@ -252,7 +253,7 @@ class PartitionWatch(LabWatch):
                 error = ValueError(f"{key}: one of {', '.join(CHOICES)}, not {answers.get(key)!r}")
                 raise refusal(error, "Answer all four questions first.")
         last.answers = {key: answers[key] for key in QUESTIONS}
-        self._show()
+        self._publish_rounds()
 
     @scripted
     def split(self, seconds: float = CUT_SECONDS) -> Round:
@@ -268,17 +269,17 @@ class PartitionWatch(LabWatch):
             raise refusal(ValueError("the network is cut already: heal it first"))
         if self.rounds[-1].lost is not None:
             self._begin_round(dict(self.rounds[-1].sides))
-        self._foretell()
+        self._update_expected()
         last = self.rounds[-1]
-        others = [host for host in self.lab.place.hosts if host not in self.hosts]
+        others = [host for host in self.lab.backend.hosts if host not in self.hosts]
         a, b = ([host for host in self.hosts if last.sides[host] == side] for side in SIDES)
         self._cut_at = self.lab.now
         self.is_cut = True
         self.do(lambda: self.lab.partition(a, b, between=others))
-        self.let_pass(seconds)
+        self.advance_time(seconds)
         last.said = {side: self._quorum_on(side) for side in SIDES}
         last.outcome = self._outcome()
-        self._show()
+        self._publish_rounds()
         return last
 
     @scripted
@@ -295,26 +296,26 @@ class PartitionWatch(LabWatch):
             if self.lab.now >= ends:
                 text = f"the lab had not recovered {SETTLE_SECONDS:g} s after the cut was healed"
                 raise refusal(TimeoutError(text))
-            self.let_pass(STEP_SECONDS)
+            self.advance_time(STEP_SECONDS)
         last = self.rounds[-1]
         if last.outcome is None:
             return
         lost = self._lost()
         last.total = len(lost)
         last.lost = [str(each) for each in lost[:LOST_SHOWN]]
-        self._show()
+        self._publish_rounds()
 
-    def let_pass(self, seconds: float) -> None:
+    def advance_time(self, seconds: float) -> None:
         """Advance the lab's clock, recording one frame per second."""
         steps = max(1, round(seconds / STEP_SECONDS))
         for _ in range(steps):
             self.lab.run_for(seconds / steps)
             self.sample()
 
-    def go_on_to(self, moment: float) -> None:
+    def advance_to(self, moment: float) -> None:
         """Advance the lab's clock to a given time."""
         if moment > self.lab.now:
-            self.let_pass(moment - self.lab.now)
+            self.advance_time(moment - self.lab.now)
 
     def stop(self) -> None:
         """Stop the writing clients."""
@@ -331,7 +332,7 @@ class PartitionWatch(LabWatch):
             state: dict[str, Json] = {
                 "round": len(self.rounds),
                 "cut": self.is_cut,
-                "master": snapshot.named,
+                "master": snapshot.master_name,
                 "hosts": hosts,
             }
             last = self.recorder.last
@@ -341,14 +342,14 @@ class PartitionWatch(LabWatch):
 
     def _host(self, name: str, snapshot: SentinelSnapshot) -> dict[str, Json]:
         if name in self.writers:
-            kind, (word, tone) = "client", client_word(self.writers[name], self.lab.now)
+            kind, (word, tone) = "client", client_status(self.writers[name], self.lab.now)
         elif any(each.name == name for each in snapshot.sentinels):
-            kind, (word, tone) = "Sentinel", sentinel_word(snapshot.sentinel(name))
+            kind, (word, tone) = "Sentinel", sentinel_status(snapshot.sentinel(name))
         else:
-            kind, (word, tone) = "replica", server_word(name, snapshot)
+            kind, (word, tone) = "replica", server_status(name, snapshot)
         return {"name": name, "kind": kind, "word": word, "tone": tone}
 
-    def _show(self) -> None:
+    def _publish_rounds(self) -> None:
         """Record the current rounds and a frame, and call `changed`."""
         rounds: list[Json] = [asdict(each) for each in self.rounds]
         self.recorder.set_meta(rounds=rounds)
@@ -357,14 +358,14 @@ class PartitionWatch(LabWatch):
 
     def _begin_round(self, sides: dict[str, str]) -> None:
         self.rounds.append(Round(sides))
-        self._foretell()
+        self._update_expected()
 
-    def _foretell(self) -> None:
+    def _update_expected(self) -> None:
         last = self.rounds[-1]
         last.master = self.lab.master.name
         a, b = (self._side(side) for side in SIDES)
-        last.foretold = foretell(a, b, self.rules)
-        self._show()
+        last.foretold = expected_answers(a, b, self.rules)
+        self._publish_rounds()
 
     def _side(self, side: str) -> Side:
         here = [host for host in self.hosts if self.rounds[-1].sides[host] == side]
@@ -384,21 +385,21 @@ class PartitionWatch(LabWatch):
 
     def _rules(self) -> Rules:
         snapshot = self.lab.snapshot()
-        client: Any = self.lab.client(snapshot.named, at=OBSERVER, decode_responses=True)
-        told = client.config_get("min-replicas-to-write")
+        client: Any = self.lab.client(snapshot.master_name, at=OBSERVER, decode_responses=True)
+        config = client.config_get("min-replicas-to-write")
         return Rules(
             voters=len(snapshot.sentinels),
             quorum=max(each.quorum for each in snapshot.sentinels),
-            min_replicas=int(told["min-replicas-to-write"]),
+            min_replicas=int(config["min-replicas-to-write"]),
         )
 
     # -- the outcome -------------------------------------------------------------------------------
 
     def _outcome(self) -> dict[str, str]:
-        said = self.rounds[-1].said
+        replies = self.rounds[-1].said
         promoted = {
             self.rounds[-1].sides[event.node]
-            for event in self.lab.told()
+            for event in self.lab.log_events()
             if event.kind == "+promoted-slave" and event.time >= self._cut_at
         }
         recent = self.lab.now - END_SECONDS
@@ -408,12 +409,12 @@ class PartitionWatch(LabWatch):
             if any(each.ended is not None and each.ended >= recent for each in writer.acknowledged)
         }
         found = {
-            "quorum": [bool(said[side]) and "quorum for" not in said[side] for side in SIDES],
-            "majority": [bool(said[side]) and "majority" not in said[side] for side in SIDES],
+            "quorum": [bool(replies[side]) and "quorum for" not in replies[side] for side in SIDES],
+            "majority": [bool(replies[side]) and "majority" not in replies[side] for side in SIDES],
             "failover": [side in promoted for side in SIDES],
             "writes": [side in writing for side in SIDES],
         }
-        return {key: choice(in_a=a, in_b=b) for key, (a, b) in found.items()}
+        return {key: side_choice(in_a=a, in_b=b) for key, (a, b) in found.items()}
 
     def _quorum_on(self, side: str) -> str:
         """Return the SENTINEL CKQUORUM reply on a side, or "" if the side has no Sentinel."""
@@ -426,36 +427,36 @@ class PartitionWatch(LabWatch):
                     return str(reply)
         return ""
 
-    def _lost(self) -> list[Lost]:
+    def _lost(self) -> list[LostWrite]:
         lost = [each for writer in self.writers.values() for each in writer.lost()]
-        fresh = [each for each in lost if each.key not in self._known]
-        self._known |= {each.key for each in lost}
+        fresh = [each for each in lost if each.key not in self._reported_lost]
+        self._reported_lost |= {each.key for each in lost}
         return sorted(fresh, key=lambda each: each.acknowledged)
 
 
-def server_word(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:
+def server_status(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:
     """Return a server's status text and its color."""
     node = snapshot.node(name)
     if not node.up:
         return "no answer", "red"
     if node.role == "master":
-        return "master", "teal" if name == snapshot.named else "violet"
+        return "master", "teal" if name == snapshot.master_name else "violet"
     (follower,) = [each for each in snapshot.followers if each.name == name]
     link = "" if follower.link == "up" else ", link down"
     return f"replica of {follower.master}{link}", "blue" if follower.link == "up" else "amber"
 
 
-def sentinel_word(opinion: Opinion) -> tuple[str, str]:
+def sentinel_status(status: SentinelStatus) -> tuple[str, str]:
     """Return a Sentinel's status text and its color."""
-    if not opinion.up:
+    if not status.up:
         return "no answer", "red"
-    down = "o_down" if opinion.o_down else "s_down" if opinion.s_down else "up"
+    down = "o_down" if status.o_down else "s_down" if status.s_down else "up"
     tone = {"o_down": "red", "s_down": "amber", "up": "teal"}[down]
-    leads = ", leads a failover" if opinion.failover not in {"", "none"} else ""
-    return f"{opinion.master} is {down}{leads}", tone
+    leads = ", leads a failover" if status.failover not in {"", "none"} else ""
+    return f"{status.master} is {down}{leads}", tone
 
 
-def client_word(writer: Writer, now: float) -> tuple[str, str]:
+def client_status(writer: SentinelWriter, now: float) -> tuple[str, str]:
     """Return the outcome of a client's last write as text, and its color."""
     ended = [each for each in writer.writes[-3:] if each.ended is not None]
     if not ended:
@@ -481,7 +482,7 @@ class PartitionView(LabView):
     def __init__(self, lab: SentinelLab, watch: PartitionWatch | None = None) -> None:
         watch = PartitionWatch(lab) if watch is None else watch
         super().__init__(watch, watch.recorder)
-        watch.changed = self._pass_on
+        watch.changed = self._send_rounds
 
     @classmethod
     def of(cls, lab: Any) -> Self:
@@ -489,10 +490,10 @@ class PartitionView(LabView):
         return cls(lab)
 
     @classmethod
-    def played(cls, told: Mapping[str, Any], time: float) -> PartitionView:
+    def from_script(cls, script_data: Mapping[str, Any], time: float) -> PartitionView:
         """Return the view that results from replaying a script up to a time of the lab's clock."""
-        watch = PartitionWatch(lab_of(told))
-        do_again(watch, told, time)
+        watch = PartitionWatch(lab_of(script_data))
+        replay_script(watch, script_data, time)
         return cls(watch.lab, watch)
 
     def rows(self) -> list[list[Control]]:
@@ -511,23 +512,23 @@ class PartitionView(LabView):
             require_open(self.watch.lab)
             self.watch.answer(**message["answers"])
         except Exception as error:
-            self.tell(describe(error))
+            self.show_message(describe(error))
 
-    def _pass_on(self) -> None:
+    def _send_rounds(self) -> None:
         """Send the changed rounds to all front ends; frames are sent as they are recorded."""
         for channel in list(self.channels):
             channel.grow()
 
     def _toggle(self, host: str) -> Control:
         def move() -> None:
-            if self.watch.rounds[-1].sides[host] == made.value:
+            if self.watch.rounds[-1].sides[host] == toggle.value:
                 return
-            self.act(host, lambda: self.watch.put(made.value, host))
-            made.value = self.watch.rounds[-1].sides[host]  # revert if the move was refused
+            self.run_action(host, lambda: self.watch.put(toggle.value, host))
+            toggle.value = self.watch.rounds[-1].sides[host]  # revert if the move was refused
 
         sides = self.watch.rounds[-1].sides
-        made = Control("toggle", host, move, options=SIDES, value=sides[host])
-        return made
+        toggle = Control("toggle", host, move, options=SIDES, value=sides[host])
+        return toggle
 
     def _cut(self) -> None:
         """Cut the network, provided that the reader has answered the questions."""

@@ -33,7 +33,9 @@ from redislab.views.static import recording_html
 Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
-APART = "One run is one sample, and a busy machine can spoil it. Run the cells again."
+DEFAULT_MISMATCH_NOTE = (
+    "One run is one sample, and a busy machine can spoil it. Run the cells again."
+)
 """The default explanation for a run that differs from the rule."""
 
 
@@ -78,7 +80,7 @@ class Question:
         if isinstance(answer, str):
             return answer
         number = f"{answer:,.0f}" if float(answer).is_integer() else f"{answer:,.4g}"
-        return f"{number} {_of_one(self.unit) if number == '1' else self.unit}".strip()
+        return f"{number} {_singular(self.unit) if number == '1' else self.unit}".strip()
 
 
 @dataclass(frozen=True)
@@ -94,7 +96,7 @@ class Verdict:
     why: str
     outcome: Outcome
     seen: Answer | None = None
-    apart: str = APART
+    apart: str = DEFAULT_MISMATCH_NOTE
 
     @property
     def agrees(self) -> bool:
@@ -116,8 +118,8 @@ class Verdict:
         if self.guess is None:
             return " ".join(filter(None, ["Not answered.", head, self.why, self.run]))
         word = "right" if self.outcome == "right" else "not quite"
-        said = f"You said {self.question.show(self.guess)}: {word}."
-        return " ".join(filter(None, [said, head, self.why, self.run]))
+        feedback = f"You said {self.question.show(self.guess)}: {word}."
+        return " ".join(filter(None, [feedback, head, self.why, self.run]))
 
     @property
     def recording(self) -> Recording:
@@ -168,7 +170,7 @@ class Prediction(View):
         try:
             self.commit(message["guess"])
         except ValueError as error:
-            self.tell(describe(error))
+            self.show_message(describe(error))
 
     def text(self) -> str:
         """Return the question and its choices, for a terminal."""
@@ -200,7 +202,7 @@ def check(
     why: str = "",
     *,
     seen: Answer | None = None,
-    apart: str = APART,
+    apart: str = DEFAULT_MISMATCH_NOTE,
 ) -> Verdict:
     """Show the reader whether the prediction was right, and why.
 
@@ -221,7 +223,7 @@ def check(
     return Verdict(question, prediction.guess, truth, why, outcome, shown, apart)
 
 
-def _of_one(unit: str) -> str:
+def _singular(unit: str) -> str:
     """Return the singular of a unit: "byte" for "bytes". Short units, such as ms, are unchanged."""
     thing, space, rest = unit.partition(" ")
     return (thing[:-1] if thing.endswith("s") and len(thing) > 3 else thing) + space + rest

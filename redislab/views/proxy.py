@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-from redislab.labs.load import Kind, Load, Request
+from redislab.labs.load import Load, LoadKind, Request
 from redislab.labs.refusals import refusal
 from redislab.labs.ring import RingLab
 from redislab.labs.ringstate import ProxyState, RingSnapshot
@@ -82,14 +82,14 @@ class ProxyWatch(ScenarioWatch[RingLab]):
     def __init__(self, lab: RingLab) -> None:
         super().__init__(lab)
         self._tallies: dict[str, Tally] = {}
-        self._before: deque[tuple[float, dict[tuple[str, str], int]]] = deque()
+        self._count_history: deque[tuple[float, dict[tuple[str, str], int]]] = deque()
         self.recorder = Recorder(
             "proxy",
             self.title,
             now=lambda: self.lab.now,
             sample=dict,
             meta={"world": lab.world, "bucket": BUCKET_SECONDS, "loads": [], "errors": []},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
             frames_max=FRAMES_MAX,
         )
 
@@ -109,9 +109,9 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         steps.
         """
         is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
-        (self.lab.run_silently if is_short else self.lab.run_for)(seconds)
+        (self.lab.run_without_polling if is_short else self.lab.run_for)(seconds)
 
-    def start_load(self, rate: float = LOAD_RATE, kind: Kind = "set") -> Load:
+    def start_load(self, rate: float = LOAD_RATE, kind: LoadKind = "set") -> Load:
         """Start a client that sends `rate` requests per second; see `RingLab.load`."""
         self.sample()
         # Reads are skewed toward a few keys, so that a cache warms up while the reader watches.
@@ -141,12 +141,12 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         ]
         self.recorder.set_meta(loads=loads, errors=[without_class_name(each) for each in errors])
 
-    def again(self, action: Action) -> None:
+    def replay_action(self, action: Action) -> None:
         """Replay a recorded action, using recorded proxy queries to update the request rates."""
         if action.do == "ask":
-            self._rates(self.lab.now, self.lab.ask())
+            self._rates(self.lab.now, self.lab.topology())
         else:
-            super().again(action)
+            super().replay_action(action)
 
     def _rates(self, now: float, proxies: Iterable[ProxyState]) -> dict[tuple[str, str], float]:
         """Return the requests per second from each proxy to each shard, over the last second."""
@@ -155,10 +155,10 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             for proxy in proxies
             for server in proxy.servers
         }
-        while len(self._before) > 1 and self._before[1][0] <= now - RATE_SECONDS:
-            self._before.popleft()
-        since, before = self._before[0] if self._before else (now, {})
-        self._before.append((now, counts))
+        while len(self._count_history) > 1 and self._count_history[1][0] <= now - RATE_SECONDS:
+            self._count_history.popleft()
+        since, before = self._count_history[0] if self._count_history else (now, {})
+        self._count_history.append((now, counts))
         span = now - since
         if span <= 0:
             return dict.fromkeys(counts, 0.0)
@@ -232,7 +232,7 @@ class ProxyView(ScenarioView[RingLab]):
     """A view of clients, proxies and shards, with a timeline of events."""
 
     watch: ProxyWatch
-    watched_by: ClassVar[type[Any]] = ProxyWatch
+    watch_class: ClassVar[type[Any]] = ProxyWatch
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time and clients."""
@@ -259,7 +259,7 @@ class ProxyView(ScenarioView[RingLab]):
 
     def _add_shard(self) -> None:
         self.watch.add_shard()
-        self.offer()
+        self.update_choices()
 
     def _remove_shard(self) -> None:
         shards = [each.name for each in self.lab.shards]
@@ -268,11 +268,11 @@ class ProxyView(ScenarioView[RingLab]):
         if len(shards) == 1:
             raise refusal(ValueError(f"{self.node} is the only shard, and a pool needs one."))
         self.watch.remove_shard(self.node)
-        self.offer()
+        self.update_choices()
 
     def receive(self, message: dict[str, Any]) -> None:
         """Refresh the selectors first, because the clicked node may be newer than their options."""
-        self.offer()
+        self.update_choices()
         super().receive(message)
 
     def _nodes(self) -> list[str]:
@@ -291,15 +291,17 @@ def _proxy_fallback(recording: Recording) -> str:
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     state = recording.frames[-1].state
-    said = (
-        f"<p>The clients saw {_counted(state['answered'], 'answer')} and"
-        f" {_counted(state['failed'], 'error')}.</p>"
+    summary = (
+        f"<p>The clients saw {_pluralize(state['answered'], 'answer')} and"
+        f" {_pluralize(state['failed'], 'error')}.</p>"
     )
     if state["missed"]:
-        said += f"<p>{cell_text(state['missed'])} of the answers were that there is no value.</p>"
+        summary += (
+            f"<p>{cell_text(state['missed'])} of the answers were that there is no value.</p>"
+        )
     texts = recording.meta.get("errors")
     if isinstance(texts, list) and texts:
-        said += f"<p>The errors: {html.escape('; '.join(map(str, texts)))}.</p>"
+        summary += f"<p>The errors: {html.escape('; '.join(map(str, texts)))}.</p>"
     shown = ("name", "state", "weight", "keys", "rate", "failures")
     head = ("shard", "state", "weight", "keys", "requests/s", "failures", "ejected by")
     shards = [
@@ -311,7 +313,7 @@ def _proxy_fallback(recording: Recording) -> str:
         for each in _dicts(state["proxies"])
     ]
     return (
-        said
+        summary
         + table_html(head, shards, numbers=(2, 3, 4, 5))
         + table_html(
             ("proxy", "state", "clients", "requests/s", "ejections"), proxies, numbers=(2, 3, 4)
@@ -319,7 +321,7 @@ def _proxy_fallback(recording: Recording) -> str:
     )
 
 
-def _counted(count: Json, word: str) -> str:
+def _pluralize(count: Json, word: str) -> str:
     return f"{cell_text(count)} {word}{'' if count == 1 else 's'}"
 
 

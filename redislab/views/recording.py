@@ -148,7 +148,7 @@ class Recorder:
         self._frames_max = frames_max
         self._frames: list[Frame] = []
         self._events: list[Event] = []
-        self._given: list[Event] = []  # as received, with unrounded times
+        self._lab_events: list[Event] = []  # as received, with unrounded times
         self._listeners: list[Callable[[Frame], Any]] = []
         self._late_meta = late_meta
         self.revision = 0  # incremented on every change
@@ -181,16 +181,16 @@ class Recorder:
         self.revision += 1
         return event
 
-    def take_events(self, events: Iterable[Event]) -> None:
+    def sync_events(self, events: Iterable[Event]) -> None:
         """Set the recording's events from the lab's complete event list."""
         given = list(events)
-        if given == self._given:
+        if given == self._lab_events:
             return
-        known = len(self._given)
-        if given[:known] != self._given or len(self._events) != known:
+        known = len(self._lab_events)
+        if given[:known] != self._lab_events or len(self._events) != known:
             known = 0
         fresh = (replace(one, time=round(one.time, TIME_DIGITS)) for one in given[known:])
-        self._given, self._events = given, [*self._events[:known], *fresh]
+        self._lab_events, self._events = given, [*self._events[:known], *fresh]
         self.revision += 1
 
     def set_meta(self, **changes: Json) -> None:
@@ -228,7 +228,7 @@ class Recorder:
         meta = {**self._meta, **self._late_meta()}
         return Recording(self._kind, self._title, tuple(self._frames), tuple(self._events), meta)
 
-    def go_on(self, recording: Recording, until: float) -> None:
+    def prefill(self, recording: Recording, until: float) -> None:
         """Start with another recording's frames and events up to a time, in seconds.
 
         Raises:

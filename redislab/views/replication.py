@@ -16,7 +16,12 @@ from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from redislab.labs.refusals import refusal
-from redislab.labs.replication import NO_MASTER, Follower, ReplicationLab, ReplicationSnapshot
+from redislab.labs.replication import (
+    NO_MASTER_MESSAGE,
+    ReplicaStatus,
+    ReplicationLab,
+    ReplicationSnapshot,
+)
 from redislab.labs.sentinelstate import SentinelSnapshot
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.views.controls import Control
@@ -64,7 +69,7 @@ class NodeState:
 
 
 @dataclass(frozen=True)
-class RingPlace:
+class BacklogPosition:
     """A replica's position in the circular replication backlog.
 
     Attributes:
@@ -84,7 +89,7 @@ class RingPlace:
 
 
 @dataclass(frozen=True)
-class RingState:
+class BacklogState:
     """A master's replication backlog in one frame.
 
     Attributes:
@@ -103,7 +108,7 @@ class RingState:
     first: int = 0
     length: int = 0
     offset: int = 0
-    replicas: tuple[RingPlace, ...] = ()
+    replicas: tuple[BacklogPosition, ...] = ()
 
 
 def node_states(
@@ -115,15 +120,17 @@ def node_states(
         node.name: _node_state(node, followers.get(node.name), before.get(node.name))
         for node in snapshot.nodes
     }
-    answer = {node.name for node in snapshot.nodes if node.up}
+    responsive = {node.name for node in snapshot.nodes if node.up}
     return tuple(
-        state if name in answer else replace(state, behind=_behind(state, known.get(state.follows)))
+        state
+        if name in responsive
+        else replace(state, behind=_behind(state, known.get(state.follows)))
         for name, state in known.items()
     )
 
 
 def _node_state(
-    node: NodeSnapshot, follower: Follower | None, before: NodeState | None
+    node: NodeSnapshot, follower: ReplicaStatus | None, before: NodeState | None
 ) -> NodeState:
     state = node.state if node.up or node.state != "running" else "silent"
     if not node.up:
@@ -153,21 +160,21 @@ def _behind(replica: NodeState, master: NodeState | None) -> int | None:
     return max(0, master.offset - replica.offset)
 
 
-def ring_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> RingState:
+def backlog_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> BacklogState:
     """Return the backlog of the snapshot's master, with the positions of its replicas.
 
     A replica can continue without a full resync as long as the byte after its last one is in the
     backlog or is the next to be written (`masterTryPartialResynchronization` in Redis).
     """
     if not snapshot.master:
-        return RingState()
+        return BacklogState()
     info = snapshot.node(snapshot.master).info
     size, offset = int(info.get("repl_backlog_size", 0)), int(info.get("master_repl_offset", 0))
     active = bool(int(info.get("repl_backlog_active", 0)))
     first = int(info.get("repl_backlog_first_byte_offset", 0))
     length = int(info.get("repl_backlog_histlen", 0))
     places = tuple(
-        RingPlace(
+        BacklogPosition(
             name=node.name,
             offset=node.offset,
             connected=node.lag is not None,
@@ -178,7 +185,7 @@ def ring_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> Rin
         for node in nodes
         if node.follows == snapshot.master
     )
-    return RingState(snapshot.master, active, size, first, length, offset, places)
+    return BacklogState(snapshot.master, active, size, first, length, offset, places)
 
 
 class ReplicationWatch(ScenarioWatch[ReplicationLab]):
@@ -192,19 +199,19 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
     def __init__(self, lab: ReplicationLab) -> None:
         super().__init__(lab)
         self._nodes: dict[str, NodeState] = {}
-        self._ring = RingState()
+        self._backlog_state = BacklogState()
         self._state: dict[str, Json] = {}
-        self._number = 0  # by the button
+        self._keys_written = 0  # by the button
         self.topology = self._recorder("replication", "A master and its replicas")
         self.backlog = self._recorder("backlog", "The replication backlog of the master")
 
     def sample(self) -> None:
         """Record a frame of both recordings now."""
         with self._lock:
-            snapshot = self.lab.glance()
+            snapshot = self.lab.brief_snapshot()
             nodes = node_states(snapshot, self._nodes)
             self._nodes = {node.name: node for node in nodes}
-            self._ring = ring_state(snapshot, nodes)
+            self._backlog_state = backlog_state(snapshot, nodes)
             time = snapshot.time
             topology: dict[str, Json] = {
                 "master": snapshot.master,
@@ -213,17 +220,17 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
                 "delays": [list(delay) for delay in snapshot.delays],
             }
             self.add(self.topology, Frame(time, topology))
-            self.add(self.backlog, Frame(time, asdict(self._ring)))
+            self.add(self.backlog, Frame(time, asdict(self._backlog_state)))
 
     def recorder_of(self, kind: str) -> Recorder:
         """Return the backlog recorder for kind "backlog", and the topology recorder otherwise."""
         return self.backlog if kind == "backlog" else self.topology
 
-    def remember(self, state: Mapping[str, Json]) -> None:
+    def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the last known node states from a frame, and continue the key numbering."""
-        told: Any = state.get("nodes", ())
-        self._nodes = {each["name"]: NodeState(**each) for each in told}
-        self._number = max((each.keys for each in self._nodes.values()), default=0)
+        nodes: Any = state.get("nodes", ())
+        self._nodes = {each["name"]: NodeState(**each) for each in nodes}
+        self._keys_written = max((each.keys for each in self._nodes.values()), default=0)
 
     # -- what the buttons do -----------------------------------------------------------------------
 
@@ -232,9 +239,9 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
 
         Trying anyway would make the lab's clock jump by the client's timeouts.
         """
-        master = self._ring.master
+        master = self._backlog_state.master
         if not master:
-            raise refusal(LookupError(NO_MASTER))
+            raise refusal(LookupError(NO_MASTER_MESSAGE))
         if any({CLIENT, master} == set(pair) for pair in self.lab.cuts):
             raise refusal(ConnectionError(f"The client is cut off from {master}, so writes fail."))
 
@@ -245,8 +252,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         """
         pipeline = self.lab.client().pipeline(transaction=False)
         for _ in range(count):
-            pipeline.set(f"new:{self._number:08d}", b"x" * size)
-            self._number += 1
+            pipeline.set(f"new:{self._keys_written:08d}", b"x" * size)
+            self._keys_written += 1
         pipeline.execute()
         self.sample()
 
@@ -265,7 +272,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             )
             self.sample()
             return
-        self.let_pass(seconds)
+        self.advance_time(seconds)
 
     # -- internals ---------------------------------------------------------------------------------
 
@@ -276,7 +283,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             now=lambda: self.lab.now,
             sample=dict,
             meta={"world": self.lab.world},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
             frames_max=FRAMES_MAX,
         )
 
@@ -291,7 +298,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
     """The base class of the topology and backlog views, with their shared buttons."""
 
     watch: ReplicationWatch
-    watched_by = ReplicationWatch
+    watch_class = ReplicationWatch
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, writes and time."""
@@ -312,14 +319,16 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         self.watch.write_keys()
 
     def _run(self, seconds: float) -> None:
-        self._pass(seconds, self.watch.run_for, self.watch.let_pass)
+        self._advance_with_writes(seconds, self.watch.run_for, self.watch.advance_time)
 
     def pass_time(self, seconds: float) -> None:
         """Advance by one playback step, writing at the slider's rate."""
         watch = self.watch
-        watch.tick(seconds, lambda span: self._pass(span, watch.lab.write_for, watch.step))
+        watch.tick(
+            seconds, lambda span: self._advance_with_writes(span, watch.lab.write_for, watch.step)
+        )
 
-    def _pass(
+    def _advance_with_writes(
         self,
         seconds: float,
         write: Callable[[float, float], object],
@@ -339,8 +348,8 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
                 problem = describe(error)
                 wait(max(0.0, ends - self.lab.now))
         # Do not overwrite an error from a button, which is more recent.
-        if self.panel.complaint[0] in {"", WRITES}:
-            self.panel.complain(WRITES if problem else "", problem)
+        if self.panel.last_error[0] in {"", WRITES}:
+            self.panel.set_error(WRITES if problem else "", problem)
 
 
 class TopologyView(_ReplicationView):
@@ -366,13 +375,13 @@ def _topology_fallback(recording: Recording) -> str:
             str(node["state"]),
             str(node["follows"]),
             str(node["link"]),
-            f"{_whole(node['offset']):,}",
-            "" if node["behind"] is None else f"{_whole(node['behind']):,}",
+            f"{_as_int(node['offset']):,}",
+            "" if node["behind"] is None else f"{_as_int(node['behind']):,}",
         )
         for node in nodes
     ]
     points = [
-        (frame.time, float(max((_whole(n["behind"]) for n in _dicts(frame.state["nodes"])),
+        (frame.time, float(max((_as_int(n["behind"]) for n in _dicts(frame.state["nodes"])),
                                default=0)))
         for frame in recording.frames
     ]  # fmt: skip
@@ -391,17 +400,17 @@ def _topology_fallback(recording: Recording) -> str:
 @fallback_for("backlog")
 def _backlog_fallback(recording: Recording) -> str:
     last = recording.frames[-1].state if recording.frames else {}
-    size, first, length = (_whole(last.get(name)) for name in ("size", "first", "length"))
-    said = (
+    size, first, length = (_as_int(last.get(name)) for name in ("size", "first", "length"))
+    summary = (
         f"<p>{html.escape(str(last.get('master', '')))} keeps {length:,} of at most {size:,} bytes "
         f"of its stream, from byte {first:,} to byte {first + length - 1:,}.</p>"
     )
     rows = [
-        (str(place["name"]), cell_text(place["connected"]), f"{_whole(place['offset']):,}",
-         f"{_whole(place['room']):,}")
+        (str(place["name"]), cell_text(place["connected"]), f"{_as_int(place['offset']):,}",
+         f"{_as_int(place['room']):,}")
         for place in _dicts(last.get("replicas"))
     ]  # fmt: skip
-    return said + table_html(("replica", "connected", "offset", "room"), rows, numbers=(2, 3))
+    return summary + table_html(("replica", "connected", "offset", "room"), rows, numbers=(2, 3))
 
 
 def _dicts(value: Json) -> list[dict[str, Json]]:
@@ -410,5 +419,5 @@ def _dicts(value: Json) -> list[dict[str, Json]]:
     return [item for item in value if isinstance(item, dict)]
 
 
-def _whole(value: Json) -> int:
+def _as_int(value: Json) -> int:
     return int(value) if isinstance(value, int | float) else 0

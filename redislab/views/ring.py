@@ -20,7 +20,7 @@ from redislab.views.controls import Control
 from redislab.views.display import View
 from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
-from redislab.views.script import Script, do_again, scripted
+from redislab.views.script import Script, replay_script, scripted
 from redislab.views.tables import Table
 
 KEYS_DRAWN = 24
@@ -90,25 +90,25 @@ class RingView(View):
         title: str = "A hash ring, and modulo beside it",
     ) -> None:
         self._places = dict(places or {})
-        self._is_given = isinstance(nodes, Ring)
+        self._is_custom_ring = isinstance(nodes, Ring)
         if isinstance(nodes, Ring):
             self.ring = nodes
         else:
             given = nodes if isinstance(nodes, Mapping) else list(nodes)
-            self.ring = Ring(given, hash=hash, points_per_weight=_points(points_per_weight))
-            self.ring = self._made(self.ring.weights)
+            self.ring = Ring(given, hash=hash, points_per_weight=_checked_points(points_per_weight))
+            self.ring = self._build_ring(self.ring.weights)
         if len(self.ring.nodes) > NODES_MAX:
             raise ValueError(f"there is room for {NODES_MAX} nodes, not {len(self.ring.nodes)}")
         self.modulo = Modulo(self.ring.weights, hash=self.ring.hash)
         self.steps: list[RingStep] = []
         self._drawn = [f"key:{n + 1}" for n in range(keys)] if isinstance(keys, int) else [*keys]
         self._sample = [f"key:{n}" for n in range(sample)]
-        self._looked = ""
+        self._lookup_key = ""
         self._names: dict[str, None] = {}
         self._points: dict[str, list[int]] = {}
         pairs: list[Json] = [[key, self.ring.place(key)] for key in self._drawn]
-        self.in_cells_only = True
-        made = {
+        self.cell_thread_only = True
+        init_args = {
             "nodes": dict(self.ring.weights),
             "hash": self.ring.hash,
             "points_per_weight": self.ring.points_per_weight,
@@ -117,7 +117,7 @@ class RingView(View):
             "sample": sample,
             "title": title,
         }
-        self.script = Script(lambda: 1.0 + self._time, made)
+        self.script = Script(lambda: 1.0 + self._time, init_args)
         super().__init__(
             Recorder(
                 "ring",
@@ -125,7 +125,7 @@ class RingView(View):
                 now=lambda: float(len(self.steps)),
                 sample=dict,
                 meta={"keys": pairs, "sample": sample, "hash": self.ring.hash, "pace": "steps"},
-                late_meta=self._run,
+                late_meta=self._scenario_meta,
                 frames_max=FRAMES_MAX,
             )
         )
@@ -137,18 +137,18 @@ class RingView(View):
         last = self.recorder.last
         return 0.0 if last is None else last.time
 
-    def _run(self) -> dict[str, Json]:
+    def _scenario_meta(self) -> dict[str, Json]:
         """Return the script as metadata, unless the ring was passed in and cannot be rebuilt."""
-        return {} if self._is_given else {"scenario": self.script.to_json()}
+        return {} if self._is_custom_ring else {"scenario": self.script.to_json()}
 
     @classmethod
-    def played(cls, told: Mapping[str, Any], time: float) -> RingView:
+    def from_script(cls, script_data: Mapping[str, Any], time: float) -> RingView:
         """Return the view that results from replaying a script up to a step."""
-        view = cls(**told["made"])
-        do_again(view, told, time)
+        view = cls(**script_data["made"])
+        replay_script(view, script_data, time)
         return view
 
-    def go_on_to(self, _time: float) -> None:
+    def advance_to(self, _time: float) -> None:
         """Do nothing, because the ring does not change between steps."""
 
     # -- what a reader does ----------------------------------------------------------------------
@@ -170,8 +170,10 @@ class RingView(View):
             )
         if len(self.ring.nodes) >= NODES_MAX:
             raise refusal(ValueError(f"there is room for {NODES_MAX} nodes"))
-        ring = self.ring.add(name, _weight(weight))
-        return self._step(f"add {name}", ring if self._is_given else self._made(ring.weights))
+        ring = self.ring.add(name, _checked_weight(weight))
+        return self._step(
+            f"add {name}", ring if self._is_custom_ring else self._build_ring(ring.weights)
+        )
 
     @scripted
     def remove(self, node: str) -> RingStep:
@@ -185,31 +187,33 @@ class RingView(View):
             error = ValueError(f"{node} is the last node: no node would be left to hold the keys")
             raise refusal(error, f'"{node}" is the last node, and the keys need one.')
         ring = self.ring.remove(node)
-        return self._step(f"remove {node}", ring if self._is_given else self._made(ring.weights))
+        return self._step(
+            f"remove {node}", ring if self._is_custom_ring else self._build_ring(ring.weights)
+        )
 
     @scripted
     def weigh(self, node: str, weight: int) -> RingStep:
         """Change a node's weight; raise ValueError for an unknown node or an invalid weight."""
         self._check(node)
-        weights = {**self.ring.weights, node: _weight(weight)}
-        self._is_given = False
-        return self._step(f"weight of {node}: {weight}", self._made(weights))
+        weights = {**self.ring.weights, node: _checked_weight(weight)}
+        self._is_custom_ring = False
+        return self._step(f"weight of {node}: {weight}", self._build_ring(weights))
 
     @scripted
     def set_points(self, points_per_weight: int) -> RingStep:
         """Set the number of points per unit of weight; raise ValueError if it is out of range."""
-        made = self._made(self.ring.weights, _points(points_per_weight))
-        self._is_given = False
+        ring = self._build_ring(self.ring.weights, _checked_points(points_per_weight))
+        self._is_custom_ring = False
         points = "1 point" if points_per_weight == 1 else f"{points_per_weight} points"
-        each = "node" if set(made.weights.values()) == {1} else "unit of weight"
-        return self._step(f"{points} for each {each}", made)
+        each = "node" if set(ring.weights.values()) == {1} else "unit of weight"
+        return self._step(f"{points} for each {each}", ring)
 
     @scripted
     def find(self, key: str) -> str:
         """Show where a key is placed and return its owner; raise ValueError for an empty key."""
         if not key:
             raise refusal(ValueError("a key needs at least one character"))
-        self._looked = key
+        self._lookup_key = key
         self._record(f"find {key}")
         return self.ring.owner(key)
 
@@ -235,11 +239,11 @@ class RingView(View):
         points = self.ring.points_per_weight
         return [
             [
-                Control("text", "node", value=self._next(), width="190px"),
+                Control("text", "node", value=self._unused_name(), width="190px"),
                 self.button("add", self._add, "put it on the ring"),
                 Control("choice", "chosen", options=self.ring.nodes, width="190px"),
                 self.button("remove", self._remove, "take it off the ring"),
-                Control("number", "weight", value=1, least=1, most=WEIGHT_MAX, width="190px"),
+                Control("number", "weight", value=1, minimum=1, maximum=WEIGHT_MAX, width="190px"),
                 self.button("weigh", self._weigh, "give the chosen node this weight"),
             ],
             [
@@ -271,20 +275,20 @@ class RingView(View):
         self.find(self.panel["key"].value)
 
     def _slide(self) -> None:
-        wanted = self.panel["points"].value
-        if wanted != self.ring.points_per_weight:
-            self.act("points", lambda: self.set_points(wanted))
+        points = self.panel["points"].value
+        if points != self.ring.points_per_weight:
+            self.run_action("points", lambda: self.set_points(points))
 
-    def _follow(self) -> None:
+    def _sync_controls(self) -> None:
         """Update the fields to match the current ring."""
-        self.panel["chosen"].offer(self.ring.nodes)
+        self.panel["chosen"].set_options(self.ring.nodes)
         points = self.panel["points"]
-        points.offer(sorted({*points.values, self.ring.points_per_weight}))
+        points.set_options(sorted({*points.values, self.ring.points_per_weight}))
         points.value = self.ring.points_per_weight
         if self.panel["node"].value.strip() in self.ring.nodes:
-            self.panel["node"].value = self._next()
+            self.panel["node"].value = self._unused_name()
 
-    def _next(self) -> str:
+    def _unused_name(self) -> str:
         """Return an unused node name: the next free letter, or a numbered name after Z."""
         letters = [chr(ord("A") + number) for number in range(26)]
         numbers = [f"N{number}" for number in range(1, NODES_MAX + 1)]
@@ -296,7 +300,7 @@ class RingView(View):
         if node not in self.ring.nodes:
             raise ValueError(f"no node {node!r}; there are {', '.join(self.ring.nodes)}")
 
-    def _made(self, weights: Mapping[str, int], points_per_weight: int | None = None) -> Ring:
+    def _build_ring(self, weights: Mapping[str, int], points_per_weight: int | None = None) -> Ring:
         """Build a ring with these weights, with points placed by MD5 or at the given places."""
         points = points_per_weight or self.ring.points_per_weight
         if self._places and points == 1 and set(weights.values()) == {1}:
@@ -306,7 +310,7 @@ class RingView(View):
             )
         return Ring(weights, hash=self.ring.hash, points_per_weight=points)
 
-    def _step(self, what: str, ring: Ring) -> RingStep:
+    def _step(self, description: str, ring: Ring) -> RingStep:
         """Replace the ring, and record how many keys moved."""
         before, self.ring = (self.ring, self.modulo), ring
         self.modulo = Modulo(ring.weights, hash=ring.hash)
@@ -314,29 +318,29 @@ class RingView(View):
         by_modulo = before[1].moved(self.modulo, self._sample)
         only_points = before[0].weights == ring.weights
         step = RingStep(
-            what, len(ring.nodes), moved.keys, moved.moved, by_modulo.moved, only_points
+            description, len(ring.nodes), moved.keys, moved.moved, by_modulo.moved, only_points
         )
         self.steps.append(step)
         flows = list(moved.flows)
-        told: dict[str, Json] = {
+        movement: dict[str, Json] = {
             "ring": moved.moved,
             "modulo": None if only_points else by_modulo.moved,
             "from": list(dict.fromkeys(source for source, _ in flows)),
             "to": list(dict.fromkeys(target for _, target in flows)),
         }
-        self._record(what, before, told)
-        self._follow()
+        self._record(description, before, movement)
+        self._sync_controls()
         return step
 
     def _record(
         self,
-        what: str,
+        description: str,
         before: tuple[Ring, Modulo] | None = None,
         moved: dict[str, Json] | None = None,
     ) -> None:
         """Record a frame of the current nodes, compared with their state before a change."""
         ring, modulo = before or (self.ring, self.modulo)
-        lists, kept = self._lists(self.ring), self._lists(ring)
+        lists, old_lists = self._point_list_names(self.ring), self._point_list_names(ring)
         self._names |= dict.fromkeys(self.ring.nodes)
         points: dict[str, Json] = {name: list(places) for name, places in self._points.items()}
         self.recorder.set_meta(names=list(self._names), points=points)
@@ -355,43 +359,43 @@ class RingView(View):
             for node, weight in self.ring.weights.items()
         ]
         state: dict[str, Json] = {
-            "step": what,
+            "step": description,
             "nodes": nodes,
-            "before": [[node, name] for node, name in kept.items()],
+            "before": [[node, name] for node, name in old_lists.items()],
             "owners": [*owners],
             "modulo": [*modulos],
-            "ring_moved": _differ(ring.owners(self._drawn), owners),
-            "modulo_moved": _differ(modulo.owners(self._drawn), modulos),
+            "ring_moved": _differing_indexes(ring.owners(self._drawn), owners),
+            "modulo_moved": _differing_indexes(modulo.owners(self._drawn), modulos),
             "moved": moved,
-            "looked": self._look(),
+            "looked": self._lookup_state(),
         }
         last = self.recorder.last
         self.recorder.add(Frame(0.0 if last is None else last.time + 1, state))
 
-    def _lists(self, ring: Ring) -> dict[str, str]:
+    def _point_list_names(self, ring: Ring) -> dict[str, str]:
         """Return a name for each node's list of points; equal lists share a name across frames."""
         places: dict[str, list[int]] = {node: [] for node in ring.nodes}
         for point in ring.points:
             places[point.node].append(point.place)
         found = {}
-        for node, mine in places.items():
-            name = f"{node} {len(mine)}"
-            while self._points.setdefault(name, mine) != mine:
+        for node, node_places in places.items():
+            name = f"{node} {len(node_places)}"
+            while self._points.setdefault(name, node_places) != node_places:
                 name += "'"
             found[node] = name
         return found
 
-    def _look(self) -> dict[str, Json] | None:
+    def _lookup_state(self) -> dict[str, Json] | None:
         """Return the placement of the key that was looked up, or None if there is none."""
-        if not self._looked:
+        if not self._lookup_key:
             return None
-        point = self.ring.point(self._looked)
+        point = self.ring.point(self._lookup_key)
         return {
-            "key": self._looked,
-            "hash": self.ring.place(self._looked),
+            "key": self._lookup_key,
+            "hash": self.ring.place(self._lookup_key),
             "point": point.place,
             "node": point.node,
-            "modulo": self.modulo.owner(self._looked),
+            "modulo": self.modulo.owner(self._lookup_key),
         }
 
 
@@ -400,18 +404,18 @@ def _by_md5(node: str) -> float:
     return points_of(node.encode(), 1)[0] / CIRCLE
 
 
-def _differ(before: Sequence[str], now: Sequence[str]) -> list[Json]:
+def _differing_indexes(before: Sequence[str], now: Sequence[str]) -> list[Json]:
     """Return the indexes at which two lists differ."""
     return [at for at, (a, b) in enumerate(zip(before, now, strict=True)) if a != b]
 
 
-def _weight(weight: int) -> int:
+def _checked_weight(weight: int) -> int:
     if not 1 <= weight <= WEIGHT_MAX:
         raise ValueError(f"a weight must be an integer from 1 to {WEIGHT_MAX}, not {weight}")
     return weight
 
 
-def _points(count: int) -> int:
+def _checked_points(count: int) -> int:
     if not 1 <= count <= POINTS_MAX:
         raise ValueError(f"points per weight must be from 1 to {POINTS_MAX}, not {count}")
     return count

@@ -35,7 +35,7 @@ _IN_JSON = {"None": "null", "True": "true", "False": "false"}
 _CONSTANT = re.compile(rf"\b({'|'.join(_IN_JSON)})\b")
 
 
-class Returning:
+class Rewindable:
     """A mixin for watches that can replay a recorded scenario up to any moment.
 
     Attributes:
@@ -54,7 +54,7 @@ class Returning:
         """Return the recorder for a kind of recording, for watches that have several."""
         return self.recorder
 
-    def go_to(
+    def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
     ) -> None:
         """Replay a scenario on the lab, which must be in its initial state.
@@ -68,27 +68,27 @@ class Returning:
         ends = scenario.seconds if until is None else min(until, scenario.seconds)
         if seen is None:
             every = max(SAMPLE_SECONDS, (ends - self.lab.now) / SAMPLES_MAX)
-            scenario = scenario.before(ends).with_looks(self.lab.now, every)
+            scenario = scenario.before(ends).with_polls(self.lab.now, every)
         else:
-            scenario = scenario.without_looks().before(ends)
+            scenario = scenario.without_polls().before(ends)
             recorder = self.recorder_of(seen.kind)
-            recorder.go_on(seen, ends)
+            recorder.prefill(seen, ends)
             if recorder.last is not None:
-                self.remember(recorder.last.state)
-        scenario.carry_out(self.lab, ends, lambda action, _: self.again(action))
+                self.restore_state(recorder.last.state)
+        scenario.replay_on(self.lab, ends, lambda action, _: self.replay_action(action))
         self.sample()
 
-    def again(self, action: Action) -> None:
+    def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "look" action records a frame."""
         if action.do == "look":
             self.sample()
         else:
             action.apply(self.lab)
 
-    def remember(self, state: Mapping[str, Json]) -> None:
+    def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the last known state of unresponsive nodes from the last frame."""
 
-    def run_to_take_along(self) -> Mapping[str, Json]:
+    def export_scenario(self) -> Mapping[str, Json]:
         """Return the run so far as a scenario and as code; empty if it cannot be serialized."""
         try:
             scenario = self.lab.scenario()
@@ -97,14 +97,14 @@ class Returning:
         return {"scenario": scenario.to_json(), "code": scenario.code()}
 
 
-class ScenarioWatch(Returning, LabWatch, Generic[AnyLab]):
+class ScenarioWatch(Rewindable, LabWatch, Generic[AnyLab]):
     """A rewindable watch of a multi-node lab."""
 
     lab: AnyLab
 
     def run_for(self, seconds: float) -> None:
         """Advance time, recording frames along the way."""
-        self.let_pass(seconds)
+        self.advance_time(seconds)
 
 
 class ScenarioView(LabView, Generic[AnyLab]):
@@ -117,13 +117,13 @@ class ScenarioView(LabView, Generic[AnyLab]):
 
     def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
         super().__init__(watch, watch.recorder_of(self.kind))
-        self._first = watch.lab
+        self._original_lab = watch.lab
         self._forked: WeakSet[RecordedLab] = WeakSet()
 
     def close(self) -> None:
         """Stop sampling frames, and close all forks if the original lab is closed."""
         super().close()
-        if self._first.closed:
+        if self._original_lab.closed:
             for lab in list(self._forked):
                 lab.close()
 
@@ -149,8 +149,8 @@ class ScenarioView(LabView, Generic[AnyLab]):
         except ValueError as error:
             refusal(error, _NOT_SAVED)
             raise
-        self._play_out(before, before.seconds if time is None else time, self.recording)
-        self.tell(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
+        self._replay_in_new_lab(before, before.seconds if time is None else time, self.recording)
+        self.show_message(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
         return self.lab
 
     def load(self, scenario: Scenario | str | bytes) -> AnyLab:
@@ -164,8 +164,10 @@ class ScenarioView(LabView, Generic[AnyLab]):
             WorldError: The world is not `sim`, so the replay would take real time.
         """
         self._check_sim()
-        self._play_out(self.lab.read_scenario(scenario), None)
-        self.tell(f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it.")
+        self._replay_in_new_lab(self.lab.read_scenario(scenario), None)
+        self.show_message(
+            f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it."
+        )
         return self.lab
 
     def reopen(self) -> None:
@@ -177,7 +179,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         if self.lab.world != "sim" or self._closed.is_set():
             super().reopen()
         self.fork()
-        self.tell("The lab was closed. This is a new one with the same past.")
+        self.show_message("The lab was closed. This is a new one with the same past.")
 
     def _check_sim(self) -> None:
         if self._closed.is_set():
@@ -188,42 +190,42 @@ class ScenarioView(LabView, Generic[AnyLab]):
             )
             raise refusal(error, "A run in real time cannot be repeated.")
 
-    def _play_out(
+    def _replay_in_new_lab(
         self, scenario: Scenario, until: float | None, seen: Recording | None = None
     ) -> None:
-        with registry.apart():
+        with registry.untracked():
             lab = scenario.start("sim")
         watch = type(self.watch).of(lab)
         try:
-            watch.go_to(scenario, until, seen)
+            watch.replay_until(scenario, until, seen)
         except BaseException:
             lab.close()
             raise
         self._forked.add(lab)
-        self._first.adopt(lab)
-        self.go_on_with(watch, watch.recorder_of(self.kind))
+        self._original_lab.adopt(lab)
+        self.switch_watch(watch, watch.recorder_of(self.kind))
 
     def receive(self, message: dict[str, Any]) -> None:
         """Handle fork, export and import commands; pass other messages to the base class."""
         kind = message.get("type")
         if kind == "fork":
-            self._take_along("Fork from here", lambda: self.fork(float(message["time"])))
+            self._run_tool_action("Fork from here", lambda: self.fork(float(message["time"])))
         elif kind == "scenario":
-            run = self.watch.run_to_take_along()
+            run = self.watch.export_scenario()
             self.send({"type": "scenario", **run})
             if not run:
-                self.tell(_NOT_SAVED)
+                self.show_message(_NOT_SAVED)
         elif kind == "load":
-            self._take_along("Import scenario", lambda: self._import(str(message["text"])))
+            self._run_tool_action("Import scenario", lambda: self._import(str(message["text"])))
         else:
             super().receive(message)
 
-    def _take_along(self, label: str, action: Callable[[], object]) -> None:
+    def _run_tool_action(self, label: str, action: Callable[[], object]) -> None:
         """Run the action of a button under the drawing, and show any error there."""
         try:
             action()
         except Exception as error:
-            self.tell(f"{label}: {describe(error)}")
+            self.show_message(f"{label}: {describe(error)}")
 
     def _import(self, text: str) -> None:
         """Load a reader's file, which may contain anything."""

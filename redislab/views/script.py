@@ -34,44 +34,44 @@ class Script:
 
     Args:
         now: Returns the current time of the scripted object, in seconds.
-        made: The object's constructor arguments, as plain data.
+        init_args: The object's constructor arguments, as plain data.
     """
 
-    def __init__(self, now: Callable[[], float], made: Mapping[str, Any]) -> None:
+    def __init__(self, now: Callable[[], float], init_args: Mapping[str, Any]) -> None:
         self.now = now
-        self.made = dict(made)
-        self.done: list[dict[str, Any]] = []
-        self.inside = False  # nested steps are part of the outer step
+        self.init_args = dict(init_args)
+        self.steps: list[dict[str, Any]] = []
+        self.in_step = False  # nested steps are part of the outer step
 
     def to_json(self, **more: Any) -> str:
         """Serialize the script to JSON, with `more` as additional top-level entries."""
-        return json.dumps({"version": VERSION, "made": self.made, **more, "steps": self.done})
+        return json.dumps({"version": VERSION, "made": self.init_args, **more, "steps": self.steps})
 
 
 def scripted(method: Callable[P, T]) -> Callable[P, T]:
     """Decorate a method so that each successful call is logged in its object's `script`."""
 
     @wraps(method)
-    def written(*args: P.args, **kwargs: P.kwargs) -> T:
+    def wrapper(*args: P.args, **kwargs: P.kwargs) -> T:
         script: Script = args[0].script  # type: ignore[attr-defined]
-        if script.inside:
+        if script.in_step:
             return method(*args, **kwargs)
-        one = {"at": script.now(), "do": method.__name__, "with": [_plain(e) for e in args[1:]]}
+        step = {"at": script.now(), "do": method.__name__, "with": [_plain(e) for e in args[1:]]}
         named = {name: _plain(each) for name, each in kwargs.items()}
-        script.done.append(one | ({"named": named} if named else {}))
-        script.inside = True
+        script.steps.append(step | ({"named": named} if named else {}))
+        script.in_step = True
         try:
             return method(*args, **kwargs)
         except Exception:
-            script.done.pop()
+            script.steps.pop()
             raise
         finally:
-            script.inside = False
+            script.in_step = False
 
-    return written
+    return wrapper
 
 
-def told_with(script: Script, lab: Any, began: float) -> dict[str, Json]:
+def script_meta(script: Script, lab: Any, began: float) -> dict[str, Json]:
     """Return recording metadata that holds a script and its lab's scenario.
 
     Args:
@@ -89,9 +89,9 @@ def told_with(script: Script, lab: Any, began: float) -> dict[str, Json]:
     return {"scenario": script.to_json(lab=json.loads(before.to_json()))}
 
 
-def lab_of(told: Mapping[str, Any]) -> Any:
+def lab_of(script_data: Mapping[str, Any]) -> Any:
     """Recreate a script's lab in a simulation, as it was when the script started."""
-    return Scenario.from_json(json.dumps(told["lab"])).play(world="sim")
+    return Scenario.from_json(json.dumps(script_data["lab"])).play(world="sim")
 
 
 def _plain(value: Any) -> Any:
@@ -105,13 +105,17 @@ def read(text: str) -> dict[str, Any]:
     Raises:
         ValueError: The text is not a script of this version.
     """
-    told = json.loads(text)
-    if not isinstance(told, dict) or told.get("version") != VERSION or "steps" not in told:
+    script_data = json.loads(text)
+    if (
+        not isinstance(script_data, dict)
+        or script_data.get("version") != VERSION
+        or "steps" not in script_data
+    ):
         raise ValueError(f"not a view script of version {VERSION}")
-    return told
+    return script_data
 
 
-def do_again(target: Any, told: Mapping[str, Any], until: float) -> None:
+def replay_script(target: Any, script_data: Mapping[str, Any], until: float) -> None:
     """Replay a script's steps up to a time, calling `target.advance_to` between them.
 
     A step that starts by that time runs to completion.
@@ -119,13 +123,13 @@ def do_again(target: Any, told: Mapping[str, Any], until: float) -> None:
     Raises:
         ValueError: A step does not name a scripted method.
     """
-    for each in told["steps"]:
+    for each in script_data["steps"]:
         if each["at"] > until:
             break
         method = getattr(type(target), str(each["do"]), None)
         if not hasattr(method, "__wrapped__"):
             raise ValueError(f"{type(target).__name__} has no step {each['do']!r}")
-        target.go_on_to(each["at"])
+        target.advance_to(each["at"])
         getattr(target, each["do"])(*each["with"], **each.get("named", {}))
     if isfinite(until):
-        target.go_on_to(until)
+        target.advance_to(until)

@@ -19,8 +19,8 @@ from typing import Any
 from redislab.labs.numbered import Write
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel import SentinelLab
-from redislab.labs.sentinelstate import Opinion, SentinelSnapshot
-from redislab.labs.writer import Lost, Writer
+from redislab.labs.sentinelstate import SentinelSnapshot, SentinelStatus
+from redislab.labs.writer import LostWrite, SentinelWriter
 from redislab.views.controls import Control
 from redislab.views.errors import without_class_name
 from redislab.views.fallback import cell_text, fallback_for, table_html
@@ -34,7 +34,7 @@ JOIN_SECONDS = 1.0  # writes this close together, with the same outcome, form on
 
 @dataclass(frozen=True)
 class SentinelState:
-    """The state of one Sentinel in one frame: the displayed fields of `Opinion`.
+    """The state of one Sentinel in one frame: the displayed fields of `SentinelStatus`.
 
     Attributes:
         name: The Sentinel's name in the lab.
@@ -66,7 +66,7 @@ class SentinelState:
 
 
 @dataclass(frozen=True)
-class Stretch:
+class WriteSpan:
     """Consecutive writes of one client that had the same outcome.
 
     Attributes:
@@ -93,7 +93,7 @@ class Stretch:
         """Return the span as JSON data for the drawing."""
         return asdict(self) | {"detail": without_class_name(self.detail)}
 
-    def joins(self, other: Stretch) -> bool:
+    def joins(self, other: WriteSpan) -> bool:
         """Return whether the next span continues this one."""
         ends = (self.outcome, self.node, self.detail, self.found)
         return (
@@ -109,17 +109,17 @@ def sentinel_states(
     return tuple(_sentinel_state(each, before.get(each.name)) for each in snapshot.sentinels)
 
 
-def _sentinel_state(opinion: Opinion, before: SentinelState | None) -> SentinelState:
-    if opinion.up:
-        shown = {each.name: getattr(opinion, each.name) for each in fields(SentinelState)}
+def _sentinel_state(status: SentinelStatus, before: SentinelState | None) -> SentinelState:
+    if status.up:
+        shown = {each.name: getattr(status, each.name) for each in fields(SentinelState)}
         return SentinelState(**shown)
-    state = "silent" if opinion.state == "running" else opinion.state
-    return replace(before or SentinelState(opinion.name, state), state=state)
+    state = "silent" if status.state == "running" else status.state
+    return replace(before or SentinelState(status.name, state), state=state)
 
 
-def stretches(
+def write_spans(
     writer: str, writes: Iterable[Write], lost: Mapping[str, tuple[float, str]]
-) -> list[Stretch]:
+) -> list[WriteSpan]:
     """Group a client's finished writes into spans with the same outcome, in order.
 
     Args:
@@ -127,13 +127,13 @@ def stretches(
         writes: Its writes, in order.
         lost: The detection time and reason of each lost write, by key.
     """
-    found: list[Stretch] = []
-    grow(found, writer, writes, lost)
-    return found
+    spans: list[WriteSpan] = []
+    extend_spans(spans, writer, writes, lost)
+    return spans
 
 
-def grow(
-    found: list[Stretch],
+def extend_spans(
+    spans: list[WriteSpan],
     writer: str,
     writes: Iterable[Write],
     lost: Mapping[str, tuple[float, str]],
@@ -144,7 +144,7 @@ def grow(
         if write.ended is None:
             continue
         count += 1
-        one = Stretch(
+        span = WriteSpan(
             writer,
             round(write.sent, TIME_DIGITS),
             round(write.ended, TIME_DIGITS),
@@ -154,11 +154,11 @@ def grow(
         )
         if write.key in lost:
             at, reason = lost[write.key]
-            one = replace(one, outcome="lost", detail=reason, found=round(at, TIME_DIGITS))
-        if found and found[-1].joins(one):
-            found[-1] = replace(found[-1], until=one.until, count=found[-1].count + 1)
+            span = replace(span, outcome="lost", detail=reason, found=round(at, TIME_DIGITS))
+        if spans and spans[-1].joins(span):
+            spans[-1] = replace(spans[-1], until=span.until, count=spans[-1].count + 1)
         else:
-            found.append(one)
+            spans.append(span)
     return count
 
 
@@ -174,61 +174,63 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}
         self._lost: dict[str, tuple[float, str]] = {}
-        self._strips: dict[str, tuple[list[Stretch], int]] = {}  # with the number of writes covered
+        self._spans: dict[
+            str, tuple[list[WriteSpan], int]
+        ] = {}  # with the number of writes covered
         self.recorder = Recorder(
             "sentinel",
             "A master, its replicas, and the Sentinels that watch them",
             now=lambda: self.lab.now,
             sample=dict,
             meta={"writes": [], "world": lab.world},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
             frames_max=FRAMES_MAX,
         )
 
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            snapshot = self.lab.glance()
+            snapshot = self.lab.brief_snapshot()
             nodes = node_states(snapshot, self._nodes)
             sentinels = sentinel_states(snapshot, self._sentinels)
             self._nodes = {each.name: each for each in nodes}
             self._sentinels = {each.name: each for each in sentinels}
-            seen: list[Stretch] = []
+            spans: list[WriteSpan] = []
             for writer in self.lab.writers:
-                seen += self._stretches_of(writer)
-            self.recorder.set_meta(writes=[each.to_plain() for each in seen])
+                spans += self._spans_of(writer)
+            self.recorder.set_meta(writes=[each.to_plain() for each in spans])
             state: dict[str, Json] = {
-                "master": snapshot.named,
+                "master": snapshot.master_name,
                 "nodes": [asdict(each) for each in nodes],
                 "sentinels": [asdict(each) for each in sentinels],
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],
-                "writes": _counts(seen),
+                "writes": _counts(spans),
             }
             self.add(self.recorder, Frame(snapshot.time, state))
 
-    def remember(self, state: Mapping[str, Json]) -> None:
+    def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the last known server and Sentinel states from a frame."""
-        told: Any = state
-        self._nodes = {each["name"]: NodeState(**each) for each in told["nodes"]}
-        self._sentinels = {each["name"]: SentinelState(**each) for each in told["sentinels"]}
+        frame_state: Any = state
+        self._nodes = {each["name"]: NodeState(**each) for each in frame_state["nodes"]}
+        self._sentinels = {each["name"]: SentinelState(**each) for each in frame_state["sentinels"]}
 
-    def _stretches_of(self, writer: Writer) -> list[Stretch]:
+    def _spans_of(self, writer: SentinelWriter) -> list[WriteSpan]:
         """Return a client's write spans, extended by the writes since the last frame.
 
         A client sends a write only after the previous one has finished, so only the last can be
         pending.
         """
-        known, count = self._strips.get(writer.name, ([], 0))
-        count += grow(known, writer.name, writer.writes[count:], self._lost)
-        self._strips[writer.name] = known, count
+        known, count = self._spans.get(writer.name, ([], 0))
+        count += extend_spans(known, writer.name, writer.writes[count:], self._lost)
+        self._spans[writer.name] = known, count
         return known
 
     def failover(self, sentinel: str | None = None) -> None:
         """Send SENTINEL FAILOVER; raise whatever `SentinelLab.failover` raises."""
         self.do(lambda: self.lab.failover(sentinel))
 
-    def find_lost(self) -> list[Lost]:
+    def find_lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that the current master lacks, and show them as lost.
 
         Raises:
@@ -238,7 +240,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self.sample()
         return lost
 
-    def _find_lost_of(self, writer: Writer) -> list[Lost]:
+    def _find_lost_of(self, writer: SentinelWriter) -> list[LostWrite]:
         lost = writer.lost()
         now = self.lab.now
         with self._lock:
@@ -246,21 +248,21 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             known = {key: self._lost.pop(key) for key in own}
             for each in lost:
                 self._lost[each.key] = (known.get(each.key, (now, ""))[0], each.reason)
-            self._strips.pop(writer.name, None)
+            self._spans.pop(writer.name, None)
         return lost
 
-    def again(self, action: Action) -> None:
+    def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also marks the lost writes."""
         if action.do == "find_lost":
             self._find_lost_of(self.lab.writer_of(action.a))
         else:
-            super().again(action)
+            super().replay_action(action)
 
 
-def _counts(seen: Iterable[Stretch]) -> dict[str, Json]:
+def _counts(spans: Iterable[WriteSpan]) -> dict[str, Json]:
     """Return the number of writes with each outcome."""
     counts = {"acknowledged": 0, "failed": 0, "lost": 0}
-    for each in seen:
+    for each in spans:
         counts[each.outcome] += each.count
     return {**counts}
 
@@ -269,7 +271,7 @@ class SentinelView(WriterView[SentinelLab]):
     """A view of servers and Sentinels, with a timeline of events."""
 
     watch: SentinelWatch
-    watched_by = SentinelWatch
+    watch_class = SentinelWatch
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time and clients."""
@@ -300,7 +302,7 @@ def _sentinel_fallback(recording: Recording) -> str:
     state = recording.frames[-1].state
     writes = state["writes"]
     counts = writes if isinstance(writes, dict) else {}
-    said = (
+    summary = (
         f"<p>The Sentinels name {html.escape(str(state['master'])) or 'nobody'} as the master."
         f" Writes: {cell_text(counts['acknowledged'])} acknowledged,"
         f" {cell_text(counts['failed'])} failed, {cell_text(counts['lost'])} found lost.</p>"
@@ -309,7 +311,7 @@ def _sentinel_fallback(recording: Recording) -> str:
     head = ("Sentinel", "state", "master", "s_down", "o_down", "epoch", "voted for", "failover")
     servers = ("name", "state", "role", "follows", "link", "offset")
     return (
-        said
+        summary
         + table_html(head, _rows(state["sentinels"], shown), numbers=(5,))
         + table_html(("server", *servers[1:]), _rows(state["nodes"], servers), numbers=(5,))
     )

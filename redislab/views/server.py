@@ -23,12 +23,12 @@ from redislab.views.errors import require_open
 from redislab.views.fallback import fallback_for, last_frame_table, line_chart_svg
 from redislab.views.labview import Signal, check_signal
 from redislab.views.recording import Json, Recorder, Recording
-from redislab.views.scenarios import Returning
+from redislab.views.scenarios import Rewindable
 from redislab.worlds.base import Event
 
 SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
 STEPS_MAX = 400  # frames of one `run_for`: a long wait is sampled more coarsely
-LIFE = ("start", "kill", "pause", "resume", "stop", "crash")
+LIFECYCLE_EVENTS = ("start", "kill", "pause", "resume", "stop", "crash")
 KEYS_AT_ONCE = 1000  # written by the button
 
 
@@ -64,7 +64,7 @@ def keys_in(info: Mapping[str, Any]) -> int:
     )
 
 
-def latest(events: Iterable[Event], node: str | None, kinds: Sequence[str]) -> str:
+def last_event_kind(events: Iterable[Event], node: str | None, kinds: Sequence[str]) -> str:
     """Return the kind of the last event among `kinds`, for `node` if given; "" if there is none."""
     last = ""
     for event in events:
@@ -79,7 +79,7 @@ def state_from_info(
     before: ServerState | None = None,
     seconds: float = 0.0,
     watchers: int = 1,
-    asked: int = 1,
+    own_commands: int = 1,
 ) -> ServerState:
     """Build a server state from an INFO reply.
 
@@ -89,7 +89,7 @@ def state_from_info(
     commands = int(info.get("total_commands_processed", 0))
     ops = 0.0
     if before is not None and seconds > 0 and commands >= before.commands > 0:
-        ops = max(commands - before.commands - asked, 0) / seconds
+        ops = max(commands - before.commands - own_commands, 0) / seconds
     return ServerState(
         up=True,
         clients=max(int(info.get("connected_clients", 0)) - watchers, 0),
@@ -104,7 +104,7 @@ def state_from_info(
     )
 
 
-class ServerWatch(Returning):
+class ServerWatch(Rewindable):
     """Records frames of a single node and performs the actions of the view's buttons.
 
     `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
@@ -116,12 +116,12 @@ class ServerWatch(Returning):
         self, lab: Any, *, info: Callable[[], Mapping[str, Any] | None] | None = None
     ) -> None:
         self.lab = lab
-        self._info = self._ask if info is None else info
+        self._info = self._fetch_info if info is None else info
         self._lock = Lock()  # both the sampling thread and the cell thread record frames
         self._keys_written = 0
         self._writer: Any = None
         self._state = ServerState()
-        self._asked_at = 0.0
+        self._last_info_at = 0.0
         name = str(lab.node)
         self.recorder = Recorder(
             "server",
@@ -129,19 +129,19 @@ class ServerWatch(Returning):
             now=lambda: self.lab.now,
             sample=self._sample,
             meta={"node": name, "port": int(lab.node.port)},
-            late_meta=self.run_to_take_along,
+            late_meta=self.export_scenario,
         )
 
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            self.recorder.take_events(self.lab.events)
+            self.recorder.sync_events(self.lab.events)
             self.recorder.sample()
 
-    def remember(self, state: Mapping[str, Json]) -> None:
+    def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the node's last known state from a frame, and continue the key numbering."""
-        told: Any = state
-        self._state = ServerState(**told)
+        frame_state: Any = state
+        self._state = ServerState(**frame_state)
         self._keys_written = self._state.keys
 
     def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
@@ -198,22 +198,24 @@ class ServerWatch(Returning):
         action(self.lab.node)
         self.sample()
 
-    def _ask(self) -> Mapping[str, Any] | None:
+    def _fetch_info(self) -> Mapping[str, Any] | None:
         node = self.lab.snapshot().node
         return node.info if node.up else None
 
     def _sample(self) -> dict[str, Json]:
         now = self.lab.now
-        paused = latest(self.recorder.events, str(self.lab.node), LIFE) == "pause"
+        paused = (
+            last_event_kind(self.recorder.events, str(self.lab.node), LIFECYCLE_EVENTS) == "pause"
+        )
         info = None if paused else self._info()
         if info is not None:
-            told = state_from_info(info, before=self._state, seconds=now - self._asked_at)
-            self._state = told
-            self._asked_at = now
+            state = state_from_info(info, before=self._state, seconds=now - self._last_info_at)
+            self._state = state
+            self._last_info_at = now
         plain = asdict(self._state)
         plain["up"] = info is not None or paused
         plain["paused"] = paused
-        plain["cut"] = latest(self.recorder.events, None, ("cut", "heal")) == "cut"
+        plain["cut"] = last_event_kind(self.recorder.events, None, ("cut", "heal")) == "cut"
         if info is None:
             plain["ops"] = 0.0
         if not plain["up"]:
@@ -232,7 +234,7 @@ class ServerView(View):
         super().__init__(watch.recorder)
         self.watch = watch
         self._background = background
-        self.in_cells_only = not background
+        self.cell_thread_only = not background
         self._closed = Flag()
         watch.sample()
         if background:
@@ -244,12 +246,12 @@ class ServerView(View):
         return cls(ServerWatch(lab), background=lab.world != "sim")
 
     @classmethod
-    def revived(
-        cls, lab: Any, run: Scenario, time: float | None = None, seen: Recording | None = None
+    def from_replay(
+        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
     ) -> Self:
         """Replay a scenario on a fresh lab and return its view; see `LabView.from_replay`."""
         watch = ServerWatch(lab)
-        watch.go_to(run, time, seen)
+        watch.replay_until(run, time, recording)
         return cls(watch)
 
     def close(self) -> None:

@@ -9,15 +9,15 @@ from collections.abc import Mapping, Sequence
 from math import sqrt
 from typing import TYPE_CHECKING
 
-from redislab.labs.gossip import Traffic, most_messages
+from redislab.labs.gossip import Traffic, max_messages_per_node
 from redislab.ring.distributions import CIRCLE
 from redislab.ring.placement import Placement
-from redislab.views.figures import COLORS, house_figure
+from redislab.views.figures import COLORS, styled_figure
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
 
-    from redislab.labs.bigkey import Stall
+    from redislab.labs.bigkey import MigrationStall
 
 
 def hit_rates(
@@ -36,16 +36,16 @@ def hit_rates(
     """
     starts = ", ".join(f"{line[0][1]:.0%} with {name}" for name, line in theory.items())
     ends = ", ".join(f"{line[-1][1]:.0%} with {name}" for name, line in theory.items())
-    figure = house_figure(
+    figure = styled_figure(
         "The hit rate after one of four caches is lost",
         x="seconds after the loss",
         y="hits (%)",
         alt=f"Hit rate over time. The theory begins at {starts}. Both curves rise, quickly at "
         f"first and then ever more slowly, to {ends}.",
     )
-    for color, (name, mine) in zip(COLORS[1:4:2], reads.items(), strict=False):
+    for color, (name, samples) in zip(COLORS[1:4:2], reads.items(), strict=False):
         groups: dict[int, list[bool]] = {}
-        for moment, hit in mine:
+        for moment, hit in samples:
             groups.setdefault(int(moment // every), []).append(hit)
         figure.add_scatter(
             x=[round((at + 0.5) * every, 2) for at in sorted(groups)],
@@ -87,7 +87,7 @@ def evenness(measured: Mapping[int, Sequence[float]], *, nodes: int) -> go.Figur
     summary = "; ".join(
         f"{points} points {100 * deviation_of_ring(nodes, points):.0f}%" for points in counts
     )
-    figure = house_figure(
+    figure = styled_figure(
         f"How uneven a ring of {nodes} nodes is",
         x="points of each node",
         y="deviation (% of the fair share)",
@@ -130,10 +130,10 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
         for label, (rule, keys) in rows.items()
     }
     parts = "; ".join(
-        f"{label} {len({value * 100 // CIRCLE for _, value, _ in mine})}"
-        for label, mine in found.items()
+        f"{label} {len({value * 100 // CIRCLE for _, value, _ in series})}"
+        for label, series in found.items()
     )
-    figure = house_figure(
+    figure = styled_figure(
         "A hundred keys on the circle",
         x="place on the circle, in billions",
         y="",
@@ -143,16 +143,16 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
     )
     servers = next(iter(rows.values()))[0].servers
     for place, server in enumerate(servers):
-        mine = [
+        series = [
             (value / 1e9, label, key)
             for label, row in found.items()
             for key, value, index in row
             if index == place
         ]
         figure.add_scatter(
-            x=[round(x, 6) for x, _, _ in mine],
-            y=[label for _, label, _ in mine],
-            text=[key for _, _, key in mine],
+            x=[round(x, 6) for x, _, _ in series],
+            y=[label for _, label, _ in series],
+            text=[key for _, _, key in series],
             mode="markers",
             name=f"on {server.label.decode()}",
             hovertemplate="%{text} at %{x:,.3f} billion",
@@ -184,11 +184,11 @@ def bus_messages(
         measured: The traffic of real clusters.
     """
     summary = " ".join(
-        f"Timeout {limit:g} s: {mine[0].messages_per_node:.1f} with {mine[0].nodes} nodes, "
-        f"{mine[-1].messages_per_node:.1f} with {mine[-1].nodes}."
-        for limit, mine in curves.items()
+        f"Timeout {limit:g} s: {series[0].messages_per_node:.1f} with {series[0].nodes} nodes, "
+        f"{series[-1].messages_per_node:.1f} with {series[-1].nodes}."
+        for limit, series in curves.items()
     )
-    figure = house_figure(
+    figure = styled_figure(
         "Messages that each node sends in a second",
         x="nodes",
         y="",
@@ -196,18 +196,18 @@ def bus_messages(
         alt=f"Messages a second against the number of nodes, on logarithmic axes. {summary}",
     )
     wide = [6, 12, 25, 50, 100, 200, 400, 1000]
-    for (limit, mine), color in zip(curves.items(), COLORS, strict=False):
+    for (limit, series), color in zip(curves.items(), COLORS, strict=False):
         figure.add_scatter(
             x=wide,
-            y=[round(most_messages(nodes, limit), 1) for nodes in wide],
+            y=[round(max_messages_per_node(nodes, limit), 1) for nodes in wide],
             mode="lines",
             line={"color": color, "dash": "dot", "width": 1.5},
             name=f"{limit:g} s, before 4.0",
             hovertemplate="%{x}: %{y} before 4.0",
         )
         figure.add_scatter(
-            x=[one.nodes for one in mine],
-            y=[round(one.messages_per_node, 1) for one in mine],
+            x=[one.nodes for one in series],
+            y=[round(one.messages_per_node, 1) for one in series],
             mode="lines",
             line={"color": color},
             name=f"{limit:g} s",
@@ -238,14 +238,14 @@ def bus_messages(
     return figure
 
 
-def waits(stalls: Sequence[Stall]) -> go.Figure:
+def waits(stalls: Sequence[MigrationStall]) -> go.Figure:
     """Plot how long clients of both servers wait while one key migrates, by its element count."""
     summary = " ".join(
         f"{one.kind}, {one.elements:,} elements: source {one.source * 1000:.1f} ms, target "
         f"{one.target * 1000:.1f} ms."
         for one in stalls
     )
-    figure = house_figure(
+    figure = styled_figure(
         "The longest wait while one key moves",
         x="elements",
         y="wait (ms)",
@@ -254,11 +254,11 @@ def waits(stalls: Sequence[Stall]) -> go.Figure:
     )
     kinds = dict.fromkeys(one.kind for one in stalls)
     for kind, color in zip(kinds, COLORS, strict=False):
-        mine = [one for one in stalls if one.kind == kind]
+        series = [one for one in stalls if one.kind == kind]
         for end, dash in (("source", "solid"), ("target", "dot")):
             figure.add_scatter(
-                x=[one.elements for one in mine],
-                y=[round(getattr(one, end) * 1000, 2) for one in mine],
+                x=[one.elements for one in series],
+                y=[round(getattr(one, end) * 1000, 2) for one in series],
                 mode="lines+markers",
                 line={"color": color, "dash": dash},
                 name=f"{kind}, {end}",

@@ -18,7 +18,7 @@ from redislab.ring.vrrp import TABLE, State
 from redislab.views.controls import Control
 from redislab.views.proxy import LOAD_RATE, ProxyView, ProxyWatch
 from redislab.views.recording import Json
-from redislab.views.states import StatesView, Walk
+from redislab.views.states import StateChange, StatesView
 
 _ENTERS = re.compile(r"Entering (\w+) STATE")
 
@@ -60,7 +60,7 @@ class StackView(ProxyView):
     """A view of clients, proxies, shards and Sentinels, with a timeline of events."""
 
     watch: StackWatch
-    watched_by = StackWatch
+    watch_class = StackWatch
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time and a client."""
@@ -99,9 +99,11 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
     """
     machine = {
         state.value: {
-            event.value: way.target.value for event, way in ways.items() if way.target is not state
+            event.value: transition.target.value
+            for event, transition in transitions.items()
+            if transition.target is not state
         }
-        for state, ways in TABLE.items()
+        for state, transitions in TABLE.items()
     }
     if lab is None:
         return StatesView(machine, title="How hosts share an address")
@@ -110,9 +112,9 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
     for event in lab.events:
         found = _ENTERS.fullmatch(event.detail) if event.kind == "keepalived" else None
         if found is not None and event.node == name:
-            ways = machine[before].items()
-            answer = next((answer for answer, target in ways if target == found[1]), "")
-            walk.append(Walk(event.time, found[1], before, answer, event.detail))
+            transitions = machine[before].items()
+            answer = next((answer for answer, target in transitions if target == found[1]), "")
+            walk.append(StateChange(event.time, found[1], before, answer, event.detail))
             before = found[1]
     return StatesView(machine, title=f"How {name} shares an address", walk=walk)
 

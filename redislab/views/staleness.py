@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.replication import ReplicationLab
-from redislab.labs.staleness import Reads, law, stale_reads
+from redislab.labs.staleness import ReadStats, expected_stale_fraction, stale_reads
 from redislab.views.controls import Control
 from redislab.views.display import View
 from redislab.views.errors import require_open
@@ -20,7 +20,7 @@ from redislab.views.recording import Frame, Json, Recorder, Recording
 RECENT_MAX = 160  # reads per frame that are drawn as dots
 LAGS_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
 RATES = (1, 2, 5, 10, 20, 50)
-WIDE = "min(100%, 26rem)"
+SLIDER_WIDTH = "min(100%, 26rem)"
 
 
 @dataclass(frozen=True)
@@ -29,12 +29,12 @@ class Run:
 
     lag: float
     rate: float
-    reads: Reads
+    reads: ReadStats
 
     @property
     def expected(self) -> float:
         """The predicted share of stale reads, from 0 to 1."""
-        return law(self.rate, self.lag)
+        return expected_stale_fraction(self.rate, self.lag)
 
 
 class StaleReadMeter(View):
@@ -53,7 +53,7 @@ class StaleReadMeter(View):
     def __init__(
         self,
         lab: ReplicationLab,
-        replica: Named | None = None,
+        replica: NodeRef | None = None,
         *,
         seconds: float = 4.0,
         keys: int = 10,
@@ -73,7 +73,7 @@ class StaleReadMeter(View):
                 meta={"replica": self.replica.name},
             )
         )
-        self.in_cells_only = lab.world == "sim"
+        self.cell_thread_only = lab.world == "sim"
 
     def measure(self, lag: float, rate: float = 10.0) -> Run:
         """Delay the replica's link, write and read keys, and count the stale reads.
@@ -86,9 +86,9 @@ class StaleReadMeter(View):
         self.lab.delay(master, self.replica, lag)
         self.lab.run_for(2 * lag + 0.05)
         self.recorder.note(self.replica.name, "lag", f"{lag * 1000:g} ms", time=self._began)
-        so_far: list[Reads] = []
+        so_far: list[ReadStats] = []
 
-        def add(window: Reads) -> None:
+        def add(window: ReadStats) -> None:
             so_far.append(window)
             self._add(so_far, lag, rate)
 
@@ -110,8 +110,8 @@ class StaleReadMeter(View):
         lags = [(f"{lag} ms", lag / 1000) for lag in LAGS_MS]
         rates = [(f"{rate} a second", float(rate)) for rate in RATES]
         return [
-            [Control("slider", "lag", options=lags, value=0.05, width=WIDE)],
-            [Control("slider", "writes to a key", options=rates, value=10.0, width=WIDE)],
+            [Control("slider", "lag", options=lags, value=0.05, width=SLIDER_WIDTH)],
+            [Control("slider", "writes to a key", options=rates, value=10.0, width=SLIDER_WIDTH)],
             [self.button(f"Measure {self.seconds:g} s", self._measure)],
         ]
 
@@ -122,7 +122,7 @@ class StaleReadMeter(View):
     def _measure(self) -> None:
         self.measure(self.panel["lag"].value, self.panel["writes to a key"].value)
 
-    def _add(self, so_far: list[Reads], lag: float, rate: float) -> None:
+    def _add(self, so_far: list[ReadStats], lag: float, rate: float) -> None:
         window = so_far[-1]
         reads = sum(each.reads for each in so_far)
         stale = sum(each.stale for each in so_far)
@@ -130,7 +130,7 @@ class StaleReadMeter(View):
         state: dict[str, Json] = {
             "lag": lag,
             "rate": rate,
-            "expected": round(law(rate, lag), 4),
+            "expected": round(expected_stale_fraction(rate, lag), 4),
             "share": round(window.share, 4),
             "total": round(stale / reads, 4) if reads else 0.0,
             "reads": reads,

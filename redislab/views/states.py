@@ -15,18 +15,18 @@ from dataclasses import asdict, dataclass
 from typing import Any, Literal
 
 from redislab.cluster import migration
-from redislab.cluster.election import TABLE as ELECTION
+from redislab.cluster.election import STATES as ELECTION
 from redislab.cluster.migration import SlotState
-from redislab.sentinel.failover import TABLE as FAILOVER
+from redislab.sentinel.failover import STATES as FAILOVER
 from redislab.sentinel.failover import Outcome
 from redislab.sentinel.model import FailoverState
 from redislab.server.replication.handshake import (
-    HANDSHAKE,
-    SAYS,
-    TABLE,
-    Answer,
-    IllegalAnswerError,
-    Step,
+    COMMAND_SENT,
+    HANDSHAKE_STATES,
+    TRANSITIONS,
+    HandshakeEvent,
+    IllegalTransitionError,
+    ReplState,
     advance,
     classify,
 )
@@ -42,7 +42,7 @@ Machine = Mapping[str, Mapping[str, str]]
 
 
 @dataclass(frozen=True)
-class Walk:
+class StateChange:
     """One transition in a run of a state machine.
 
     Attributes:
@@ -76,7 +76,7 @@ class StatesView(View):
         *,
         title: str,
         says: Mapping[str, str] | None = None,
-        walk: Sequence[Walk] = (),
+        walk: Sequence[StateChange] = (),
     ) -> None:
         edges: list[Json] = [
             [state, answer, target]
@@ -91,7 +91,7 @@ class StatesView(View):
             sample=dict,
             meta={"states": states, "edges": edges, "says": dict(says or {}), "pace": "steps"},
         )
-        for step in walk or (Walk(0.0, ""),):
+        for step in walk or (StateChange(0.0, ""),):
             recorder.add(Frame(step.time, asdict(step)))
         super().__init__(recorder)
 
@@ -109,66 +109,72 @@ def handshake(
     """
     machine = {
         step.value: {answer.value: target.value for answer, target in answers.items()}
-        for step, answers in TABLE.items()
+        for step, answers in TRANSITIONS.items()
     }
-    says = {step.value: words for step, words in SAYS.items()}
-    steps: Sequence[Walk] = ()
+    says = {step.value: words for step, words in COMMAND_SENT.items()}
+    steps: Sequence[StateChange] = ()
     if lab is not None:
-        steps = list(walk_handshake(lab.journal.messages, str(replica), since=since))
-    made = title or (
+        steps = list(trace_handshake(lab.journal.messages, str(replica), since=since))
+    heading = title or (
         "How a replica meets its master" if lab is None else f"How {replica} meets its master"
     )
-    return StatesView(machine, title=made, says=says, walk=steps)
+    return StatesView(machine, title=heading, says=says, walk=steps)
 
 
-def walk_handshake(messages: Iterable[Message], replica: str, *, since: float = 0.0) -> list[Walk]:
+def trace_handshake(
+    messages: Iterable[Message], replica: str, *, since: float = 0.0
+) -> list[StateChange]:
     """Derive a replica's handshake transitions from the messages of a simulation.
 
     A replica opens connections only to its master. The master's replies are interpreted with
     `classify` and `advance`, as the replica itself does.
     """
-    walk: list[Walk] = []
-    step, connection = Step.CONNECT, -1
-    asked: list[Step] = []  # commands that were sent and not yet answered
+    walk: list[StateChange] = []
+    step, connection = ReplState.CONNECT, -1
+    pending: list[ReplState] = []  # commands that were sent and not yet answered
     for message in messages:
         if message.sent < since:
             continue
         arrived = message.sent if message.delivered is None else message.delivered
         if message.source == replica and message.kind == "open":
-            if step is not Step.CONNECT:
-                _answer(walk, message.sent, step, Answer.LOST, "")
-            connection, asked = message.connection, []
-            step = _answer(walk, message.sent, Step.CONNECT, Answer.YES, "")
+            if step is not ReplState.CONNECT:
+                _apply_answer(walk, message.sent, step, HandshakeEvent.LOST, "")
+            connection, pending = message.connection, []
+            step = _apply_answer(walk, message.sent, ReplState.CONNECT, HandshakeEvent.YES, "")
         if message.connection != connection:
             continue
         if message.source == replica and message.kind == "data":
-            asked += _questions(message.data)
-            if step is Step.CONNECTING:
-                step = _answer(walk, message.sent, step, Answer.OPENED, "")
-            if step is Step.TRANSFER and b"ACK" in message.data:
-                step = _answer(walk, message.sent, step, Answer.LOADED, _line(message.data))
+            pending += _handshake_steps(message.data)
+            if step is ReplState.CONNECTING:
+                step = _apply_answer(walk, message.sent, step, HandshakeEvent.OPENED, "")
+            if step is ReplState.TRANSFER and b"ACK" in message.data:
+                step = _apply_answer(
+                    walk, message.sent, step, HandshakeEvent.LOADED, _line(message.data)
+                )
         elif message.kind in {"fin", "rst"}:
-            step = _answer(walk, arrived, step, Answer.LOST, "")
+            step = _apply_answer(walk, arrived, step, HandshakeEvent.LOST, "")
             connection = -1
-        elif message.kind == "data" and step in HANDSHAKE:
+        elif message.kind == "data" and step in HANDSHAKE_STATES:
             for line in message.data.split(b"\r\n"):
-                if not line or not asked or step not in HANDSHAKE:
+                if not line or not pending or step not in HANDSHAKE_STATES:
                     continue
                 # Skip steps whose command was not sent: a lab without a password sends no AUTH.
-                while step in HANDSHAKE and step is not asked[0]:
-                    step = _answer(walk, arrived, step, Answer.YES, "not asked")
-                asked.pop(0)
-                step = _answer(walk, arrived, step, classify(step, line), line.decode("latin-1"))
+                while step in HANDSHAKE_STATES and step is not pending[0]:
+                    step = _apply_answer(walk, arrived, step, HandshakeEvent.YES, "not asked")
+                pending.pop(0)
+                step = _apply_answer(
+                    walk, arrived, step, classify(step, line), line.decode("latin-1")
+                )
     return walk
 
 
-_BY_WORD = {
-    b"ping": Step.RECEIVE_PING,
-    b"auth": Step.RECEIVE_AUTH,
-    b"listening-port": Step.RECEIVE_PORT,
-    b"ip-address": Step.RECEIVE_IP,
-    b"capa": Step.RECEIVE_CAPA,
-    b"psync": Step.RECEIVE_PSYNC,
+_STEP_BY_COMMAND = {
+    b"ping": ReplState.RECEIVE_PING,
+    b"auth": ReplState.RECEIVE_AUTH,
+    b"listening-port": ReplState.RECEIVE_PORT,
+    b"ip-address": ReplState.RECEIVE_IP,
+    b"capa": ReplState.RECEIVE_CAPA,
+    b"psync": ReplState.RECEIVE_PSYNC,
 }
 
 
@@ -183,25 +189,28 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
         title: The title; a default is used if empty.
     """
     machine = {
-        state.value: {outcome.value: way.target.value for outcome, way in stage.ways.items()}
+        state.value: {
+            outcome.value: transition.target.value
+            for outcome, transition in stage.transitions.items()
+        }
         for state, stage in FAILOVER.items()
     }
     says = {state.value: stage.does for state, stage in FAILOVER.items()}
-    steps: Sequence[Walk] = ()
-    made = title or "How a Sentinel replaces a master"
+    steps: Sequence[StateChange] = ()
+    heading = title or "How a Sentinel replaces a master"
     if lab is not None:
         events = list(lab.events)
         elected = [event.node for event in events if event.kind == "+elected-leader"]
-        who = str(sentinel or (elected or [lab.sentinels[0].name])[-1])
-        steps = walk_failover(events, who)
-        made = title or f"How {who} replaces the master"
-    return StatesView(machine, title=made, says=says, walk=steps)
+        leader = str(sentinel or (elected or [lab.sentinels[0].name])[-1])
+        steps = trace_failover(events, leader)
+        heading = title or f"How {leader} replaces the master"
+    return StatesView(machine, title=heading, says=says, walk=steps)
 
 
 def election(*, title: str = "How a replica is elected") -> StatesView:
     """Return a diagram of a cluster replica's election, drawn from its transition table."""
     machine = {
-        stage.value: {outcome.value: target.value for outcome, target in step.ways.items()}
+        stage.value: {outcome.value: target.value for outcome, target in step.transitions.items()}
         for stage, step in ELECTION.items()
     }
     says = {stage.value: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
@@ -226,72 +235,74 @@ def slot_migration(end: Literal["source", "target"], *, title: str = "") -> Stat
     machine = {
         state.value: {
             form.value: to.value
-            for form, to in migration.TABLE[state].items()
+            for form, to in migration.TRANSITIONS[state].items()
             if (state is path[1]) != (to is path[1])
         }
         for state in path
     }
-    says = {state.value: migration.ANSWERS[state] for state in path}
+    says = {state.value: migration.CLIENT_BEHAVIOR[state] for state in path}
     return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=says)
 
 
-def walk_failover(events: Iterable[Event], sentinel: str) -> list[Walk]:
+def trace_failover(events: Iterable[Event], sentinel: str) -> list[StateChange]:
     """Derive the transitions of a Sentinel's failovers from its events.
 
     A transition is identified by the first log line that is unique to it among those leaving the
     state. A superseded failover is identified by the event that superseded it. A Sentinel that
     exits forgets its failover.
     """
-    walk: list[Walk] = []
+    walk: list[StateChange] = []
     state = FailoverState.NONE
     for event in events:
         if event.node != sentinel:
             continue
-        if event.kind in _ENDS and state is not FailoverState.NONE:
+        if event.kind in _EXIT_EVENTS and state is not FailoverState.NONE:
             state = FailoverState.NONE
-            walk.append(Walk(event.time, state.value, "", "", event.kind))
+            walk.append(StateChange(event.time, state.value, "", "", event.kind))
         outcome = _outcome(state, event.kind)
         if outcome is not None:
-            target = FAILOVER[state].ways[outcome].target
+            target = FAILOVER[state].transitions[outcome].target
             detail = f"{event.kind} {event.detail}".rstrip()
-            walk.append(Walk(event.time, target.value, state.value, outcome.value, detail))
+            walk.append(StateChange(event.time, target.value, state.value, outcome.value, detail))
             state = target
     return walk
 
 
-_ENDS = frozenset({"kill", "crash", "stop"})
-_OVERTAKES = frozenset({"+config-update-from", "+reset-master"})
+_EXIT_EVENTS = frozenset({"kill", "crash", "stop"})
+_SUPERSEDING_EVENTS = frozenset({"+config-update-from", "+reset-master"})
 
 
 def _outcome(state: FailoverState, kind: str) -> Outcome | None:
     """Return the outcome of a state that an event indicates, or None if it indicates none."""
-    ways = FAILOVER[state].ways
-    if kind in _OVERTAKES and Outcome.OVERTAKEN in ways:
+    transitions = FAILOVER[state].transitions
+    if kind in _SUPERSEDING_EVENTS and Outcome.OVERTAKEN in transitions:
         return Outcome.OVERTAKEN
-    for outcome, way in ways.items():
+    for outcome, transition in transitions.items():
         # Sentinels that only vote also log a new epoch.
-        if any(line.kind == kind and line.about != "epoch" for line in way.lines):
+        if any(line.kind == kind and line.about != "epoch" for line in transition.lines):
             return outcome
     return None
 
 
-def _questions(data: bytes) -> list[Step]:
+def _handshake_steps(data: bytes) -> list[ReplState]:
     """Return the handshake steps for the commands in a replica's message."""
     found = []
     for words in RequestParser().feed(data):
         word = words[1] if words[0].lower() == b"replconf" else words[0]
-        step = _BY_WORD.get(word.lower())
+        step = _STEP_BY_COMMAND.get(word.lower())
         if step is not None:
             found.append(step)
     return found
 
 
-def _answer(walk: list[Walk], time: float, step: Step, answer: Answer, detail: str) -> Step:
+def _apply_answer(
+    walk: list[StateChange], time: float, step: ReplState, answer: HandshakeEvent, detail: str
+) -> ReplState:
     try:
         target = advance(step, answer)
-    except IllegalAnswerError:
+    except IllegalTransitionError:
         return step
-    walk.append(Walk(time, target.value, step.value, answer.value, detail))
+    walk.append(StateChange(time, target.value, step.value, answer.value, detail))
     return target
 
 

@@ -66,7 +66,7 @@ def recording_html(recording: Recording, *, inline: bool = True) -> str:
     """
     data = recording.to_json().replace("<", "\\u003c")  # no "</script>" inside the script
     packed = f"{_PACKED_OPEN}{packed_assets(recording.kind)}</script>" if inline else ""
-    label = html.escape(_words_for(recording))
+    label = html.escape(_aria_label(recording))
     return (
         f'<div class="redislab-view" role="group" aria-label="{label}">'
         f"{fallback_html(recording)}"
@@ -111,7 +111,7 @@ def _without_packed(text: str) -> str:
     return kept + "".join(part.partition("</script>")[2] for part in rest)
 
 
-def _words_for(recording: Recording) -> str:
+def _aria_label(recording: Recording) -> str:
     """Return a view's screen reader label: its title, and its question if it has one."""
     question = recording.meta.get("question")
     return f"{recording.title}: {question}" if isinstance(question, str) else recording.title

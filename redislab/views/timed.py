@@ -31,7 +31,7 @@ class TimedView(View, ABC):
 
     def __init__(self, recorder: Recorder, *, steps_time: bool) -> None:
         super().__init__(recorder)
-        self._steps_time = self.in_cells_only = steps_time
+        self._steps_time = self.cell_thread_only = steps_time
         self._turn: int | None = None  # the number of the next step; None while paused
         self._turns = 0
 
@@ -99,7 +99,7 @@ class TimedView(View, ABC):
 
     def _play_or_pause(self) -> None:
         # Like a step, this keeps the last button's error.
-        self.act(PLAY, self.play if self._turn is None else self.hold, clears=False)
+        self.run_action(PLAY, self.play if self._turn is None else self.hold, clears=False)
 
     def take_step(self, turn: object) -> None:
         """Run a requested step; duplicate requests from other front ends are ignored."""
@@ -110,7 +110,7 @@ class TimedView(View, ABC):
             return
         speed = float(self.panel["speed"].value) if "speed" in self.panel else 1.0
         # A successful step keeps the last button's error.
-        if not self.act(PLAY, lambda: self.pass_time(speed * TICK_SECONDS), clears=False):
+        if not self.run_action(PLAY, lambda: self.pass_time(speed * TICK_SECONDS), clears=False):
             self.hold()
             return
         self._turns += 1

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.journal import Message
 
 # The Sentinel log events that are relevant to an election.
-TOLD = (
+ELECTION_EVENTS = (
     "+sdown",
     "+odown",
     "+new-epoch",
@@ -31,7 +31,7 @@ TOLD = (
     "-failover-abort-not-elected",
     "+switch-master",
 )
-NOBODY = "*"
+NO_CANDIDATE = "*"
 _ID = re.compile(r"\b[0-9a-f]{40}\b")
 _QUESTION = b"is-master-down-by-addr"
 
@@ -41,7 +41,7 @@ def votes(
     *,
     since: float = 0.0,
     until: float = float("inf"),
-    told: Sequence[str] = TOLD,
+    event_kinds: Sequence[str] = ELECTION_EVENTS,
     title: str = "How the Sentinels vote",
 ) -> SpaceTimeView:
     """Return a diagram of the Sentinels' requests, replies and log events about a master.
@@ -50,7 +50,7 @@ def votes(
         lab: A Sentinel lab in `sim`.
         since: Omit entries before this time, in seconds of the lab's clock.
         until: Omit entries after this time.
-        told: The kinds of events to show.
+        event_kinds: The kinds of events to show.
         title: The title, also used by screen readers.
 
     Raises:
@@ -60,15 +60,16 @@ def votes(
     servers = {f"{each.host} {each.port}": each.name for each in lab.servers}
     hosts = [each.name for each in lab.sentinels]
     journal: Any = lab.journal
-    messages = [one for one in journal if not isinstance(one, Event)]
+    messages = [entry for entry in journal if not isinstance(entry, Event)]
     logged = [
         Event(event.time, event.node, event.kind, _detail(event, names, servers))
-        for event in lab.told()
-        if event.kind in told and (event.kind != "+sdown" or event.detail.startswith("master "))
+        for event in lab.log_events()
+        if event.kind in event_kinds
+        and (event.kind != "+sdown" or event.detail.startswith("master "))
     ]
-    story = sorted([*messages, *logged], key=_order)
+    timeline = sorted([*messages, *logged], key=_order)
     shown = entries(
-        story,
+        timeline,
         hosts=hosts,
         since=since,
         until=until,
@@ -80,12 +81,12 @@ def votes(
 def without_repeats(shown: Iterable[Entry]) -> Iterator[Entry]:
     """Yield the entries, omitting requests and replies that repeat the previous one."""
     before: dict[tuple[str, str, int], str] = {}
-    for one in shown:
+    for entry in shown:
         # Two Sentinels have two connections, each with requests in one direction.
-        said = (one.source, one.target, one.connection)
-        if one.kind == "event" or before.get(said) != one.text:
-            yield one
-        before[said] = one.text
+        route = (entry.source, entry.target, entry.connection)
+        if entry.kind == "event" or before.get(route) != entry.text:
+            yield entry
+        before[route] = entry.text
 
 
 def describe_vote(message: Message, names: Mapping[str, str]) -> Label | None:
@@ -108,7 +109,7 @@ def _question(data: bytes, names: Mapping[str, str]) -> Label | None:
     except (ProtocolError, ValueError):
         return None
     epoch, candidate = first[4].decode(), first[5].decode()
-    if candidate == NOBODY:
+    if candidate == NO_CANDIDATE:
         return Label(f"is it down? (epoch {epoch}, *)", "quiet")
     return Label(f"is it down? Vote for {names.get(candidate, candidate)} in epoch {epoch}")
 
@@ -122,11 +123,11 @@ def _answer(data: bytes, names: Mapping[str, str]) -> Label | None:
         if is_answer(reply):
             assert reply.items is not None, "it is an array"
             down, leader, epoch = (item.text or b"" for item in reply.items)
-            said = "down" if down == b"1" else "not down"
-            if leader == NOBODY.encode():
-                return Label(said, "reply" if down == b"1" else "quiet")
+            verdict = "down" if down == b"1" else "not down"
+            if leader == NO_CANDIDATE.encode():
+                return Label(verdict, "reply" if down == b"1" else "quiet")
             name = names.get(leader.decode(), leader.decode())
-            return Label(f"{said}; my vote of epoch {epoch.decode()}: {name}", "reply")
+            return Label(f"{verdict}; my vote of epoch {epoch.decode()}: {name}", "reply")
     return None
 
 

@@ -41,7 +41,7 @@ class ReplayWidget(anywidget.AnyWidget):
         self._channel = Channel(view, self.send, controls=False)
         self.on_msg(self._on_message)
 
-    def keep(self) -> None:
+    def save_recording(self) -> None:
         """Store the recording so far in the widget state that a notebook saves."""
         self.recording = self._view.recording.to_json()
 
@@ -49,43 +49,45 @@ class ReplayWidget(anywidget.AnyWidget):
         self._channel.take(message)
 
 
-def fields(panel: Panel, take: Callable[[Command], object]) -> list[Any]:
+def panel_widgets(panel: Panel, on_command: Callable[[Command], object]) -> list[Any]:
     """Return a panel's controls as ipywidgets: one per row, plus the error line.
 
     Args:
         panel: The controls, whose changes the widgets mirror.
-        take: Called with each command from the reader, like `Panel.handle_command`.
+        on_command: Called with each command from the reader, like `Panel.handle_command`.
     """
-    made = {each.name: _field(each, take) for row in panel.rows for each in row}
-    said = ipywidgets.HTML()
+    by_name = {each.name: _field(each, on_command) for row in panel.rows for each in row}
+    error_line = ipywidgets.HTML()
 
     def follow(change: Command) -> None:
         if change["type"] == "complaint":
-            said.value = _complaint(change["label"], change["text"])
+            error_line.value = _error_html(change["label"], change["text"])
         else:
-            made[change["control"]].follow(change)
+            by_name[change["control"]].follow(change)
 
-    follow({"type": "complaint", "label": panel.complaint[0], "text": panel.complaint[1]})
+    follow({"type": "complaint", "label": panel.last_error[0], "text": panel.last_error[1]})
     panel.listen(follow)
-    return [*(_row([made[each.name].widget for each in row]) for row in panel.rows), said]
+    return [*(_row([by_name[each.name].widget for each in row]) for row in panel.rows), error_line]
 
 
 class _Field:
     """A two-way binding between a control and its widget."""
 
-    def __init__(self, control: Control, widget: Any, take: Callable[[Command], object]) -> None:
+    def __init__(
+        self, control: Control, widget: Any, on_command: Callable[[Command], object]
+    ) -> None:
         self._control = control
-        self._take = take
-        self._follows = False  # true while Python, not the reader, sets the widget
+        self._on_command = on_command
+        self._updating = False  # true while Python, not the reader, sets the widget
         self.widget = widget
         if control.kind == "button":
-            widget.on_click(lambda _: take({"type": "press", "control": control.name}))
+            widget.on_click(lambda _: on_command({"type": "press", "control": control.name}))
         elif control.kind != "progress":
             widget.observe(self._set, names="value")
 
     def follow(self, change: Command) -> None:
         """Apply a change of the control to the widget."""
-        self._follows = True
+        self._updating = True
         try:
             if "label" in change:
                 self.widget.description = change["label"]
@@ -94,50 +96,50 @@ class _Field:
             if "value" in change:
                 self.widget.value = change["value"]
         finally:
-            self._follows = False
+            self._updating = False
 
     def _set(self, change: Any) -> None:
-        if not self._follows:
-            told = {"type": "set", "control": self._control.name, "value": change["new"]}
-            self._take(told)
+        if not self._updating:
+            command = {"type": "set", "control": self._control.name, "value": change["new"]}
+            self._on_command(command)
 
 
-def _field(control: Control, take: Callable[[Command], object]) -> _Field:
-    given: dict[str, Any] = {"description": control.label}
+def _field(control: Control, on_command: Callable[[Command], object]) -> _Field:
+    kwargs: dict[str, Any] = {"description": control.label}
     if control.hint:
-        given["tooltip"] = control.hint
+        kwargs["tooltip"] = control.hint
     if control.kind != "button":
-        given["value"] = control.value
+        kwargs["value"] = control.value
     if control.options:
-        given["options"] = _options(control)
+        kwargs["options"] = _options(control)
     if control.width:
-        given["layout"] = ipywidgets.Layout(width=control.width)
-    bounds = {"min": control.least, "max": control.most}
+        kwargs["layout"] = ipywidgets.Layout(width=control.width)
+    bounds = {"min": control.minimum, "max": control.maximum}
     bounds = {name: each for name, each in bounds.items() if each is not None}
-    return _Field(control, _MAKERS[control.kind](**given, **bounds), take)
+    return _Field(control, _MAKERS[control.kind](**kwargs, **bounds), on_command)
 
 
-def _button(**given: Any) -> Any:
+def _button(**kwargs: Any) -> Any:
     """Return a button as wide as its label."""
-    return ipywidgets.Button(**{"layout": ipywidgets.Layout(width="auto"), **given})
+    return ipywidgets.Button(**{"layout": ipywidgets.Layout(width="auto"), **kwargs})
 
 
-def _slider(**given: Any) -> Any:
+def _slider(**kwargs: Any) -> Any:
     """Return a slider that reports its value only on release."""
     return ipywidgets.SelectionSlider(
-        continuous_update=False, style={"description_width": "initial"}, **given
+        continuous_update=False, style={"description_width": "initial"}, **kwargs
     )
 
 
-def _toggle(**given: Any) -> Any:
+def _toggle(**kwargs: Any) -> Any:
     # Any narrower, and a notebook clips a letter or runs two names together.
     return ipywidgets.ToggleButtons(
-        style={"button_width": "3.4em"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **given
+        style={"button_width": "3.4em"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **kwargs
     )
 
 
-def _check(**given: Any) -> Any:
-    return ipywidgets.Checkbox(indent=False, **given)
+def _check(**kwargs: Any) -> Any:
+    return ipywidgets.Checkbox(indent=False, **kwargs)
 
 
 _MAKERS: dict[str, Callable[..., Any]] = {
@@ -164,8 +166,8 @@ def _row(items: Sequence[Any]) -> Any:
     return ipywidgets.Box(items, layout=ipywidgets.Layout(display="flex", flex_flow="row wrap"))
 
 
-def _complaint(label: str, said: str) -> str:
+def _error_html(label: str, message: str) -> str:
     """Return an error as HTML that a screen reader announces."""
-    if not said:
+    if not message:
         return ""
-    return f'<span role="alert"><b>{html.escape(label)}</b>: {html.escape(said)}</span>'
+    return f'<span role="alert"><b>{html.escape(label)}</b>: {html.escape(message)}</span>'

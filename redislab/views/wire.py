@@ -152,9 +152,9 @@ class _Scanner:
         if len(value) < number or self.data[self.at + number : self.at + number + 2] != CRLF:
             return False
         if value:
-            what = self._member() or name
+            description = self._member() or name
             role: Role = "error" if kind == b"!" else "value"
-            self._take(value, role, f"{what}: {number:,} byte{'' if number == 1 else 's'}")
+            self._take(value, role, f"{description}: {number:,} byte{'' if number == 1 else 's'}")
         self._crlf("ends the value; it is not counted in the length")
         return True
 
@@ -303,7 +303,7 @@ class Conversation:
 _RECONNECTS = "The next command opens a new connection."
 
 
-def client_talk(client: Any) -> Talk:
+def raw_exchange(client: Any) -> Talk:
     """Return a function that exchanges raw bytes over a redis-py connection, in any world.
 
     Create the client with `protocol=2` and `driver_info=None`, so that the connection sends no
@@ -326,9 +326,9 @@ def client_talk(client: Any) -> Talk:
         peer = connection._sock
         peer.settimeout(TALK_TIMEOUT)
         peer.sendall(data)
-        wanted = max(len(RequestParser().feed(data)), 1)
+        expected_replies = max(len(RequestParser().feed(data)), 1)
         parser, reply, complete = ReplyParser(), b"", 0
-        while complete < wanted:
+        while complete < expected_replies:
             try:
                 part = peer.recv(65536)
             except TimeoutError:
@@ -359,10 +359,10 @@ class WireView(View):
         self._lab = lab
         client = lab.client(protocol=2, driver_info=None)
         self.conversation = Conversation(
-            client_talk(client), now=lambda: lab.now, node=str(lab.node)
+            raw_exchange(client), now=lambda: lab.now, node=str(lab.node)
         )
         super().__init__(self.conversation.recorder)
-        self.in_cells_only = lab.world == "sim"
+        self.cell_thread_only = lab.world == "sim"
 
     def say(self, command: str | Sequence[str | bytes]) -> bytes:
         """Send a command, show it, and return the reply bytes."""
@@ -375,14 +375,14 @@ class WireView(View):
     def receive(self, message: dict[str, Any]) -> None:
         """Send the command that the reader typed, and show any error under the field."""
         if self._lab.closed:
-            self.tell("The lab is closed: run its cell again.")
+            self.show_message("The lab is closed: run its cell again.")
             return
         try:
             self.say(well_formed(str(message.get("command", ""))))
         except Exception as error:
-            self.tell(describe(error))
+            self.show_message(describe(error))
         else:
-            self.tell("")
+            self.show_message("")
 
 
 @fallback_for("wire")

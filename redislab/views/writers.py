@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from redislab.labs.refusals import refusal
-from redislab.labs.writer import Lost
+from redislab.labs.writer import LostWrite
 from redislab.views.controls import Control
 from redislab.views.scenarios import AnyLab, ScenarioView, ScenarioWatch
 
@@ -23,7 +23,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
         self.sample()
         return writer
 
-    def find_lost(self) -> list[Lost]:
+    def find_lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost."""
         raise NotImplementedError
 
@@ -33,11 +33,11 @@ class WriterView(ScenarioView[AnyLab]):
 
     watch: WriterWatch[AnyLab]
 
-    def writer_buttons(self, how: str) -> list[Control]:
+    def writer_buttons(self, find_hint: str) -> list[Control]:
         """Return the buttons that start a client and find lost writes (tooltip: `find_hint`)."""
         return [
             self.button("start a client", self._start_writer, "one that writes"),
-            self.button("find lost writes", self._find_lost, how),
+            self.button("find lost writes", self._find_lost, find_hint),
         ]
 
     # The buttons do not bind the watch's methods directly, because a fork replaces the watch.

@@ -74,7 +74,7 @@ class Flag:
     NOFAILOVER = 512
 
 
-class Mark:
+class MessageFlag:
     """The message flags, stored in the first of the header's three `mflags` bytes."""
 
     PAUSED = 1
@@ -179,7 +179,7 @@ class BusError(Exception):
     """The byte stream is not the cluster bus protocol, so the connection is unusable."""
 
 
-class InvalidError(Exception):
+class InvalidMessageError(Exception):
     """A malformed message, which is ignored entirely. The error text is for the log."""
 
 
@@ -216,12 +216,12 @@ _NO_NAME = bytes(NAME_LENGTH)
 _NAME = re.compile(rb"[0-9a-z]{%d}" % NAME_LENGTH)
 _HOST = re.compile(rb"[0-9A-Za-z.:%_-]*")
 _WITH_GOSSIP = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
-_PUBLISHED = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
-_BARE = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
+_PUBLISH_KINDS = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
+_HEADER_ONLY = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
 # The maximum number of gossip entries, plus room for the extensions of later versions.
 _SHORT_MAX = HEADER_BYTES + 65535 * GOSSIP_BYTES + (1 << 20)
-_ALWAYS_SHORT = frozenset(Kind) - _PUBLISHED - {Kind.MODULE}
-_KIND_AT = 13  # the second of the type's two bytes
+_ALWAYS_SHORT = frozenset(Kind) - _PUBLISH_KINDS - {Kind.MODULE}
+_KIND_OFFSET = 13  # the second of the type's two bytes
 
 
 # -- writing ---------------------------------------------------------------------------------------
@@ -232,21 +232,23 @@ def encode(message: Message) -> bytes:
     header, marks, extensions = message.header, message.header.marks, 0
     body = b""
     if message.kind in _WITH_GOSSIP:
-        body = b"".join(map(_gossip_entry, message.gossip))
+        body = b"".join(map(_encode_gossip, message.gossip))
         if message.hostname:
             name = message.hostname.encode("utf-8", "surrogateescape")
-            room = (len(name) // 8 + 1) * 8  # NUL-terminated and padded to a multiple of 8
-            body += _EXTENSION.pack(_EXTENSION.size + room, ExtensionType.HOSTNAME)
-            body += name.ljust(room, b"\0")
-            marks, extensions = marks | Mark.EXTENSIONS, 1
+            padded_size = (len(name) // 8 + 1) * 8  # NUL-terminated and padded to a multiple of 8
+            body += _EXTENSION.pack(_EXTENSION.size + padded_size, ExtensionType.HOSTNAME)
+            body += name.ljust(padded_size, b"\0")
+            marks, extensions = marks | MessageFlag.EXTENSIONS, 1
     elif message.kind == Kind.FAIL:
         body = message.about.encode("ascii")
-    elif message.kind in _PUBLISHED:
+    elif message.kind in _PUBLISH_KINDS:
         lengths = _PUBLISH.pack(len(message.channel), len(message.payload))
         body = lengths + message.channel + message.payload
     elif message.update is not None:
         update = message.update
-        body = _UPDATE.pack(update.config_epoch, update.name.encode("ascii"), _map(update.slots))
+        body = _UPDATE.pack(
+            update.config_epoch, update.name.encode("ascii"), _encode_slots(update.slots)
+        )
     head = _HEADER.pack(
         _SIGNATURE,
         HEADER_BYTES + len(body),
@@ -258,7 +260,7 @@ def encode(message: Message) -> bytes:
         header.config_epoch,
         header.offset,
         header.sender.encode("ascii"),
-        _map(header.slots),
+        _encode_slots(header.slots),
         header.master.encode("ascii"),
         header.host.encode("ascii", "replace"),
         extensions,
@@ -272,7 +274,7 @@ def encode(message: Message) -> bytes:
 
 
 @lru_cache(maxsize=1024)
-def _gossip_entry(entry: Gossip) -> bytes:
+def _encode_gossip(entry: Gossip) -> bytes:
     return _GOSSIP.pack(
         entry.name.encode("ascii"),
         entry.ping_sent,
@@ -287,7 +289,7 @@ def _gossip_entry(entry: Gossip) -> bytes:
 
 
 @lru_cache(maxsize=64)
-def _map(slots: int) -> bytes:
+def _encode_slots(slots: int) -> bytes:
     return slots.to_bytes(_SLOT_BYTES, "little")
 
 
@@ -323,8 +325,8 @@ class BusReader:
             if buffer[:4] != _SIGNATURE or not HEADER_BYTES <= length <= MESSAGE_BYTES_MAX:
                 raise BusError("Bad message length or signature received from Cluster bus.")
             if len(buffer) < length:
-                is_news = length > _SHORT_MAX and len(buffer) > _KIND_AT
-                if is_news and kind_of(buffer) in _ALWAYS_SHORT:
+                is_oversized = length > _SHORT_MAX and len(buffer) > _KIND_OFFSET
+                if is_oversized and kind_of(buffer) in _ALWAYS_SHORT:
                     raise BusError("Bad message length or signature received from Cluster bus.")
                 break
             found.append(bytes(buffer[:length]))
@@ -334,7 +336,7 @@ class BusReader:
 
 def kind_of(data: bytes | bytearray) -> int:
     """Return a raw message's declared type, without validating the message."""
-    return data[_KIND_AT - 1] << 8 | data[_KIND_AT]
+    return data[_KIND_OFFSET - 1] << 8 | data[_KIND_OFFSET]
 
 
 def decode(data: bytes) -> Message:
@@ -366,16 +368,18 @@ def decode(data: bytes) -> Message:
         marks,
     ) = _HEADER.unpack_from(data)
     if version != _VERSION:
-        raise InvalidError(f"Received a message of version {version} of the Cluster bus protocol.")
+        raise InvalidMessageError(
+            f"Received a message of version {version} of the Cluster bus protocol."
+        )
     header = Header(
-        _name(sender),
+        _decode_name(sender),
         flags,
-        _name(master),
-        _slots(slots),
+        _decode_name(master),
+        _decode_slots(slots),
         current_epoch,
         config_epoch,
         offset,
-        _host(host),
+        _decode_host(host),
         port,
         bus_port,
         plain_port,
@@ -383,11 +387,11 @@ def decode(data: bytes) -> Message:
         marks,
     )
     if kind in _WITH_GOSSIP:
-        return _with_gossip(data, _WITH_GOSSIP[kind], header, count, extensions)
+        return _decode_with_gossip(data, _WITH_GOSSIP[kind], header, count, extensions)
     if kind == Kind.FAIL:
         _check_length(Kind.FAIL, length, HEADER_BYTES + NAME_LENGTH)
-        return Message(kind, header, about=_name(data[HEADER_BYTES:]))
-    if kind in _PUBLISHED:
+        return Message(kind, header, about=_decode_name(data[HEADER_BYTES:]))
+    if kind in _PUBLISH_KINDS:
         begins = HEADER_BYTES + _PUBLISH.size
         channel, payload = _PUBLISH.unpack_from(data, HEADER_BYTES) if length >= begins else (0, 0)
         _check_length(Kind(kind), length, begins + channel + payload)
@@ -396,60 +400,64 @@ def decode(data: bytes) -> Message:
     if kind == Kind.UPDATE:
         _check_length(Kind.UPDATE, length, HEADER_BYTES + _UPDATE.size)
         epoch, name, owned = _UPDATE.unpack_from(data, HEADER_BYTES)
-        return Message(kind, header, update=Update(_name(name), epoch, _slots(owned)))
-    if kind in _BARE:
+        return Message(kind, header, update=Update(_decode_name(name), epoch, _decode_slots(owned)))
+    if kind in _HEADER_ONLY:
         _check_length(Kind(kind), length, HEADER_BYTES)
     return Message(kind, header)
 
 
-def _with_gossip(data: bytes, kind: Kind, header: Header, count: int, extensions: int) -> Message:
+def _decode_with_gossip(
+    data: bytes, kind: Kind, header: Header, count: int, extensions: int
+) -> Message:
     length = len(data)
     ends = HEADER_BYTES + GOSSIP_BYTES * count
     if length < ends:
-        raise InvalidError(
+        raise InvalidMessageError(
             f"Received invalid {kind.label} packet with gossip count {count} that exceeds total "
             f"packet length ({length})"
         )
     starts = range(HEADER_BYTES, ends, GOSSIP_BYTES)
-    gossip = tuple([_gossip(data[at : at + GOSSIP_BYTES]) for at in starts])
+    gossip = tuple([_decode_gossip(data[at : at + GOSSIP_BYTES]) for at in starts])
     hostname = ""
-    if header.marks & Mark.EXTENSIONS:
+    if header.marks & MessageFlag.EXTENSIONS:
         for _ in range(extensions):
             if length - ends < _EXTENSION.size:
-                raise _too_long(kind, length)
-            size, what = _EXTENSION.unpack_from(data, ends)
+                raise _extension_overflow_error(kind, length)
+            size, extension_type = _EXTENSION.unpack_from(data, ends)
             if size < _EXTENSION.size or size % 8:
-                raise InvalidError(
+                raise InvalidMessageError(
                     f"Received a {kind.label} packet without proper padding ({size} bytes)"
                 )
             if length - ends < size:
-                raise _too_long(kind, length)
-            if what == ExtensionType.HOSTNAME:
+                raise _extension_overflow_error(kind, length)
+            if extension_type == ExtensionType.HOSTNAME:
                 text = data[ends + _EXTENSION.size : ends + size]
                 if not text.endswith(b"\0"):
-                    raise InvalidError(
+                    raise InvalidMessageError(
                         f"Received {kind.label} packet with missing null terminator in extension "
-                        f"type {what}"
+                        f"type {extension_type}"
                     )
-                hostname = _host(text)
+                hostname = _decode_host(text)
             ends += size
     _check_length(kind, length, ends)
     return Message(kind, header, gossip, hostname)
 
 
 @lru_cache(maxsize=1024)
-def _gossip(entry: bytes) -> Gossip:
+def _decode_gossip(entry: bytes) -> Gossip:
     name, ping_sent, pong_received, host, *ports_and_flags, _ = _GOSSIP.unpack(entry)
-    return Gossip(_name(name), ping_sent, pong_received, _host(host), *ports_and_flags)
+    return Gossip(
+        _decode_name(name), ping_sent, pong_received, _decode_host(host), *ports_and_flags
+    )
 
 
 @lru_cache(maxsize=64)
-def _slots(bit_map: bytes) -> int:
+def _decode_slots(bit_map: bytes) -> int:
     return int.from_bytes(bit_map, "little")
 
 
-def _too_long(kind: Kind, length: int) -> InvalidError:
-    return InvalidError(
+def _extension_overflow_error(kind: Kind, length: int) -> InvalidMessageError:
+    return InvalidMessageError(
         f"Received invalid {kind.label} packet with extension data that exceeds total packet "
         f"length ({length})"
     )
@@ -457,26 +465,26 @@ def _too_long(kind: Kind, length: int) -> InvalidError:
 
 def _check_length(kind: Kind, length: int, expected: int) -> None:
     if length != expected:
-        raise InvalidError(
+        raise InvalidMessageError(
             f"Received invalid {kind.label} packet of length {length} but expected length "
             f"{expected}"
         )
 
 
 @lru_cache(maxsize=4096)
-def _name(field: bytes) -> str:
+def _decode_name(field: bytes) -> str:
     """Decode a node name, or "" if unset. Reject anything that would corrupt `nodes.conf`."""
     if field == _NO_NAME:
         return ""
     if not _NAME.fullmatch(field):
-        raise InvalidError(f"Received a message that names a node {field!r}.")
+        raise InvalidMessageError(f"Received a message that names a node {field!r}.")
     return field.decode("ascii")
 
 
 @lru_cache(maxsize=4096)
-def _host(field: bytes) -> str:
+def _decode_host(field: bytes) -> str:
     """Decode an address or hostname, stored as a C string in a possibly longer field."""
     text = field.partition(b"\0")[0]
     if not _HOST.fullmatch(text):
-        raise InvalidError(f"Received a message that names a host {text!r}.")
+        raise InvalidMessageError(f"Received a message that names a host {text!r}.")
     return text.decode("ascii")

@@ -87,12 +87,12 @@ def _format(reply: Reply, prefix: str) -> str:
             return shown + "\n"
 
 
-def _takes_lines(reply: Reply) -> bool:
+def _is_multiline(reply: Reply) -> bool:
     """Return whether a reply spans several lines, and so starts on its own line."""
     if not reply.items:
         return False
     single = 2 if reply.kind == replies.MAP else 1
-    return len(reply.items) > single or _takes_lines(reply.items[-1])
+    return len(reply.items) > single or _is_multiline(reply.items[-1])
 
 
 def _format_items(reply: Reply, items: tuple[Reply, ...], prefix: str) -> str:
@@ -111,7 +111,7 @@ def _format_items(reply: Reply, items: tuple[Reply, ...], prefix: str) -> str:
         if is_map:
             value = items[start + 1]
             entry = entry[:-1] + " => "
-            if _takes_lines(value):
+            if _is_multiline(value):
                 entry += "\n" + inner
             entry += _format(value, inner)
         lines.append(entry)

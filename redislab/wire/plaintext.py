@@ -13,7 +13,7 @@ import re
 from typing import Final, NamedTuple
 
 # UTF-32 comes first because its BOM starts with the UTF-16 BOM.
-_MARKS: Final = (
+_BOMS: Final = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),
     (codecs.BOM_UTF32_BE, "utf-32-be"),
@@ -21,12 +21,12 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 # The same BOMs in text that was wrongly decoded as Windows-1252.
-_MISREAD_MARKS: Final = ("ï»¿", "ÿþ", "þÿ")
-_QUOTES: Final = "“”„‟‘’‚‛«»"  # noqa: RUF001 - the look-alikes are intended
+_MISREAD_BOMS: Final = ("ï»¿", "ÿþ", "þÿ")
+_SMART_QUOTES: Final = "“”„‟‘’‚‛«»"  # noqa: RUF001 - the look-alikes are intended
 _QUOTED: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 # Quoted text is left unchanged. Elsewhere, match Unicode line breaks, spaces and invisible
 # characters.
-_PIECES: Final = re.compile(
+_SPECIAL_CHARACTERS: Final = re.compile(
     rf"{_QUOTED}|(?P<end>[\x85\u2028\u2029])|(?P<blank>[\xa0\u1680\u2000-\u200a\u202f\u205f\u3000])"
     r"|(?P<unseen>[\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff])"
 )
@@ -36,7 +36,9 @@ NOT_UTF8: Final = (
     "Save the file as UTF-8."
 )
 _PADDING: Final = re.compile(rb"\0+(?=[\r\n]|\Z)")  # the padding of fixed-width fields
-_AROUND: Final = re.compile(rf"""(?<![^\s>=:])(["'{_QUOTES}])(.*?)(["'{_QUOTES}])(?=\s|$)""")
+_QUOTED_VALUE: Final = re.compile(
+    rf"""(?<![^\s>=:])(["'{_SMART_QUOTES}])(.*?)(["'{_SMART_QUOTES}])(?=\s|$)"""
+)
 
 
 class TextError(ValueError):
@@ -51,7 +53,7 @@ class TextError(ValueError):
         self.line = line
 
 
-def plain_text(data: bytes | str) -> bytes:
+def normalize_text(data: bytes | str) -> bytes:
     r"""Convert text to UTF-8 without a BOM, with `\n` line ends and ordinary spaces.
 
     Bytes that are not valid UTF-8 are kept, because a password may contain any bytes. Text in
@@ -64,26 +66,26 @@ def plain_text(data: bytes | str) -> bytes:
         TextError: Part of the text has a different encoding from the rest.
     """
     if isinstance(data, str):
-        encoding = "cp1252" if data.startswith(_MISREAD_MARKS) else "utf-8"
+        encoding = "cp1252" if data.startswith(_MISREAD_BOMS) else "utf-8"
         # A browser turns the UTF-16 BOM into two replacement characters.
         data = data.removeprefix("\ufffd\ufffd").encode(encoding, "surrogateescape")
-    data = _decoded(data).replace(b"\r\n", b"\n").replace(b"\r", b"\n")
+    data = _detect_and_recode(data).replace(b"\r\n", b"\n").replace(b"\r", b"\n")
     if data.isascii():
         return data
     text = data.decode("utf-8", "surrogateescape")
-    return _PIECES.sub(_plain_piece, text).encode("utf-8", "surrogateescape")
+    return _SPECIAL_CHARACTERS.sub(_replace_special, text).encode("utf-8", "surrogateescape")
 
 
-def _plain_piece(piece: re.Match[str]) -> str:
+def _replace_special(piece: re.Match[str]) -> str:
     return {"end": "\n", "blank": " ", "unseen": ""}.get(piece.lastgroup or "", piece[0])
 
 
-def _decoded(data: bytes) -> bytes:
-    for mark, encoding in _MARKS:
+def _detect_and_recode(data: bytes) -> bytes:
+    for mark, encoding in _BOMS:
         if data.startswith(mark):
-            return _recoded(data[len(mark) :], encoding, 1)
+            return _recode_to_utf8(data[len(mark) :], encoding, 1)
     if data[:1] == b"\0":
-        return _recoded(data, "utf-16-be", 1)
+        return _recode_to_utf8(data, "utf-16-be", 1)
     if b"\0" not in data:
         return data
     # PowerShell's >> appends UTF-16 to any file. That part starts at the first character whose high
@@ -91,14 +93,14 @@ def _decoded(data: bytes) -> bytes:
     begin = data.index(b"\0") - 1
     head, tail = data[:begin], data[begin:]
     if tail.count(b"\0") * 4 > len(tail):
-        return head + _recoded(tail, "utf-16-le", head.count(b"\n") + 1)
+        return head + _recode_to_utf8(tail, "utf-16-le", head.count(b"\n") + 1)
     data = _PADDING.sub(b"", data)
     if b"\0" in data:
         raise TextError(data.count(b"\n", 0, data.index(b"\0")) + 1)
     return data
 
 
-def _recoded(data: bytes, encoding: str, line: int) -> bytes:
+def _recode_to_utf8(data: bytes, encoding: str, line: int) -> bytes:
     try:
         text = data.decode(encoding).encode()
     except UnicodeDecodeError as failure:
@@ -126,7 +128,7 @@ def check_utf8(text: bytes) -> None:
         raise TextError(text.count(b"\n", 0, failure.start) + 1) from None
 
 
-class OddQuotes(NamedTuple):
+class SmartQuotes(NamedTuple):
     """Typographic quotation marks around a value.
 
     Attributes:
@@ -140,7 +142,7 @@ class OddQuotes(NamedTuple):
     reason: str
 
 
-def odd_quotes(line: bytes) -> OddQuotes | None:
+def find_smart_quotes(line: bytes) -> SmartQuotes | None:
     """Return the first value in typographic quotation marks in a normalized line, if any.
 
     No program treats these as quotes, so they would become part of a password, for example.
@@ -149,19 +151,21 @@ def odd_quotes(line: bytes) -> OddQuotes | None:
         return None
     text = line.decode("utf-8", "replace")
     outside = re.sub(_QUOTED, lambda quoted: " " * len(quoted[0]), text)
-    for found in _AROUND.finditer(outside):
-        odd = next((char for char in (found[1], found[3]) if char in _QUOTES), "")
-        if odd:
+    for found in _QUOTED_VALUE.finditer(outside):
+        quote = next((char for char in (found[1], found[3]) if char in _SMART_QUOTES), "")
+        if quote:
             value = text[slice(*found.span(2))]
-            return OddQuotes(found.start() + 1, value, f"{named(odd)} is no quotation mark here")
+            return SmartQuotes(
+                found.start() + 1, value, f"{with_code_point(quote)} is no quotation mark here"
+            )
     return None
 
 
-def odd_quote(line: str) -> str:
+def first_smart_quote(line: str) -> str:
     """Return a line's first typographic quotation mark with its code point, or "" if none."""
-    return next((named(char) for char in line if char in _QUOTES), "")
+    return next((with_code_point(char) for char in line if char in _SMART_QUOTES), "")
 
 
-def named(char: str) -> str:
+def with_code_point(char: str) -> str:
     """Format a character with its code point, to distinguish it from look-alikes."""
     return f"{char} (U+{ord(char):04X})"

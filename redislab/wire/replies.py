@@ -29,8 +29,8 @@ SET: Final = "~"
 PUSH: Final = ">"
 ATTRIBUTE: Final = "|"
 
-_LINES = frozenset({STATUS, ERROR, INTEGER, NULL, BOOLEAN, DOUBLE, BIG_NUMBER})
-_TEXTS = frozenset({BULK, BULK_ERROR, VERBATIM})
+_SINGLE_LINE_TYPES = frozenset({STATUS, ERROR, INTEGER, NULL, BOOLEAN, DOUBLE, BIG_NUMBER})
+_LENGTH_PREFIXED_TYPES = frozenset({BULK, BULK_ERROR, VERBATIM})
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,9 +94,9 @@ def _parse(buffer: bytearray, position: int) -> tuple[Reply, int] | None:
     kind = chr(buffer[position])
     line = bytes(buffer[position + 1 : end])
     position = end + 2
-    if kind in _LINES:
+    if kind in _SINGLE_LINE_TYPES:
         return Reply(kind, None if kind == NULL else line), position
-    if kind in _TEXTS:
+    if kind in _LENGTH_PREFIXED_TYPES:
         length = int(line)
         if length < 0:
             return Reply(kind), position

@@ -46,7 +46,7 @@ _PLAIN_INLINE = re.compile(rb"(?:[\w :.,/@=+\-]*+\r?\n)++").fullmatch
 # A sentinel integer, which no request contains. If hiredis returns it, it consumed the whole chunk.
 END_MARK = b":1\r\n"
 # What hiredis returns for an incomplete value. Its default, False, would compare equal to 0.
-NOT_WHOLE = object()
+INCOMPLETE = object()
 _HEX = b"0123456789abcdefABCDEF"
 # Matches a line that bytes.split splits as Redis does, as nearly all lines are.
 _is_plain = re.compile(rb"[^\"'\0\v\f]*").fullmatch
@@ -58,7 +58,7 @@ _LARGE_CHUNK = 16 * 1024
 _SHORT_CHUNK = 256
 # Bulk string headers by length, and the number of split pieces by a request's first line.
 _BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK)]
-_PIECES = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
+_PIECE_COUNTS = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
 
 
 def has_other_types(data: bytes) -> bool:
@@ -90,11 +90,11 @@ class RequestParser:
     """
 
     __slots__ = (
+        "_argument_bytes",
         "_arguments",
         "_buffer",
         "_bulk",
-        "_cut",
-        "_held",
+        "_consumed",
         "_missing",
         "_position",
         "_reader",
@@ -113,20 +113,20 @@ class RequestParser:
         self._missing = 0
         self._arguments: list[bytes] = []
         self._bulk = -1
-        self._held = 0  # bytes in the arguments read so far
-        self._cut = 0  # bytes of the current command already removed from the buffer
+        self._argument_bytes = 0  # bytes in the arguments read so far
+        self._consumed = 0  # bytes of the current command already removed from the buffer
         # Replaced after any chunk that it could not read completely.
-        self._reader: Reader | None = None if Reader is None else Reader(notEnoughData=NOT_WHOLE)
+        self._reader: Reader | None = None if Reader is None else Reader(notEnoughData=INCOMPLETE)
 
     @property
     def buffered(self) -> int:
         """The number of bytes held for an incomplete command."""
-        return len(self._buffer) - self._position + self._held
+        return len(self._buffer) - self._position + self._argument_bytes
 
     @property
     def unfinished(self) -> int:
         """The number of bytes received for an incomplete command, whether or not still held."""
-        return self._cut + len(self._buffer)
+        return self._consumed + len(self._buffer)
 
     def feed(self, data: bytes) -> list[list[bytes]]:
         """Add a chunk; return the commands that are now complete, possibly none.
@@ -138,16 +138,16 @@ class RequestParser:
         if self.restricted:
             return self._feed_slowly(data)
         if not (self._buffer or self._missing):
-            if command := self.lone(data):
+            if command := self.parse_single(data):
                 self.canonical = True
                 return [command]
             return self._feed_fresh(data) if data else []
-        begun, data = self._finish_command(data)
-        commands = _more(begun, self._feed_fresh, data) if data else begun
+        finished, data = self._finish_command(data)
+        commands = _feed_after(finished, self._feed_fresh, data) if data else finished
         self.canonical = False  # regardless of the rest of the chunk
         return commands
 
-    def lone(self, data: bytes) -> list[bytes] | None:
+    def parse_single(self, data: bytes) -> list[bytes] | None:
         """Return the command if the chunk is one simple command; otherwise None, so use `feed`.
 
         A simple command is short, in canonical form, and has no line end inside an argument.
@@ -155,7 +155,7 @@ class RequestParser:
         if len(data) > _SHORT_CHUNK or self._buffer or self._missing or self.restricted:
             return None
         pieces = data.split(b"\r\n")
-        if _PIECES.get(pieces[0]) != len(pieces) or pieces[-1]:
+        if _PIECE_COUNTS.get(pieces[0]) != len(pieces) or pieces[-1]:
             return None
         words, at = pieces[2::2], 1
         for word in words:
@@ -171,16 +171,16 @@ class RequestParser:
                 self.canonical = False
                 return [words for line in data.splitlines() if (words := line.split())]
         elif self._reader is not None:
-            commands = self._feed_reader(data)
+            commands = self._feed_hiredis(data)
             if commands is not None:
                 return commands
             # A large pipeline arrives in chunks that end mid-command. Parse the complete part
             # first.
             end = data.rfind(b"\r\n*") + 2
             if len(data) >= _LARGE_CHUNK and end > 1:
-                commands = self._feed_reader(data[:end])
+                commands = self._feed_hiredis(data[:end])
                 if commands is not None:
-                    return _more(commands, self._feed_slowly, data[end:])
+                    return _feed_after(commands, self._feed_slowly, data[end:])
         return self._feed_slowly(data)
 
     def _finish_command(self, data: bytes) -> tuple[list[list[bytes]], bytes]:
@@ -188,14 +188,14 @@ class RequestParser:
         self._buffer += data
         try:
             command = self._next()
-        except ProtocolError as broken:
-            raise ProtocolError(broken.args[0], []) from None
+        except ProtocolError as error:
+            raise ProtocolError(error.args[0], []) from None
         if command is None:
-            self._cut += self._position
+            self._consumed += self._position
             del self._buffer[: self._position]
             self._position = 0
             return [], b""
-        self._cut = 0
+        self._consumed = 0
         return [command] if command else [], self.take_rest()
 
     def _feed_slowly(self, data: bytes) -> list[list[bytes]]:
@@ -207,20 +207,20 @@ class RequestParser:
         try:
             while (command := self._next()) is not None:
                 done = self._position
-                self._cut = 0
+                self._consumed = 0
                 if command:
                     commands.append(command)
                     if self.restricted:
                         break
-        except ProtocolError as broken:
-            raise ProtocolError(broken.args[0], commands) from None
+        except ProtocolError as error:
+            raise ProtocolError(error.args[0], commands) from None
         if self._position:
-            self._cut += self._position - done
+            self._consumed += self._position - done
             del self._buffer[: self._position]
             self._position = 0
         return commands
 
-    def _feed_reader(self, data: bytes) -> list[list[bytes]] | None:
+    def _feed_hiredis(self, data: bytes) -> list[list[bytes]] | None:
         """Parse a chunk with hiredis; return None if its result cannot be trusted.
 
         A bulk string has one `$` and two line ends, an array adds one line end, and any other value
@@ -238,13 +238,13 @@ class RequestParser:
         try:
             commands: list[list[bytes]] = [reader.gets()]
             if reader.has_data():  # a pipeline, or an incomplete command
-                commands += iter(reader.gets, NOT_WHOLE)
+                commands += iter(reader.gets, INCOMPLETE)
             reader.feed(END_MARK)
             at_end = reader.gets() == 1
             arguments = commands[0] if len(commands) == 1 else list(chain.from_iterable(commands))
             payload = b"\0".join([*arguments, b""])
         except (HiredisError, TypeError):  # TypeError: an integer, a null or no value
-            self._reader = Reader(notEnoughData=NOT_WHOLE)
+            self._reader = Reader(notEnoughData=INCOMPLETE)
             return None
         if (
             not at_end
@@ -254,7 +254,7 @@ class RequestParser:
             or data.count(b"\r\n") != len(commands) + 2 * len(arguments) + payload.count(b"\r\n")
             or not all(commands)
         ):
-            self._reader = Reader(notEnoughData=NOT_WHOLE)
+            self._reader = Reader(notEnoughData=INCOMPLETE)
             return None
         self.canonical = True
         return commands
@@ -288,11 +288,11 @@ class RequestParser:
                 return None
             self._arguments.append(bytes(memoryview(self._buffer)[self._position : end]))
             self._position = end + 2
-            self._held += self._bulk
+            self._argument_bytes += self._bulk
             self._bulk = -1
             self._missing -= 1
         command, self._arguments = self._arguments, []
-        self._held = 0
+        self._argument_bytes = 0
         return command
 
     def _read_line(self, too_big: str) -> bytes | None:
@@ -306,9 +306,9 @@ class RequestParser:
             return None
         return bytes(self._buffer[self._position : end])
 
-    def _end_of_line(self, sign: bytes) -> int:
+    def _end_of_line(self, terminator: bytes) -> int:
         """Return the end of the line, or -1. As in a C string, a NUL hides what follows it."""
-        end = self._buffer.find(sign, self._position)
+        end = self._buffer.find(terminator, self._position)
         return -1 if end >= 0 and self._buffer.find(b"\0", self._position, end) >= 0 else end
 
     def _read_count(self) -> bool:
@@ -357,14 +357,14 @@ class RequestParser:
         return words
 
 
-def _more(
+def _feed_after(
     commands: list[list[bytes]], feed: Callable[[bytes], list[list[bytes]]], data: bytes
 ) -> list[list[bytes]]:
     """Return `commands` plus those parsed from `data`; a ProtocolError carries both."""
     try:
         return commands + feed(data)
-    except ProtocolError as broken:
-        raise ProtocolError(broken.args[0], commands + broken.args[1]) from None
+    except ProtocolError as error:
+        raise ProtocolError(error.args[0], commands + error.args[1]) from None
 
 
 def parse_length(digits: bytes) -> int | None:

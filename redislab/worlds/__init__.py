@@ -54,17 +54,17 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
     """
     if name not in WORLDS:
         raise ValueError(f"there is no world {name!r}; the worlds are {', '.join(WORLDS)}")
-    kind = _class_of(name, own_process=options.pop("own_process", False))
+    world_class = _class_of(name, own_process=options.pop("own_process", False))
     if name == "sim":
         options.pop("relayed", None)
-    known = _options_of(kind)
-    strangers = [option for option in options if option not in known]
-    if strangers:
+    known = _options_of(world_class)
+    unknown = [option for option in options if option not in known]
+    if unknown:
         raise TypeError(
-            f"there is no option {', '.join(strangers)} here; besides the lab's own options, the"
+            f"there is no option {', '.join(unknown)} here; besides the lab's own options, the"
             f" world {name!r} has {', '.join(known)}"
         )
-    world: World = kind(seed=seed, **options)
+    world: World = world_class(seed=seed, **options)
     return world
 
 
@@ -74,14 +74,14 @@ def options_of(name: str, *, own_process: bool = False) -> list[str]:
 
 
 def _class_of(name: str, *, own_process: bool) -> Any:
-    module, _, made_by = _CLASSES[
+    module, _, class_name = _CLASSES[
         "own_process" if own_process and name == "live" else name
     ].partition(":")
-    return getattr(import_module(module), made_by)
+    return getattr(import_module(module), class_name)
 
 
-def _options_of(kind: Any) -> list[str]:
+def _options_of(world_class: Any) -> list[str]:
     """Return the keyword-only parameters of a world class and its bases, except `seed`."""
-    found = [each for base in kind.__mro__ for each in signature(base).parameters.values()]
+    found = [each for base in world_class.__mro__ for each in signature(base).parameters.values()]
     named = dict.fromkeys(each.name for each in found if each.kind is each.KEYWORD_ONLY)
     return [name for name in named if name != "seed"]

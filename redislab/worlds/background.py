@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import WeakSet
 
 from redislab.server.reading import after_reading, call_later
-from redislab.worlds.tasks import end_tasks
+from redislab.worlds.tasks import cancel_tasks
 
 if TYPE_CHECKING:
     from redislab.worlds.routes import Routes
@@ -46,7 +46,7 @@ class Owner:
         self.transports: WeakSet[asyncio.Transport] = WeakSet()
         self.servers: WeakSet[asyncio.AbstractServer] = WeakSet()
         self.tasks: WeakSet[asyncio.Task[Any]] = WeakSet()
-        self._silenced: list[asyncio.Transport] = []
+        self._paused_transports: list[asyncio.Transport] = []
         self._deferred: list[tuple[Context, Callable[..., object], tuple[Any, ...]]] = []
 
     def context(self) -> Context:
@@ -61,7 +61,7 @@ class Owner:
         if self.is_dead:
             transport.abort()
         elif self.is_paused:
-            asyncio.get_running_loop().call_soon(self._silence, transport)
+            asyncio.get_running_loop().call_soon(self._pause_reading, transport)
 
     def fire(self, callback: Callable[..., object], *args: Any) -> None:
         """Run a timer callback; defer it if the owner is paused, or drop it if dead."""
@@ -74,13 +74,13 @@ class Owner:
         """Stop reading and defer timers; the kernel buffers incoming data."""
         self.is_paused = True
         for transport in list(self.transports):
-            self._silence(transport)
+            self._pause_reading(transport)
 
     def resume(self) -> None:
         """Resume reading, then run the timers that came due during the pause."""
         self.is_paused = False
-        silenced, self._silenced = self._silenced, []
-        for transport in silenced:
+        paused, self._paused_transports = self._paused_transports, []
+        for transport in paused:
             if not transport.is_closing():
                 transport.resume_reading()
         deferred, self._deferred = self._deferred, []
@@ -93,7 +93,7 @@ class Owner:
         self.is_dead = True
         self.is_paused = False
         self._deferred.clear()
-        self._silenced.clear()
+        self._paused_transports.clear()
         for server in list(self.servers):
             server.close()
         for transport in list(self.transports):
@@ -101,16 +101,16 @@ class Owner:
         for task in list(self.tasks):
             task.cancel()
 
-    def _silence(self, transport: asyncio.Transport) -> None:
+    def _pause_reading(self, transport: asyncio.Transport) -> None:
         if self.is_paused and not transport.is_closing() and transport.is_reading():
             transport.pause_reading()
-            self._silenced.append(transport)
+            self._paused_transports.append(transport)
 
 
 OWNER: ContextVar[Owner | None] = ContextVar("redislab_owner", default=None)
 
 
-class _Doorman(asyncio.Protocol):
+class _RegisteringProtocol(asyncio.Protocol):
     """Registers a new connection with its owner, then hands it over to the real protocol."""
 
     def __init__(self, owner: Owner, protocol: asyncio.BaseProtocol) -> None:
@@ -160,7 +160,7 @@ class _OwnedLoop:
         if owner is None:
             return await super().create_server(protocol_factory, *args, **options)  # type: ignore[misc]
         server = await super().create_server(  # type: ignore[misc]
-            lambda: _Doorman(owner, protocol_factory()), *args, **options
+            lambda: _RegisteringProtocol(owner, protocol_factory()), *args, **options
         )
         owner.servers.add(server)
         return server
@@ -177,17 +177,17 @@ class _OwnedLoop:
         if owner is None or host is None or port is None:
             transport, protocol = await connect(protocol_factory, host, port, **options)
             return transport, protocol
-        way = self.routes.dial(owner.name, host, port) if self.routes is not None else None
-        if way is not None:
-            host, port = way.address
-            if way.local is not None:
-                options["local_addr"] = way.local
-        transport, doorman = await connect(
-            lambda: _Doorman(owner, protocol_factory()), host, port, **options
+        route = self.routes.dial(owner.name, host, port) if self.routes is not None else None
+        if route is not None:
+            host, port = route.address
+            if route.local is not None:
+                options["local_addr"] = route.local
+        transport, wrapper = await connect(
+            lambda: _RegisteringProtocol(owner, protocol_factory()), host, port, **options
         )
-        if way is not None:
-            way.opened(transport)
-        return transport, doorman.protocol
+        if route is not None:
+            route.on_connect(transport)
+        return transport, wrapper.protocol
 
 
 class _Threadless:
@@ -248,13 +248,13 @@ def _make_loop_class() -> Any:
 OwnedLoop = _make_loop_class()
 
 
-class Background:
+class LoopThread:
     """A thread with an `OwnedLoop` that runs until `close`."""
 
     def __init__(self, name: str) -> None:
         self.loop: Any = OwnedLoop()
         # A loop holds only weak references to its tasks.
-        self._begun: set[asyncio.Task[Any]] = set()
+        self._tasks: set[asyncio.Task[Any]] = set()
         self._thread = threading.Thread(target=_run, args=(self.loop,), name=name, daemon=True)
         self._thread.start()
 
@@ -274,7 +274,7 @@ class Background:
         """
         if threading.current_thread() is self._thread or self.loop.is_closed():
             coroutine.close()
-            self.check_outside()
+            self.check_not_in_loop()
             raise RuntimeError("the lab is closed")
         context = owner.context() if owner is not None else copy_context()
         future = context.run(asyncio.run_coroutine_threadsafe, coroutine, self.loop)
@@ -284,7 +284,7 @@ class Background:
             future.cancel()
             raise
 
-    def check_outside(self) -> None:
+    def check_not_in_loop(self) -> None:
         """Raise RuntimeError if called from the loop thread, where waiting would deadlock."""
         if threading.current_thread() is self._thread:
             raise RuntimeError(
@@ -292,19 +292,19 @@ class Background:
                 " asyncio client instead, or put it off: `lab.after(0, ...)`"
             )
 
-    def do(self, action: Callable[[], object]) -> None:
+    def run_callback(self, action: Callable[[], object]) -> None:
         """Run a non-blocking callable on the loop thread and wait for it to finish."""
         if threading.current_thread() is self._thread:
             action()
         else:
             self.call(_call(action))
 
-    def settle(self, coroutine: Coroutine[Any, Any, object]) -> None:
+    def run_or_schedule(self, coroutine: Coroutine[Any, Any, object]) -> None:
         """Run a coroutine to completion, or only schedule it if called from the loop thread."""
         if threading.current_thread() is self._thread:
             task = self.loop.create_task(coroutine)
-            self._begun.add(task)
-            task.add_done_callback(self._begun.discard)
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
         else:
             self.call(coroutine)
 
@@ -322,7 +322,7 @@ async def _call(action: Callable[[], object]) -> None:
 
 
 async def _cancel_all() -> None:
-    await end_tasks(asyncio.all_tasks() - {asyncio.current_task()})
+    await cancel_tasks(asyncio.all_tasks() - {asyncio.current_task()})
 
 
 def _run(loop: Any) -> None:

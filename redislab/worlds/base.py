@@ -133,7 +133,7 @@ class Journal(Protocol):
         ...
 
 
-class Record(Protocol):
+class WorldRecord(Protocol):
     """The read-only part of a world, which remains available after it is closed.
 
     Names are host names; every method raises KeyError for an unknown name. Times are on the world's
@@ -189,7 +189,7 @@ class Record(Protocol):
         ...
 
 
-class World(Record, Protocol):
+class World(WorldRecord, Protocol):
     """A backend that runs nodes, controls their time and injects faults."""
 
     def start(self, spec: NodeSpec) -> NodeHandle:
@@ -200,12 +200,12 @@ class World(Record, Protocol):
         """Kill a node like `kill -9`; its host's kernel closes its connections."""
         ...
 
-    def power_off(self, name: str, kept: float | None = None) -> None:
+    def power_off(self, name: str, unsynced_fraction: float | None = None) -> None:
         """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
             name: The host name.
-            kept: The fraction of unsynced data that reached the disk anyway; None picks it at
+            unsynced_fraction: The fraction of unsynced data that reached the disk anyway; None picks it at
                 random.
 
         Raises:
@@ -298,14 +298,16 @@ class World(Record, Protocol):
         """Send gratuitous ARP, so that the hosts that receive it route the address to `node`."""
         ...
 
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram from one host to another. Must be called on the world's loop.
 
         Args:
             source: The sending host.
             target: The receiving host.
             data: The payload.
-            arrived: Called with the payload on delivery. Lost datagrams are not retransmitted.
+            on_arrival: Called with the payload on delivery. Lost datagrams are not retransmitted.
         """
         ...
 
@@ -317,7 +319,7 @@ class World(Record, Protocol):
         """Return a stock asyncio redis-py client for a node, running on host `at`."""
         ...
 
-    def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, for use in a custom pool.
 
         Args:
@@ -326,11 +328,13 @@ class World(Record, Protocol):
         """
         ...
 
-    def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host; see `connection_class`."""
         ...
 
-    def keep(self, client: AnyClient) -> None:
+    def register_client(self, client: AnyClient) -> None:
         """Keep a client with a custom pool alive, and close it when the world closes."""
         ...
 
@@ -354,7 +358,7 @@ class World(Record, Protocol):
         """Let time pass until a future moment on the world's clock."""
         ...
 
-    def put_off(self, seconds: float, action: Callable[[], object]) -> None:
+    def schedule(self, seconds: float, action: Callable[[], object]) -> None:
         """Call `action` after `seconds`, unless the world has been closed by then."""
         ...
 
@@ -408,10 +412,10 @@ def both_or_none(a: object, b: object) -> bool:
     return a is not None
 
 
-def _real(told: object) -> float:
+def _to_float(value: object) -> float:
     """Convert a real number (including numpy's) to float; return NaN for anything else."""
     try:
-        return float(told) if isinstance(told, Real) else float("nan")
+        return float(value) if isinstance(value, Real) else float("nan")
     except OverflowError:  # an int too large for a float
         return float("nan")
 
@@ -428,23 +432,23 @@ def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
     return total + seconds
 
 
-def check_span(seconds: float, name: str = "seconds") -> float:
+def check_seconds(seconds: float, name: str = "seconds") -> float:
     """Validate and return a duration; raise ValueError unless it is finite and non-negative."""
-    if not 0 <= _real(seconds) < float("inf"):
+    if not 0 <= _to_float(seconds) < float("inf"):
         raise ValueError(f"{name} is a number of seconds, zero or more, not {seconds!r}")
     return float(seconds)
 
 
-def check_share(share: float, name: str) -> None:
+def check_fraction(fraction: float, name: str) -> None:
     """Raise ValueError unless the value is a number from 0 to 1."""
-    if not 0 <= _real(share) <= 1:
-        raise ValueError(f"{name} is a share from 0 to 1, not {share!r}")
+    if not 0 <= _to_float(fraction) <= 1:
+        raise ValueError(f"{name} is a share from 0 to 1, not {fraction!r}")
 
 
-def check_rate(rate: float, what: str) -> float:
+def check_rate(rate: float, unit: str) -> float:
     """Validate and return a per-second rate; raise ValueError unless it is finite and positive."""
-    if not 0 < _real(rate) < float("inf"):
-        raise ValueError(f"rate is a number of {what} a second, above zero, not {rate!r}")
+    if not 0 < _to_float(rate) < float("inf"):
+        raise ValueError(f"rate is a number of {unit} a second, above zero, not {rate!r}")
     return float(rate)
 
 

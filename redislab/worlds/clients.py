@@ -13,9 +13,9 @@ import redis
 import redis.asyncio
 
 from redislab.worlds.background import OWNER
-from redislab.worlds.routes import Dialing
+from redislab.worlds.routes import Route
 
-Dial = Callable[[str, int], Dialing | None]
+Dial = Callable[[str, int], Route | None]
 
 
 class RoutedConnection(redis.Connection):
@@ -24,13 +24,13 @@ class RoutedConnection(redis.Connection):
     dial: Dial
 
     def _connect(self) -> socket.socket:
-        way = self.dial(self.host, self.port)
-        if way is None:
+        route = self.dial(self.host, self.port)
+        if route is None:
             return super()._connect()  # type: ignore[no-untyped-call,no-any-return]
-        sock = socket.create_connection(way.address, self.socket_connect_timeout, way.local)
+        sock = socket.create_connection(route.address, self.socket_connect_timeout, route.local)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.settimeout(self.socket_timeout)
-        way.opened(sock)
+        route.on_connect(sock)
         return sock
 
 
@@ -38,25 +38,25 @@ class RoutedAsyncConnection(redis.asyncio.Connection):
     """A redis-py asyncio connection that follows its host's route to the node."""
 
     dial: Dial
-    _way: Dialing | None = None
+    _route: Route | None = None
 
     def _connection_arguments(self) -> dict[str, Any]:
-        self._way = way = self.dial(self.host, self.port)
-        if way is None:
+        self._route = route = self.dial(self.host, self.port)
+        if route is None:
             return {**super()._connection_arguments()}
-        host, port = way.address
-        return {"host": host, "port": port, "local_addr": way.local}
+        host, port = route.address
+        return {"host": host, "port": port, "local_addr": route.local}
 
     async def _connect(self) -> None:
         # On the world's own loop, it would otherwise be routed as a connection of the host
         # "client".
-        before = OWNER.set(None)
+        token = OWNER.set(None)
         try:
             await super()._connect()  # type: ignore[no-untyped-call]
         finally:
-            OWNER.reset(before)
-        if self._way is not None and self._writer is not None:
-            self._way.opened(self._writer.transport)
+            OWNER.reset(token)
+        if self._route is not None and self._writer is not None:
+            self._route.on_connect(self._writer.transport)
 
 
 def routed(base: type[Any], dial: Dial) -> type[Any]:

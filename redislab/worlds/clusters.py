@@ -32,7 +32,7 @@ from redislab.worlds.sim.blocking import time_module
 from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
 
 # Options that `RedisCluster` sets on its connections itself.
-_ITS_OWN = ("retry",)
+_MANAGED_OPTIONS = ("retry",)
 _LOOP_CLOCK = SimpleNamespace(
     **vars(time) | {"monotonic": lambda: asyncio.get_running_loop().time()}
 )
@@ -54,16 +54,16 @@ def cluster_client(
     class Pool(ConnectionPool):
         """The connection pool for one node."""
 
-        def __init__(self, **told: Any) -> None:
-            given = {name: value for name, value in told.items() if name not in _ITS_OWN}
-            kept = {name: options[name] for name in _ITS_OWN if name in options}
-            super().__init__(connection_class=connection, **given, **kept)
+        def __init__(self, **kwargs: Any) -> None:
+            given = {name: value for name, value in kwargs.items() if name not in _MANAGED_OPTIONS}
+            overrides = {name: options[name] for name in _MANAGED_OPTIONS if name in options}
+            super().__init__(connection_class=connection, **given, **overrides)
 
-    plain = {name: value for name, value in options.items() if name not in _ITS_OWN}
+    plain = {name: value for name, value in options.items() if name not in _MANAGED_OPTIONS}
     url = f"redis://{host}:{port}"
     if not issubclass(connection, SimConnection):
         return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
-    client: Any = _simulated(connection.sim_driver).from_url(
+    client: Any = _sim_cluster_class(connection.sim_driver).from_url(
         url, connection_pool_class=Pool, **plain
     )
     _adapt_manager(
@@ -111,7 +111,7 @@ def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None
         manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
 
 
-def _simulated(driver: Driver) -> type[RedisCluster]:
+def _sim_cluster_class(driver: Driver) -> type[RedisCluster]:
     """Return a blocking cluster client class that waits in virtual time."""
     clock = time_module(driver)
 

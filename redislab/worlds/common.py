@@ -26,16 +26,16 @@ from redislab.worlds.base import (
     NodeSpec,
     State,
     both_or_none,
-    check_span,
+    check_seconds,
     directions,
 )
-from redislab.worlds.floating import Floating
+from redislab.worlds.floating import FloatingAddress
 from redislab.worlds.kept import pool_of
 from redislab.worlds.programs import Server, own_server
-from redislab.worlds.proxies import changed, is_proxy
+from redislab.worlds.proxies import is_proxy, with_config
 
 
-class Noting(Protocol):
+class EventSink(Protocol):
     """A journal that a world writes events to."""
 
     def event(self, node: str, kind: str, detail: str = "") -> None:
@@ -43,7 +43,7 @@ class Noting(Protocol):
         ...
 
 
-class Kept(Protocol):
+class NodeRecord(Protocol):
     """The data that every world stores about a node."""
 
     spec: NodeSpec
@@ -51,7 +51,7 @@ class Kept(Protocol):
     state: State
 
 
-NodeT = TypeVar("NodeT", bound=Kept)
+NodeT = TypeVar("NodeT", bound=NodeRecord)
 
 
 class CommonWorld(ABC, Generic[NodeT]):
@@ -62,11 +62,11 @@ class CommonWorld(ABC, Generic[NodeT]):
         journal: The destination of events.
     """
 
-    def __init__(self, seed: int, journal: Noting) -> None:
+    def __init__(self, seed: int, journal: EventSink) -> None:
         self.seed = seed
-        self._noting = journal
+        self._event_sink = journal
         self._nodes: dict[str, NodeT] = {}
-        self._floating: dict[str, Floating] = {}
+        self._floating: dict[str, FloatingAddress] = {}
         # Clients are referenced until the world closes. If the garbage collector closed one, the
         # simulation would depend on when it runs.
         self._clients: list[AnyClient] = []
@@ -96,12 +96,12 @@ class CommonWorld(ABC, Generic[NodeT]):
         self, names: Sequence[str], config: Mapping[str, str | tuple[str, ...]], why: str = ""
     ) -> None:
         """Apply a new configuration to proxies, either to all of them or to none."""
-        found = [(node, changed(node.spec, config)) for node in map(self._node, names)]
-        for node, spec in found:
+        updates = [(node, with_config(node.spec, config)) for node in map(self._node, names)]
+        for node, spec in updates:
             self._check_reload(node, spec)
-        for node, spec in found:
+        for node, spec in updates:
             node.spec = spec
-            self._noting.event(node.handle.name, "reload", why)
+            self._event_sink.event(node.handle.name, "reload", why)
             self._reload(node)
 
     # -- faults --------------------------------------------------------------------------------
@@ -111,7 +111,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._check_link(a, b)
         for source, target in directions(a, b, direction):
             self._cut(source, target)
-            self._noting.event("", "cut", f"{source} -> {target}")
+            self._event_sink.event("", "cut", f"{source} -> {target}")
 
     def partition(self, sides: Sequence[Sequence[str]]) -> None:
         """Block all traffic between hosts on different sides."""
@@ -121,22 +121,22 @@ class CommonWorld(ABC, Generic[NodeT]):
                 self._cut(source, target)
         largest = max(sides, key=len, default=())
         named = [", ".join(side) for side in sides if side and side is not largest]
-        self._noting.event("", "partition", " | ".join([*named, "the others"]))
+        self._event_sink.event("", "partition", " | ".join([*named, "the others"]))
 
     def delay(self, a: str, b: str, seconds: float, jitter: float = 0.0) -> None:
         """Add one-way latency between two hosts."""
         self._check_link(a, b)
-        check_span(seconds)
-        check_span(jitter, "jitter")
+        check_seconds(seconds)
+        check_seconds(jitter, "jitter")
         for source, target in directions(a, b, BOTH):
             self._delay(source, target, seconds, jitter)
         more = f", up to {jitter:g} s more" if jitter else ""
-        self._noting.event("", "delay", f"{a} - {b}: {seconds:g} s one way{more}")
+        self._event_sink.event("", "delay", f"{a} - {b}: {seconds:g} s one way{more}")
 
     def drop(self, a: str, b: str) -> None:
         """Discard in-flight data between two hosts and break their connections."""
         self._check_link(a, b)
-        self._noting.event("", "drop", f"{a} - {b}")
+        self._event_sink.event("", "drop", f"{a} - {b}")
         self._drop(a, b)
 
     def heal(self, a: str | None = None, b: str | None = None) -> None:
@@ -144,12 +144,12 @@ class CommonWorld(ABC, Generic[NodeT]):
         if a is None or b is None:
             both_or_none(a, b)
             self._heal()
-            self._noting.event("", "heal")
+            self._event_sink.event("", "heal")
             return
         self._check_link(a, b)
         for source, target in directions(a, b, BOTH):
             self._heal_one(source, target)
-        self._noting.event("", "heal", f"{a} - {b}")
+        self._event_sink.event("", "heal", f"{a} - {b}")
 
     # -- floating addresses -------------------------------------------------------------------
 
@@ -157,7 +157,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Add a floating address that the given nodes may hold."""
         self._check_new(name)
         handles = [self._node(each).handle for each in nodes]
-        self._floating[name] = self._float(name, handles)
+        self._floating[name] = self._create_floating_address(name, handles)
         return self._floating[name].handle
 
     def hold(self, name: str, node: str, *, holds: bool) -> None:
@@ -166,8 +166,8 @@ class CommonWorld(ABC, Generic[NodeT]):
         if holds:
             floating.take(host)
         else:
-            floating.leave(host)
-        self._noting.event(host, "hold" if holds else "leave", name)
+            floating.release(host)
+        self._event_sink.event(host, "hold" if holds else "leave", name)
 
     def _handle(self, name: str) -> NodeHandle:
         """Return the handle of a node or a floating address."""
@@ -181,23 +181,23 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Return a stock blocking client on host `at`."""
         _check_retry(options)
         handle = self._handle(node)
-        client = stock_client(self.connections(at, options), handle.host, handle.port, options)
-        self.keep(client)
+        client = stock_client(self.connection_class(at, options), handle.host, handle.port, options)
+        self.register_client(client)
         return client
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
         """Return a stock asyncio client on host `at`."""
         _check_retry(options)
         handle = self._handle(node)
-        connection = self.async_connections(at, options)
+        connection = self.async_connection_class(at, options)
         client = stock_async_client(connection, handle.host, handle.port, options)
-        self.keep(client)
+        self.register_client(client)
         return client
 
     def check_thread(self) -> None:
         """Do nothing: any thread may use this world."""
 
-    def keep(self, client: AnyClient) -> None:
+    def register_client(self, client: AnyClient) -> None:
         """Keep a client alive, and close it when the world closes.
 
         Raises:
@@ -210,7 +210,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         options = pool.connection_kwargs
         for name in ("socket_timeout", "socket_connect_timeout"):
             if options.get(name) is not None:
-                check_span(options[name], name)
+                check_seconds(options[name], name)
         pool.connection_class(**options)
         self._clients.append(client)
 
@@ -233,11 +233,13 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Send gratuitous ARP for a floating address from a node's host."""
 
     @abstractmethod
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram from one host to another."""
 
     @abstractmethod
-    def _float(self, name: str, handles: Sequence[NodeHandle]) -> Floating:
+    def _create_floating_address(self, name: str, handles: Sequence[NodeHandle]) -> FloatingAddress:
         """Create an unassigned floating address for the given nodes."""
 
     @abstractmethod
@@ -261,11 +263,13 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Remove the cut and the delay from `source` to `target`."""
 
     @abstractmethod
-    def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
 
     @abstractmethod
-    def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
 
     # -- names ---------------------------------------------------------------------------------
@@ -301,7 +305,7 @@ def stock_client(
 ) -> redis.Redis:
     """Return a blocking redis-py client that uses the given connection class."""
     single = options.pop("single_connection_client", False)
-    client = redis.Redis(host=host, port=port, **_introduced(options))
+    client = redis.Redis(host=host, port=port, **_with_driver_info(options))
     client.connection_pool.connection_class = connection
     if single:
         client.connection = client.connection_pool.get_connection()
@@ -312,12 +316,12 @@ def stock_async_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: dict[str, Any]
 ) -> redis.asyncio.Redis:
     """Return an asyncio redis-py client that uses the given connection class."""
-    client = redis.asyncio.Redis(host=host, port=port, **_introduced(options))
+    client = redis.asyncio.Redis(host=host, port=port, **_with_driver_info(options))
     client.connection_pool.connection_class = connection
     return client
 
 
-def _introduced(options: dict[str, Any]) -> dict[str, Any]:
+def _with_driver_info(options: dict[str, Any]) -> dict[str, Any]:
     """Return client options with a cached `driver_info`, unless they already identify the library.
 
     Otherwise each client would read the redis-py version from the package's files.

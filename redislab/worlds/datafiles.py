@@ -15,36 +15,36 @@ from redislab.worlds.base import WorldError
 TRIES_MAX = 100
 
 
-def read_files(directory: Path, but: Collection[str]) -> dict[str, bytes]:
+def read_files(directory: Path, exclude: Collection[str]) -> dict[str, bytes]:
     """Return the contents of all files under a directory, by relative path.
 
     Args:
         directory: The directory, which need not exist.
-        but: File names to skip.
+        exclude: File names to skip.
 
     Raises:
         WorldError: If the files keep changing.
     """
     for _ in range(TRIES_MAX):
         with suppress(FileNotFoundError):
-            return _read(directory, but)
+            return _read(directory, exclude)
     raise WorldError(f"the files in {directory} change faster than they can be read")
 
 
-def _read(directory: Path, but: Collection[str]) -> dict[str, bytes]:
+def _read(directory: Path, exclude: Collection[str]) -> dict[str, bytes]:
     """Read the files once; raise FileNotFoundError if one is deleted before it is read."""
     # Unlike `rglob`, `walk` tolerates a directory that disappears.
     paths = [Path(folder, name) for folder, _, names in os.walk(directory) for name in names]
     found = {}
     for path in sorted(paths):
-        if path.name not in but:
+        if path.name not in exclude:
             path.lstat()  # raises if it was deleted, where `is_file` would return False
             if path.is_file():
                 found[path.relative_to(directory).as_posix()] = path.read_bytes()
     return found
 
 
-def empty(directory: Path, keep: Collection[str]) -> None:
+def clear_directory(directory: Path, keep: Collection[str]) -> None:
     """Delete everything in a directory except the files named in `keep`."""
     if directory.is_dir():
         for path in directory.iterdir():

@@ -17,7 +17,7 @@ from pathlib import Path
 from redislab.worlds.base import Address
 
 Processes = Callable[[], Iterable[tuple[str, int]]]
-Finder = Callable[[Address, Address], str | None]
+OwnerFinder = Callable[[Address, Address], str | None]
 
 _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST = 1
@@ -33,32 +33,32 @@ _INODE_OFFSET = _HEADER.size + 68
 _WAIT_SECONDS = 0.2
 
 
-def finder(processes: Processes) -> Finder:
+def make_owner_finder(processes: Processes) -> OwnerFinder:
     """Return a function that maps a connection's (local, remote) addresses to its owner or None.
 
     Args:
         processes: Returns the current names and process IDs of the candidates.
     """
     if hasattr(socket, "AF_NETLINK"):
-        return lambda near, far: _of_linux(processes, near, far)
+        return lambda local, remote: _find_owner_on_linux(processes, local, remote)
     try:
         import psutil
     except ImportError:
-        return lambda _near, _far: None
+        return lambda _local, _remote: None
 
-    def find(near: Address, _far: Address) -> str | None:
+    def find(local: Address, _remote: Address) -> str | None:
         for name, pid in processes():
             with contextlib.suppress(psutil.Error):
                 for connection in psutil.Process(pid).net_connections("tcp"):
-                    if connection.laddr and connection.laddr.port == near[1]:
+                    if connection.laddr and connection.laddr.port == local[1]:
                         return name
         return None
 
     return find
 
 
-def _of_linux(processes: Processes, near: Address, far: Address) -> str | None:
-    inode = socket_inode(near, far)
+def _find_owner_on_linux(processes: Processes, local: Address, remote: Address) -> str | None:
+    inode = socket_inode(local, remote)
     if inode is None:
         return None
     link = f"socket:[{inode}]"
@@ -72,10 +72,10 @@ def _of_linux(processes: Processes, near: Address, far: Address) -> str | None:
     return None
 
 
-def socket_inode(near: Address, far: Address) -> int | None:
+def socket_inode(local: Address, remote: Address) -> int | None:
     """Return the socket inode of an IPv4 TCP connection, or None if it is not found."""
     ends = _SOCKET_ID.pack(
-        near[1], far[1], socket.inet_aton(near[0]), socket.inet_aton(far[0])
+        local[1], remote[1], socket.inet_aton(local[0]), socket.inet_aton(remote[0])
     ) + _INTERFACE_AND_COOKIE.pack(0, _ANY_COOKIE, _ANY_COOKIE)
     request = _REQUEST.pack(socket.AF_INET, socket.IPPROTO_TCP, 0, 0, _ALL_STATES) + ends
     header = _HEADER.pack(_HEADER.size + len(request), _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST, 1, 0)

@@ -14,11 +14,11 @@ from redislab.worlds.base import NodeHandle
 
 # Linux trusts an entry for 30 s (randomly 15 to 45), waits 5 s more, and then probes the old host
 # three times before it broadcasts.
-FORGET_SECONDS = 30.0 + 5.0 + 3.0
+ARP_TIMEOUT_SECONDS = 30.0 + 5.0 + 3.0
 """The time for which a kernel keeps sending to a host that does not respond."""
 
 
-class Floating:
+class FloatingAddress:
     """A floating IP address.
 
     Args:
@@ -33,21 +33,21 @@ class Floating:
         self.handle = handle
         self.holders: dict[str, None] = {}
         # For each host: the holder that it sends to, and when that holder last responded.
-        self._believed: dict[str, tuple[str, float]] = {}
+        self._arp_cache: dict[str, tuple[str, float]] = {}
 
     def take(self, host: str) -> None:
         """Assign the address to a host, without notifying other hosts."""
         self.holders.pop(host, None)
         self.holders[host] = None
 
-    def leave(self, host: str) -> None:
+    def release(self, host: str) -> None:
         """Remove the address from a host, without notifying other hosts."""
         self.holders.pop(host, None)
 
-    def announce(self, host: str, hearers: Iterable[str], now: float) -> None:
+    def announce(self, host: str, receivers: Iterable[str], now: float) -> None:
         """Apply a gratuitous ARP from `host` to the caches of the hosts that receive it."""
-        for each in hearers:
-            self._believed[each] = host, now
+        for each in receivers:
+            self._arp_cache[each] = host, now
 
     def route(self, source: str, reaches: Callable[[str, str], bool], now: float) -> str:
         """Return the host that receives what `source` sends to the address, or "" if none does.
@@ -57,14 +57,14 @@ class Floating:
             reaches: Returns whether two hosts can reach each other in both directions.
             now: The current time in seconds, on a monotonic clock.
         """
-        host, heard_at = self._believed.get(source, ("", 0.0))
+        host, confirmed_at = self._arp_cache.get(source, ("", 0.0))
         if host in self.holders and reaches(source, host):
-            self._believed[source] = host, now
+            self._arp_cache[source] = host, now
             return host
-        if host and now - heard_at < FORGET_SECONDS:
+        if host and now - confirmed_at < ARP_TIMEOUT_SECONDS:
             return ""
         for other in reversed(self.holders):
             if reaches(source, other):
-                self._believed[source] = other, now
+                self._arp_cache[source] = other, now
                 return other
         return ""

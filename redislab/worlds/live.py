@@ -25,7 +25,7 @@ from redislab.worlds.nodes import (
     Directives,
     LogLines,
     NodeFactory,
-    Rereading,
+    Reloadable,
     Runnable,
     node_factory,
     pool_config,
@@ -36,12 +36,12 @@ from redislab.worlds.real import RealNode, RealWorld
 if TYPE_CHECKING:
     from redislab.ring.proxy import ProxyConfig
     from redislab.server import Environment
-    from redislab.server.environment import Program
+    from redislab.server.environment import ChildProcess
     from redislab.server.files import FileSystem
-    from redislab.worlds.routes import Site
+    from redislab.worlds.routes import NodeSite
 
 
-class Guest(RealNode):
+class InProcessNode(RealNode):
     """A redislab node that runs on the background thread."""
 
     def __init__(
@@ -49,13 +49,13 @@ class Guest(RealNode):
         world: RealWorld,
         spec: NodeSpec,
         handle: NodeHandle,
-        site: Site,
+        site: NodeSite,
         make_node: NodeFactory,
     ) -> None:
         super().__init__(world, spec, handle, site)
         self.owner = Owner(handle.name)
         self._make_node = make_node
-        self._running: Runnable | None = None
+        self._instance: Runnable | None = None
         self._files: FileSystem | None = None
         self._log = LogLines()
 
@@ -66,28 +66,28 @@ class Guest(RealNode):
         try:
             background.call(self._run(self.owner), self.owner)
         except BaseException:
-            background.do(self.owner.kill)
+            background.run_callback(self.owner.kill)
             raise
 
-    def end(self) -> None:
+    def kill(self) -> None:
         """Drop the node's connections, timers and tasks immediately."""
         self.world.background().call(self._kill())
 
     def pause(self) -> None:
         """Stop the node's timers and reads."""
-        self.world.background().do(self.owner.pause)
+        self.world.background().run_callback(self.owner.pause)
 
     def resume(self) -> None:
         """Resume the node's timers and reads."""
-        self.world.background().do(self.owner.resume)
+        self.world.background().run_callback(self.owner.resume)
 
     def reload(self) -> bool:
         """Reload the proxy's configuration immediately, or on resume if it is paused."""
-        proxy, owner = cast("Rereading", self._running), self.owner
+        proxy, owner = cast("Reloadable", self._instance), self.owner
         background = self.world.background()
 
         def config() -> ProxyConfig:
-            return pool_config(self.spec, self.site.own, self.handle.port)
+            return pool_config(self.spec, self.site.private_address, self.handle.port)
 
         if self.state == "running":
             return background.call(proxy.reload(config()), owner)
@@ -96,7 +96,7 @@ class Guest(RealNode):
             # Use the configuration current at resume time, since pending signals coalesce.
             owner.tasks.add(asyncio.get_running_loop().create_task(proxy.reload(config())))
 
-        background.do(lambda: owner.context().run(owner.fire, later))
+        background.run_callback(lambda: owner.context().run(owner.fire, later))
         return True
 
     def log(self) -> str:
@@ -116,7 +116,7 @@ class Guest(RealNode):
     async def _run(self, owner: Owner) -> None:
         running = self._make_node(str(self.configure()), self._environment(owner))
         await start(running, self.handle.name, self._log)
-        self._running = running
+        self._instance = running
         stopped = getattr(running, "stopped", None)
         if stopped is not None:
             watch = asyncio.get_running_loop().create_task(self._watch(owner, stopped))
@@ -126,13 +126,13 @@ class Guest(RealNode):
         """Detect when the node stops on its own, as after SHUTDOWN."""
         await stopped.wait()
         if self.owner is owner and not owner.is_dead:
-            self._running = None
-            self.stopped()
+            self._instance = None
+            self.mark_stopped()
 
     async def _kill(self) -> None:
         if self._files is not None:
             self._files.detach()
-        running, self._running = self._running, None
+        running, self._instance = self._instance, None
         if running is not None:
             self.owner.context().run(running.abort)
         self.owner.kill()
@@ -147,13 +147,13 @@ class Guest(RealNode):
         from redislab.server.tls import make_contexts
 
         world, name = self.world, self.handle.name
-        self._files = file_system(lambda: world.workspace.make(name))
+        self._files = file_system(lambda: world.workspace.ensure_directory(name))
 
         def log(line: str) -> None:
             if not owner.is_dead:
                 self._log.append(world.now, line)
 
-        def start_any(path: str, arguments: Sequence[str], directory: str) -> Program:
+        def start_any(path: str, arguments: Sequence[str], directory: str) -> ChildProcess:
             known = path in world.provided.calls
             return (world.provided.start if known else start_program)(path, arguments, directory)
 
@@ -192,10 +192,12 @@ class LiveWorld(RealWorld):
         super().__init__(seed=seed, **options)
         self._make_node = make_node
 
-    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
         """Create a redislab node, or a real one if the spec asks for it."""
         if spec.real:
             from redislab.worlds.redis import real_node
 
             return real_node(self, spec, handle, site)
-        return Guest(self, spec, handle, site, self._make_node or node_factory(spec, handle.port))
+        return InProcessNode(
+            self, spec, handle, site, self._make_node or node_factory(spec, handle.port)
+        )

@@ -12,21 +12,21 @@ from datetime import datetime
 
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 # The process ID and role precede the timestamp.
-_OF_REDIS = re.compile(
+_REDIS_TIMESTAMP = re.compile(
     rf"\d+:[A-Z] (\d\d) ({'|'.join(_MONTHS)}) (\d{{4}}) (\d\d:\d\d:\d\d\.\d{{3}}) ", re.ASCII
 )
-_OF_NUTCRACKER = re.compile(r"\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3})\] ", re.ASCII)
+_NUTCRACKER_TIMESTAMP = re.compile(r"\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3})\] ", re.ASCII)
 
 
-def written_at(line: str) -> float | None:
+def parse_log_time(line: str) -> float | None:
     """Return a log line's timestamp in seconds since the epoch, or None if it has none."""
-    found = _OF_REDIS.match(line)
+    found = _REDIS_TIMESTAMP.match(line)
     if found is not None:
         day, month, year, time = found.groups()
-        told = f"{year}-{_MONTHS.index(month) + 1:02}-{day} {time}"
+        iso_time = f"{year}-{_MONTHS.index(month) + 1:02}-{day} {time}"
     else:
-        found = _OF_NUTCRACKER.match(line)
+        found = _NUTCRACKER_TIMESTAMP.match(line)
         if found is None:
             return None
-        told = found[1]
-    return datetime.fromisoformat(told).timestamp()
+        iso_time = found[1]
+    return datetime.fromisoformat(iso_time).timestamp()

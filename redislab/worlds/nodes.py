@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from redislab.server import Environment
 
 LOG_LINES_MAX = 100_000
-LAST_WORDS_MAX = 2000  # characters
+LOG_TAIL_MAX = 2000  # characters
 _EMPTY = '""'
 
 
-class Rereading(Protocol):
+class Reloadable(Protocol):
     """A node that can reload its configuration while running: a redislab proxy."""
 
     async def reload(self, config: ProxyConfig) -> bool:
@@ -88,8 +88,8 @@ def proxy_node(file: str, environment: Environment, spec: NodeSpec, port: int) -
 
     try:
         config = proxy_config(environment.disk.read(file), file, spec, port)
-    except ConfError as wrong:
-        raise WorldError(f"{environment.name} cannot be started: {wrong}") from wrong
+    except ConfError as error:
+        raise WorldError(f"{environment.name} cannot be started: {error}") from error
     return ProxyNode(config, environment, read_options(arguments(spec, port)).verbose)
 
 
@@ -137,8 +137,8 @@ def check_reload(spec: NodeSpec, handle: NodeHandle, listen: Address) -> None:
 
     try:
         pool_config(spec, listen, handle.port)
-    except ConfError as wrong:
-        raise WorldError(f"{handle.name} keeps its configuration: {wrong}") from wrong
+    except ConfError as error:
+        raise WorldError(f"{handle.name} keeps its configuration: {error}") from error
 
 
 _FACTORIES: dict[str, NodeFactory] = {"redis": redis_node, "sentinel": sentinel_node}
@@ -151,7 +151,7 @@ def node_factory(spec: NodeSpec, port: int) -> NodeFactory:
     return _FACTORIES[spec.program]
 
 
-async def start(running: Runnable, name: str, log: LogLines) -> None:
+async def start(node: Runnable, name: str, log: LogLines) -> None:
     """Start a node.
 
     Raises:
@@ -162,10 +162,10 @@ async def start(running: Runnable, name: str, log: LogLines) -> None:
     from redislab.server.exits import ExitError
 
     try:
-        await running.start()
+        await node.start()
     except ExitError as end:
-        last_words = log.text()[-LAST_WORDS_MAX:]
-        raise WorldError(f"{name} ended with exit code {end.code}:\n{last_words}") from end
+        log_tail = log.text()[-LOG_TAIL_MAX:]
+        raise WorldError(f"{name} ended with exit code {end.code}:\n{log_tail}") from end
 
 
 class LogLines:
@@ -173,20 +173,20 @@ class LogLines:
 
     def __init__(self) -> None:
         self._lines: list[LogLine] = []
-        self._forgotten = 0
+        self._dropped = 0
 
     def append(self, time: float, line: str) -> LogLine:
         """Append a line, dropping the oldest tenth when the log is full."""
-        told = LogLine(time, line)
-        self._lines.append(told)
+        entry = LogLine(time, line)
+        self._lines.append(entry)
         if len(self._lines) > LOG_LINES_MAX:
             del self._lines[: LOG_LINES_MAX // 10]
-            self._forgotten += LOG_LINES_MAX // 10
-        return told
+            self._dropped += LOG_LINES_MAX // 10
+        return entry
 
     def lines(self, since: int) -> list[LogLine]:
         """Return the lines, skipping the first `since` ever logged."""
-        return self._lines[max(0, since - self._forgotten) :]
+        return self._lines[max(0, since - self._dropped) :]
 
     def text(self) -> str:
         """Return all lines as newline-terminated text."""
@@ -209,16 +209,16 @@ def directives(spec: NodeSpec) -> Directives:
     }
 
 
-def joined(first: Directives, second: Directives) -> Directives:
+def merge_directives(first: Directives, second: Directives) -> Directives:
     """Merge two sets of directives. The second wins, but multi-line directives are concatenated."""
-    both = first | second
+    merged = first | second
     for name in first.keys() & second.keys():
         if isinstance(first[name], tuple) and isinstance(second[name], tuple):
-            both[name] = (*first[name], *second[name])
-    return both
+            merged[name] = (*first[name], *second[name])
+    return merged
 
 
-def configuration(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
+def render_config(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
     """Return the contents of a node's configuration file.
 
     Args:
@@ -246,7 +246,7 @@ def has_bus(spec: NodeSpec) -> bool:
     return str(spec.config.get("cluster-enabled", "no")).lower() == "yes"
 
 
-def asked_port(spec: NodeSpec) -> int:
+def requested_port(spec: NodeSpec) -> int:
     """Return the port that a spec requests, or 0 for any port."""
     return int(str(spec.config.get("port", "0")))
 

@@ -33,7 +33,7 @@ SERVER_BLOCKS = 6
 SOURCE_BLOCKS = 1
 
 
-class Blocks:
+class PortBlocks:
     """A port range divided into blocks, which processes claim by binding the first port.
 
     Args:
@@ -69,31 +69,31 @@ class Blocks:
         return None
 
 
-class Walk:
+class PortAllocator:
     """Allocates ports sequentially, claiming blocks on demand.
 
     Args:
         blocks: The blocks to claim from.
-        usual: The number of blocks to claim before reusing ports. More are claimed only if all of
+        target_blocks: The number of blocks to claim before reusing ports. More are claimed only if all of
             their ports are in use.
     """
 
-    def __init__(self, blocks: Blocks, usual: int) -> None:
+    def __init__(self, blocks: PortBlocks, target_blocks: int) -> None:
         self._blocks = blocks
-        self._usual = usual
+        self._target_blocks = target_blocks
         self._lock = Lock()
         self._guards: list[int] = []
         self._ports: list[int] = []
-        self._at = 0
+        self._index = 0
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Release all blocks. Called in a forked child, because they belong to the parent."""
         self._lock = Lock()
         for guard in self._guards:
             socket.close(guard)
-        self._guards, self._ports, self._at = [], [], 0
+        self._guards, self._ports, self._index = [], [], 0
 
-    def draw(self, *, with_bus: bool = False) -> int:
+    def allocate(self, *, with_bus: bool = False) -> int:
         """Return the next free port; raise OSError if there is none.
 
         Args:
@@ -102,16 +102,16 @@ class Walk:
         with self._lock:
             tried = 0
             while True:
-                if self._at == len(self._ports):
-                    self._go_on(is_exhausted=tried >= len(self._ports))
-                port = self._ports[self._at]
-                self._at += 1
+                if self._index == len(self._ports):
+                    self._claim_or_wrap_around(is_exhausted=tried >= len(self._ports))
+                port = self._ports[self._index]
+                self._index += 1
                 tried += 1
                 if can_bind(port) and not (with_bus and not can_bind(port + BUS_PORT_OFFSET)):
                     return port
 
-    def _go_on(self, *, is_exhausted: bool) -> None:
-        if len(self._guards) < self._usual or is_exhausted:
+    def _claim_or_wrap_around(self, *, is_exhausted: bool) -> None:
+        if len(self._guards) < self._target_blocks or is_exhausted:
             found = self._blocks.claim()
             if found is not None:
                 ports, guard = found
@@ -122,15 +122,15 @@ class Walk:
             raise OSError(
                 errno.EADDRINUSE, "all ports for servers are in use, or claimed by other processes"
             )
-        self._at = 0
+        self._index = 0
 
 
-_blocks = Blocks()
-_servers = Walk(_blocks, SERVER_BLOCKS)
-_sources = Walk(_blocks, SOURCE_BLOCKS)
+_blocks = PortBlocks()
+_servers = PortAllocator(_blocks, SERVER_BLOCKS)
+_sources = PortAllocator(_blocks, SOURCE_BLOCKS)
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_servers.forget)
-    os.register_at_fork(after_in_child=_sources.forget)
+    os.register_at_fork(after_in_child=_servers.reset)
+    os.register_at_fork(after_in_child=_sources.reset)
 
 
 def free_port(*, with_bus: bool = False) -> int:
@@ -139,12 +139,12 @@ def free_port(*, with_bus: bool = False) -> int:
     Raises:
         OSError: If no port is left.
     """
-    return _servers.draw(with_bus=with_bus)
+    return _servers.allocate(with_bus=with_bus)
 
 
 def source_port() -> int:
     """Return a free source port of 127.0.0.1, which no other caller will be given."""
-    return _sources.draw()
+    return _sources.allocate()
 
 
 @contextlib.contextmanager

@@ -20,13 +20,13 @@ from pathlib import Path
 
 # Takes the arguments, path first, and returns the exit code. It may do anything that a notebook
 # cell may do.
-Call = Callable[[Sequence[str]], int]
-PutOff = Callable[[float, Callable[[], object]], None]
+ScriptFunction = Callable[[Sequence[str]], int]
+Scheduler = Callable[[float, Callable[[], object]], None]
 
 FAILED = 1
 _SIGKILL = 9
 _FIRST_PROCESS_ID = 50_000
-_KNOCK = """
+_CLIENT_SOURCE = """
 import socket, sys
 with socket.socket(socket.AF_UNIX) as lab:
     lab.connect(sys.argv[1])
@@ -37,7 +37,7 @@ sys.exit(int(code or 1))
 """
 
 
-class Running:
+class ScriptProcess:
     """A function call that looks like a process; see `redislab.server.environment.Program`."""
 
     def __init__(self, process_id: int) -> None:
@@ -54,32 +54,32 @@ class Running:
             self.code = -_SIGKILL
 
 
-class Provided:
+class ScriptRegistry:
     """The scripts that a world provides, by path.
 
     Args:
-        put_off: Schedules a callback after a delay, to run when no other code is running.
+        schedule: Schedules a callback after a delay, to run when no other code is running.
     """
 
-    def __init__(self, put_off: PutOff) -> None:
-        self.calls: dict[str, Call] = {}
-        self._put_off = put_off
-        self._next = _FIRST_PROCESS_ID
+    def __init__(self, schedule: Scheduler) -> None:
+        self.calls: dict[str, ScriptFunction] = {}
+        self._schedule = schedule
+        self._last_pid = _FIRST_PROCESS_ID
 
-    def start(self, path: str, arguments: Sequence[str], _directory: str) -> Running:
+    def start(self, path: str, arguments: Sequence[str], _directory: str) -> ScriptProcess:
         """Start a script; raise FileNotFoundError if none is registered at this path."""
         if path not in self.calls:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
-        self._next += 1
-        running = Running(self._next)
+        self._last_pid += 1
+        process = ScriptProcess(self._last_pid)
 
         def run() -> None:
-            if running.code is None:
+            if process.code is None:
                 code = self.run(path, arguments)
-                running.code = code if running.code is None else running.code
+                process.code = code if process.code is None else process.code
 
-        self._put_off(0.0, run)
-        return running
+        self._schedule(0.0, run)
+        return process
 
     def run(self, path: str, arguments: Sequence[str]) -> int:
         """Call the function registered at a path, and return its exit code."""
@@ -90,25 +90,25 @@ class Provided:
             return FAILED
 
 
-class Door:
+class ScriptServer:
     """A Unix socket server that runs a lab's functions on behalf of the generated shell scripts.
 
     Args:
         provided: The registered functions.
         directory: The directory of the scripts and the socket.
-        put_off: Schedules a callback after a delay, in a separate thread.
+        schedule: Schedules a callback after a delay, in a separate thread.
     """
 
-    def __init__(self, provided: Provided, directory: Path, put_off: PutOff) -> None:
+    def __init__(self, provided: ScriptRegistry, directory: Path, schedule: Scheduler) -> None:
         self.socket = directory / "door"
         self._provided = provided
-        self._put_off = put_off
+        self._schedule = schedule
         self._server: asyncio.AbstractServer | None = None
 
     async def open(self) -> None:
         """Start listening. Must be called on the world's loop."""
         if self._server is None:
-            self._server = await asyncio.start_unix_server(self._answer, self.socket)
+            self._server = await asyncio.start_unix_server(self._handle_request, self.socket)
 
     def close(self) -> None:
         """Stop listening. Must be called on the world's loop."""
@@ -117,11 +117,13 @@ class Door:
 
     def write(self, path: Path) -> None:
         """Write a shell script that forwards its invocation to this server."""
-        words = [sys.executable, "-I", "-S", "-c", _KNOCK, str(self.socket)]
+        words = [sys.executable, "-I", "-S", "-c", _CLIENT_SOURCE, str(self.socket)]
         path.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n')
         path.chmod(0o700)
 
-    async def _answer(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _handle_request(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
         arguments = (await reader.read()).decode("utf-8", "surrogateescape").split("\0")
         loop = asyncio.get_running_loop()
         done: asyncio.Future[int] = loop.create_future()
@@ -131,7 +133,7 @@ class Door:
             with suppress(RuntimeError):  # the world was closed meanwhile
                 loop.call_soon_threadsafe(done.set_result, code)
 
-        self._put_off(0.0, run)
+        self._schedule(0.0, run)
         with suppress(OSError):  # a Sentinel kills a script that takes too long
             writer.write(str(await done).encode())
             await writer.drain()

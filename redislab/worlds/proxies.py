@@ -42,7 +42,7 @@ CLIENT_OPTIONS: dict[str, Any] = {"protocol": 2, "driver_info": None}
 """The options that a redis-py client needs in order to connect to a proxy."""
 
 # Spec keys that are not pool settings.
-_NOT_OF_A_POOL = frozenset({*OPTIONS, "port", "bind", "dir", "logfile"})
+_NON_POOL_KEYS = frozenset({*OPTIONS, "port", "bind", "dir", "logfile"})
 # A plain YAML scalar: none of its characters is special to YAML.
 _PLAIN = re.compile(r"[A-Za-z0-9_./][A-Za-z0-9_.:/ -]*")
 
@@ -66,7 +66,7 @@ def pool_file(spec: NodeSpec, listen: Address) -> bytes:
     """
     lines = [f"{POOL}:", f"  listen: {listen[0]}:{listen[1]}"]
     for name, value in spec.config.items():
-        if name in _NOT_OF_A_POOL:
+        if name in _NON_POOL_KEYS:
             continue
         if isinstance(value, tuple):
             lines += [f"  {name}:", *(f"    - {_scalar(each)}" for each in value)]
@@ -91,7 +91,7 @@ def arguments(spec: NodeSpec, port: int) -> list[str]:
     return words
 
 
-def changed(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> NodeSpec:
+def with_config(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> NodeSpec:
     """Return a copy of a proxy's spec with a new configuration.
 
     Raises:
@@ -100,24 +100,24 @@ def changed(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> Node
     """
     if not is_proxy(spec):
         raise WorldError(f"{spec.name} is no proxy, and reads no pool")
-    for name in sorted(_NOT_OF_A_POOL):
+    for name in sorted(_NON_POOL_KEYS):
         if str(spec.config.get(name, "")) != str(config.get(name, "")):
             raise WorldError(f"{name} stays as it is while {spec.name} runs: start another lab")
     return replace(spec, config=dict(config))
 
 
-def refusal(request: bytes) -> str:
+def rejection_reason(request: bytes) -> str:
     """Return why a proxy would disconnect on a request, or "" if it accepts the request."""
     from redislab.ring.proxy import refusals
     from redislab.ring.proxy.commands import find
-    from redislab.ring.proxy.requests import BrokenError, RequestReader
+    from redislab.ring.proxy.requests import InvalidRequestError, RequestReader
 
     try:
         parsed = RequestReader().feed(request)
-    except BrokenError:
+    except InvalidRequestError:
         return "an inline command does not go through a proxy"
-    told = (refusals.why(words) for words, _ in parsed if find(words) is None)
-    return next(told, "").removeprefix("ERR ")
+    reasons = (refusals.refusal_message(words) for words, _ in parsed if find(words) is None)
+    return next(reasons, "").removeprefix("ERR ")
 
 
 def _scalar(text: str) -> str:

@@ -27,7 +27,7 @@ from redis.backoff import ExponentialWithJitterBackoff
 from redis.retry import Retry
 
 from redislab.worlds import progress
-from redislab.worlds.background import CLOSE_SECONDS_MAX, Background, Owner
+from redislab.worlds.background import CLOSE_SECONDS_MAX, LoopThread, Owner
 from redislab.worlds.base import (
     CLIENT,
     CLIENT_RETRIES,
@@ -39,7 +39,7 @@ from redislab.worlds.base import (
     NodeSpec,
     State,
     WorldError,
-    check_span,
+    check_seconds,
     host_name,
 )
 from redislab.worlds.clients import (
@@ -49,28 +49,28 @@ from redislab.worlds.clients import (
     routed,
 )
 from redislab.worlds.common import CommonWorld
-from redislab.worlds.datafiles import empty, read_files
-from redislab.worlds.dialers import finder
-from redislab.worlds.floating import Floating
+from redislab.worlds.datafiles import clear_directory, read_files
+from redislab.worlds.dialers import make_owner_finder
+from redislab.worlds.floating import FloatingAddress
 from redislab.worlds.kept import close_client
 from redislab.worlds.nodes import (
     Directives,
-    asked_port,
     check_program,
     check_reload,
     config_name,
-    configuration,
     directives,
     has_bus,
-    joined,
+    merge_directives,
     node_name,
+    render_config,
+    requested_port,
 )
 from redislab.worlds.ports import LOCALHOST, free_port
 from redislab.worlds.programs import Server
-from redislab.worlds.provided import Call, Door, Provided
+from redislab.worlds.provided import ScriptFunction, ScriptRegistry, ScriptServer
 from redislab.worlds.proxies import is_proxy
 from redislab.worlds.retries import set_async_retry
-from redislab.worlds.routes import Dialing, Routes, Site, is_taken
+from redislab.worlds.routes import NodeSite, Route, Routes, is_address_in_use
 from redislab.worlds.workspace import Workspace
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ T = TypeVar("T")
 # The number of ports to try, since a port that looks free may be taken before it is bound.
 PORT_TRIES = 5
 # The directory of the scripts that a lab provides.
-PROGRAMS = "programs"
+SCRIPTS_DIRECTORY = "programs"
 
 
 class EventJournal:
@@ -127,7 +127,9 @@ class RealNode(ABC):
         server: The real server or Sentinel that it runs, if any.
     """
 
-    def __init__(self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: Site) -> None:
+    def __init__(
+        self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: NodeSite
+    ) -> None:
         self.world = world
         self.spec = spec
         self.handle = handle
@@ -135,7 +137,7 @@ class RealNode(ABC):
         self.state: State = "stopped"
         self.runs = 0
         self.process_id: int | None = None
-        self.made: tuple[str, ...] = (config_name(spec),)
+        self.support_files: tuple[str, ...] = (config_name(spec),)
         self.server: Server | None = None
 
     @abstractmethod
@@ -143,7 +145,7 @@ class RealNode(ABC):
         """Start the node and wait until it listens; raise OSError or WorldError on failure."""
 
     @abstractmethod
-    def end(self) -> None:
+    def kill(self) -> None:
         """Kill the node like `kill -9`, unless it has already exited."""
 
     @abstractmethod
@@ -154,13 +156,13 @@ class RealNode(ABC):
     def resume(self) -> None:
         """Resume the node like `SIGCONT`."""
 
-    def look(self) -> State:
+    def poll(self) -> State:
         """Return the node's state, after checking whether it has exited."""
         return self.state
 
     def check_reload(self, spec: NodeSpec) -> None:
         """Raise WorldError if the node would reject the configuration in a new spec."""
-        check_reload(spec, self.handle, self.site.own)
+        check_reload(spec, self.handle, self.site.private_address)
 
     @abstractmethod
     def reload(self) -> bool:
@@ -174,25 +176,25 @@ class RealNode(ABC):
     def log_lines(self) -> list[LogLine]:
         """Return the node's log lines."""
 
-    def keep_log(self) -> None:  # noqa: B027 - some nodes log to memory
+    def cache_log(self) -> None:  # noqa: B027 - some nodes log to memory
         """Copy the log into memory, so that it is available after the files are deleted."""
 
     def directives(self) -> Directives:
         """Return the node's directives: those of its spec, plus its actual listen address."""
         config = directives(self.spec)
-        host, port = self.site.own
+        host, port = self.site.private_address
         config["port"] = str(port)
-        if self.site.own == self.site.known:
+        if self.site.private_address == self.site.public_address:
             config.setdefault("bind", host)
         else:
             config["bind"] = host
-        return joined(self.site.directives, config)
+        return merge_directives(self.site.directives, config)
 
     def configure(self) -> Path:
         """Write the configuration file before the first run only, and return its path."""
-        path = self.world.workspace.make(self.handle.name) / config_name(self.spec)
+        path = self.world.workspace.ensure_directory(self.handle.name) / config_name(self.spec)
         if self.runs == 1:
-            config = configuration(self.spec, self.site.own, self.directives())
+            config = render_config(self.spec, self.site.private_address, self.directives())
             path.write_bytes(config)
         return path
 
@@ -206,10 +208,10 @@ class RealNode(ABC):
         """The directory of the node's configuration file."""
         return self.world.workspace.path / self.handle.name
 
-    def stopped(self) -> None:
+    def mark_stopped(self) -> None:
         """Record that the node has exited on its own."""
         self.state = "stopped"
-        self.world.note_down(self)
+        self.world.mark_down(self)
         self.world.journal.event(self.handle.name, "stop")
 
 
@@ -238,7 +240,7 @@ class RealWorld(CommonWorld[RealNode]):
         self._journal = EventJournal(self._began)
         super().__init__(seed, self._journal)
         self.workspace = Workspace()
-        self._background: Background | None = None
+        self._background: LoopThread | None = None
         self._routes = Routes(
             Random(f"network/{seed}"),
             self.background,
@@ -246,19 +248,19 @@ class RealWorld(CommonWorld[RealNode]):
             own_addresses=own_addresses,
         )
         if relayed:
-            self._routes.find_processes_by(finder(self._processes))
+            self._routes.set_owner_finder(make_owner_finder(self._processes))
         self._owner = Owner(CLIENT)
-        self._clients_at: dict[str, None] = {CLIENT: None, OBSERVER: None}
+        self._client_hosts: dict[str, None] = {CLIENT: None, OBSERVER: None}
         self._timers: list[Timer] = []
         self._timers_lock = Lock()
         # A scheduled action may be running in its thread when the world is closed.
-        self._is_over = Flag()
+        self._closed = Flag()
         self._closed_at: float | None = None
-        self.provided = Provided(self.put_off)
-        self._door: Door | None = None
+        self.provided = ScriptRegistry(self.schedule)
+        self._script_server: ScriptServer | None = None
 
     @abstractmethod
-    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
         """Create a node of the kind that the spec asks for."""
 
     @property
@@ -271,12 +273,12 @@ class RealWorld(CommonWorld[RealNode]):
         """The journal of events."""
         return self._journal
 
-    def background(self) -> Background:
+    def background(self) -> LoopThread:
         """Return the thread that runs the world's loop, starting it on first use."""
         if self._background is None:
             if self._closed_at is not None:
                 raise RuntimeError("the lab is closed")
-            self._background = Background(f"redislab-{self.name}")
+            self._background = LoopThread(f"redislab-{self.name}")
             self._background.loop.routes = self._routes
         return self._background
 
@@ -289,13 +291,13 @@ class RealWorld(CommonWorld[RealNode]):
             OSError: If a redislab node cannot bind its port.
             WorldError: If a process exits during startup; the message includes the end of its log.
         """
-        is_ours_to_choose = asked_port(spec) == 0
+        is_auto_port = requested_port(spec) == 0
         for tries_left in reversed(range(PORT_TRIES)):
             handle = self._prepare(spec)
             try:
                 self._place_and_launch(spec, handle)
             except (OSError, WorldError) as failure:
-                if not (is_taken(failure) and is_ours_to_choose and tries_left):
+                if not (is_address_in_use(failure) and is_auto_port and tries_left):
                     raise
             else:
                 break
@@ -303,19 +305,19 @@ class RealWorld(CommonWorld[RealNode]):
 
     def state(self, name: str) -> State:
         """Return a node's state; a node that exited on its own is "stopped"."""
-        return self._node(name).look()
+        return self._node(name).poll()
 
     def kill(self, name: str) -> None:
         """Kill a node like `kill -9`."""
         node = self._node(name)
-        if node.look() in {"running", "paused"}:
+        if node.poll() in {"running", "paused"}:
             # Mark it down first, so that new connections are refused immediately, as by a kernel.
-            self.note_down(node)
-            node.end()
+            self.mark_down(node)
+            node.kill()
             node.state = "killed"
             self._journal.event(name, "kill")
 
-    def power_off(self, name: str, kept: float | None = None) -> NoReturn:
+    def power_off(self, name: str, unsynced_fraction: float | None = None) -> NoReturn:
         """Raise WorldError: only the simulation can cut a node's power."""
         raise WorldError(
             f"{name} runs on this machine, and a lab does not cut its power. Use `kill`, or the"
@@ -331,13 +333,13 @@ class RealWorld(CommonWorld[RealNode]):
                 raise WorldError(
                     f"{node.directory} is not the lab's own directory: wipe it yourself"
                 )
-            empty(node.directory, keep=node.made)
+            clear_directory(node.directory, keep=node.support_files)
         self._launch(node)
 
     def pause(self, name: str) -> None:
         """Suspend a node like `SIGSTOP`."""
         node = self._node(name)
-        if node.look() == "running":
+        if node.poll() == "running":
             node.pause()
             node.state = "paused"
             self._journal.event(name, "pause")
@@ -365,24 +367,24 @@ class RealWorld(CommonWorld[RealNode]):
     def process_id(self, name: str) -> int:
         """Return a running node's process ID; raise WorldError if it has no process of its own."""
         node = self._node(name)
-        node.look()
+        node.poll()
         if node.process_id is None:
             raise WorldError(f"{name} runs in no process of its own now")
         return node.process_id
 
     def direct(self, name: str) -> Address:
         """Return the address that a node listens on, bypassing the relays."""
-        return self._node(name).site.own
+        return self._node(name).site.private_address
 
-    def provide(self, name: str, call: Call) -> str:
+    def provide(self, name: str, call: ScriptFunction) -> str:
         """Register a function as a script that nodes can run, and return its path."""
-        path = self.workspace.make(PROGRAMS) / name
+        path = self.workspace.ensure_directory(SCRIPTS_DIRECTORY) / name
         self.provided.calls[str(path)] = call
         if hasattr(socket, "AF_UNIX"):  # otherwise only redislab nodes can run it
-            if self._door is None:
-                self._door = Door(self.provided, path.parent, self.put_off)
-                self.background().call(self._door.open())
-            self._door.write(path)
+            if self._script_server is None:
+                self._script_server = ScriptServer(self.provided, path.parent, self.schedule)
+                self.background().call(self._script_server.open())
+            self._script_server.write(path)
         return str(path)
 
     # -- floating addresses -------------------------------------------------------------------
@@ -391,11 +393,15 @@ class RealWorld(CommonWorld[RealNode]):
         """Send gratuitous ARP for a floating address from a node's host."""
         self._routes.announce(name, node, self._hosts())
 
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram from one host to another."""
-        self._routes.send(source, target, data, arrived)
+        self._routes.send(source, target, data, on_arrival)
 
-    def _float(self, name: str, _handles: Sequence[NodeHandle]) -> Floating:
+    def _create_floating_address(
+        self, name: str, _handles: Sequence[NodeHandle]
+    ) -> FloatingAddress:
         return self._routes.add_floating(name)
 
     # -- files ---------------------------------------------------------------------------------
@@ -408,12 +414,12 @@ class RealWorld(CommonWorld[RealNode]):
     def files(self, name: str) -> dict[str, bytes]:
         """Return the contents of all files under a node's `dir`, by relative path."""
         node = self._node(name)
-        return read_files(node.directory, node.made)
+        return read_files(node.directory, node.support_files)
 
     def put_files(self, name: str, files: Mapping[str, bytes]) -> None:
         """Write files into a node's `dir`."""
         directory = self._node(name).directory
-        self.workspace.make(name)
+        self.workspace.ensure_directory(name)
         for path, data in files.items():
             target = directory / PurePosixPath(path)
             target.parent.mkdir(parents=True, exist_ok=True)
@@ -439,23 +445,23 @@ class RealWorld(CommonWorld[RealNode]):
     def check_idle(self) -> None:
         """Raise RuntimeError if called from the background thread."""
         if self._background is not None:
-            self._background.check_outside()
+            self._background.check_not_in_loop()
 
     def run_for(self, seconds: float) -> None:
         """Sleep for `seconds`; raise RuntimeError as soon as the world is closed."""
-        if progress.wait(self._is_over, check_span(seconds)):
+        if progress.wait(self._closed, check_seconds(seconds)):
             raise RuntimeError("the lab is closed")
 
     def run_until(self, moment: float) -> None:
         """Sleep until `moment` on the world's clock, possibly a few microseconds longer."""
         self.run_for(max(0.0, moment - self.now))
 
-    def put_off(self, seconds: float, action: Callable[[], object]) -> None:
+    def schedule(self, seconds: float, action: Callable[[], object]) -> None:
         """Call `action` after `seconds`, in a separate thread."""
-        timer = Timer(check_span(seconds), action)
+        timer = Timer(check_seconds(seconds), action)
         timer.name, timer.daemon = f"redislab-after-{seconds:g}-s", True
         with self._timers_lock:
-            if self._is_over.is_set():
+            if self._closed.is_set():
                 raise RuntimeError("the lab is closed")
             timer.start()
             self._timers = [*(each for each in self._timers if each.is_alive()), timer]
@@ -463,25 +469,25 @@ class RealWorld(CommonWorld[RealNode]):
     def close(self) -> None:
         """Stop all nodes and release all resources."""
         with self._timers_lock:
-            if self._is_over.is_set():
+            if self._closed.is_set():
                 return
-            self._is_over.set()
+            self._closed.set()
         for timer in self._timers:
             timer.cancel()
         try:
             for node in list(self._nodes.values()):
                 if node.state in {"running", "paused"}:
-                    node.end()
+                    node.kill()
                     node.state = "stopped"
             for node in list(self._nodes.values()):
                 with suppress(OSError):  # a node that never ran has no log
-                    node.keep_log()
+                    node.cache_log()
         finally:
             self._closed_at = time.monotonic()
             if self._background is not None:
                 self._routes.close()
-                if self._door is not None:
-                    self._background.do(self._door.close)
+                if self._script_server is not None:
+                    self._background.run_callback(self._script_server.close)
             for client in self._clients:
                 close_client(client)
             self._clients.clear()
@@ -492,10 +498,10 @@ class RealWorld(CommonWorld[RealNode]):
                 self._background.close()
             self.workspace.close()
 
-    def note_down(self, node: RealNode) -> None:
+    def mark_down(self, node: RealNode) -> None:
         """Record that a node has stopped listening."""
         node.process_id = None
-        self._routes.mark(node.handle.name, up=False)
+        self._routes.set_status(node.handle.name, up=False)
 
     # -- internals ----------------------------------------------------------------------------
 
@@ -519,19 +525,19 @@ class RealWorld(CommonWorld[RealNode]):
         node.runs += 1
         node.launch()
         node.state = "running"
-        if self._is_over.is_set():  # another thread closed the world during startup
-            node.end()
+        if self._closed.is_set():  # another thread closed the world during startup
+            node.kill()
             node.state = "stopped"
             raise RuntimeError("the lab is closed")
-        self._routes.mark(node.handle.name, up=True)
+        self._routes.set_status(node.handle.name, up=True)
         self._journal.event(node.handle.name, "start", f"listens on port {node.handle.port}")
 
     def _prepare(self, spec: NodeSpec) -> NodeHandle:
         """Validate a spec, and choose the new node's name and public address."""
-        if self._is_over.is_set():
+        if self._closed.is_set():
             raise RuntimeError("the lab is closed")
         check_program(spec)
-        port = asked_port(spec) or free_port(with_bus=has_bus(spec) or is_proxy(spec))
+        port = requested_port(spec) or free_port(with_bus=has_bus(spec) or is_proxy(spec))
         name = node_name(spec, port)
         self._check_new(name)
         host = str(spec.config.get("bind", LOCALHOST)).split()[0].lstrip("-")
@@ -542,9 +548,9 @@ class RealWorld(CommonWorld[RealNode]):
 
     def _reload(self, node: RealNode) -> None:
         name = node.handle.name
-        path = self.workspace.make(name) / config_name(node.spec)
-        path.write_bytes(configuration(node.spec, node.site.own, {}))
-        state = node.look()
+        path = self.workspace.ensure_directory(name) / config_name(node.spec)
+        path.write_bytes(render_config(node.spec, node.site.private_address, {}))
+        state = node.poll()
         if state in {"running", "paused"} and not node.reload():
             self.restart(name)
             if state == "paused":
@@ -556,7 +562,7 @@ class RealWorld(CommonWorld[RealNode]):
                 yield name, node.process_id
 
     def _hosts(self) -> list[str]:
-        return [*self._clients_at, *self._nodes]
+        return [*self._client_hosts, *self._nodes]
 
     def _cut(self, source: str, target: str) -> None:
         self._routes.cut(source, target)
@@ -573,27 +579,29 @@ class RealWorld(CommonWorld[RealNode]):
     def _heal_one(self, source: str, target: str) -> None:
         self._routes.heal_one(source, target)
 
-    def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
         options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
         find = self._dial_from(at)
 
-        def dial(host: str, port: int) -> Dialing | None:
+        def dial(host: str, port: int) -> Route | None:
             self.check_idle()  # blocking the loop would stop its nodes from replying
             return find(host, port)
 
         return routed(RoutedConnection, dial)
 
-    def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
         set_async_retry(options, ExponentialWithJitterBackoff())
         return routed(RoutedAsyncConnection, self._dial_from(at))
 
     def _dial_from(self, at: str) -> Dial:
         name = host_name(at)
-        self._clients_at.setdefault(name)
+        self._client_hosts.setdefault(name)
 
-        def dial(host: str, port: int) -> Dialing | None:
+        def dial(host: str, port: int) -> Route | None:
             return self._routes.dial(name, host, port)
 
         return dial

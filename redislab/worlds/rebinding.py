@@ -12,8 +12,10 @@ from typing import Any
 
 def with_globals(function: Any, **names: object) -> Any:
     """Return a copy of a function in which some global names have other values."""
-    seen = function.__globals__ | names
-    copy = FunctionType(function.__code__, seen, None, function.__defaults__, function.__closure__)
+    namespace = function.__globals__ | names
+    copy = FunctionType(
+        function.__code__, namespace, None, function.__defaults__, function.__closure__
+    )
     copy.__kwdefaults__ = function.__kwdefaults__
     return copy
 

@@ -30,14 +30,14 @@ from redislab.worlds.base import (
     State,
     WorldError,
 )
-from redislab.worlds.logs import written_at
+from redislab.worlds.logs import parse_log_time
 from redislab.worlds.nodes import Directives, config_name, node_factory
 from redislab.worlds.ports import LOCALHOST
 from redislab.worlds.programs import Server, real_proxy, real_server
 from redislab.worlds.real import RealNode, RealWorld
 
 if TYPE_CHECKING:
-    from redislab.worlds.routes import Site
+    from redislab.worlds.routes import NodeSite
 
 # Generous, because a process that cannot start exits immediately, while on a busy machine a healthy
 # one can be slow.
@@ -65,7 +65,7 @@ class ProcessNode(RealNode):
         world: RealWorld,
         spec: NodeSpec,
         handle: NodeHandle,
-        site: Site,
+        site: NodeSite,
         command: Sequence[str],
         server: Server | None = None,
     ) -> None:
@@ -75,12 +75,12 @@ class ProcessNode(RealNode):
         own_log = str(spec.config.get("logfile", LOG_NAME))
         self._log_name = proxies.LOG_NAME if is_proxy else own_log
         files = (proxies.LOG_NAME, proxies.PID_NAME) if is_proxy else (LOG_NAME,)
-        self.made += (*files, OUTPUT_NAME)
+        self.support_files += (*files, OUTPUT_NAME)
         words = proxies.arguments(spec, handle.port) if is_proxy else [config_name(spec)]
         if server is not None and spec.program == "sentinel":
             words.append("--sentinel")
         self._command = [*command, *words]
-        self._is_ours = command[0] == sys.executable
+        self._is_redislab = command[0] == sys.executable
         self._process: subprocess.Popen[bytes] | None = None
         self._last_log: str | None = None
 
@@ -98,20 +98,20 @@ class ProcessNode(RealNode):
                 start_new_session=True,
             )
         self.process_id = self._process.pid
-        self.world.workspace.began(self._process.pid)
+        self.world.workspace.register_process(self._process.pid)
         try:
             self._wait_until_ready(self._process)
         except BaseException:
-            self.end()
+            self.kill()
             raise
 
-    def end(self) -> None:
+    def kill(self) -> None:
         """Kill the process with SIGKILL."""
         process, self._process = self._process, None
         if process is not None:
             process.kill()
             process.wait(END_SECONDS_MAX)
-            self.world.workspace.ended(process.pid)
+            self.world.workspace.unregister_process(process.pid)
 
     def pause(self) -> None:
         """Send SIGSTOP to the process."""
@@ -128,13 +128,13 @@ class ProcessNode(RealNode):
 
         nutcracker validates the file itself but gives no reason, so redislab's parser supplies one.
         """
-        if self._is_ours:
+        if self._is_redislab:
             super().check_reload(spec)
             return
         path = self.home / f"new-{proxies.CONFIG_NAME}"
-        path.write_bytes(proxies.pool_file(spec, self.site.own))
+        path.write_bytes(proxies.pool_file(spec, self.site.private_address))
         try:
-            done = subprocess.run(
+            result = subprocess.run(
                 [self._command[0], "-t", "-c", str(path)],
                 cwd=self.home,
                 capture_output=True,
@@ -144,14 +144,14 @@ class ProcessNode(RealNode):
             )
         finally:
             path.unlink()
-        if done.returncode:
+        if result.returncode:
             super().check_reload(spec)
-            said = (done.stderr + done.stdout).strip()
-            raise WorldError(f"{self.handle.name} keeps its configuration: {said}")
+            output = (result.stderr + result.stdout).strip()
+            raise WorldError(f"{self.handle.name} keeps its configuration: {output}")
 
     def reload(self) -> bool:
         """Send SIGHUP to a redislab proxy; return False for nutcracker, which cannot reload."""
-        if not self._is_ours or self._process is None:
+        if not self._is_redislab or self._process is None:
             return False
         before = len(self.log())
         self._process.send_signal(signal.SIGHUP)
@@ -161,17 +161,17 @@ class ProcessNode(RealNode):
             # shows that the reload is complete.
             with socket.create_connection(
                 (LOCALHOST, proxies.stats_port(self.handle.port)), READY_SECONDS_MAX
-            ) as told:
-                while told.recv(65536):
+            ) as stats:
+                while stats.recv(65536):
                     pass
         return True
 
-    def look(self) -> State:
+    def poll(self) -> State:
         """Return the node's state, after checking whether it has exited, as on SHUTDOWN."""
         if self._process is not None and self._process.poll() is not None:
-            self.world.workspace.ended(self._process.pid)
+            self.world.workspace.unregister_process(self._process.pid)
             self._process = None
-            self.stopped()
+            self.mark_stopped()
         return self.state
 
     def log(self) -> str:
@@ -182,7 +182,7 @@ class ProcessNode(RealNode):
         log = self.home / self._log_name
         return output + (log.read_text(errors="replace") if log.is_file() else "")
 
-    def keep_log(self) -> None:
+    def cache_log(self) -> None:
         """Copy the log into memory before the files are deleted."""
         self._last_log = self.log()
 
@@ -190,7 +190,7 @@ class ProcessNode(RealNode):
         """Return the log lines that have a timestamp."""
         found: list[LogLine] = []
         for text in self.log().splitlines():
-            time = written_at(text)
+            time = parse_log_time(text)
             if time is not None:
                 found.append(LogLine(time - self.world.began_at, text))
         return found
@@ -201,13 +201,13 @@ class ProcessNode(RealNode):
         config["daemonize"] = "no"
         config.setdefault("logfile", LOG_NAME)
         config.setdefault("dir", str(self.home))
-        return config if self.server is None else self.server.fitting(config)
+        return config if self.server is None else self.server.supported_directives(config)
 
     def _wait_for_log(self, text: str, since: int) -> None:
         """Wait for `text` to appear in the log after offset `since`, or raise WorldError."""
-        ends = time.monotonic() + READY_SECONDS_MAX
+        deadline = time.monotonic() + READY_SECONDS_MAX
         while text not in self.log()[since:]:
-            if time.monotonic() > ends or self.look() != "running":
+            if time.monotonic() > deadline or self.poll() != "running":
                 raise WorldError(f"{self.handle.name} has not logged {text!r}:\n{self.log()}")
             time.sleep(READY_STEP_SECONDS)
 
@@ -218,12 +218,12 @@ class ProcessNode(RealNode):
         socket until it closes it. If another program keeps the address, the node itself reports the
         error.
         """
-        ends = time.monotonic() + READY_SECONDS_MAX
-        while time.monotonic() < ends:
+        deadline = time.monotonic() + READY_SECONDS_MAX
+        while time.monotonic() < deadline:
             with socket.socket() as probe:
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 try:
-                    probe.bind(self.site.own)
+                    probe.bind(self.site.private_address)
                 except OSError as failure:
                     if failure.errno != errno.EADDRINUSE:
                         return
@@ -236,15 +236,15 @@ class ProcessNode(RealNode):
 
         The deadline is extended for as long as the server replies that it is loading its data.
         """
-        ends = time.monotonic() + READY_SECONDS_MAX
-        host, port = self.site.own
+        deadline = time.monotonic() + READY_SECONDS_MAX
+        host, port = self.site.private_address
         # Authenticate, because a client without the password gets the same error during loading.
         options: dict[str, Any] = {"password": self.spec.config.get("requirepass") or None}
         if proxies.is_proxy(self.spec):
             options = proxies.CLIENT_OPTIONS
         retry = Retry(NoBackoff(), 0)
         with redis.Redis(host=host, port=port, socket_timeout=1, retry=retry, **options) as probe:
-            while time.monotonic() < ends:
+            while time.monotonic() < deadline:
                 if process.poll() is not None:
                     break
                 try:
@@ -252,18 +252,18 @@ class ProcessNode(RealNode):
                 except (redis.AuthenticationError, redis.ResponseError):
                     return  # It rejects the password, so it is up.
                 except redis.BusyLoadingError:
-                    ends = time.monotonic() + READY_SECONDS_MAX
+                    deadline = time.monotonic() + READY_SECONDS_MAX
                     time.sleep(READY_STEP_SECONDS)
                 except (redis.ConnectionError, redis.TimeoutError):
                     time.sleep(READY_STEP_SECONDS)
                 else:
                     return
-        ended = process.returncode
-        what = f"ended with {ended}" if ended is not None else "does not answer"
-        last_words = "".join(self.log().splitlines(keepends=True)[-8:])
+        exit_code = process.returncode
+        problem = f"ended with {exit_code}" if exit_code is not None else "does not answer"
+        log_tail = "".join(self.log().splitlines(keepends=True)[-8:])
         raise WorldError(
-            f"{self.server or Path(self._command[0]).name} on port {self.handle.port} {what}:"
-            f"\n{last_words}"
+            f"{self.server or Path(self._command[0]).name} on port {self.handle.port} {problem}:"
+            f"\n{log_tail}"
         )
 
 
@@ -290,12 +290,12 @@ class RedisWorld(RealWorld):
         """The real server that this world runs."""
         return self._real
 
-    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
         """Create a real node, or a redislab node if the spec asks for it."""
         if spec.real is False:
-            from redislab.worlds.live import Guest
+            from redislab.worlds.live import InProcessNode
 
-            return Guest(self, spec, handle, site, node_factory(spec, handle.port))
+            return InProcessNode(self, spec, handle, site, node_factory(spec, handle.port))
         return real_node(self, spec, handle, site, self._real)
 
 
@@ -308,19 +308,19 @@ class OwnProcessWorld(RealWorld):
 
     name = "live"
 
-    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
         """Create a redislab subprocess node, or a real one if the spec asks for it."""
         if spec.real:
             return real_node(self, spec, handle, site)
-        own = [sys.executable, "-m", "redislab", _COMMANDS[spec.program]]
-        return ProcessNode(self, spec, handle, site, own)
+        command = [sys.executable, "-m", "redislab", _COMMANDS[spec.program]]
+        return ProcessNode(self, spec, handle, site, command)
 
 
 def real_node(
     world: RealWorld,
     spec: NodeSpec,
     handle: NodeHandle,
-    site: Site,
+    site: NodeSite,
     server: Server | None = None,
 ) -> ProcessNode:
     """Create a node that runs the real program; `server` overrides the default server.

@@ -38,7 +38,7 @@ _BROKEN = object()
 _NO_LINGER = struct.pack("ii", 1, 0)
 
 
-class Way:
+class Link:
     """The fault state of the traffic from one host to another.
 
     Attributes:
@@ -53,7 +53,7 @@ class Way:
         self.jitter_seconds = 0.0
         self._random = random
         self._pipes: dict[_Pipe, None] = {}
-        self._healed: list[asyncio.Future[None]] = []
+        self._heal_waiters: list[asyncio.Future[None]] = []
 
     def cut(self) -> None:
         """Block all traffic."""
@@ -70,34 +70,34 @@ class Way:
         self.delay_seconds = self.jitter_seconds = 0.0
         for pipe in list(self._pipes):
             pipe.pump()
-        waiting, self._healed = self._healed, []
+        waiting, self._heal_waiters = self._heal_waiters, []
         for future in waiting:
             if not future.done():
                 future.set_result(None)
 
-    async def opened(self) -> None:
+    async def wait_until_open(self) -> None:
         """Wait until the link is not cut."""
         while self.is_cut:
             future = asyncio.get_running_loop().create_future()
-            self._healed.append(future)
+            self._heal_waiters.append(future)
             await future
 
-    def hold_seconds(self) -> float:
+    def sample_delay(self) -> float:
         """Return the delay in seconds for the next item, including random jitter."""
         if self.jitter_seconds:
             return self.delay_seconds + self.jitter_seconds * self._random.random()
         return self.delay_seconds
 
-    def join(self, pipe: _Pipe) -> None:
+    def add_pipe(self, pipe: _Pipe) -> None:
         """Register a pipe that uses this link."""
         self._pipes[pipe] = None
 
-    def leave(self, pipe: _Pipe) -> None:
+    def remove_pipe(self, pipe: _Pipe) -> None:
         """Unregister a closed pipe."""
         self._pipes.pop(pipe, None)
 
 
-class Passage(NamedTuple):
+class RelayPath(NamedTuple):
     """The path of a relayed connection to a node.
 
     Attributes:
@@ -107,76 +107,76 @@ class Passage(NamedTuple):
             Data for a floating address that has moved may get no response, or a reset.
     """
 
-    there: Way
-    back: Way
+    forward: Link
+    back: Link
     target: Address | None = None
-    fate: Callable[[], Literal["passes", "silent", "reset"]] | None = None
+    disposition: Callable[[], Literal["passes", "silent", "reset"]] | None = None
 
 
 class _Pipe:
     """One direction of a connection, which delivers data and then EOF or a reset, in order.
 
     Args:
-        way: The link whose faults apply.
+        link: The link whose faults apply.
         source: The endpoint that the data comes from.
     """
 
-    def __init__(self, way: Way, source: _End) -> None:
-        self.way = way
+    def __init__(self, link: Link, source: _Endpoint) -> None:
+        self.link = link
         self.source = source
-        self.target: _End | None = None
+        self.target: _Endpoint | None = None
         self.ended = False
         self._queue: deque[tuple[float, Any]] = deque()
-        self._held = 0
+        self._queued_bytes = 0
         self._last_due = 0.0
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
-        way.join(self)
+        link.add_pipe(self)
 
     @property
-    def is_held(self) -> bool:
+    def has_queued(self) -> bool:
         """Whether anything is waiting to be delivered."""
         return bool(self._queue)
 
-    def begin(self, target: _End) -> None:
+    def connect(self, target: _Endpoint) -> None:
         """Set the target endpoint, and deliver what has been queued so far."""
         self.target = target
         self.pump()
 
-    def take(self, item: Any) -> None:
+    def feed(self, item: Any) -> None:
         """Accept data, EOF or a reset, and deliver or queue it."""
         now = time.monotonic()
         # Jitter does not reorder.
-        due = self._last_due = max(self._last_due, now + self.way.hold_seconds())
-        if not (self._queue or self.way.is_cut or due > now or self.target is None):
+        due = self._last_due = max(self._last_due, now + self.link.sample_delay())
+        if not (self._queue or self.link.is_cut or due > now or self.target is None):
             self._deliver(item)
             return
         self._queue.append((due, item))
         if isinstance(item, bytes):
-            self._held += len(item)
-            if self._held > HELD_BYTES_MAX:
-                self.source.hold(self)
+            self._queued_bytes += len(item)
+            if self._queued_bytes > HELD_BYTES_MAX:
+                self.source.pause_reading(self)
         self.pump()
 
     def pump(self) -> None:
         """Deliver the queued items that are due."""
         self._cancel_timer()
         queue, now = self._queue, time.monotonic()
-        while queue and not self.way.is_cut and self.target is not None:
+        while queue and not self.link.is_cut and self.target is not None:
             due, item = queue[0]
             if due > now:
                 self._timer = self._loop.call_later(max(TICK_SECONDS, due - now), self.pump)
                 return
             queue.popleft()
             if isinstance(item, bytes):
-                self._held -= len(item)
-                if self._held <= HELD_BYTES_MAX:
-                    self.source.release(self)
+                self._queued_bytes -= len(item)
+                if self._queued_bytes <= HELD_BYTES_MAX:
+                    self.source.resume_reading(self)
             self._deliver(item)
 
     def close(self) -> None:
         """Discard the queue and detach from the link."""
-        self.way.leave(self)
+        self.link.remove_pipe(self)
         self._queue.clear()
         self._cancel_timer()
 
@@ -196,7 +196,7 @@ class _Pipe:
             self._timer = None
 
 
-class _End(asyncio.Protocol):
+class _Endpoint(asyncio.Protocol):
     """One end of a relayed connection: received data goes into `out`; `inward` writes to it."""
 
     transport: asyncio.Transport
@@ -206,46 +206,54 @@ class _End(asyncio.Protocol):
     def __init__(self, connection: _Connection) -> None:
         self.connection = connection
         self.is_lost = False
-        self._held_by: dict[object, None] = {}
+        self._pause_reasons: dict[object, None] = {}
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
         with contextlib.suppress(OSError):
             transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.connection.made(self)
+        self.connection.on_connected(self)
 
     def data_received(self, data: bytes) -> None:
-        if self.connection.fate is None or self is self.connection.far or self.connection.passes():
-            self.out.take(bytes(data))
+        if (
+            self.connection.disposition is None
+            or self is self.connection.node_end
+            or self.connection.check_route()
+        ):
+            self.out.feed(bytes(data))
 
     def eof_received(self) -> bool:
-        self.out.take(_EOF)
+        self.out.feed(_EOF)
         return True
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.is_lost = True
-        self.connection.lost(self)
+        self.connection.on_lost(self)
 
     def pause_writing(self) -> None:
-        self.inward.source.hold(self)
+        self.inward.source.pause_reading(self)
 
     def resume_writing(self) -> None:
-        self.inward.source.release(self)
+        self.inward.source.resume_reading(self)
 
     @property
     def is_open(self) -> bool:
         """Whether the transport can be read and written."""
         return not self.is_lost and not self.transport.is_closing()
 
-    def hold(self, reason: object) -> None:
+    def pause_reading(self, reason: object) -> None:
         """Pause reading, and record the reason."""
-        if not self._held_by and self.is_open:
+        if not self._pause_reasons and self.is_open:
             self.transport.pause_reading()
-        self._held_by[reason] = None
+        self._pause_reasons[reason] = None
 
-    def release(self, reason: object) -> None:
+    def resume_reading(self, reason: object) -> None:
         """Remove a reason for pausing, and resume reading if it was the last."""
-        if self._held_by.pop(reason, self) is None and not self._held_by and self.is_open:
+        if (
+            self._pause_reasons.pop(reason, self) is None
+            and not self._pause_reasons
+            and self.is_open
+        ):
             self.transport.resume_reading()
 
     def write(self, data: bytes) -> None:
@@ -266,8 +274,8 @@ class _End(asyncio.Protocol):
         """Abort this endpoint with RST, because the other one broke."""
         if not self.is_lost:
             with contextlib.suppress(OSError):
-                found = self.transport.get_extra_info("socket")
-                found.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
+                sock = self.transport.get_extra_info("socket")
+                sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
             self.transport.abort()
 
 
@@ -276,100 +284,102 @@ class _Connection:
 
     def __init__(self, relay: Relay) -> None:
         self.relay = relay
-        self.near = _End(self)
-        self.far = _End(self)
-        self.is_over = False
+        self.client_end = _Endpoint(self)
+        self.node_end = _Endpoint(self)
+        self.is_closed = False
         self.target = relay.target
-        self.fate: Callable[[], str] | None = None
+        self.disposition: Callable[[], str] | None = None
         self._is_unanswered = False
         self._dialing: asyncio.Task[None] | None = None
 
-    def made(self, end: _End) -> None:
+    def on_connected(self, end: _Endpoint) -> None:
         """Set up the pipes and connect to the node, once the client's endpoint is accepted."""
-        if end is self.far:
+        if end is self.node_end:
             return
         peer = end.transport.get_extra_info("peername")
-        if peer is None or self.relay.is_over:
+        if peer is None or self.relay.is_stopped:
             # The peer disconnected before it was accepted, or the relay has stopped.
-            self.is_over = True
+            self.is_closed = True
             end.transport.abort()
             return
         self.relay.connections[self] = None
-        there, back, target, self.fate = Passage(*self.relay.ways((peer[0], peer[1])))
+        forward, back, target, self.disposition = RelayPath(
+            *self.relay.find_path((peer[0], peer[1]))
+        )
         self.target = target or self.target
-        self.near.out = self.far.inward = _Pipe(there, self.near)
-        self.far.out = self.near.inward = _Pipe(back, self.far)
-        self._dialing = asyncio.get_running_loop().create_task(self._dial(there, back))
+        self.client_end.out = self.node_end.inward = _Pipe(forward, self.client_end)
+        self.node_end.out = self.client_end.inward = _Pipe(back, self.node_end)
+        self._dialing = asyncio.get_running_loop().create_task(self._dial(forward, back))
 
-    def passes(self) -> bool:
+    def check_route(self) -> bool:
         """Return whether data for a floating address reaches this node; reset if it has moved."""
-        fate = "passes" if self.fate is None else self.fate()
-        if fate == "reset":
+        disposition = "passes" if self.disposition is None else self.disposition()
+        if disposition == "reset":
             self.drop()
-        self._is_unanswered = fate == "silent"
-        return fate == "passes"
+        self._is_unanswered = disposition == "silent"
+        return disposition == "passes"
 
-    def send_again(self) -> None:
+    def retransmit(self) -> None:
         """Emulate TCP's retransmission of unacknowledged data, since the address may have moved."""
-        if self._is_unanswered or self._dialing is not None or self.near.out.is_held:
-            self.passes()
+        if self._is_unanswered or self._dialing is not None or self.client_end.out.has_queued:
+            self.check_route()
 
-    def lost(self, end: _End) -> None:
+    def on_lost(self, end: _Endpoint) -> None:
         """Handle a lost endpoint; the other gets a reset unless the connection closed cleanly."""
-        both = self.near.is_lost and self.far.is_lost
-        if not self.is_over:
-            end.out.take(_BROKEN)
+        both = self.client_end.is_lost and self.node_end.is_lost
+        if not self.is_closed:
+            end.out.feed(_BROKEN)
             if both:
                 self.close()
         elif both:
-            self._forget()
+            self._unregister()
 
     def finish(self) -> None:
         """Close gracefully, after both sides have sent EOF."""
-        self.is_over = True
-        self.near.transport.close()
-        self.far.transport.close()
+        self.is_closed = True
+        self.client_end.transport.close()
+        self.node_end.transport.close()
 
     def close(self) -> None:
         """Abort both endpoints and unregister the connection."""
-        self.is_over = True
+        self.is_closed = True
         if self._dialing is not None:
             self._dialing.cancel()
-        for end in (self.near, self.far):
+        for end in (self.client_end, self.node_end):
             if hasattr(end, "transport") and not end.is_lost:
                 end.transport.abort()
-        self._forget()
+        self._unregister()
 
     def drop(self) -> None:
         """Reset both endpoints with RST."""
-        for end in (self.near, self.far):
+        for end in (self.client_end, self.node_end):
             if hasattr(end, "transport"):
                 end.reset()
         self.close()
 
-    def _forget(self) -> None:
+    def _unregister(self) -> None:
         if self.relay.connections.pop(self, self) is None:
-            self.near.out.close()
-            self.far.out.close()
+            self.client_end.out.close()
+            self.node_end.out.close()
 
-    async def _dial(self, there: Way, back: Way) -> None:
+    async def _dial(self, forward: Link, back: Link) -> None:
         """Connect to the node, as soon as both links are open for the TCP handshake."""
         try:
-            await there.opened()
-            await back.opened()
-            await asyncio.get_running_loop().create_connection(lambda: self.far, *self.target)
+            await forward.wait_until_open()
+            await back.wait_until_open()
+            await asyncio.get_running_loop().create_connection(lambda: self.node_end, *self.target)
         except OSError:
             self._dialing = None
-            self.near.reset()
+            self.client_end.reset()
             self.close()
-            self.relay.refused()
+            self.relay.on_refused()
             return
         self._dialing = None
-        if self.near.is_lost:
+        if self.client_end.is_lost:
             self.close()
         else:
-            self.near.out.begin(self.far)
-            self.far.out.begin(self.near)
+            self.client_end.out.connect(self.node_end)
+            self.node_end.out.connect(self.client_end)
 
 
 class Relay:
@@ -377,9 +387,9 @@ class Relay:
 
     Args:
         target: The address that the node listens on.
-        ways: Maps a peer address to the links to and from the node, or to a full `RelayPath`.
+        find_path: Maps a peer address to the links to and from the node, or to a full `RelayPath`.
         address: The address to listen on; port 0 picks a free port.
-        refused: Called when the node refuses a connection.
+        on_refused: Called when the node refuses a connection.
 
     Attributes:
         address: The address that the relay listens on.
@@ -389,23 +399,23 @@ class Relay:
     def __init__(
         self,
         target: Address,
-        ways: Callable[[Address], tuple[Way, Way] | Passage],
+        find_path: Callable[[Address], tuple[Link, Link] | RelayPath],
         *,
         address: Address = ("127.0.0.1", 0),
-        refused: Callable[[], None] = lambda: None,
+        on_refused: Callable[[], None] = lambda: None,
     ) -> None:
         self.target = target
-        self.ways = ways
+        self.find_path = find_path
         self.address = address
-        self.refused = refused
-        self.is_over = False
+        self.on_refused = on_refused
+        self.is_stopped = False
         self.connections: dict[_Connection, None] = {}
         self._server: asyncio.Server | None = None
         self._reserved: socket.socket | None = None
 
     async def listen(self) -> None:
         """Start accepting connections unless stopped; raise OSError if the address is in use."""
-        if self._server is not None or self.is_over:
+        if self._server is not None or self.is_stopped:
             return
         if self._reserved is None and sys.platform == "linux":
             # A bound socket that does not listen reserves the port while connections are refused.
@@ -415,7 +425,7 @@ class Relay:
             self._reserved.bind(self.address)
             self.address = self._reserved.getsockname()
         self._server = await asyncio.get_running_loop().create_server(
-            lambda: _Connection(self).near, *self.address, backlog=511
+            lambda: _Connection(self).client_end, *self.address, backlog=511
         )
         self.address = self._server.sockets[0].getsockname()[:2]
 
@@ -427,7 +437,7 @@ class Relay:
 
     def stop(self) -> None:
         """Close the port and all connections permanently."""
-        self.is_over = True
+        self.is_stopped = True
         self.refuse()
         if self._reserved is not None:
             self._reserved.close()

@@ -44,17 +44,17 @@ from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
 from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, WorldError
-from redislab.worlds.dialers import Finder
-from redislab.worlds.floating import Floating
+from redislab.worlds.dialers import OwnerFinder
+from redislab.worlds.floating import FloatingAddress
 from redislab.worlds.ports import BUS_PORT_OFFSET, LOCALHOST, free_port, source_port
-from redislab.worlds.relay import Passage, Relay, Way
+from redislab.worlds.relay import Link, Relay, RelayPath
 
 if TYPE_CHECKING:
-    from redislab.worlds.background import Background
+    from redislab.worlds.background import LoopThread
 
 
 @dataclass(slots=True)
-class Site:
+class NodeSite:
     """A node's addresses and relays.
 
     Attributes:
@@ -66,16 +66,16 @@ class Site:
         direct_connections: The connections that bypass the relays, by source host.
     """
 
-    known: Address
-    own: Address
+    public_address: Address
+    private_address: Address
     directives: dict[str, str | tuple[str, ...]] = field(default_factory=dict)
     relays: list[Relay] = field(default_factory=list)
     is_up: bool = False
-    straight: dict[str, WeakSet[Any]] = field(default_factory=dict)
+    direct_connections: dict[str, WeakSet[Any]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
-class Dialing:
+class Route:
     """The parameters for connecting from a host to a node.
 
     Attributes:
@@ -86,7 +86,7 @@ class Dialing:
 
     address: Address
     local: Address | None
-    opened: Callable[[Any], None]
+    on_connect: Callable[[Any], None]
 
 
 class Routes:
@@ -102,7 +102,7 @@ class Routes:
     def __init__(
         self,
         random: Random,
-        background: Callable[[], Background],
+        background: Callable[[], LoopThread],
         *,
         relayed: bool = False,
         own_addresses: bool | None = None,
@@ -111,62 +111,72 @@ class Routes:
         self._random = random
         self._background = background
         self._own_addresses = own_addresses
-        self._sites: dict[str, Site] = {}
-        self._ways: dict[tuple[str, str], Way] = {}
+        self._sites: dict[str, NodeSite] = {}
+        self._links: dict[tuple[str, str], Link] = {}
         self._addresses: dict[str, str] = {}
         self._names: dict[str, str] = {}
-        self._floating: dict[str, tuple[Floating, Relay]] = {}
+        self._floating: dict[str, tuple[FloatingAddress, Relay]] = {}
         # If hosts share an address: the host of each source port, and a fallback that asks the
         # system.
         self._ports: dict[int, str] = {}
-        self._find_process: Finder = lambda _near, _far: None
+        self._find_process: OwnerFinder = lambda _near, _far: None
         # The link for traffic to a floating address that no host holds.
-        self._nowhere = Way(random)
-        self._nowhere.is_cut = True
+        self._blackhole = Link(random)
+        self._blackhole.is_cut = True
 
     # -- nodes ---------------------------------------------------------------------------------
 
     def add(
-        self, name: str, known: Address, *, with_bus: bool = False, is_sentinel: bool = False
-    ) -> Site:
+        self,
+        name: str,
+        public_address: Address,
+        *,
+        with_bus: bool = False,
+        is_sentinel: bool = False,
+    ) -> NodeSite:
         """Register a node before it is started, and set up its relays.
 
         Args:
             name: Its host name.
-            known: Its public address.
+            public_address: Its public address.
             with_bus: Whether it also listens on a cluster bus port.
             is_sentinel: Whether it is a Sentinel, which reads its own address from its sockets.
 
         Raises:
             OSError: If the address is in use.
         """
-        site = Site(known, known)
+        site = NodeSite(public_address, public_address)
         self._sites[name] = site
         if not self.relayed:
             return site
         offsets = (0, BUS_PORT_OFFSET) if with_bus else (0,)
         if self.has_own_addresses:
-            site.own = (self._address_of(name), known[1])
-            site.directives["bind-source-addr"] = site.own[0]
+            site.private_address = (self._address_of(name), public_address[1])
+            site.directives["bind-source-addr"] = site.private_address[0]
             if with_bus:
-                site.directives["cluster-announce-ip"] = known[0]
+                site.directives["cluster-announce-ip"] = public_address[0]
         else:
-            site.own = (LOCALHOST, free_port(with_bus=with_bus))
+            site.private_address = (LOCALHOST, free_port(with_bus=with_bus))
             if not is_sentinel:
-                site.directives["replica-announce-ip"] = known[0]
-                site.directives["replica-announce-port"] = str(known[1])
+                site.directives["replica-announce-ip"] = public_address[0]
+                site.directives["replica-announce-port"] = str(public_address[1])
             if with_bus:
-                site.directives["cluster-announce-ip"] = known[0]
-                site.directives["cluster-announce-port"] = str(known[1])
-                site.directives["cluster-announce-bus-port"] = str(known[1] + BUS_PORT_OFFSET)
+                site.directives["cluster-announce-ip"] = public_address[0]
+                site.directives["cluster-announce-port"] = str(public_address[1])
+                site.directives["cluster-announce-bus-port"] = str(
+                    public_address[1] + BUS_PORT_OFFSET
+                )
         if is_sentinel:
             site.directives["sentinel"] = (
-                f"announce-ip {known[0]}",
-                f"announce-port {known[1]}",
+                f"announce-ip {public_address[0]}",
+                f"announce-port {public_address[1]}",
             )
         for offset in offsets:
-            here, there = (known[0], known[1] + offset), (site.own[0], site.own[1] + offset)
-            site.relays.append(self._relay(name, there, here))
+            public, private = (
+                (public_address[0], public_address[1] + offset),
+                (site.private_address[0], site.private_address[1] + offset),
+            )
+            site.relays.append(self._relay(name, private, public))
         try:
             for relay in site.relays:
                 self._background().call(relay.listen())
@@ -179,139 +189,141 @@ class Routes:
         """Unregister a node that failed to start, and stop its relays."""
         site = self._sites.pop(name)
         for relay in site.relays:
-            self._background().do(relay.stop)
+            self._background().run_callback(relay.stop)
 
-    def site(self, name: str) -> Site:
+    def site(self, name: str) -> NodeSite:
         """Return a node's addresses and relays."""
         return self._sites[name]
 
-    def mark(self, name: str, *, up: bool) -> None:
+    def set_status(self, name: str, *, up: bool) -> None:
         """Record whether a node is listening, and update its relays."""
         site = self._sites[name]
         site.is_up = up
         if site.relays and self.relayed:
-            self._background().settle(self._tend(name, site))
+            self._background().run_or_schedule(self._update_relays(name, site))
 
-    def find_processes_by(self, find: Finder) -> None:
+    def set_owner_finder(self, find: OwnerFinder) -> None:
         """Set the function that finds a connection's owner when its address is ambiguous."""
         self._find_process = find
 
     # -- floating addresses -------------------------------------------------------------------
 
-    def add_floating(self, name: str) -> Floating:
+    def add_floating(self, name: str) -> FloatingAddress:
         """Create a floating address and its relay."""
 
-        def ways(peer: Address) -> Passage:
-            source = self._who(peer, relay.address)
+        def find_path(peer: Address) -> RelayPath:
+            source = self._identify_host(peer, relay.address)
             holder = floating.route(source, self.reaches, time.monotonic())
 
-            def fate() -> Literal["passes", "silent", "reset"]:
-                now = floating.route(source, self.reaches, time.monotonic())
-                return "silent" if not now else "passes" if now == holder else "reset"
+            def disposition() -> Literal["passes", "silent", "reset"]:
+                current = floating.route(source, self.reaches, time.monotonic())
+                return "silent" if not current else "passes" if current == holder else "reset"
 
             if not holder:
-                return Passage(self._nowhere, self._nowhere, None, fate)
-            there, back = self._way(source, holder), self._way(holder, source)
-            return Passage(there, back, self._sites[holder].own, fate)
+                return RelayPath(self._blackhole, self._blackhole, None, disposition)
+            forward, back = self._link(source, holder), self._link(holder, source)
+            return RelayPath(forward, back, self._sites[holder].private_address, disposition)
 
-        relay = Relay((LOCALHOST, 0), ways)
+        relay = Relay((LOCALHOST, 0), find_path)
         self._background().call(relay.listen())
-        floating = Floating(NodeHandle(name, *relay.address))
+        floating = FloatingAddress(NodeHandle(name, *relay.address))
         self._floating[name] = floating, relay
         return floating
 
     def announce(self, name: str, host: str, hosts: Iterable[str]) -> None:
         """Send gratuitous ARP from `host` to the hosts it can reach. Call on the loop."""
         floating, relay = self._floating[name]
-        hearers = [each for each in hosts if self.reaches(host, each)]
-        floating.announce(host, hearers, time.monotonic())
+        receivers = [each for each in hosts if self.reaches(host, each)]
+        floating.announce(host, receivers, time.monotonic())
         for connection in list(relay.connections):
-            connection.send_again()
+            connection.retransmit()
 
     def reaches(self, source: str, target: str) -> bool:
         """Return whether two hosts can reach each other in both directions."""
         return not any(
-            way is not None and way.is_cut
-            for way in (self._ways.get((source, target)), self._ways.get((target, source)))
+            link is not None and link.is_cut
+            for link in (self._links.get((source, target)), self._links.get((target, source)))
         )
 
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram. Must be called on the loop."""
-        way = self._way(source, target)
-        if not way.is_cut:
+        link = self._link(source, target)
+        if not link.is_cut:
 
             def arrive() -> None:
-                if not way.is_cut:
-                    arrived(data)
+                if not link.is_cut:
+                    on_arrival(data)
 
-            asyncio.get_running_loop().call_later(way.hold_seconds(), arrive)
+            asyncio.get_running_loop().call_later(link.sample_delay(), arrive)
 
     # -- faults --------------------------------------------------------------------------------
 
     def cut(self, source: str, target: str) -> None:
         """Block traffic from `source` to `target`, regardless of which one connected."""
         self._divert(source, target)
-        self._background().do(self._way(source, target).cut)
-        self._tend_all()
+        self._background().run_callback(self._link(source, target).cut)
+        self._update_all_relays()
 
     def delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
         """Delay traffic from `source` to `target`."""
         self._divert(source, target)
-        way = self._way(source, target)
-        way.delay_seconds, way.jitter_seconds = seconds, jitter
+        link = self._link(source, target)
+        link.delay_seconds, link.jitter_seconds = seconds, jitter
 
     def drop(self, a: str, b: str) -> None:
         """Break every connection between two hosts, and discard its in-flight data."""
         for source, target in ((a, b), (b, a)):
             site = self._sites.get(target)
-            for connection in site.straight.pop(source, ()) if site is not None else ():
-                _shut(connection)
-            way = self._ways.get((source, target))
-            if way is not None:
-                self._background().do(way.drop)
+            for connection in site.direct_connections.pop(source, ()) if site is not None else ():
+                _shutdown(connection)
+            link = self._links.get((source, target))
+            if link is not None:
+                self._background().run_callback(link.drop)
 
     def heal(self) -> None:
         """Remove all cuts and delays. The relays stay in place."""
-        for way in list(self._ways.values()):
-            self._background().do(way.heal)
-        self._tend_all()
+        for link in list(self._links.values()):
+            self._background().run_callback(link.heal)
+        self._update_all_relays()
 
     def heal_one(self, source: str, target: str) -> None:
         """Remove the cut and the delay from `source` to `target`."""
-        way = self._ways.get((source, target))
-        if way is not None:
-            self._background().do(way.heal)
-            self._tend_all()
+        link = self._links.get((source, target))
+        if link is not None:
+            self._background().run_callback(link.heal)
+            self._update_all_relays()
 
     def close(self) -> None:
         """Stop the relays."""
         relays = [relay for site in self._sites.values() for relay in site.relays]
         for relay in [*relays, *(relay for _, relay in self._floating.values())]:
             with contextlib.suppress(RuntimeError, TimeoutError):
-                self._background().do(relay.stop)
+                self._background().run_callback(relay.stop)
 
     # -- connecting ----------------------------------------------------------------------------
 
-    def dial(self, source: str, host: str, port: int) -> Dialing | None:
+    def dial(self, source: str, host: str, port: int) -> Route | None:
         """Return the route from a host to an address, or None if it is not a node's address."""
         for floating, relay in self._floating.values():
             if (host, port) == (floating.handle.host, floating.handle.port):
-                return Dialing(relay.address, self._local_address(source), _forget)
+                return Route(relay.address, self._local_address(source), _ignore)
         found = self._find(host, port)
         if found is None:
             return None
         name, offset = found
         site = self._sites[name]
         if source in {OBSERVER, name}:
-            return Dialing((site.own[0], site.own[1] + offset), None, _forget)
+            return Route((site.private_address[0], site.private_address[1] + offset), None, _ignore)
         if not site.relays:
-            return Dialing(
-                (site.own[0], site.own[1] + offset),
+            return Route(
+                (site.private_address[0], site.private_address[1] + offset),
                 None,
-                site.straight.setdefault(source, WeakSet()).add,
+                site.direct_connections.setdefault(source, WeakSet()).add,
             )
         relay = site.relays[1 if offset and len(site.relays) > 1 else 0]
-        return Dialing(relay.address, self._local_address(source), _forget)
+        return Route(relay.address, self._local_address(source), _ignore)
 
     @property
     def has_own_addresses(self) -> bool:
@@ -322,24 +334,24 @@ class Routes:
 
     # -- internals ----------------------------------------------------------------------------
 
-    def _way(self, source: str, target: str) -> Way:
-        way = self._ways.get((source, target))
-        if way is None:
-            way = self._ways[source, target] = Way(self._random)
-        return way
+    def _link(self, source: str, target: str) -> Link:
+        link = self._links.get((source, target))
+        if link is None:
+            link = self._links[source, target] = Link(self._random)
+        return link
 
     def _relay(self, name: str, target: Address, address: Address) -> Relay:
-        def ways(peer: Address) -> tuple[Way, Way]:
-            source = self._who(peer, relay.address)
-            return self._way(source, name), self._way(name, source)
+        def find_path(peer: Address) -> tuple[Link, Link]:
+            source = self._identify_host(peer, relay.address)
+            return self._link(source, name), self._link(name, source)
 
-        def refused() -> None:
+        def on_refused() -> None:
             # The node has exited on its own, so let the kernel refuse further connections.
             if self.relayed and not self._has_cut(name):
                 for relay in self._sites[name].relays:
                     relay.refuse()
 
-        relay = Relay(target, ways, address=address, refused=refused)
+        relay = Relay(target, find_path, address=address, on_refused=on_refused)
         return relay
 
     def _divert(self, source: str, target: str) -> None:
@@ -355,12 +367,12 @@ class Routes:
         for name in nodes:
             site = self._sites[name]
             if not site.relays:
-                site.relays.append(self._relay(name, site.own, (LOCALHOST, 0)))
+                site.relays.append(self._relay(name, site.private_address, (LOCALHOST, 0)))
                 self._background().call(site.relays[0].listen())
-            for connection in site.straight.pop(target if name == source else source, ()):
-                _shut(connection)
+            for connection in site.direct_connections.pop(target if name == source else source, ()):
+                _shutdown(connection)
 
-    async def _tend(self, name: str, site: Site) -> None:
+    async def _update_relays(self, name: str, site: NodeSite) -> None:
         """Listen if the node is up, or if a cut hides that it is down; otherwise refuse."""
         for relay in site.relays:
             if site.is_up or self._has_cut(name):
@@ -368,30 +380,30 @@ class Routes:
             else:
                 relay.refuse()
 
-    def _tend_all(self) -> None:
+    def _update_all_relays(self) -> None:
         if self.relayed:
             for name, site in self._sites.items():
                 if not site.is_up:
-                    self._background().settle(self._tend(name, site))
+                    self._background().run_or_schedule(self._update_relays(name, site))
 
     def _has_cut(self, name: str) -> bool:
-        return any(way.is_cut and name in pair for pair, way in list(self._ways.items()))
+        return any(link.is_cut and name in pair for pair, link in list(self._links.items()))
 
     def _find(self, host: str, port: int) -> tuple[str, int] | None:
         """Return the node at an address and the offset from its client port, or None."""
         for name, site in self._sites.items():
-            if host in {site.known[0], LOCALHOST, "localhost"}:
-                if port == site.known[1]:
+            if host in {site.public_address[0], LOCALHOST, "localhost"}:
+                if port == site.public_address[1]:
                     return name, 0
-                if len(site.relays) > 1 and port == site.known[1] + BUS_PORT_OFFSET:
+                if len(site.relays) > 1 and port == site.public_address[1] + BUS_PORT_OFFSET:
                     return name, BUS_PORT_OFFSET
         return None
 
-    def _who(self, peer: Address, here: Address) -> str:
+    def _identify_host(self, peer: Address, relay_address: Address) -> str:
         """Return the host behind a peer address; unknown peers count as the client host."""
         name = self._names.get(peer[0]) or self._ports.pop(peer[1], None)
         if name is None:
-            name = self._find_process(peer, here)
+            name = self._find_process(peer, relay_address)
         return name or CLIENT
 
     def _local_address(self, source: str) -> Address:
@@ -410,7 +422,7 @@ class Routes:
         return address
 
 
-def is_taken(failure: BaseException) -> bool:
+def is_address_in_use(failure: BaseException) -> bool:
     """Return whether a node failed to start because its port is in use."""
     if isinstance(failure, OSError) and failure.errno == errno.EADDRINUSE:
         return True
@@ -430,11 +442,11 @@ def _has_address(address: str) -> bool:
         return True
 
 
-def _forget(_connection: Any) -> None:
+def _ignore(_connection: Any) -> None:
     """Do nothing: relayed and observer connections do not need to be tracked."""
 
 
-def _shut(connection: Any) -> None:
+def _shutdown(connection: Any) -> None:
     """Shut down a connection, from any thread."""
     if not isinstance(connection, socket.socket):
         if connection.is_closing():
@@ -442,14 +454,14 @@ def _shut(connection: Any) -> None:
         connection = connection.get_extra_info("socket")
     # Use a duplicate descriptor, because the original belongs to a loop that may run in another
     # thread.
-    with contextlib.suppress(OSError, ValueError), _twin(connection) as twin:
-        twin.shutdown(socket.SHUT_RDWR)
+    with contextlib.suppress(OSError, ValueError), _duplicate_socket(connection) as duplicate:
+        duplicate.shutdown(socket.SHUT_RDWR)
 
 
-def _twin(connection: Any) -> socket.socket:
+def _duplicate_socket(connection: Any) -> socket.socket:
     """Return a duplicate socket for a connection."""
     try:
-        twin: socket.socket = connection.dup()
+        duplicate: socket.socket = connection.dup()
     except TypeError:  # uvloop's socket only wraps a file descriptor
         return socket.socket(fileno=os.dup(connection.fileno()))
-    return twin
+    return duplicate

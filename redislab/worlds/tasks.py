@@ -11,25 +11,25 @@ import asyncio
 from typing import Any
 
 # The interval between repeated cancellations.
-AGAIN_SECONDS = 0.05
+CANCEL_INTERVAL_SECONDS = 0.05
 
 
-async def end_task(task: asyncio.Task[Any]) -> None:
+async def cancel_task(task: asyncio.Task[Any]) -> None:
     """Cancel a task repeatedly until it ends; re-raise any other exception from it."""
     await _cancel({task})
     if not task.cancelled():
         task.result()
 
 
-async def end_tasks(tasks: set[asyncio.Task[Any]]) -> None:
+async def cancel_tasks(tasks: set[asyncio.Task[Any]]) -> None:
     """Cancel tasks repeatedly until all have ended, ignoring their exceptions."""
     await _cancel(tasks)
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
 async def _cancel(tasks: set[asyncio.Task[Any]]) -> None:
-    left = tasks
-    while left:
-        for task in left:
+    pending = tasks
+    while pending:
+        for task in pending:
             task.cancel()
-        _, left = await asyncio.wait(left, timeout=AGAIN_SECONDS)
+        _, pending = await asyncio.wait(pending, timeout=CANCEL_INTERVAL_SECONDS)

@@ -20,7 +20,7 @@ import shutil
 import signal
 import sys
 
-LOOK_SECONDS = 0.5
+POLL_SECONDS = 0.5
 _CAN_FORK = hasattr(os, "fork")
 # Windows has no SIGKILL, but SIGTERM terminates a process immediately there.
 _KILL = getattr(signal, "SIGKILL", signal.SIGTERM)
@@ -34,7 +34,7 @@ def main() -> None:
     pending = b""
     while True:
         # Drain the pipe first, because the parent may have exited before this process started.
-        if _CAN_FORK and not select.select([0], [], [], LOOK_SECONDS)[0]:
+        if _CAN_FORK and not select.select([0], [], [], POLL_SECONDS)[0]:
             if os.getppid() != parent:
                 break
             continue

@@ -20,7 +20,7 @@ from redislab.worlds import watchdog
 
 END_SECONDS_MAX = 5.0
 # On Windows: no console window, and a new process group that does not receive the parent's Ctrl-C.
-_OUT_OF_THE_WAY: int = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(
+_CREATION_FLAGS: int = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(
     subprocess, "CREATE_NEW_PROCESS_GROUP", 0
 )
 
@@ -38,7 +38,7 @@ class Workspace:
         self._lock = Lock()
         self._is_closed = False
 
-    def make(self, name: str) -> Path:
+    def ensure_directory(self, name: str) -> Path:
         """Return a node's directory, creating it if needed."""
         with self._lock:
             if self._is_closed:
@@ -50,32 +50,32 @@ class Workspace:
         directory.mkdir(exist_ok=True)
         return directory
 
-    def began(self, process: int) -> None:
+    def register_process(self, pid: int) -> None:
         """Register a process that the watchdog must kill if this process dies."""
-        self._tell(f"+ {process}")
+        self._send(f"+ {pid}")
 
-    def ended(self, process: int) -> None:
+    def unregister_process(self, pid: int) -> None:
         """Unregister a process that has exited."""
-        self._tell(f"- {process}")
+        self._send(f"- {pid}")
 
     def close(self) -> None:
         """Remove the directory and stop the watchdog. Idempotent."""
         with self._lock:
             self._is_closed = True
-            dog, self._watchdog = self._watchdog, None
-        if dog is None:
+            process, self._watchdog = self._watchdog, None
+        if process is None:
             return
         shutil.rmtree(self.path, ignore_errors=True)
-        assert dog.stdin is not None, "the watchdog's stdin is a pipe"
-        dog.stdin.close()
-        dog.wait(END_SECONDS_MAX)
+        assert process.stdin is not None, "the watchdog's stdin is a pipe"
+        process.stdin.close()
+        process.wait(END_SECONDS_MAX)
 
-    def _tell(self, line: str) -> None:
-        dog = self._watchdog
-        if dog is not None and dog.stdin is not None:
+    def _send(self, line: str) -> None:
+        process = self._watchdog
+        if process is not None and process.stdin is not None:
             with contextlib.suppress(OSError, ValueError):
-                dog.stdin.write(f"{line}\n".encode())
-                dog.stdin.flush()
+                process.stdin.write(f"{line}\n".encode())
+                process.stdin.flush()
 
 
 def _start_watchdog(directory: Path) -> subprocess.Popen[bytes]:
@@ -85,7 +85,7 @@ def _start_watchdog(directory: Path) -> subprocess.Popen[bytes]:
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
         start_new_session=True,
-        creationflags=_OUT_OF_THE_WAY,
+        creationflags=_CREATION_FLAGS,
     )
     assert process.stdin is not None, "the watchdog's stdin is a pipe"
     process.stdin.write(f"d {directory}\n".encode())

@@ -42,7 +42,7 @@ def lookups(monkeypatch):
     return names
 
 
-def starter(stack, directory):
+def server_factory(stack, directory):
     if not shutil.which("redis-server"):
         pytest.skip("no redis-server here")
     return lambda *lines, **more: stack.enter_context(closing(Server(directory, *lines, **more)))
@@ -52,7 +52,7 @@ def starter(stack, directory):
 def start(tmp_path):
     """Start a server for one test."""
     with ExitStack() as stack:
-        yield starter(stack, tmp_path)
+        yield server_factory(stack, tmp_path)
 
 
 @pytest.fixture
@@ -64,7 +64,7 @@ def forward():
 @pytest.fixture(scope="package")
 def start_shared(tmp_path_factory):
     with ExitStack() as stack:
-        yield starter(stack, tmp_path_factory.mktemp("servers"))
+        yield server_factory(stack, tmp_path_factory.mktemp("servers"))
 
 
 @pytest.fixture(scope="package")
@@ -74,7 +74,7 @@ def single(start_shared):
 
 
 @pytest.fixture
-def stranger(single):
+def unrelated_master(single):
     """An unrelated master with the same password, which must stay empty."""
     single.entry.admin.flushall()
     yield single.entry
@@ -116,9 +116,9 @@ def watched(start_shared, replicated):
 def cluster(start_shared):
     """A cluster of two masters."""
     nodes = [start_shared("cluster-enabled yes", "cluster-node-timeout 4000") for _ in range(2)]
-    for place, node in enumerate(nodes):
-        node.send("CLUSTER", "SET-CONFIG-EPOCH", place + 1)
-        node.send("CLUSTER", "ADDSLOTSRANGE", 8192 * place, 8192 * place + 8191)
+    for index, node in enumerate(nodes):
+        node.send("CLUSTER", "SET-CONFIG-EPOCH", index + 1)
+        node.send("CLUSTER", "ADDSLOTSRANGE", 8192 * index, 8192 * index + 8191)
     nodes[0].send("CLUSTER", "MEET", "127.0.0.1", nodes[1].port)
     until(lambda: all("state:ok" in it.send("CLUSTER", "INFO") for it in nodes), "no cluster")
     return SimpleNamespace(servers=nodes, entry=nodes[0], options={})

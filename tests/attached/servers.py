@@ -34,7 +34,7 @@ class Server:
         self.process = subprocess.Popen(command, cwd=self.directory)
         self.admin = self.client()
         try:
-            until(self._answers, f"the server at port {self.port} does not start")
+            until(self._is_up, f"the server at port {self.port} does not start")
         except BaseException:
             self.close()
             raise
@@ -72,7 +72,7 @@ class Server:
         self.process.kill()
         self.process.wait()
 
-    def _answers(self):
+    def _is_up(self):
         with suppress(redis.ConnectionError):
             return self.admin.ping()
         return False
@@ -106,13 +106,13 @@ class Forwarder:
         """Forward to another port, and drop the open connections."""
         self.target = target
         for each in list(self._sockets):
-            _shut(each)
+            _shutdown(each)
 
     def close(self):
-        _shut(self._listener)
+        _shutdown(self._listener)
         self._threads[0].join()
         for each in self._sockets:
-            _shut(each)
+            _shutdown(each)
         for thread in self._threads:
             thread.join()
         for each in [self._listener, *self._sockets]:
@@ -128,8 +128,8 @@ class Forwarder:
                     near.close()
                     continue
                 self._sockets += [near, far]
-                for way in ((near, far, self._rewrite), (far, near, bytes)):
-                    self._threads.append(Thread(target=_pump, args=way, daemon=True))
+                for direction in ((near, far, self._rewrite), (far, near, bytes)):
+                    self._threads.append(Thread(target=_pump, args=direction, daemon=True))
                     self._threads[-1].start()
 
 
@@ -137,10 +137,10 @@ def _pump(source, target, rewrite):
     with suppress(OSError):
         while data := source.recv(65536):
             target.sendall(rewrite(data))
-    _shut(target)
+    _shutdown(target)
 
 
-def _shut(sock):
+def _shutdown(sock):
     with suppress(OSError):
         sock.shutdown(socket.SHUT_RDWR)
 
@@ -158,9 +158,9 @@ async def read_all(client, keys):
         return [await client.get(key) for key in keys]
 
 
-def chain_of(error):
+def exception_chain_text(error):
     """Return all text of an exception and its causes, including suppressed ones."""
     if error is None:
         return ""
     own = f"{error} {error!r} {error.args}"
-    return own + chain_of(error.__cause__) + chain_of(error.__context__)
+    return own + exception_chain_text(error.__cause__) + exception_chain_text(error.__context__)

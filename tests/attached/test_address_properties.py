@@ -7,17 +7,17 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from redislab import attach
-from redislab.attached.addresses import TLS_OPTIONS, AddressError, read_addresses, written
-from tests.attached.servers import chain_of, url
+from redislab.attached.addresses import TLS_OPTIONS, AddressError, format_address, parse_addresses
+from tests.attached.servers import exception_chain_text, url
 
 MARK = "zq7"
 """Placed between a password's special characters, so that any leaked piece is detected."""
 
-ODD = [*"/?#@:,;&=%+ []\\'\"\n\té", "://", "%40", "password=", "db=", ",ssl=True"]
+SPECIAL_PIECES = [*"/?#@:,;&=%+ []\\'\"\n\té", "://", "%40", "password=", "db=", ",ssl=True"]
 passwords = st.builds(
     lambda start, odd, end: start + "".join(f"{MARK}{each}" for each in odd) + MARK + end,
     st.sampled_from(["", "", "12/", "6379,", "/", "@", "?"]),
-    st.lists(st.sampled_from(ODD), max_size=4),
+    st.lists(st.sampled_from(SPECIAL_PIECES), max_size=4),
     st.sampled_from(["", "=", "==", "/", ":1"]),
 )
 hosts = st.from_regex(r"[a-z][a-z0-9.-]{0,9}", fullmatch=True) | st.ip_addresses().map(str)
@@ -52,22 +52,28 @@ FORMS = [
 
 
 @given(addresses, words, words, st.integers(0, 99), st.booleans(), st.booleans())
-def test_round_trip(wanted, user, password, db, secure, in_query):
+def test_round_trip(expected, user, password, db, secure, in_query):
     name, secret = (quote(each or "", safe="") for each in (user, password))
-    place = f"{','.join(map(written, wanted))}/{db}"
-    rest = f"{place}?username={name}&password={secret}" if in_query else f"{name}:{secret}@{place}"
-    found, access = read_addresses([f"redis{'s' * secure}://{rest}"], {})
-    assert found == wanted
+    location = f"{','.join(map(format_address, expected))}/{db}"
+    rest = (
+        f"{location}?username={name}&password={secret}"
+        if in_query
+        else f"{name}:{secret}@{location}"
+    )
+    found, access = parse_addresses([f"redis{'s' * secure}://{rest}"], {})
+    assert found == expected
     assert (access.username, access.password, access.db) == (user, password, db)
     assert (access.tls is not None) == secure
 
 
 @given(st.text("ab+/=~._-!$*", min_size=1))
 def test_a_generated_password_needs_no_escapes_before_the_host(password):
-    assert read_addresses([f"redis://:{password}@cache"], {})[1].password == password
+    assert parse_addresses([f"redis://:{password}@cache"], {})[1].password == password
 
 
-pieces = st.sampled_from([*ODD, *TLS_OPTIONS, "redis://", "rediss://", "a", "1", "::1", "\ud800"])
+pieces = st.sampled_from(
+    [*SPECIAL_PIECES, *TLS_OPTIONS, "redis://", "rediss://", "a", "1", "::1", "\ud800"]
+)
 
 
 @settings(max_examples=400)
@@ -78,10 +84,10 @@ pieces = st.sampled_from([*ODD, *TLS_OPTIONS, "redis://", "rediss://", "a", "1",
 @example("redis://:\ud800@a")
 def test_any_text_gives_addresses_or_an_address_error(text):
     try:
-        found, _ = read_addresses([text], {})
+        found, _ = parse_addresses([text], {})
     except AddressError:
         return
-    assert read_addresses(map(written, found), {})[0] == found
+    assert parse_addresses(map(format_address, found), {})[0] == found
 
 
 @settings(max_examples=80)
@@ -89,9 +95,9 @@ def test_any_text_gives_addresses_or_an_address_error(text):
 def test_the_parser_never_shows_a_password_or_takes_it_for_a_host(password):
     for form in FORMS:
         try:
-            shown = repr(read_addresses([form.format(password)], {}))
+            shown = repr(parse_addresses([form.format(password)], {}))
         except AddressError as error:
-            shown = chain_of(error)
+            shown = exception_chain_text(error)
         assert MARK not in shown, form
 
 
@@ -100,11 +106,11 @@ shared = settings(max_examples=15, suppress_health_check=list(HealthCheck))
 
 @shared
 @given(password=passwords)
-def test_attach_never_looks_a_password_up(lookups, password):
+def test_attach_never_resolves_a_password_as_a_host(lookups, password):
     for form in FORMS:
         with pytest.raises((AddressError, ConnectionError)) as caught:
             attach(form.format(password))
-        assert MARK not in chain_of(caught.value)
+        assert MARK not in exception_chain_text(caught.value)
     assert set(lookups) == {"nowhere.test"}
 
 
@@ -121,13 +127,13 @@ def test_a_working_or_wrong_password_is_never_shown(single, add_user, password):
         shown += [lab.view().recording.to_json(), str(lab.snapshot().to_dict()), lab.cli("PING")]
     with pytest.raises(ConnectionError, match="does not accept") as caught:
         attach(url(server.port, login=f"{login}x"))
-    assert MARK not in "".join(shown) + chain_of(caught.value)
+    assert MARK not in "".join(shown) + exception_chain_text(caught.value)
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("password", [MARK, MARK * 60], ids=["short", "cut off by Redis"])
-def test_a_server_that_quotes_an_unknown_auth_command(start, password):
+def test_password_is_hidden_if_server_quotes_unknown_auth_command(start, password):
     server = start('rename-command AUTH ""', password=None)
     with pytest.raises(ConnectionError, match="unknown command") as caught:
         attach(server.url, password=password)
-    assert MARK not in chain_of(caught.value)
+    assert MARK not in exception_chain_text(caught.value)

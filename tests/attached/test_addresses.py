@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from redislab.attached.addresses import read_addresses
+from redislab.attached.addresses import parse_addresses
 
 
-def read(*told, **more):
-    tls = {name: more.pop(name) for name in list(more) if name.startswith("ssl_")}
-    return read_addresses(told, tls, **more)
+def read(*texts, **options):
+    tls = {name: options.pop(name) for name in list(options) if name.startswith("ssl_")}
+    return parse_addresses(texts, tls, **options)
 
 
 @pytest.mark.parametrize(
@@ -27,7 +27,7 @@ def test_addresses(told, found):
     assert read(*told)[0] == found
 
 
-def test_what_opens_the_door():
+def test_credentials_database_and_tls_are_parsed():
     _, access = read("rediss://ops:p%40ss%2Fw%3Ard@a:1,b:2/3", ssl_ca_certs="ca.crt")
     assert (access.username, access.password, access.db) == ("ops", "p@ss/w:rd", 3)
     assert (access.tls.cacert, access.tls.insecure) == (str(Path.cwd() / "ca.crt"), False)
@@ -43,20 +43,20 @@ def test_what_opens_the_door():
         ([], "attach to what"),
     ],
 )
-def test_a_wrong_address_is_named_without_its_password(told, said):
+def test_invalid_address_error_omits_the_password(told, said):
     with pytest.raises(ValueError, match=said) as caught:
         read(*told)
     assert "s3cret" not in str(caught.value)
 
 
-def test_options_of_tls_are_checked():
+def test_invalid_tls_options_are_rejected():
     with pytest.raises(TypeError, match="no argument 'ssl_ca'; of TLS it takes ssl_ca_certs"):
         read("rediss://a", ssl_ca="x")
     with pytest.raises(ValueError, match="TLS needs an address that begins with rediss"):
         read("redis://a", ssl_ca_certs="x")
 
 
-def test_nothing_that_is_shown_has_the_password():
+def test_repr_omits_passwords():
     _, access = read("rediss://ops:s3cret@a", ssl_password="s3cret")
     assert "s3cret" not in repr(access)
 
@@ -69,7 +69,7 @@ def test_nothing_that_is_shown_has_the_password():
         ("redis://a?password=p@ss/x&socket_timeout=5", "p@ss/x"),
     ],
 )
-def test_unescaped_passwords_that_have_one_reading(text, password):
+def test_unambiguous_unescaped_passwords_are_accepted(text, password):
     found, access = read(text)
     assert (found, access.password) == ([("a", 6379)], password)
 

@@ -15,7 +15,7 @@ import redis
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab, attach
 from redislab.attached.labs import DrillsOffError
-from redislab.attached.views import rest_after
+from redislab.attached.views import sample_interval
 from redislab.choosing import choose
 from redislab.worlds.base import WorldError
 from redislab.worlds.ports import free_port
@@ -28,7 +28,7 @@ def url(node, login=""):
     return f"redis://{login}{node.host}:{node.port}"
 
 
-def kinds(lab, node):
+def event_kinds(lab, node):
     return [event.kind for event in lab.events if event.node == node]
 
 
@@ -36,10 +36,10 @@ def kinds(lab, node):
 def test_one_server(world):
     if world == "redis" and not server_here():
         pytest.skip("no real server here")
-    with SingleLab(world=world) as own:
-        client = own.client(decode_responses=True)
+    with SingleLab(world=world) as own_lab:
+        client = own_lab.client(decode_responses=True)
         client.set("city", "Paris")
-        with attach(url(own.node)) as lab:
+        with attach(url(own_lab.node)) as lab:
             assert lab.snapshot().node.keys == 1
             assert client.dbsize() == 1, "attaching writes nothing"
             writer = lab.writer(rate=100)
@@ -62,14 +62,14 @@ def test_one_server(world):
         assert lab.closed
 
 
-def test_nothing_is_harmed():
-    with SingleLab(world="live") as own, attach(url(own.node)) as lab:
-        for harm in (
+def test_destructive_operations_are_refused():
+    with SingleLab(world="live") as own_lab, attach(url(own_lab.node)) as lab:
+        for operation in (
             *(lab.kill, lab.restart, lab.pause, lab.power_off, lab.heal, lab.files),
             *(lambda: lab.cut("client", lab.node), lambda: lab.put_files({"a": b""})),
         ):
             with pytest.raises(WorldError, match="these servers run elsewhere"):
-                harm()
+                operation()
         for drill in (
             lambda: lab.measure("GET", clients=50),
             lambda: lab.measure("GET", requests=10**9),
@@ -87,12 +87,12 @@ def test_nothing_is_harmed():
         with pytest.raises(WorldError, match="these servers run elsewhere"):
             lab.view().watch.write_keys()
         assert lab.measure(["GET", "city"], duration_s=0.1).errors == {}
-        assert own.client().ping()
+        assert own_lab.client().ping()
 
 
-def test_a_user_needs_few_rights():
-    with SingleLab(world=WORLD) as own:
-        admin, address = own.client(), url(own.node, "eye:pw@")
+def test_minimal_acl_permissions_suffice():
+    with SingleLab(world=WORLD) as own_lab:
+        admin, address = own_lab.client(), url(own_lab.node, "eye:pw@")
         admin.execute_command("ACL", "SETUSER", "eye", "on", ">pw", "+ping")
         with pytest.raises(ConnectionError, match=r"it needs \+ping and \+info"):
             attach(address)
@@ -108,9 +108,9 @@ def test_a_user_needs_few_rights():
             assert writer.missing() == []
 
 
-def test_replicas_are_found_from_any_of_them_and_a_death_is_noticed():
-    with ReplicationLab(WORLD, replicas=2, config={"requirepass": "s3cret"}) as own:
-        master, replica, _ = own.nodes.values()
+def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected():
+    with ReplicationLab(WORLD, replicas=2, config={"requirepass": "s3cret"}) as own_lab:
+        master, replica, _ = own_lab.nodes.values()
         with pytest.raises(ConnectionError, match="asks for a password"):
             attach(url(master))
         with pytest.raises(ConnectionError, match="does not accept this user") as caught:
@@ -129,13 +129,13 @@ def test_replicas_are_found_from_any_of_them_and_a_death_is_noticed():
             lab.resume_writes()
             assert lab.client().set(f"{lab.keys_prefix}soon", 1, ex=60)
             view = lab.view()
-            own.kill(master)
-            lab.wait_until(lambda _: "silent" in kinds(lab, "redis-1"), timeout=30)
+            own_lab.kill(master)
+            lab.wait_until(lambda _: "silent" in event_kinds(lab, "redis-1"), timeout=30)
             shown = [repr(lab), str(lab.events), view.recording.to_json(), lab._repr_html_()]
             assert "s3cret" not in "".join(shown)
 
 
-def test_strangers_are_not_taken_for_one_installation():
+def test_unrelated_servers_are_not_combined():
     with SingleLab(world="live") as one, SingleLab(world="live") as other:
         with pytest.raises(LookupError, match="follows none of the others"):
             attach(url(one.node), url(other.node))
@@ -150,17 +150,19 @@ def test_strangers_are_not_taken_for_one_installation():
                 assert lab.node.port == one.node.port
 
 
-def test_a_sentinel_leads_to_everybody_and_a_failover_is_a_drill():
+def test_sentinel_discovers_all_nodes_and_failover_needs_drills():
     options = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
-    with SentinelLab(world=WORLD, password="s3cret", sentinel_password="guard", **options) as own:
-        sentinel = own.sentinels[1]
+    with SentinelLab(
+        world=WORLD, password="s3cret", sentinel_password="guard", **options
+    ) as own_lab:
+        sentinel = own_lab.sentinels[1]
         with pytest.raises(ConnectionError, match=r"the Sentinels answer, but .* not accept"):
             attach(url(sentinel, ":guard@"))
         address = url(sentinel, ":s3cret@")
         with pytest.raises(LookupError, match=r"no master 'other': .* there are mymaster"):
             attach(address, sentinel_password="guard", service="other")
         with attach(address, sentinel_password="guard") as lab:
-            assert lab.master.port == own.master.port
+            assert lab.master.port == own_lab.master.port
             assert lab.snapshot().settled
             with pytest.raises(DrillsOffError, match="SENTINEL FAILOVER"):
                 lab.failover()
@@ -169,9 +171,11 @@ def test_a_sentinel_leads_to_everybody_and_a_failover_is_a_drill():
             before = lab.master
             panel = lab.view().panel
             assert "kill -9" not in panel
-            panel.obey({"type": "press", "control": "failover"})
-            assert panel.complaint == ("", "")
-            lab.wait_until(lambda now: now.named not in {"", before.name}, timeout=60, every=0.2)
+            panel.handle_command({"type": "press", "control": "failover"})
+            assert panel.last_error == ("", "")
+            lab.wait_until(
+                lambda now: now.master_name not in {"", before.name}, timeout=60, every=0.2
+            )
             lab.wait_until(lambda _: "+switch-master" in str(lab.events), timeout=60)
             count = len(writer.acknowledged)
             lab.wait_until(lambda _: len(writer.acknowledged) > count, timeout=60)
@@ -183,16 +187,16 @@ def test_a_sentinel_leads_to_everybody_and_a_failover_is_a_drill():
             assert "guard" not in str(lab.events) + repr(lab)
 
 
-@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.turns(4))])
-def test_a_cluster_is_found_from_one_node_and_says_which_writes_it_lost(world):
+@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.tick_order(4))])
+def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world):
     if world == "redis" and not server_here():
         pytest.skip("no real server here")
-    with ClusterLab(world=world, node_timeout_ms=1000) as own:
-        nodes = list(own.nodes.values())
+    with ClusterLab(world=world, node_timeout_ms=1000) as own_lab:
+        nodes = list(own_lab.nodes.values())
         with attach(url(nodes[4])) as lab:
             assert len(lab.nodes) == 6
             ports = {each.port for each in lab.masters}
-            assert ports == {each.port for each in own.masters}
+            assert ports == {each.port for each in own_lab.masters}
             with pytest.raises(DrillsOffError, match="CLUSTER FAILOVER"):
                 lab.failover("redis-4")
             with pytest.raises(WorldError, match="run elsewhere"):
@@ -201,9 +205,9 @@ def test_a_cluster_is_found_from_one_node_and_says_which_writes_it_lost(world):
             client.set(f"{lab.keys_prefix}x", 1, ex=60)
             assert lab.measure("GET", node="redis-2", duration_s=0.1).errors == {}
             writer = lab.writer(rate=50)
-            master = own.nodes["redis-1"]
-            for replica in own.replicas_of(master):
-                own.cut(master, replica)
+            master = own_lab.nodes["redis-1"]
+            for replica in own_lab.replicas_of(master):
+                own_lab.cut(master, replica)
             names = {each.port: name for name, each in lab.nodes.items()}
             dead = names[master.port]
 
@@ -212,10 +216,10 @@ def test_a_cluster_is_found_from_one_node_and_says_which_writes_it_lost(world):
 
             alone = written()
             lab.wait_until(lambda _: written() > alone + 3, timeout=60)
-            own.kill(master)
-            lab.wait_until(lambda _: "fail" in kinds(lab, dead), timeout=60)
+            own_lab.kill(master)
+            lab.wait_until(lambda _: "fail" in event_kinds(lab, dead), timeout=60)
             lab.wait_until(lambda _: "promoted" in str(lab.events), timeout=60)
-            own.heal()
+            own_lab.heal()
             lab.wait_until(lambda now: now.ok, timeout=60)
             writer.stop()
             lost = writer.lost()
@@ -226,7 +230,7 @@ def test_a_cluster_is_found_from_one_node_and_says_which_writes_it_lost(world):
 
 
 @contextmanager
-def secured(directory):
+def tls_cluster_node(directory):
     """Run a cluster of one node that speaks TLS only and knows one user."""
     name = "/CN=redislab test"
     extra = ("subjectAltName=IP:127.0.0.1", "basicConstraints=critical,CA:TRUE")
@@ -265,10 +269,12 @@ def secured(directory):
     reason="no redis-server, or no openssl",
 )
 def test_tls_and_a_user(tmp_path):
-    with secured(tmp_path) as port:
+    with tls_cluster_node(tmp_path) as port:
         address, trust = f"rediss://ops:p%40ss@127.0.0.1:{port}", str(tmp_path / "crt.pem")
-        ends = time.monotonic() + 60
-        while "Ready to accept" not in (tmp_path / "log").read_text() and time.monotonic() < ends:
+        deadline = time.monotonic() + 60
+        while (
+            "Ready to accept" not in (tmp_path / "log").read_text() and time.monotonic() < deadline
+        ):
             time.sleep(0.02)
         with pytest.raises(ConnectionError, match="does it want TLS"):
             attach(f"127.0.0.1:{port}")
@@ -287,7 +293,7 @@ def test_tls_and_a_user(tmp_path):
             assert "p@ss" not in json.dumps(view.recording.to_plain()) + repr(lab)
 
 
-def test_a_view_rests_where_nothing_happens():
+def test_view_samples_rarely_while_idle():
     # Sampling 100 nodes takes a good part of a second, so it happens at most twice a minute.
-    assert 0.2 / rest_after(0.2, quiet_s=60) < 0.005
-    assert rest_after(0.2, quiet_s=1) == pytest.approx(2)
+    assert 0.2 / sample_interval(0.2, quiet_s=60) < 0.005
+    assert sample_interval(0.2, quiet_s=1) == pytest.approx(2)

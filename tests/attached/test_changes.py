@@ -31,7 +31,7 @@ def test_a_failover_and_a_restart_behind_tunnels(start, forward):
         lab.run_for(1.1)  # one more poll
         lab.wait_until(lambda now: now.settled, timeout=30)
         assert [each.port for each in lab.nodes.values()] == tunnels
-        assert [each.node for each in lab.reigns()] == ["redis-1", "redis-2"]
+        assert [each.node for each in lab.master_history()] == ["redis-1", "redis-2"]
         assert lab.unreachable == {}
 
 

@@ -35,9 +35,13 @@ def assert_writes_work(lab):
 
 
 @pytest.mark.parametrize("entry", [0, 1], ids=["master", "replica"])
-def test_a_replica_that_announces_a_strangers_address(start, forward, stranger, entry):
+def test_unrelated_server_at_announced_replica_address_is_not_used(
+    start, forward, unrelated_master, entry
+):
     master = start()
-    replica = start(f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {stranger.port}")
+    replica = start(
+        f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {unrelated_master.port}"
+    )
     until_online(master, 1)
     tunnel = forward([master, replica][entry].port)
     with attach(url(tunnel.port)) as lab:
@@ -45,31 +49,33 @@ def test_a_replica_that_announces_a_strangers_address(start, forward, stranger, 
         assert_writes_work(lab)
         assert master.admin.dbsize() > 0
         if entry == 0:
-            assert "unrelated server" in lab.unreachable[f"127.0.0.1:{stranger.port}"]
-            assert f"unreachable: 127.0.0.1:{stranger.port}" in repr(lab)
+            assert "unrelated server" in lab.unreachable[f"127.0.0.1:{unrelated_master.port}"]
+            assert f"unreachable: 127.0.0.1:{unrelated_master.port}" in repr(lab)
             assert "unrelated server" in str(lab.events)
 
 
-def test_a_replica_whose_masters_address_leads_to_a_stranger(start, forward, stranger):
+def test_unrelated_server_at_announced_master_address_is_not_used(start, forward, unrelated_master):
     master = start()
     mapped = forward(master.port)
     replica = start(f"replicaof 127.0.0.1 {mapped.port}")
     until_linked(replica)
-    mapped.target = stranger.port  # the replica keeps its connection, and new ones go elsewhere
+    mapped.target = (
+        unrelated_master.port
+    )  # the replica keeps its connection, and new ones go elsewhere
     with attach(replica.url) as lab:
         assert ports(lab) == [replica.port]
         for call in (lab.writer, lab.client, lambda: lab.measure("SET")):
             with pytest.raises(LookupError, match=f"{mapped.port} leads to an unrelated server"):
                 call()
-    before = stranger.connections()
+    before = unrelated_master.connections()
     with attach(replica.url, master.url) as lab:
         assert ports(lab) == [master.port, replica.port]
         assert lab.snapshot().follower("redis-2").master == "redis-1"
         assert_writes_work(lab)
-    assert stranger.connections() == before
+    assert unrelated_master.connections() == before
 
 
-def test_a_former_replica_is_a_stranger(start):
+def test_former_replica_is_treated_as_unrelated(start):
     master = start()
     former = start(f"replicaof 127.0.0.1 {master.port}")
     until_linked(former)
@@ -81,7 +87,7 @@ def test_a_former_replica_is_a_stranger(start):
         assert ports(lab) == [master.port]
 
 
-def test_a_stranger_that_takes_over_an_announced_address_is_dropped(start):
+def test_unrelated_server_that_takes_over_an_address_is_dropped(start):
     master = start()
     replica = start(f"replicaof 127.0.0.1 {master.port}")
     until_linked(replica)
@@ -98,7 +104,7 @@ def test_a_stranger_that_takes_over_an_announced_address_is_dropped(start):
         assert other.admin.dbsize() == 0
 
 
-def test_a_chain_is_found_from_its_end(start):
+def test_replica_chain_is_discovered_from_its_end(start):
     servers = [start()]
     for _ in range(2):
         servers.append(start(f"replicaof 127.0.0.1 {servers[-1].port}"))
@@ -172,13 +178,13 @@ def test_every_connection_uses_pythons_resolver(single):
 # -- Sentinels -------------------------------------------------------------------------------------
 
 
-def test_a_sentinel_that_names_a_strangers_address(start, forward, stranger):
+def test_unrelated_server_at_address_from_sentinel_is_not_used(start, forward, unrelated_master):
     master = start()
     mapped = forward(master.port)
     lines = f"sentinel monitor a 127.0.0.1 {mapped.port} 1", f"sentinel auth-pass a {PASSWORD}"
     sentinel = start(*lines, sentinel=True, password=None)
     until(lambda: sentinel.admin.sentinel_master("a")["runid"], "no run ID")
-    mapped.target = stranger.port
+    mapped.target = unrelated_master.port
     with attach(sentinel.url) as lab:
         assert "unrelated server" in write_some(lab, 1).failed[0].error
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
@@ -209,10 +215,10 @@ def test_events_of_other_masters_are_left_out(watched):
         def publish():
             for name in ("shop2", "shop"):
                 sentinel.send("SENTINEL", "SET", name, "parallel-syncs", 1)
-            return lab.told()
+            return lab.log_events()
 
         until(lambda: len(publish()) > 1, "no event arrives")
-        assert {event.detail.split()[1] for event in lab.told()} == {"shop"}
+        assert {event.detail.split()[1] for event in lab.log_events()} == {"shop"}
 
 
 # -- clusters --------------------------------------------------------------------------------------
@@ -254,9 +260,9 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
 
 
 @pytest.mark.parametrize("there", ["nothing", "a stranger"])
-def test_a_cluster_behind_mapped_ports(cluster, configure, stranger, there):
+def test_a_cluster_behind_mapped_ports(cluster, configure, unrelated_master, there):
     first, second = cluster.servers
-    port = free_port() if there == "nothing" else stranger.port
+    port = free_port() if there == "nothing" else unrelated_master.port
     announce(cluster, configure, second, "cluster-announce-port", port)
     with attach(first.url) as lab:
         assert list(lab.unreachable) == [f"127.0.0.1:{port}"]
@@ -284,7 +290,7 @@ def test_a_cluster_refuses_a_database_whichever_node_is_given(cluster, add_user,
 
 
 @pytest.mark.parametrize("sections", [["server", "memory", "keyspace"], ["memory", "keyspace"]])
-def test_info_without_replication(start, forward, sections):
+def test_server_whose_info_lacks_the_replication_section(start, forward, sections):
     words = "".join(f"${len(it)}\r\n{it}\r\n" for it in ["INFO", *sections])
     reduced = f"*{len(sections) + 1}\r\n{words}".encode()
     proxy = forward(start().port, lambda data: reduced if b"\nINFO\r" in data else data)
@@ -295,7 +301,7 @@ def test_info_without_replication(start, forward, sections):
 
 
 @pytest.mark.parametrize("forbidden", ["-cluster", "-cluster|info"])
-def test_cluster_commands_are_forbidden(cluster, add_user, forbidden):
+def test_attach_works_if_cluster_commands_are_forbidden(cluster, add_user, forbidden):
     for node in cluster.servers:
         add_user(node, "~*", "+@all", forbidden)
     with attach(cluster.entry.url, username="eye") as lab:

@@ -9,10 +9,10 @@ import pytest
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab, attach
 from redislab.attached import rules
 from redislab.attached.labs import DrillsOffError
-from redislab.attached.watcher import SENTINEL_RIGHTS
+from redislab.attached.watcher import SENTINEL_PERMISSIONS
 from redislab.attached.world import refuse
 from redislab.labs.base import Lab
-from redislab.labs.typed import find_lab, one_command
+from redislab.labs.typed import find_lab, run_command
 from redislab.worlds.base import WorldError
 from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_all, write_some
 from tests.patience import until
@@ -46,7 +46,7 @@ class Closable:
     close = staticmethod(bool)
 
 
-def fails(error, call, *arguments):
+def assert_raises(error, call, *arguments):
     with pytest.raises(error):
         call(*arguments)
 
@@ -73,44 +73,46 @@ def harmless_calls(lab):
         "async_client": lambda: lab.run(read(lab.async_client())),
         "cli": lambda: lab.cli("PING"),
         "client": lambda: lab.client().get(key),
-        "doing": lambda: enter(lab.doing("kill", "redis-1")),
-        "done": lambda: enter(lab.done("kill", "redis-1")),
+        "doing": lambda: enter(lab._record_before("kill", "redis-1")),
+        "done": lambda: enter(lab._record_after("kill", "redis-1")),
         "exchange": lambda: lab.exchange(b"PING\r\n"),
         "id_of": lambda: lab.id_of("redis-1"),
         "log_lines": lambda: lab.log_lines("redis-1"),
-        "looking": lambda: enter(lab.looking("look")),
+        "looking": lambda: enter(lab._record_poll("look")),
         "measure": lambda: lab.measure("SET", **BRIEF),
         "measure_together": lambda: lab.measure_together({"redis-2": BRIEF}),
-        "name_in": lambda: lab.name_in("slave a 127.0.0.1 1"),
+        "name_in": lambda: lab.event_server("slave a 127.0.0.1 1"),
         "needs": lambda: lab.needs(0.01),
         "owner": lambda: lab.owner(key),
         "read_all": lambda: lab.run(lab.read_all([key])),
-        "read_scenario": lambda: fails(ValueError, lab.read_scenario, "{}"),
-        "reigns": lambda: lab.reigns(*[0] * len(inspect.signature(lab.reigns).parameters)),
+        "read_scenario": lambda: assert_raises(ValueError, lab.read_scenario, "{}"),
+        "reigns": lambda: lab.master_history(
+            *[0] * len(inspect.signature(lab.master_history).parameters)
+        ),
         "replicas_of": lambda: lab.replicas_of("redis-1"),
         "run": lambda: lab.run(nothing()),
         "run_for": lambda: lab.run_for(0),
-        "run_silently": lambda: lab.run_silently(0),
+        "run_silently": lambda: lab.run_without_polling(0),
         "run_until": lambda: lab.run_until(0),
-        "scenario": lambda: fails(ValueError, lab.scenario),
-        "benchmark": lambda: fails(WorldError, lab.benchmark),
-        "settle_at": lambda: lab.settle_at("client"),
-        "cluster_command": lambda: lab.tell("redis-1", "myid"),
-        "view": lambda: press_everything(lab.view()),
+        "scenario": lambda: assert_raises(ValueError, lab.scenario),
+        "benchmark": lambda: assert_raises(WorldError, lab.benchmark),
+        "settle_at": lambda: lab._register_host("client"),
+        "cluster_command": lambda: lab.cluster_command("redis-1", "myid"),
+        "view": lambda: press_all_buttons(lab.view()),
         "wait_until": lambda: lab.wait_until(lambda _: True, 1),
         "writer": lambda: write_some(lab).missing(),
         "writer_of": lambda: lab.writer_of(lab.writers[0].name),
     }
 
 
-def press_everything(view):
+def press_all_buttons(view):
     for row in view.rows():
         for control in row:
-            view.panel.obey({"type": "press", "control": control.name})
+            view.panel.handle_command({"type": "press", "control": control.name})
     assert view.watch.lab.__class__.__name__.startswith("Attached"), "not the backend"
 
 
-def test_a_method_added_to_the_labs_is_not_offered(deployment, monkeypatch):
+def test_method_added_to_the_labs_is_not_exposed(deployment, monkeypatch):
     for kind in (Lab, SingleLab, ReplicationLab, SentinelLab, ClusterLab):
         monkeypatch.setattr(kind, "flush_everything", lambda _: None, raising=False)
     with attach(deployment.entry.url, **deployment.options, drills=True) as lab:
@@ -119,7 +121,7 @@ def test_a_method_added_to_the_labs_is_not_offered(deployment, monkeypatch):
         assert Lab not in type(lab).__mro__
 
 
-def test_no_offered_call_does_harm_without_drills(deployment, add_user):
+def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
     before = [each.calls() for each in deployment.servers]
     # A Sentinel has neither MONITOR nor commandstats, but it logs the commands that it denies.
     sentinels = getattr(deployment, "sentinels", ())
@@ -167,7 +169,7 @@ def test_no_offered_call_does_harm_without_drills(deployment, add_user):
         assert denied <= {"AUTH"}, "the servers' login is tried first at a given address"
 
 
-def test_tell_refuses_every_cluster_command_that_is_not_listed(cluster):
+def test_cluster_command_needs_drills_unless_listed_as_read_only(cluster):
     server = cluster.entry
     lines = server.send("CLUSTER", "HELP")
     commands = {line.split()[0] for line in lines[1:] if line[0].isupper()}
@@ -176,13 +178,13 @@ def test_tell_refuses_every_cluster_command_that_is_not_listed(cluster):
     with attach(server.url) as lab:
         for command in changing:
             with pytest.raises(DrillsOffError):
-                lab.tell("redis-1", command.lower())
-        assert lab.tell("redis-1", b"KeySlot", "a") == 15495
+                lab.cluster_command("redis-1", command.lower())
+        assert lab.cluster_command("redis-1", b"KeySlot", "a") == 15495
     with attach(server.url, drills=True) as lab:
-        assert lab.tell("redis-1", "SAVECONFIG") == "OK"
+        assert lab.cluster_command("redis-1", "SAVECONFIG") == "OK"
 
 
-def test_an_operators_pause_is_not_ended(single):
+def test_resume_writes_needs_drills(single):
     server = single.entry
     with attach(server.url) as lab:
         before = server.calls().get("client|unpause", 0)
@@ -191,7 +193,7 @@ def test_an_operators_pause_is_not_ended(single):
         assert server.calls().get("client|unpause", 0) == before
 
 
-def test_loads_beyond_the_limits_are_drills(single):
+def test_loads_beyond_the_limits_need_drills(single):
     with attach(single.entry.url) as lab:
         for options in (
             {"duration_s": float("nan")},
@@ -215,10 +217,10 @@ def test_loads_beyond_the_limits_are_drills(single):
 
 def test_the_redis_magic_logs_in(single):
     with attach(single.entry.url) as lab:
-        assert one_command(find_lab({"lab": lab}), "PING") == "PONG"
+        assert run_command(find_lab({"lab": lab}), "PING") == "PONG"
 
 
-def listed_rights():
+def documented_permissions():
     """Return the page's ACL table as {(purpose, kind of node): rules}."""
     rows = re.findall(
         r"^\| (watch|write|drills) \| (.+?) \| `(.+)` \|$", PAGE.read_text(), re.MULTILINE
@@ -226,9 +228,9 @@ def listed_rights():
     return {(purpose, where): rights.replace("\\|", "|").split() for purpose, where, rights in rows}
 
 
-def test_the_rights_on_the_page_are_enough(deployment, add_user):
-    table = listed_rights()
-    assert table["watch", "Sentinels"] == SENTINEL_RIGHTS.split()
+def test_documented_permissions_suffice(deployment, add_user):
+    table = documented_permissions()
+    assert table["watch", "Sentinels"] == SENTINEL_PERMISSIONS.split()
 
     def grant(purpose):
         for server in deployment.everyone:
@@ -259,19 +261,19 @@ def test_the_rights_on_the_page_are_enough(deployment, add_user):
         lab.resume_writes()
         if deployment.kind in {"watched", "cluster"}:
             # Only check the permission, because a failover would change the shared servers.
-            asked = (
+            command = (
                 ["SENTINEL", "FAILOVER", "a"]
                 if deployment.kind == "watched"
                 else ["CLUSTER", "FAILOVER"]
             )
-            assert deployment.entry.send("ACL", "DRYRUN", "eye", *asked) == "OK"
+            assert deployment.entry.send("ACL", "DRYRUN", "eye", *command) == "OK"
     for server in deployment.everyone:
         denied = {row["object"] for row in server.admin.acl_log(100) if row["username"] == "eye"}
         assert denied <= {"client|setinfo"}, "redis-py sends that one, and ignores the reply"
 
 
-def test_missing_rights_on_a_sentinel_are_named(watched, add_user):
+def test_error_lists_missing_sentinel_permissions(watched, add_user):
     for server in [*watched.servers, *watched.sentinels]:
         add_user(server, "+ping", "+info")
-    with pytest.raises(ConnectionError, match=re.escape(SENTINEL_RIGHTS)):
+    with pytest.raises(ConnectionError, match=re.escape(SENTINEL_PERMISSIONS)):
         attach(watched.entry.url, username="eye", service="shop")

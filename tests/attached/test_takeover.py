@@ -18,7 +18,7 @@ from tests.patience import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 
-ONCE = {"retry": Retry(NoBackoff(), 0)}
+NO_RETRY = {"retry": Retry(NoBackoff(), 0)}
 REFUSALS = (redis.ConnectionError, redis.exceptions.RedisClusterException, LookupError)
 
 
@@ -28,7 +28,7 @@ def no_watcher(monkeypatch):
     monkeypatch.setattr(watcher, "POLL_SECONDS", 3600)
 
 
-def ways_to_write(lab, name):
+def write_functions(lab, name):
     """Return functions that each open a new connection to the node and write a key."""
     key = lab._key_at(name, "x")
 
@@ -39,9 +39,9 @@ def ways_to_write(lab, name):
     raw = f"AUTH {PASSWORD}\r\nSET {key} 1\r\n".encode()
     other = {"username": "eye", "password": PASSWORD}
     return {
-        "client": lambda: lab.client(**ONCE).set(key, 1),
-        "client of a node": lambda: lab.client(name, **ONCE).set(key, 1),
-        "client of another user": lambda: lab.client(name, **other, **ONCE).set(key, 1),
+        "client": lambda: lab.client(**NO_RETRY).set(key, 1),
+        "client of a node": lambda: lab.client(name, **NO_RETRY).set(key, 1),
+        "client of another user": lambda: lab.client(name, **other, **NO_RETRY).set(key, 1),
         "async_client": lambda: lab.run(write()),
         "async_client of another user": lambda: lab.run(write(name, **other)),
         "cli": lambda: lab.cli(f"SET {key} 1", name),
@@ -60,23 +60,23 @@ def test_every_new_connection_verifies_a_given_address(deployment, start, forwar
     with attach(url(tunnel.port), *others, **deployment.options) as lab:
         name = next(each.name for each in lab.nodes.values() if each.port == tunnel.port)
         node = lab._world.members.named(name)
-        ways = ways_to_write(lab, name)
-        for way, write in ways.items():
+        writes = write_functions(lab, name)
+        for label, write in writes.items():
             before = master.calls().get("set", 0)
             write()
-            assert master.calls()["set"] > before, way
+            assert master.calls()["set"] > before, label
         tunnel.point_at(stranger.port)
-        for way, write in ways.items():
+        for label, write in writes.items():
             node.problem = ""  # each function must detect it independently
             with suppress(*REFUSALS):
                 write()
-            assert "unrelated server" in node.problem, way
+            assert "unrelated server" in node.problem, label
         assert "set" not in stranger.calls()
 
 
 @pytest.mark.usefixtures("no_watcher")
 def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
-    start, forward, stranger
+    start, forward, unrelated_master
 ):
     master = start()
     mapped = forward(master.port)
@@ -85,10 +85,10 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
     # Otherwise it would replicate the unrelated server
     replica.admin.config_set("masterauth", "wrong")
     with attach(replica.url) as lab:
-        client, writer = lab.client(**ONCE), lab.writer(rate=300)
+        client, writer = lab.client(**NO_RETRY), lab.writer(rate=300)
         assert client.set("a", 1)
         until(lambda: writer.acknowledged, "no write")
-        mapped.point_at(stranger.port)
+        mapped.point_at(unrelated_master.port)
         until(lambda: len(writer.failed) > 5, "the writer keeps writing")
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
             client.set("a", 1)
@@ -96,7 +96,7 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
             lab.measure("SET")
 
 
-def test_a_load_ends_when_its_address_changes_hands(start, forward):
+def test_load_ends_when_another_server_takes_over_its_address(start, forward):
     master, stranger = start(), start()
     tunnel = forward(master.port)
 
@@ -112,7 +112,7 @@ def test_a_load_ends_when_its_address_changes_hands(start, forward):
     assert "set" not in stranger.calls()
 
 
-def test_a_load_that_reconnects_is_a_drill(start):
+def test_load_with_reconnect_needs_drills(start):
     with attach(start().url) as lab, pytest.raises(DrillsOffError, match="reconnect"):
         lab.measure("SET", reconnect=True)
 
@@ -130,7 +130,7 @@ def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start,
         assert list(lab.unreachable) == [f"127.0.0.1:{tunnel.port}"]
 
 
-def test_the_watcher_reports_a_stranger_and_takes_the_server_back(
+def test_watcher_reports_an_unrelated_server_and_recovers_afterward(
     deployment, start, forward, monkeypatch
 ):
     monkeypatch.setattr(watcher, "POLL_SECONDS", 0.05)
@@ -151,7 +151,7 @@ def test_the_watcher_reports_a_stranger_and_takes_the_server_back(
 
 
 @pytest.mark.usefixtures("no_watcher")
-def test_an_older_server_that_reports_the_same_port_is_no_restart(start):
+def test_older_server_on_the_same_port_is_not_mistaken_for_a_restart(start):
     """Containers all listen on one port. Here, the two servers use it in turn."""
     stranger = start()
     port = stranger.port
@@ -162,7 +162,7 @@ def test_an_older_server_that_reports_the_same_port_is_no_restart(start):
         master.close()
         stranger.admin.config_set("port", port)
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
-            lab.client(**ONCE).set("a", 1)
+            lab.client(**NO_RETRY).set("a", 1)
 
 
 @pytest.mark.usefixtures("no_watcher")
@@ -177,27 +177,27 @@ def test_a_restart_is_followed_at_once(start, kind):
     with attach(entry.url) as lab:
         master.close()
         start(*lines, port=master.port)
-        assert lab.client("redis-1", **ONCE).ping()
+        assert lab.client("redis-1", **NO_RETRY).ping()
         assert lab.cli("PING") == "PONG"
 
 
 @pytest.mark.usefixtures("no_watcher")
 def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, forward):
     master = start()
-    copy, heir = (start(f"replicaof 127.0.0.1 {master.port}") for _ in range(2))
+    copy, promoted = (start(f"replicaof 127.0.0.1 {master.port}") for _ in range(2))
     until_online(master, 2)
     copy.send("REPLICAOF", "NO", "ONE")
     master.admin.set("a", 1)
-    until(lambda: heir.admin.get("a"), "not replicated")
+    until(lambda: promoted.admin.get("a"), "not replicated")
     tunnels = [forward(master.port) for _ in range(2)]
     first, second = (attach(url(each.port), follow=False) for each in tunnels)
     with first, second:
-        heir.send("REPLICAOF", "NO", "ONE")
-        tunnels[0].point_at(heir.port)
+        promoted.send("REPLICAOF", "NO", "ONE")
+        tunnels[0].point_at(promoted.port)
         tunnels[1].point_at(copy.port)
-        assert first.client("redis-1", **ONCE).set("b", 1)
+        assert first.client("redis-1", **NO_RETRY).set("b", 1)
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
-            second.client("redis-1", **ONCE).set("b", 1)
+            second.client("redis-1", **NO_RETRY).set("b", 1)
 
 
 def test_a_restarted_master_at_an_announced_address_is_followed_once_a_replica_has_synced(start):

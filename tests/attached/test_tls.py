@@ -12,7 +12,7 @@ import redis
 from redislab import attach, benchmark
 from redislab.benchmark import ConnectError
 from redislab.worlds.ports import free_port
-from tests.attached.servers import PASSWORD, chain_of, until_online, write_some
+from tests.attached.servers import PASSWORD, exception_chain_text, until_online, write_some
 
 pytestmark = [
     pytest.mark.redis,
@@ -32,7 +32,7 @@ def certificate(directory, name, host, *protection):
 
 
 @pytest.fixture(scope="module")
-def files(tmp_path_factory):
+def certificates(tmp_path_factory):
     directory = tmp_path_factory.mktemp("tls")
     found = SimpleNamespace(
         right=certificate(directory, "right", "localhost"),
@@ -48,29 +48,29 @@ def files(tmp_path_factory):
 
 
 @pytest.fixture
-def secured(start, files):
+def tls_server(start, certificates):
     """A server that requires a client certificate, with its URL and the `attach` options."""
     port = free_port()
     server = start(
         f"tls-port {port}",
-        f"tls-cert-file {files.right.crt}",
-        f"tls-key-file {files.right.key}",
-        f"tls-ca-cert-file {files.client.crt}",
+        f"tls-cert-file {certificates.right.crt}",
+        f"tls-key-file {certificates.right.key}",
+        f"tls-ca-cert-file {certificates.client.crt}",
     )
     options = {
-        "ssl_ca_certs": files.trust,
-        "ssl_certfile": files.client.crt,
-        "ssl_keyfile": files.client.key,
+        "ssl_ca_certs": certificates.trust,
+        "ssl_certfile": certificates.client.crt,
+        "ssl_keyfile": certificates.client.key,
         "ssl_password": KEY_PASSWORD,
     }
     return server, f"rediss://:{PASSWORD}@localhost:{port}", options
 
 
-def present(server, pair):
+def set_certificate(server, pair):
     server.send("CONFIG", "SET", "tls-cert-file", pair.crt, "tls-key-file", pair.key)
 
 
-def outcomes(lab):
+def connection_outcomes(lab):
     """Open each kind of connection again, and return its result or error as text."""
 
     async def ping():
@@ -80,8 +80,10 @@ def outcomes(lab):
     def load():
         """Run the generator directly, since `measure` would fail at its own server check."""
         world = lab._world
-        where = world.connector.load_settings(world.access, world.members.nodes[0])
-        return benchmark.run(benchmark.settings_for(["PING"], clients=1, duration_s=0.02, **where))
+        options = world.connector.load_settings(world.access, world.members.nodes[0])
+        return benchmark.run(
+            benchmark.settings_for(["PING"], clients=1, duration_s=0.02, **options)
+        )
 
     found = {}
     for name, call in {
@@ -95,7 +97,7 @@ def outcomes(lab):
         try:
             found[name] = repr(call())
         except (redis.ConnectionError, ConnectError, OSError) as error:
-            found[name] = chain_of(error)
+            found[name] = exception_chain_text(error)
     assert PASSWORD not in str(found)
     return found
 
@@ -110,11 +112,11 @@ def outcomes(lab):
         ("untrusted", {"ssl_cert_reqs": ssl.CERT_NONE}, True),
     ],
 )
-def test_all_connections_verify_alike(secured, files, presented, more, is_accepted):
-    server, address, options = secured
+def test_all_connections_verify_alike(tls_server, certificates, presented, more, is_accepted):
+    server, address, options = tls_server
     with attach(address, **options, **more) as lab:
-        present(server, getattr(files, presented))
-        found = outcomes(lab)
+        set_certificate(server, getattr(certificates, presented))
+        found = connection_outcomes(lab)
         refused = {name for name, text in found.items() if "CERTIFICATE_VERIFY_FAILED" in text}
         assert refused == (set() if is_accepted else set(found))
         if is_accepted:
@@ -126,9 +128,11 @@ def test_all_connections_verify_alike(secured, files, presented, more, is_accept
             attach(address, **options, **more)
 
 
-def test_relative_paths_survive_a_change_of_directory(secured, files, monkeypatch, tmp_path):
-    _, address, options = secured
-    monkeypatch.chdir(files.trust.parent)
+def test_relative_paths_survive_a_change_of_directory(
+    tls_server, certificates, monkeypatch, tmp_path
+):
+    _, address, options = tls_server
+    monkeypatch.chdir(certificates.trust.parent)
     paths = {it: os.path.relpath(options[it]) for it in options.keys() - {"ssl_password"}}
     with attach(address, **options | paths) as lab:
         monkeypatch.chdir(tmp_path)
@@ -136,43 +140,43 @@ def test_relative_paths_survive_a_change_of_directory(secured, files, monkeypatc
         assert lab.client().ping()
 
 
-def test_all_connections_send_the_host_name(secured, files, forward):
-    _, address, options = secured
+def test_all_connections_send_the_host_name(tls_server, certificates, forward):
+    _, address, options = tls_server
     hellos = []
 
-    def note(data):
+    def record_hello(data):
         if data[:1] == b"\x16" and data[5:6] == b"\x01":  # a ClientHello
             hellos.append(data)
         return data
 
     start, _, port = address.rpartition(":")
-    with attach(f"{start}:{forward(int(port), note).port}", **options) as lab:
-        kinds = outcomes(lab)
+    with attach(f"{start}:{forward(int(port), record_hello).port}", **options) as lab:
+        kinds = connection_outcomes(lab)
     assert len(hellos) > len(kinds)
     assert all(b"localhost" in hello for hello in hellos)
 
 
 @pytest.mark.parametrize("option", ["ssl_ca_certs", "ssl_certfile", "ssl_keyfile"])
-def test_a_missing_file_is_named(secured, option):
-    _, address, options = secured
+def test_a_missing_file_is_named(tls_server, option):
+    _, address, options = tls_server
     with pytest.raises(ValueError, match=r"cannot read \S*missing\.pem$"):
         attach(address, **options | {option: "missing.pem"})
 
 
-def test_a_wrong_key_password_is_reported_without_it(secured):
-    _, address, options = secured
+def test_wrong_key_password_is_reported_without_quoting_it(tls_server):
+    _, address, options = tls_server
     for password in ("wr0ng-Secret", None):
         with pytest.raises(ValueError, match="cannot set up TLS") as caught:
             attach(address, **options | {"ssl_password": password})
-        assert "wr0ng" not in chain_of(caught.value)
+        assert "wr0ng" not in exception_chain_text(caught.value)
 
 
 def test_a_certificate_is_checked_before_an_announced_address_gets_the_password(
-    secured, start, files
+    tls_server, start, certificates
 ):
-    master, address, options = secured
+    master, address, options = tls_server
     port = free_port()
-    pair = f"tls-cert-file {files.misnamed.crt}", f"tls-key-file {files.misnamed.key}"
+    pair = f"tls-cert-file {certificates.misnamed.crt}", f"tls-key-file {certificates.misnamed.key}"
     announce = "replica-announce-ip localhost", f"replica-announce-port {port}"
     follow = f"replicaof 127.0.0.1 {master.port}"
     replica = start(f"tls-port {port}", "tls-auth-clients no", *pair, *announce, follow)
@@ -181,6 +185,6 @@ def test_a_certificate_is_checked_before_an_announced_address_gets_the_password(
     with attach(address, **options) as lab:
         assert "certificate for another name" in lab.unreachable[f"localhost:{port}"]
     assert replica.calls()["auth"] == logins
-    present(replica, files.right)
+    set_certificate(replica, certificates.right)
     with attach(address, **options) as lab:
         assert len(lab.snapshot().followers) == 1

@@ -21,7 +21,7 @@ from tests.patience import until
 pytestmark = pytest.mark.redis
 
 
-def test_a_run_adds_up(port: int) -> None:
+def test_window_counts_add_up_to_the_result(port: int) -> None:
     windows: list[benchmark.Window] = []
     result = benchmark.run(
         "SET", port=port, requests=20_000, clients=20, window_s=0.05, on_window=windows.append
@@ -50,7 +50,7 @@ def test_errors_are_counted_by_kind(port: int) -> None:
     assert result.errors == {"ERR": 100}
 
 
-def test_nothing_listens() -> None:
+def test_closed_port_raises_connect_error() -> None:
     with pytest.raises(benchmark.ConnectError, match=r"at 127\.0\.0\.1:7: Connection refused"):
         benchmark.run("SET", port=7)
 
@@ -98,10 +98,10 @@ def test_no_worker_outlives_its_parent(port: int) -> None:
     parent.wait()
     parent.stdin.close()
     parent.stdout.close()
-    until(lambda: not _runs(worker))
+    until(lambda: not _is_running(worker))
 
 
-def _runs(pid: int) -> bool:
+def _is_running(pid: int) -> bool:
     try:
         with open(f"/proc/{pid}/stat", encoding="ascii") as stat:  # noqa: PTH123
             return stat.read().rsplit(")", 1)[1].split()[0] != "Z"
@@ -111,7 +111,7 @@ def _runs(pid: int) -> bool:
         os.sched_yield()
 
 
-def test_due_times_keep_the_rate() -> None:
+def test_arrival_times_match_the_rate() -> None:
     even = list(islice(arrivals(settings_for("SET", rate=1000, arrivals="uniform")), 4))
     assert even == [0, 1_000_000, 2_000_000, 3_000_000]
     settings = settings_for("SET", rate=1000, seed=5)
@@ -127,7 +127,7 @@ def test_open_loop_makes_as_many_requests_as_fall_due(port: int) -> None:
     assert result.duration_s >= 499 / 2000
 
 
-class _HangingUp(asyncio.Protocol):
+class _DisconnectingServer(asyncio.Protocol):
     """Closes the connection on any request, as a proxy does on an unsupported command."""
 
     def connection_made(self, transport: Any) -> None:
@@ -137,23 +137,23 @@ class _HangingUp(asyncio.Protocol):
         self.transport.close()
 
 
-def test_the_end_of_a_connection_is_no_reply() -> None:
-    async def tell() -> benchmark.Result:
+def test_eof_is_not_counted_as_a_reply() -> None:
+    async def main() -> benchmark.Result:
         loop = asyncio.get_running_loop()
-        server = await loop.create_server(_HangingUp, "127.0.0.1", 0)
+        server = await loop.create_server(_DisconnectingServer, "127.0.0.1", 0)
         number = server.sockets[0].getsockname()[1]
-        result = await benchmark.coroutine("GET", port=number, clients=2, duration_s=0.5)
+        result = await benchmark.run_async("GET", port=number, clients=2, duration_s=0.5)
         with pytest.raises(benchmark.ConnectError, match="Server closed the connection"):
-            await benchmark.coroutine("GET", port=number, stop_on_error=True)
+            await benchmark.run_async("GET", port=number, stop_on_error=True)
         server.close()
         await server.wait_closed()
         return result
 
-    result = asyncio.run(tell())
+    result = asyncio.run(main())
     assert (result.requests, list(result.errors)) == (0, ["connection lost"])
 
 
-class _Stalling(asyncio.Protocol):
+class _StallingServer(asyncio.Protocol):
     """Replies immediately, except during a one-second stall."""
 
     stalled = False
@@ -163,7 +163,7 @@ class _Stalling(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         loop = asyncio.get_running_loop()
-        now = loop.time() - _Stalling.begin
+        now = loop.time() - _StallingServer.begin
         delay = 1.5 - now if 0.5 <= now < 1.5 else 0.0
         loop.call_later(delay, self.transport.write, b"+PONG\r\n" * data.count(b"PING"))
 
@@ -173,12 +173,12 @@ class _Stalling(asyncio.Protocol):
 def test_only_the_open_loop_sees_the_whole_stall(port: int) -> None:
     async def both() -> tuple[benchmark.Result, benchmark.Result]:
         loop = asyncio.get_running_loop()
-        server = await loop.create_server(_Stalling, "127.0.0.1", 0)
+        server = await loop.create_server(_StallingServer, "127.0.0.1", 0)
         number = server.sockets[0].getsockname()[1]
-        _Stalling.begin = loop.time()
-        closed = await benchmark.coroutine("ping_mbulk", port=number, clients=1, duration_s=2.0)
-        _Stalling.begin = loop.time()
-        opened = await benchmark.coroutine(
+        _StallingServer.begin = loop.time()
+        closed = await benchmark.run_async("ping_mbulk", port=number, clients=1, duration_s=2.0)
+        _StallingServer.begin = loop.time()
+        opened = await benchmark.run_async(
             "ping_mbulk", port=number, clients=1, pipeline=1000, duration_s=2.0, rate=500
         )
         server.close()

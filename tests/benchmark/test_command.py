@@ -12,24 +12,24 @@ import pytest
 
 from redislab import benchmark
 from redislab.benchmark.histogram import Histogram
-from redislab.benchmark.report import Context, report_4
+from redislab.benchmark.report import ReportContext, report_4
 from redislab.benchmark.settings import settings_for
 
 NUMBER = re.compile(r"\d+(\.\d+)?")
 
 
-def _ours(*words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
+def _run_redislab_benchmark(*words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
     argv = [sys.executable, "-m", "redislab", "benchmark", *words]
     return subprocess.run(argv, check=False, capture_output=True, text=True, input=stdin)
 
 
-def _real(*words: str) -> str:
+def _run_redis_benchmark(*words: str) -> str:
     program = shutil.which("redis-benchmark")
     if program is None:
         pytest.skip("redis-benchmark is not installed (Debian package redis-tools)")
-    done = subprocess.run([program, *words], check=True, capture_output=True)
+    result = subprocess.run([program, *words], check=True, capture_output=True)
     # Text overwritten by a carriage return is not part of the report.
-    return "\n".join(line.rsplit("\r", 1)[-1] for line in done.stdout.decode().split("\n"))
+    return "\n".join(line.rsplit("\r", 1)[-1] for line in result.stdout.decode().split("\n"))
 
 
 def _get(port: int, key: str) -> str:
@@ -62,51 +62,55 @@ def _shape(report: str) -> list[str]:
     ids=" ".join,
 )
 def test_reports_have_the_shape_of_the_real_ones(port: int, words: tuple[str, ...]) -> None:
-    ours = _ours("-p", str(port), *words)
+    ours = _run_redislab_benchmark("-p", str(port), *words)
     assert ours.returncode == 0, ours.stderr
-    assert _shape(ours.stdout) == _shape(_real("-p", str(port), *words))
+    assert _shape(ours.stdout) == _shape(_run_redis_benchmark("-p", str(port), *words))
 
 
 @pytest.mark.redis
 def test_default_suite_runs_the_same_tests(port: int) -> None:
-    ours = _ours("-p", str(port), "-n", "200", "--csv").stdout
-    real = _real("-p", str(port), "-n", "200", "--csv")
+    ours = _run_redislab_benchmark("-p", str(port), "-n", "200", "--csv").stdout
+    real = _run_redis_benchmark("-p", str(port), "-n", "200", "--csv")
     assert [line.split(",")[0] for line in ours.split("\n")] == [
         line.split(",")[0] for line in real.split("\n")
     ]
 
 
 @pytest.mark.redis
-def test_requests_are_really_made(port: int) -> None:
-    _ours("-p", str(port), "-n", "1000", "-q", "incr", "counted")
+def test_all_requests_reach_the_server(port: int) -> None:
+    _run_redislab_benchmark("-p", str(port), "-n", "1000", "-q", "incr", "counted")
     assert _get(port, "counted") == "1000\n"
 
 
 @pytest.mark.redis
 def test_last_argument_comes_from_stdin(port: int) -> None:
-    done = _ours("-p", str(port), "-n", "1", "-c", "1", "-q", "-x", "set", "piped", stdin="hi")
-    assert done.stdout.startswith("set piped: ")
+    result = _run_redislab_benchmark(
+        "-p", str(port), "-n", "1", "-c", "1", "-q", "-x", "set", "piped", stdin="hi"
+    )
+    assert result.stdout.startswith("set piped: ")
     assert _get(port, "piped") == "hi\n"
 
 
 @pytest.mark.redis
 def test_error_replies_end_the_run(port: int) -> None:
-    done = _ours("-p", str(port), "-n", "10", "-q", "nosuch")
-    assert done.returncode == 1
-    assert done.stderr.startswith("Error from server: ERR unknown command 'nosuch'")
+    result = _run_redislab_benchmark("-p", str(port), "-n", "10", "-q", "nosuch")
+    assert result.returncode == 1
+    assert result.stderr.startswith("Error from server: ERR unknown command 'nosuch'")
 
 
 @pytest.mark.redis
 def test_keep_going_counts_errors(port: int) -> None:
-    done = _ours("-p", str(port), "-n", "10", "--keep-going", "--json", "nosuch")
-    assert json.loads(done.stdout)["errors"] == {"ERR": 10}
+    result = _run_redislab_benchmark(
+        "-p", str(port), "-n", "10", "--keep-going", "--json", "nosuch"
+    )
+    assert json.loads(result.stdout)["errors"] == {"ERR": 10}
 
 
-def test_nothing_listens() -> None:
-    done = _ours("-p", "7")
-    assert done.returncode == 1
-    assert done.stderr == "Could not connect to Redis at 127.0.0.1:7: Connection refused\n"
-    assert not done.stdout
+def test_closed_port_prints_connection_error() -> None:
+    result = _run_redislab_benchmark("-p", "7")
+    assert result.returncode == 1
+    assert result.stderr == "Could not connect to Redis at 127.0.0.1:7: Connection refused\n"
+    assert not result.stdout
 
 
 @pytest.mark.parametrize(
@@ -126,15 +130,15 @@ def test_nothing_listens() -> None:
         (("-x",), "-x"),
     ],
 )
-def test_options_are_refused_by_name(words: tuple[str, ...], name: str) -> None:
-    done = _ours(*words)
-    assert done.returncode == 1
-    assert name in done.stderr
-    assert done.stderr.count("\n") == 1
+def test_invalid_option_error_names_the_option(words: tuple[str, ...], name: str) -> None:
+    result = _run_redislab_benchmark(*words)
+    assert result.returncode == 1
+    assert name in result.stderr
+    assert result.stderr.count("\n") == 1
 
 
 def test_help_names_every_option_of_the_course_and_of_7_0() -> None:
-    text = _ours("--help").stdout
+    text = _run_redislab_benchmark("--help").stdout
     for letter in "hpsaucndrPkqltIx3":
         assert re.search(rf"^ -{letter}\b", text, re.MULTILINE), letter
     for name in ("user", "dbnum", "threads", "cluster", "enable-tracking", "precision", "csv"):
@@ -147,7 +151,7 @@ def test_help_names_every_option_of_the_course_and_of_7_0() -> None:
 def test_report_of_4_0_counts_whole_milliseconds() -> None:
     settings = settings_for("SET", requests=4)
     latencies = Histogram.of([300, 900, 1500, 1600, 3200, 3300])
-    text = report_4(benchmark.Result(settings, 6, 2.0, latencies), Context())
+    text = report_4(benchmark.Result(settings, 6, 2.0, latencies), ReportContext())
     assert text.split("\n")[:10] == [
         "====== SET ======",
         "  6 requests completed in 2.00 seconds",

@@ -40,12 +40,12 @@ def test_adding_histograms_is_adding_their_values() -> None:
     assert Histogram.of(one) + Histogram.of(other) == Histogram.of(one + other)
 
 
-def test_coarser_buckets_are_whole_finer_ones() -> None:
+def test_rebinning_equals_building_the_coarser_histogram() -> None:
     values = _values(3)
     assert Histogram.of(values).rebinned(3, 10) == Histogram.of(values, 3, 10)
 
 
-def test_walks_end_with_everything() -> None:
+def test_iterations_end_at_the_total_count() -> None:
     histogram = Histogram.of(_values(4), 3, 10)
     by_percentile = list(histogram.by_percentile())
     by_value = list(histogram.by_value(100, 2000, 1000))
@@ -61,7 +61,7 @@ def test_round_trip_through_plain_data() -> None:
     assert Histogram.from_dict(histogram.to_dict()) == histogram
 
 
-def test_nonsense_is_refused() -> None:
+def test_invalid_digits_and_negative_values_are_rejected() -> None:
     with pytest.raises(ValueError, match="digits"):
         Histogram.of([1], 9)
     with pytest.raises(ValueError, match="negative"):

@@ -29,7 +29,7 @@ from tests.servers import real_server
         ("rediss://word@here", {"password": "word", "use_tls": True}),
     ],
 )
-def test_a_uri_says_where_and_who(uri: str, expected: dict[str, Any]) -> None:
+def test_uri_sets_address_and_credentials(uri: str, expected: dict[str, Any]) -> None:
     options = parse(["-u", uri])
     assert {name: getattr(options, name) for name in expected} == expected
 
@@ -37,13 +37,13 @@ def test_a_uri_says_where_and_who(uri: str, expected: dict[str, Any]) -> None:
 @pytest.mark.parametrize(
     "uri", ["here:7", "http://here", "redis://here:x", "redis://here/x", "redis://here?db=3"]
 )
-def test_a_uri_that_is_none_is_refused(uri: str) -> None:
+def test_invalid_uri_is_rejected(uri: str) -> None:
     with pytest.raises(UsageError, match="Option -u"):
         parse(["-u", uri])
 
 
 @pytest.mark.redis
-def test_the_word_of_a_uri_opens_what_it_opens_to_redis_benchmark(
+def test_lone_word_in_uri_is_the_password_as_in_redis_benchmark(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     with real_server("--requirepass", "word") as server:
@@ -61,21 +61,21 @@ def test_the_word_of_a_uri_opens_what_it_opens_to_redis_benchmark(
     [["set,get"], ["set, get"], [" Set ,GET,"], ["set,", "get"], ["SET,", "get,"]],
     ids=" ".join,
 )
-def test_tests_are_named_as_people_type_them(words: list[str]) -> None:
+def test_option_t_accepts_spaces_case_and_trailing_commas(words: list[str]) -> None:
     options = parse(["-t", *words, "-n", "5"])
     assert {name for name in options.tests or () if name} == {"set", "get"}
-    assert (options.requests, options.command, options.no_tests) == (5, [], "")
+    assert (options.requests, options.command, options.unknown_tests_warning) == (5, [], "")
 
 
-def test_a_test_that_is_none_is_told_with_those_there_are() -> None:
-    told = parse(["-t", "sets,get"]).no_tests
-    assert told.startswith("Option -t: no test is called 'sets'; there are ping_inline, ping, ")
-    assert all(name in told for name in TESTS)
+def test_unknown_test_warning_lists_the_valid_names() -> None:
+    warning = parse(["-t", "sets,get"]).unknown_tests_warning
+    assert warning.startswith("Option -t: no test is called 'sets'; there are ping_inline, ping, ")
+    assert all(name in warning for name in TESTS)
     with pytest.raises(ValueError, match=r"'sets'; .* one of ping_inline, "):
         settings_for("sets")
 
 
-def test_a_command_after_the_tests_is_a_command() -> None:
+def test_words_after_the_test_list_are_a_command() -> None:
     options = parse(["-t", "set", "get", "key"])
     assert options.command == ["get", "key"]
     assert options.warnings == ["Option -t is ignored."]

@@ -17,7 +17,7 @@ from selenium.webdriver.chrome.service import Service
 
 from book.tools.serve import open_server
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
 SECURE_HOST = "book.localhost"
@@ -26,9 +26,9 @@ SECURE_HOST = "book.localhost"
 INSECURE_HOST = "book.test"
 """A plain HTTP host name: not a secure context, so it gets no service worker."""
 
-_MAPPED = ", ".join(f"MAP {host} 127.0.0.1" for host in (SECURE_HOST, INSECURE_HOST))
+_HOST_RULES = ", ".join(f"MAP {host} 127.0.0.1" for host in (SECURE_HOST, INSECURE_HOST))
 _AS_ROOT = hasattr(os, "geteuid") and os.geteuid() == 0
-FLAGS = (
+CHROMIUM_FLAGS = (
     "--headless",
     "--disable-gpu",
     "--disable-quic",
@@ -39,14 +39,14 @@ FLAGS = (
     "--disable-sync",
     "--disable-smooth-scrolling",  # every frame is rendered on the CPU here
     "--disable-features=BackForwardCache",  # or labs on earlier pages stay in memory
-    f"--host-resolver-rules={_MAPPED}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )
 LAPTOP = (1280, 900)
 PHONE = (390, 844)
 
 
-def unavailable(reason):
+def skip_or_fail(reason):
     """Skip a test for a missing prerequisite, or fail it in CI, where nothing may be missing."""
     if os.environ.get("CI"):
         pytest.fail(reason)
@@ -58,7 +58,7 @@ def site():
     """Return the folder of the built website."""
     folder = Path(os.environ.get("REDISLAB_SITE", ROOT / "_build" / "html"))
     if not (folder / "index.html").exists():
-        unavailable(f"there is no website in {folder}: make site")
+        skip_or_fail(f"there is no website in {folder}: make site")
     return folder
 
 
@@ -85,14 +85,14 @@ def start_chromium():
     """Start a browser with an empty profile. The caller quits it."""
     program, driver = shutil.which("chromium"), shutil.which("chromedriver")
     if not (program and driver):
-        unavailable("chromium and chromedriver are not installed (apt install chromium-driver)")
+        skip_or_fail("chromium and chromedriver are not installed (apt install chromium-driver)")
     options = webdriver.ChromeOptions()
     options.binary_location = program
-    for flag in FLAGS:
+    for flag in CHROMIUM_FLAGS:
         options.add_argument(flag)
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     browser = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
-    browser.set_page_load_timeout(90 * PATIENCE)
+    browser.set_page_load_timeout(90 * TIMEOUT_SCALE)
     return browser
 
 
@@ -120,7 +120,7 @@ class Reader:
         added = self.browser.execute_cdp_cmd(
             "Page.addScriptToEvaluateOnNewDocument", {"source": script}
         )
-        self.complaints()  # discard errors from earlier pages
+        self.browser_errors()  # discard errors from earlier pages
         self.browser.get(f"{self.address}/{page}")
         self.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)
         self.wait("return document.readyState === 'complete'")
@@ -158,10 +158,10 @@ class Reader:
         """Wait until a script in the page returns a true value, and return that value."""
         from selenium.webdriver.support.ui import WebDriverWait
 
-        waiting = WebDriverWait(self.browser, seconds * PATIENCE, poll_frequency=0.05)
+        waiting = WebDriverWait(self.browser, seconds * TIMEOUT_SCALE, poll_frequency=0.05)
         return waiting.until(lambda browser: browser.execute_script(script), script)
 
-    def complaints(self):
+    def browser_errors(self):
         """Return new console errors and warnings, and failed or external requests."""
         found = [
             entry["message"]
@@ -192,5 +192,5 @@ def reader(chromium, address):
     yield Reader(chromium, address)
     # Otherwise a lab would keep running, and a service worker would cache every later page.
     chromium.get("about:blank")
-    kept = {"origin": address, "storageTypes": "service_workers,cache_storage"}
-    chromium.execute_cdp_cmd("Storage.clearDataForOrigin", kept)
+    storage = {"origin": address, "storageTypes": "service_workers,cache_storage"}
+    chromium.execute_cdp_cmd("Storage.clearDataForOrigin", storage)

@@ -21,14 +21,14 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.tidy.tree import ROOT
 
 FILES = ROOT / "notebooks/06-choosing/stack"
-PAGE = (ROOT / "book/deploy-the-stack.md").read_text(encoding="utf-8")
+DEPLOYMENT_GUIDE = (ROOT / "book/deploy-the-stack.md").read_text(encoding="utf-8")
 INSTALLS = {
     name: (int(mode, 8), path)
-    for mode, name, path in re.findall(r"(?m)^install -m (\d+) .*?(\S+) (/\S+)$", PAGE)
+    for mode, name, path in re.findall(r"(?m)^install -m (\d+) .*?(\S+) (/\S+)$", DEPLOYMENT_GUIDE)
 }
 """The mode and the destination of each file, by its name."""
 
@@ -50,7 +50,7 @@ NEEDS_PROGRAMS = [
     ),
 ]
 
-SSH = """#!/bin/sh
+FAKE_SSH = """#!/bin/sh
 while [ "$1" = -o ]; do shift 2; done
 target=$HOST/../${1##*.}
 command=${2#"$HOST"}
@@ -63,7 +63,7 @@ fi
 HOST=$(realpath "$target") exec "$target$command" "$@"
 """
 
-SYSTEMCTL = """#!/bin/sh
+FAKE_SYSTEMCTL = """#!/bin/sh
 [ "$2" = nutcracker ] || exit 5
 cd "$HOST" || exit 1
 read -r port stats <ports
@@ -103,7 +103,7 @@ class Deployment:
         self._processes = {}
         self._scripts = []
         (folder / "bin").mkdir()
-        for name, text in (("ssh", SSH), ("systemctl", SYSTEMCTL)):
+        for name, text in (("ssh", FAKE_SSH), ("systemctl", FAKE_SYSTEMCTL)):
             (folder / "bin" / name).write_text(text, encoding="utf-8")
             (folder / "bin" / name).chmod(0o755)
         for host in hosts:
@@ -119,7 +119,7 @@ class Deployment:
 
     def __exit__(self, *_):
         for process in (*self._scripts, *self._processes.values()):
-            end(process)
+            kill_process_group(process)
         for proxy in PROXIES:
             self.repair(proxy)
             self.kill(proxy)
@@ -148,14 +148,14 @@ class Deployment:
                 file.write_text(re.sub(r"# replicaof .*", line, file.read_text()))
             self._processes[host] = self._popen(host, [f"redis-{program}", file])
         for host in hosts:
-            until(lambda host=host: self._answers(host), f"host {host} did not start")
+            until(lambda host=host: self._responds_to_ping(host), f"host {host} did not start")
 
     def kill(self, *hosts):
         for host in hosts:
             if host in PROXIES:
                 self.run(host, self.folder / "bin/systemctl", "stop", "nutcracker")
             else:
-                end(self._processes.pop(host))
+                kill_process_group(self._processes.pop(host))
 
     def hang(self, *hosts):
         """Suspend the hosts' programs: they accept connections but never answer."""
@@ -173,22 +173,22 @@ class Deployment:
             for file in self.root(proxy).glob(pattern):
                 file.unlink()
 
-    def spawn(self, host, program, *words, **variables):
+    def spawn(self, host, program, *arguments, **variables):
         """Start a script of the lesson, given by its name, or any program, given by its path."""
         path = program if isinstance(program, Path) else self.path(host, program)
-        self._scripts.append(self._popen(host, [path, *words], subprocess.PIPE, **variables))
+        self._scripts.append(self._popen(host, [path, *arguments], subprocess.PIPE, **variables))
         return self._scripts[-1]
 
-    def run(self, host, program, *words, **variables):
-        return Result(self.spawn(host, program, *words, **variables))
+    def run(self, host, program, *arguments, **variables):
+        return Result(self.spawn(host, program, *arguments, **variables))
 
     def move(self, proxy, shard, server, **variables):
         return self.run(proxy, "move-shard.sh", shard, *self.address(server), **variables)
 
     def notify(self, sentinel, shard, old, new):
         """Start the client-reconfig-script with the arguments that Sentinel gives it."""
-        words = (shard, "leader", "start", *self.address(old), *self.address(new))
-        return self.spawn(sentinel, "reconfigure-proxies.sh", *words)
+        arguments = (shard, "leader", "start", *self.address(old), *self.address(new))
+        return self.spawn(sentinel, "reconfigure-proxies.sh", *arguments)
 
     def point(self, sentinels, shard, server):
         """Point some Sentinels at another master, without waiting for a failover."""
@@ -204,15 +204,15 @@ class Deployment:
             protocol=2,
             driver_info=None,  # nutcracker closes the connection on CLIENT SETINFO
             decode_responses=True,
-            socket_timeout=10 * PATIENCE,
+            socket_timeout=10 * TIMEOUT_SCALE,
             retry=Retry(NoBackoff(), 0),
             **options,
         )
 
-    def ask(self, host, *words, **options):
+    def ask(self, host, *arguments, **options):
         """Send one command to a host on a new connection, and return the reply."""
         with self.client(host, **options) as client:
-            return client.execute_command(*words)
+            return client.execute_command(*arguments)
 
     def routes(self, proxy):
         """Return the servers that the running proxy routes keys to; None stands for errors."""
@@ -246,10 +246,10 @@ class Deployment:
         path.write_text(text, encoding="utf-8")
         path.chmod(INSTALLS[file.name][0])
 
-    def _popen(self, host, words, output=subprocess.DEVNULL, **variables):
+    def _popen(self, host, arguments, output=subprocess.DEVNULL, **variables):
         environment = {"PATH": f"{self.folder / 'bin'}:{PATH}", "HOST": self.root(host)} | variables
         return subprocess.Popen(
-            [str(word) for word in words],
+            [str(word) for word in arguments],
             env={name: str(value) for name, value in environment.items()},
             cwd=self.root(host),
             stdin=subprocess.DEVNULL,
@@ -259,7 +259,7 @@ class Deployment:
             start_new_session=True,
         )
 
-    def _answers(self, host):
+    def _responds_to_ping(self, host):
         try:
             return self.ask(host, "PING")
         except redis.AuthenticationError:
@@ -272,7 +272,7 @@ class Result:
     """Waits for a script to exit, and holds its exit status and output."""
 
     def __init__(self, process):
-        self.output = process.communicate(timeout=20 * PATIENCE)[0]
+        self.output = process.communicate(timeout=20 * TIMEOUT_SCALE)[0]
         self.status = process.returncode
         self.ok = self.status == 0
 
@@ -280,7 +280,7 @@ class Result:
         return f"<exit status {self.status}: {self.output!r}>"
 
 
-def end(process):
+def kill_process_group(process):
     """Kill a process that a test started, with its process group."""
     if process.poll() is None:
         with contextlib.suppress(ProcessLookupError):

@@ -9,7 +9,9 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 from tests.tidy.tree import ROOT
 
 
-def notebook(*sources, title="A Small Lesson", world="sim", worlds=("sim", "live"), **about):
+def notebook(
+    *sources, title="A Small Lesson", world="sim", worlds=("sim", "live"), **lesson_metadata
+):
     """Return a small notebook with a title and a parameters cell."""
     cells = [
         new_markdown_cell(f"# {title}"),
@@ -17,7 +19,7 @@ def notebook(*sources, title="A Small Lesson", world="sim", worlds=("sim", "live
         *(new_code_cell(source) for source in sources),
     ]
     kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
-    metadata = {"kernelspec": kernel, "redislab": {"worlds": list(worlds), **about}}
+    metadata = {"kernelspec": kernel, "redislab": {"worlds": list(worlds), **lesson_metadata}}
     return new_notebook(cells=cells, metadata=metadata)
 
 

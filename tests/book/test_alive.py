@@ -8,13 +8,13 @@ import pytest
 from book.tools.lessons import lessons
 from book.tools.serve import open_server
 from tests.book.conftest import LAPTOP, PHONE, ROOT, Reader
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
 
-FIRST, LESSON = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
-REPLICAS = "notebooks/02-replication/read-write-split.html"
-RING = "notebooks/05-sharding/consistent-hashing.html"
+WELCOME_PAGE, FAILOVER_LESSON = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
+REPLICATION_LESSON = "notebooks/02-replication/read-write-split.html"
+RING_LESSON = "notebooks/05-sharding/consistent-hashing.html"
 START_SECONDS = 60
 ENTER = "\ue007"
 
@@ -22,10 +22,10 @@ ENTER = "\ue007"
 @pytest.fixture(scope="module")
 def labs(site):
     """Return the content of alive.json, or skip if the site was built without labs."""
-    about = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
-    if not about:
+    index = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
+    if not index:
         pytest.skip("the website was built without labs: node, npm or the network was missing")
-    return about
+    return index
 
 
 def take_over(reader):
@@ -46,63 +46,64 @@ def press(reader, label):
     )
 
 
-def shows(reader, words):
+def wait_for_drawing_text(reader, text):
     """Wait until the lab's drawing contains this text."""
     script = "return document.querySelector('.lab-living .rl-stage').textContent.includes('{}')"
-    reader.wait(script.format(words), START_SECONDS)
+    reader.wait(script.format(text), START_SECONDS)
 
 
 @pytest.mark.parametrize("size", [LAPTOP, PHONE], ids=["laptop", "phone"])
-def test_the_first_thing_that_a_visitor_does_is_to_kill_a_master(reader, labs, size):
-    reader.open(FIRST, size)
+def test_welcome_lab_kills_the_master_and_fails_over(reader, labs, size):
+    reader.open(WELCOME_PAGE, size)
     assert reader.run("return document.querySelector('.lab-living')") is None
     take_over(reader)
-    shows(reader, "redis-1 is killed")
-    shows(reader, "redis-3 is the new master")
+    wait_for_drawing_text(reader, "redis-1 is killed")
+    wait_for_drawing_text(reader, "redis-3 is the new master")
     press(reader, "start what was killed")
-    shows(reader, "two replicas copy every write")
+    wait_for_drawing_text(reader, "two replicas copy every write")
     assert reader.run("return document.documentElement.scrollWidth") <= size[0]
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
-def test_a_reader_takes_a_run_over_in_its_middle_and_does_otherwise(reader, labs):
-    reader.open(LESSON)
+def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
+    reader.open(FAILOVER_LESSON)
     last, middle = (
-        reader.run(SLIDE + BOXES, ".redislab-view[data-alive]", share) for share in (1, 0.5)
+        reader.run(SEEK_SCRIPT + NODE_LABELS_SCRIPT, ".redislab-view[data-alive]", share)
+        for share in (1, 0.5)
     )
     assert any("killed" in box for box in middle)
     take_over(reader)
-    assert reader.run(BOXES, ".lab-living") == middle
+    assert reader.run(NODE_LABELS_SCRIPT, ".lab-living") == middle
     # In the recording a replica is promoted; here the old master restarts before that.
     press(reader, "restart")
     press(reader, "run 10 s")
-    shows(reader, "+sdown")
-    assert master_in(reader.run(BOXES, ".lab-living")) == "redis-1" != master_in(last)
-    assert reader.complaints() == []
+    wait_for_drawing_text(reader, "+sdown")
+    assert master_in(reader.run(NODE_LABELS_SCRIPT, ".lab-living")) == "redis-1" != master_in(last)
+    assert reader.browser_errors() == []
 
 
 @pytest.mark.parametrize("size", [LAPTOP, PHONE], ids=["laptop", "phone"])
-def test_taking_over_and_going_back_keep_the_scroll_position(reader, labs, size):
-    reader.open(LESSON, size)
+def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, labs, size):
+    reader.open(FAILOVER_LESSON, size)
     reader.wait("return document.querySelector('.lab-alive button')")
     button = reader.run("return document.querySelector('.lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'end', behavior: 'instant'})", button)
-    before = reader.run(PLACE, "[data-alive]")
+    before = reader.run(SCROLL_POSITION_SCRIPT, "[data-alive]")
     button.click()
     reader.wait("return document.querySelector('[data-alive]').hidden", START_SECONDS)
-    assert reader.run(PLACE, ".lab-living") == pytest.approx(before, abs=1)
+    assert reader.run(SCROLL_POSITION_SCRIPT, ".lab-living") == pytest.approx(before, abs=1)
     controls = reader.run("return document.querySelector('.lab-controls').getBoundingClientRect()")
     assert 0 < controls["top"] < controls["bottom"] <= size[1] + 1
 
     back = reader.run("return document.querySelector('.lab-living > .lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", back)
-    before = reader.run(PLACE, ".lab-living")
+    before = reader.run(SCROLL_POSITION_SCRIPT, ".lab-living")
     back.click()
-    assert reader.run(PLACE, "[data-alive]") == pytest.approx(before, abs=1)
-    assert reader.complaints() == []
+    assert reader.run(SCROLL_POSITION_SCRIPT, "[data-alive]") == pytest.approx(before, abs=1)
+    assert reader.browser_errors() == []
 
 
-PLACE = """
+SCROLL_POSITION_SCRIPT = """
 const stage = document.querySelector(`${arguments[0]} .rl-stage`);
 const frame = () => new Promise(requestAnimationFrame);
 return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().top]);
@@ -110,41 +111,45 @@ return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().to
 """Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
-def test_time_runs_on_when_the_master_of_replicas_is_killed(reader, labs):
-    reader.open(REPLICAS)
+def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
+    reader.open(REPLICATION_LESSON)
     take_over(reader)
     press(reader, "kill -9")
     press(reader, "play time")
-    reader.wait(f"return {ANSWER}.startsWith('writes: No master is running')", START_SECONDS)
+    reader.wait(
+        f"return {ERROR_TEXT_EXPRESSION}.startsWith('writes: No master is running')", START_SECONDS
+    )
     frames = "Number(document.querySelector('.lab-living .rl-slider').max)"
     reader.wait(f"return {frames} > {reader.run(f'return {frames}')} + 3", START_SECONDS)
     press(reader, "kill -9")
-    reader.wait(f"return {ANSWER}.startsWith('kill -9: redis-6379 is not running')")
-    assert reader.complaints() == []
+    reader.wait(f"return {ERROR_TEXT_EXPRESSION}.startsWith('kill -9: redis-6379 is not running')")
+    assert reader.browser_errors() == []
 
 
-def test_a_number_field_answers_in_a_sentence_and_returns_to_its_value(reader, labs):
-    reader.open(RING)
+def test_invalid_number_field_shows_an_error_and_reverts(reader, labs):
+    reader.open(RING_LESSON)
     take_over(reader)
     field = reader.run("return document.querySelector('.lab-controls [type=number]')")
     reader.run("arguments[0].value = 1.5; arguments[0].dispatchEvent(new Event('change'))", field)
-    assert reader.wait(f"return {ANSWER}") == 'The field "weight" takes a whole number.'
+    assert (
+        reader.wait(f"return {ERROR_TEXT_EXPRESSION}") == 'The field "weight" takes a whole number.'
+    )
     assert field.get_property("value") == "1"
     press(reader, "add")
-    assert reader.run(f"return {ANSWER}") == ""
-    assert reader.complaints() == []
+    assert reader.run(f"return {ERROR_TEXT_EXPRESSION}") == ""
+    assert reader.browser_errors() == []
 
 
-ANSWER = "document.querySelector('.lab-complaint').textContent"
+ERROR_TEXT_EXPRESSION = "document.querySelector('.lab-complaint').textContent"
 
-SLIDE = """
+SEEK_SCRIPT = """
 const slider = document.querySelector(`${arguments[0]} .rl-slider`);
 slider.value = slider.max * arguments[1];
 slider.dispatchEvent(new Event("input"));
 """
 """Seeks a recording to a fraction of its duration."""
 
-BOXES = """
+NODE_LABELS_SCRIPT = """
 return [...document.querySelectorAll(`${arguments[0]} .rl-stage g`)].map((one) => one.textContent)
   .filter((text) => /^(redis|sentinel)-/.test(text));
 """
@@ -159,9 +164,9 @@ def master_in(boxes):
 @pytest.mark.slow
 @pytest.mark.xdist_group("browser")  # several Pyodides at once starve each other
 @pytest.mark.timeout(600)
-@pytest.mark.turns(20)
+@pytest.mark.tick_order(20)
 @pytest.mark.parametrize("page", [f"{lesson.name}.html" for lesson in lessons(ROOT)])
-def test_every_recording_of_a_run_comes_alive(reader, site, labs, page):
+def test_every_recording_can_be_resumed_as_a_live_lab(reader, site, labs, page):
     reader.open(page)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     reader.run("document.querySelectorAll('article details').forEach((one) => { one.open = true })")
@@ -172,12 +177,12 @@ def test_every_recording_of_a_run_comes_alive(reader, site, labs, page):
         reader.run("window.shown = arguments[0]", view)
         reader.run("window.shown.querySelector('.lab-alive button').click()")
         reader.wait("return !window.shown.querySelector('.lab-alive button').disabled", 120)
-        said = reader.run("return window.shown.querySelector('.lab-alive span').textContent")
-        assert reader.run("return window.shown.hidden"), said
-    assert reader.complaints() == []
+        status = reader.run("return window.shown.querySelector('.lab-alive span').textContent")
+        assert reader.run("return window.shown.hidden"), status
+    assert reader.browser_errors() == []
 
 
-RUN = """
+JOURNAL_DIGEST_PROGRAM = """
 import hashlib
 from redislab import SentinelLab
 with SentinelLab(seed=7, down_after_ms=1000) as lab:
@@ -188,7 +193,7 @@ with SentinelLab(seed=7, down_after_ms=1000) as lab:
     print(len(lab.journal), hashlib.sha256(lab.journal.to_json().encode()).hexdigest())
 """
 
-ASK = """
+RUN_CELL_SCRIPT = """
 (async () => {
 const [source, done] = arguments;
 const base = new URL("../alive/", location.href);
@@ -205,20 +210,20 @@ page.ask({ do: "run", view: "cells", cell: 1, source, charts }, (message) => {
 """
 
 
-def test_a_seed_has_one_history_in_python_and_in_the_page(reader, labs, capsys):
-    exec(RUN, {})
-    here = capsys.readouterr().out
+def test_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, labs, capsys):
+    exec(JOURNAL_DIGEST_PROGRAM, {})
+    expected = capsys.readouterr().out
     reader.open("book/about.html")
-    reader.browser.set_script_timeout(START_SECONDS * PATIENCE)
-    assert reader.browser.execute_async_script(ASK, RUN) == here
+    reader.browser.set_script_timeout(START_SECONDS * TIMEOUT_SCALE)
+    assert reader.browser.execute_async_script(RUN_CELL_SCRIPT, JOURNAL_DIGEST_PROGRAM) == expected
 
 
-def test_labs_run_without_a_network_once_one_has_run(chromium, site, labs):
+def test_labs_work_offline_after_one_has_run(chromium, site, labs):
     with open_server(site, 0) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         reader = Reader(chromium, f"http://127.0.0.1:{server.server_port}")
-        reader.open(FIRST)
+        reader.open(WELCOME_PAGE)
         take_over(reader)
         reader.wait("return window.redislabKept", START_SECONDS)
         server.shutdown()
@@ -226,4 +231,4 @@ def test_labs_run_without_a_network_once_one_has_run(chromium, site, labs):
     chromium.refresh()
     assert reader.run("return document.querySelector('.lab-living')") is None
     take_over(reader)
-    shows(reader, "redis-1 is killed")
+    wait_for_drawing_text(reader, "redis-1 is killed")

@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from book.tools.serve import Building, address, open_server
+from book.tools.serve import BuildProgress, address, open_server
 from tests.book.conftest import Reader
 
 PAGE = """<!doctype html>
@@ -27,7 +27,7 @@ def building(tmp_path, chromium):
     for name, content in (("first", ""), ("second", WAITING + SECTIONS), ("third", WAITING)):
         page = PAGE.format(title=name.title(), content=content)
         (tmp_path / f"{name}.html").write_text(page, encoding="utf-8")
-    state = Building()
+    state = BuildProgress()
     running, waiting = {"state": "running", "seconds": 40}, {"state": "waiting", "seconds": 0}
     lessons = {"second": running, "third": waiting}
     state.news = {"lessons": lessons, "total": 3, "seconds": 100}
@@ -39,16 +39,18 @@ def building(tmp_path, chromium):
         thread.join()
 
 
-MARKS = "return [...document.querySelectorAll('.lab-building')].map((one) => one.title)"
+PROGRESS_MARKS_SCRIPT = (
+    "return [...document.querySelectorAll('.lab-building')].map((one) => one.title)"
+)
 
 
 @pytest.mark.browser
-def test_the_navigation_marks_what_is_still_to_come_without_a_reload(building, chromium):
+def test_navigation_marks_pending_lessons_and_updates_without_a_reload(building, chromium):
     state, _, site = building
     reader = Reader(chromium, site)
     chromium.get(f"{site}first.html")
     reader.wait("return document.querySelectorAll('.lab-building').length === 2")
-    assert reader.run(MARKS) == ["is being run", "will be run"]
+    assert reader.run(PROGRESS_MARKS_SCRIPT) == ["is being run", "will be run"]
     assert "1 of 3 lessons are ready" in reader.run("return document.body.innerText")
     reader.run("window.same = true")
     state.news = {**state.news, "lessons": {"third": {"state": "running", "seconds": 5}}}
@@ -62,7 +64,7 @@ def test_the_navigation_marks_what_is_still_to_come_without_a_reload(building, c
 
 
 @pytest.mark.browser
-def test_the_page_of_a_lesson_that_runs_turns_into_it_where_it_is_read(building, chromium):
+def test_pending_page_updates_to_the_finished_lesson_and_keeps_its_position(building, chromium):
     state, folder, site = building
     reader = Reader(chromium, site)
     chromium.get(f"{site}second.html")
@@ -79,7 +81,7 @@ def test_the_page_of_a_lesson_that_runs_turns_into_it_where_it_is_read(building,
 
 
 @pytest.mark.browser
-def test_a_lesson_that_is_opened_asks_for_its_turn(building, chromium):
+def test_opening_a_pending_lesson_reports_it_to_the_build(building, chromium):
     state, _, site = building
     reader = Reader(chromium, site)
     chromium.get(f"{site}third.html")

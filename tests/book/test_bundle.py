@@ -18,7 +18,7 @@ with SentinelLab() as lab:
 """
 
 
-def test_the_bundle_has_every_tracked_file_of_the_package_and_beside_the_lessons():
+def test_bundle_contains_all_tracked_package_and_lesson_data_files():
     listed = subprocess.run(
         ["git", "ls-files", "redislab", "notebooks/[0-9]*"],
         cwd=ROOT, capture_output=True, text=True, check=True,

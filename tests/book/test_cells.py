@@ -8,34 +8,34 @@ import pytest
 
 from book.alive import cells, output
 from book.alive.completion import complete
-from book.alive.syntax import needed
+from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
 from tests.tidy.tree import ROOT
 
 
-class Page:
+class FakePage:
     """Runs cells, and records the messages that they send to the page."""
 
     def __init__(self):
-        self.told = []
+        self.messages = []
         self.shared = {}
-        self.cells = cells.Cells(lambda **message: self.told.append(message), self.share)
+        self.cells = cells.Cells(lambda **message: self.messages.append(message), self.share)
 
     def share(self, name, view):
         self.shared[name] = view
         return {"type": "open"}
 
-    def run(self, source, cell=1, **more):
-        self.told.clear()
-        self.outcome = asyncio.run(self.cells.run(cell, source, **more))
+    def run(self, source, cell=1, **options):
+        self.messages.clear()
+        self.outcome = asyncio.run(self.cells.run(cell, source, **options))
         return self.outcome == "ok", [
-            (one["kind"], one.get("text", one.get("html", ""))) for one in self.told
+            (entry["kind"], entry.get("text", entry.get("html", ""))) for entry in self.messages
         ]
 
 
 @pytest.fixture(scope="module")
 def page():
-    page = Page()
+    page = FakePage()
     assert page.run('from redislab import SingleLab\nlab = SingleLab("sim")') == (True, [])
     return page
 
@@ -48,32 +48,32 @@ def test_a_cell_prints_and_shows_its_last_value(page):
     assert len(page.shared) == 1
 
 
-def test_redis_is_spoken_as_in_jupyter(page):
+def test_redis_magics_work_as_in_jupyter(page):
     assert page.run('%redis SET a "b c"')[1] == [("text", "OK\n")]
     assert 'GET a\n"b c"' in page.run("%%redis\n# a comment\nGET a")[1][0][1]
     assert page.run("text = '''\n%redis GET a\n'''\ntext")[1] == [
         ("text", "'\\n%redis GET a\\n'\n")
     ]
-    well, shown = page.run("!ls")
-    assert (well, shown[0][0]) == (False, "error")
+    ok, shown = page.run("!ls")
+    assert (ok, shown[0][0]) == (False, "error")
 
 
-def test_an_error_names_the_lines_of_the_cell(page):
-    well, shown = page.run("def bad():\n    lab.kill('nobody')\n\nbad()", cell=7)
-    assert not well
+def test_error_traceback_lists_the_lines_of_the_cell(page):
+    ok, shown = page.run("def bad():\n    lab.kill('nobody')\n\nbad()", cell=7)
+    assert not ok
     assert shown[0][1] == "line 4:  bad()\nline 2:  lab.kill('nobody')\nraised by find()"
-    assert "nobody" in page.told[0]["title"]
+    assert "nobody" in page.messages[0]["title"]
 
 
-def test_the_world_of_a_page_is_the_simulation(page):
-    assert page.run('world = "live"', parameters=True)[1] == [("note", cells.SIMULATED)]
+def test_parameters_cell_forces_the_sim_world(page):
+    assert page.run('world = "live"', parameters=True)[1] == [("note", cells.SIM_WORLD_NOTE)]
     assert page.cells.names["world"] == "sim"
 
 
-def test_names_that_could_follow(page):
+def test_completion_suggests_attributes_and_keyword_arguments(page):
     def names(before):
         start, found = complete(page.cells.names, before)
-        return start, [one["label"] for one in found]
+        return start, [entry["label"] for entry in found]
 
     assert names("lab.ki") == (4, ["kill", "kind"])
     page.run("node = lab.find()")
@@ -82,12 +82,12 @@ def test_names_that_could_follow(page):
     assert names("nothing.here") == (8, [])
 
 
-def test_an_exercise_needs_only_some_cells():
+def test_exercise_requires_only_the_cells_it_depends_on():
     before = ["import re", "seed = 1", "from redislab import SingleLab\nlab = SingleLab()",
               "other = 5", "lab.kill()", "print(seed)"]  # fmt: skip
-    assert needed("SingleLab(seed=seed)", before) == [1, 2]
-    assert needed("lab.restart()", before) == [2, 4]
-    assert needed("1 / 0", before) == []
+    assert required_cells("SingleLab(seed=seed)", before) == [1, 2]
+    assert required_cells("lab.restart()", before) == [2, 4]
+    assert required_cells("1 / 0", before) == []
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_an_exercise_needs_only_some_cells():
     ],
 )
 def test_output_is_capped_with_one_note(source, limit):
-    page = Page()
+    page = FakePage()
     ok, shown = page.run(f"import sys\nfrom redislab.views import Table\n{source}")
     assert ok
     assert [kind for kind, _ in shown].count("note") == 1
@@ -123,7 +123,7 @@ def test_output_up_to_the_limit_is_complete(page):
     assert shown == [("text", f"{n}\n") for n in range(1000)]
 
 
-def test_an_unfinished_line_comes_before_what_follows_it(page):
+def test_partial_line_is_flushed_before_later_output(page):
     shown = page.run("from redislab.views import Table\nprint('a', end='')\nTable(('b',), ())")[1]
     assert [kind for kind, _ in shown] == ["text", "html"]
     assert [kind for kind, _ in page.run("print('a', end='')\n1 / 0")[1]] == ["text", "error"]
@@ -131,9 +131,9 @@ def test_an_unfinished_line_comes_before_what_follows_it(page):
 
 def test_a_huge_error_is_shortened(page):
     page.run("def f(): f()\nf()")
-    assert len(page.told[0]["text"].splitlines()) <= 22
+    assert len(page.messages[0]["text"].splitlines()) <= 22
     page.run("raise ValueError('x' * 1_000_000)")
-    assert len(page.told[0]["title"]) <= 2000
+    assert len(page.messages[0]["title"]) <= 2000
 
 
 def test_a_missing_program_is_not_shown_as_an_exception(page, monkeypatch):
@@ -143,7 +143,7 @@ def test_a_missing_program_is_not_shown_as_an_exception(page, monkeypatch):
 
 
 def test_a_failing_cell_leaves_the_lab_and_view_of_its_last_good_run_open():
-    page = Page()
+    page = FakePage()
     source = "from redislab import SentinelLab\nSentinelLab().view()"
     page.run(source)
     (first,) = page.shared.values()
@@ -153,21 +153,25 @@ def test_a_failing_cell_leaves_the_lab_and_view_of_its_last_good_run_open():
     assert first.is_over
 
 
-def test_a_restart_forgets_the_variables():
-    page = Page()
+def test_restart_clears_the_variables():
+    page = FakePage()
     page.run("x = 1")
     page.cells.restart()
     assert not page.run("x")[0]
 
 
-REAL = re.compile(r'server_here\(|missing_program\(|attach\(|as_keys_go\(|"live"|"redis"')
+USES_REAL_PROGRAMS = re.compile(
+    r'server_here\(|missing_program\(|attach\(|as_keys_go\(|"live"|"redis"'
+)
 
 
 @pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.name)
-def test_only_cells_that_use_real_programs_or_their_results_are_left_to_a_machine(lesson):
+def test_needs_machine_tag_is_only_on_cells_that_depend_on_real_programs(lesson):
     notebook = nbformat.read(lesson.path, as_version=4)
     earlier = []
     for cell in notebook.cells:
         if "needs-machine" in cell.metadata.get("tags", []):
-            assert REAL.search(cell.source) or needed(cell.source, earlier), cell.source
+            assert USES_REAL_PROGRAMS.search(cell.source) or required_cells(cell.source, earlier), (
+                cell.source
+            )
             earlier.append(cell.source)

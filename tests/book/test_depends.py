@@ -8,7 +8,7 @@ from dataclasses import replace
 import nbformat
 import pytest
 
-from book.tools.execute import NEVER_RUN, execute, kept, last_run
+from book.tools.execute import NEVER_RUN, cached_run, execute, last_run
 from book.tools.lessons import read_lesson
 from tests.book.smallbook import notebook
 
@@ -34,7 +34,7 @@ import yaml
 
 
 @pytest.fixture(scope="module")
-def ran(tmp_path_factory):
+def executed_project(tmp_path_factory):
     """Run a lesson with every kind of dependency, and return its project folder."""
     root = tmp_path_factory.mktemp("project").resolve()
     shelf = root / "shelf"
@@ -51,9 +51,9 @@ def ran(tmp_path_factory):
     return root
 
 
-def reason(root):
+def rerun_reason(root):
     """Return why the lesson must run again, or "" if its cached run is valid."""
-    run, why = kept(root, read_lesson(root, "lesson"), "sim")
+    run, why = cached_run(root, read_lesson(root, "lesson"), "sim")
     assert (run is None) == bool(why)
     return why
 
@@ -62,42 +62,44 @@ def reason(root):
 @pytest.mark.parametrize(
     "name", ["shelf/__init__.py", "shelf/late.py", "shelf/child.py", "shelf/words.txt", "tool"]
 )
-def test_a_change_of_what_a_lesson_read_or_started_runs_it_again(ran, name):
-    path = ran / name
+def test_changing_a_used_file_or_program_invalidates_the_run(executed_project, name):
+    path = executed_project / name
     before, times = path.read_text(encoding="utf-8"), path.stat()
     path.write_text(f"{before}\n", encoding="utf-8")
-    assert reason(ran).startswith(f"affected by changes to {name}")
+    assert rerun_reason(executed_project).startswith(f"affected by changes to {name}")
     # Restore the content but not the modification time, as `git checkout` does.
     path.write_text(before, encoding="utf-8")
     if name == "tool":
         os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
-    assert reason(ran) == ""
+    assert rerun_reason(executed_project) == ""
 
 
 @pytest.mark.notebook
-def test_a_change_of_anything_else_does_not(ran):
-    (ran / "shelf" / "unused.py").write_text("UNUSED = 1\n", encoding="utf-8")
-    (ran / "shelf" / "new.py").write_text("NEW = 1\n", encoding="utf-8")
-    (ran / "made.txt").unlink()
-    assert reason(ran) == ""
+def test_changing_unused_files_keeps_the_run_valid(executed_project):
+    (executed_project / "shelf" / "unused.py").write_text("UNUSED = 1\n", encoding="utf-8")
+    (executed_project / "shelf" / "new.py").write_text("NEW = 1\n", encoding="utf-8")
+    (executed_project / "made.txt").unlink()
+    assert rerun_reason(executed_project) == ""
 
 
 @pytest.mark.notebook
-def test_the_text_of_a_lesson_may_change_and_its_code_may_not(ran):
-    path = ran / "lesson.ipynb"
+def test_editing_code_invalidates_the_run_but_editing_prose_does_not(executed_project):
+    path = executed_project / "lesson.ipynb"
     book = nbformat.read(path, as_version=4)
     book.cells[0].source += "\n\nA better explanation."
     nbformat.write(book, path)
-    assert reason(ran) == ""
+    assert rerun_reason(executed_project) == ""
     book.cells[-1].source += "\nprint('more')"
     nbformat.write(book, path)
-    assert reason(ran) == "with changed code"
+    assert rerun_reason(executed_project) == "with changed code"
     nbformat.write(notebook(CODE), path)
 
 
 @pytest.mark.notebook
-def test_what_was_looked_for_in_vain_may_be_there_the_next_time(ran, monkeypatch, tmp_path):
-    needs = last_run(ran, "lesson", "sim").needs
+def test_installing_a_previously_missing_program_invalidates_the_run(
+    executed_project, monkeypatch, tmp_path
+):
+    needs = last_run(executed_project, "lesson", "sim").needs
     assert needs.packages["no_such_package"] == "missing"
     assert needs.packages["yaml"].startswith("PyYAML==")
     assert needs.programs["no-such-server"] == "missing"
@@ -105,21 +107,23 @@ def test_what_was_looked_for_in_vain_may_be_there_the_next_time(ran, monkeypatch
     (tmp_path / "no-such-server").write_text("#!/bin/sh\n", encoding="utf-8")
     (tmp_path / "no-such-server").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
-    assert reason(ran) == "affected by changes to no-such-server"
+    assert rerun_reason(executed_project) == "affected by changes to no-such-server"
 
 
 @pytest.mark.notebook
-def test_another_version_of_a_package_and_another_setting_run_it_again(ran, monkeypatch):
-    needs = last_run(ran, "lesson", "sim").needs
+def test_changed_package_version_or_environment_variable_invalidates_the_run(
+    executed_project, monkeypatch
+):
+    needs = last_run(executed_project, "lesson", "sim").needs
     older = replace(needs, packages={**needs.packages, "yaml": "PyYAML==5.0"})
-    assert older.changes(ran) == ["yaml"]
+    assert older.changes(executed_project) == ["yaml"]
     monkeypatch.setenv("REDISLAB_SERVER", "valkey-server")
-    assert "REDISLAB_SERVER=valkey-server" in reason(ran)
+    assert "REDISLAB_SERVER=valkey-server" in rerun_reason(executed_project)
 
 
 @pytest.mark.notebook
-def test_a_run_that_an_earlier_version_kept_is_run_again(ran):
-    record = ran / "_build" / "executed" / "sim" / "lesson.json"
+def test_cached_run_in_an_old_or_corrupt_format_is_ignored(executed_project):
+    record = executed_project / "_build" / "executed" / "sim" / "lesson.json"
     text = record.read_text(encoding="utf-8")
     for old in (
         '{"name": "lesson", "digest": "ab"}',
@@ -127,6 +131,6 @@ def test_a_run_that_an_earlier_version_kept_is_run_again(ran):
         json.dumps({**json.loads(text), "format": 1}),
     ):
         record.write_text(old, encoding="utf-8")
-        assert reason(ran) == NEVER_RUN
+        assert rerun_reason(executed_project) == NEVER_RUN
     record.write_text(text, encoding="utf-8")
-    assert reason(ran) == ""
+    assert rerun_reason(executed_project) == ""

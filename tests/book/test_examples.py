@@ -13,12 +13,12 @@ APPENDIX = ROOT / "book" / "appendix-benchmark-options.md"
 OPTION = r"--?[A-Za-z0-9][a-z0-9-]*"
 
 
-def options_of_the_page(answer=None):
+def documented_options(status=None):
     """Return the options in the appendix's tables, optionally filtered by the last column."""
     found = set()
     for line in APPENDIX.read_text(encoding="utf-8").splitlines():
         cells = [cell.strip() for cell in line.strip("|").split("|")]
-        if line.startswith("| `-") and (answer is None or cells[-1] == answer):
+        if line.startswith("| `-") and (status is None or cells[-1] == status):
             found |= {re.match(OPTION, code)[0] for code in re.findall(r"`(-[^`]+)`", cells[0])}
     return found
 
@@ -28,7 +28,7 @@ def python_blocks(page):
 
 
 # Each example's expected output, keyed by a fragment of its code.
-PRINTS = {
+EXPECTED_OUTPUT = {
     "INFO clients": "connected_clients:",
     "with SentinelLab(": "redis-",
     "lab.clock()": "None",
@@ -44,7 +44,7 @@ def test_the_examples_of_the_readme_run():
             [sys.executable, "-c", block], cwd=ROOT, capture_output=True, text=True, check=False
         )
         assert done.returncode == 0, done.stderr
-        [printed] = [text for code, text in PRINTS.items() if code in block]
+        [printed] = [text for code, text in EXPECTED_OUTPUT.items() if code in block]
         assert printed in done.stdout
 
 
@@ -53,22 +53,26 @@ def test_the_table_has_every_option_of_redis_benchmark():
     program = shutil.which("redis-benchmark")
     if program is None:
         pytest.skip("redis-benchmark is not installed (apt install redis-tools)")
-    told = subprocess.run([program, "--help"], capture_output=True, text=True, check=False).stdout
-    listed = set(re.findall(rf"(?m)^ ({OPTION})", told))
+    help_text = subprocess.run(
+        [program, "--help"], capture_output=True, text=True, check=False
+    ).stdout
+    listed = set(re.findall(rf"(?m)^ ({OPTION})", help_text))
     assert len(listed) > 30
-    assert listed <= options_of_the_page()
+    assert listed <= documented_options()
 
 
-def test_the_table_has_every_option_of_ours():
+def test_the_table_has_every_option_of_our_benchmark():
     command = [sys.executable, "-m", "redislab", "benchmark", "--help"]
-    told = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
-    listed = set(re.findall(rf"(?m)^ ({OPTION})", told))
+    help_text = subprocess.run(
+        command, cwd=ROOT, capture_output=True, text=True, check=False
+    ).stdout
+    listed = set(re.findall(rf"(?m)^ ({OPTION})", help_text))
     assert len(listed) > 30
-    assert listed <= options_of_the_page()
+    assert listed <= documented_options()
 
 
-def test_an_option_that_the_table_calls_refused_is_refused_by_name():
-    refused = options_of_the_page("refused")
+def test_options_documented_as_refused_fail_with_an_error_that_names_them():
+    refused = documented_options("refused")
     assert refused
     for option in refused:
         done = subprocess.run(

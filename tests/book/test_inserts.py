@@ -3,22 +3,22 @@
 import pytest
 
 from book.tools import inserts
-from book.tools.inserts import filled
+from book.tools.inserts import expand_inserts
 from book.tools.lessons import LessonError, lessons, pages
 from redislab.views.recording import Frame, Recording
 from tests.book.conftest import ROOT
 
 
-def test_the_first_page_leads_to_the_first_lesson():
+def test_first_page_links_to_the_first_lesson():
     first, second, *_ = pages(ROOT)
     text = (ROOT / f"{first}.md").read_text(encoding="utf-8")
     assert f"[Start with lesson 1](/{second})" in text
     assert second == lessons(ROOT)[0].name
 
 
-def test_the_table_of_lessons_says_what_each_one_takes_and_needs():
+def test_lessons_table_lists_reading_time_and_prerequisites():
     found = lessons(ROOT)
-    rows = filled("<!-- insert: lessons -->", "about", found, ROOT).splitlines()[2:]
+    rows = expand_inserts("<!-- insert: lessons -->", "about", found, ROOT).splitlines()[2:]
     assert len(rows) == len(found)
     assert rows[0].startswith("| [1.1 Your First Server](/notebooks/01-measure/first-server) | ")
     for lesson, row in zip(found, rows, strict=True):
@@ -31,31 +31,33 @@ def test_the_clone_command_follows_the_configured_address(tmp_path):
     config = "repository:\n  url: https://example.org/me/fork\n"
     (tmp_path / "_config.yml").write_text(config, encoding="utf-8")
     page = (ROOT / "book" / "how-to-run.md").read_text(encoding="utf-8")
-    lines = filled(page, "book/how-to-run", [], tmp_path / "_build").splitlines()
+    lines = expand_inserts(page, "book/how-to-run", [], tmp_path / "_build").splitlines()
     clones = {line for line in lines if "git clone" in line}
     assert {line.split()[3] for line in clones} == {"https://example.org/me/fork"}
 
 
-def test_an_unknown_insert_is_named_with_its_page():
+def test_unknown_insert_error_names_the_page():
     with pytest.raises(LessonError, match=r"book/about\.md asks for the insert 'picture'"):
-        filled("# About\n\n<!-- insert: picture -->\n", "book/about", [], ROOT)
+        expand_inserts("# About\n\n<!-- insert: picture -->\n", "book/about", [], ROOT)
 
 
-def test_the_run_on_the_first_page_is_kept_until_the_package_changes(tmp_path, monkeypatch):
-    made = []
+def test_first_page_recording_is_cached_until_the_package_changes(tmp_path, monkeypatch):
+    calls = []
 
     def record():
-        made.append(len(made))
+        calls.append(len(calls))
         frames = tuple(Frame(time, {"words": ""}) for time in (0.0, 0.5))
-        return Recording("failover", f"Run {len(made)}", frames, meta={"open": 1, "scenario": "{}"})
+        return Recording(
+            "failover", f"Run {len(calls)}", frames, meta={"open": 1, "scenario": "{}"}
+        )
 
     monkeypatch.setattr(inserts, "record_failover", record)
     monkeypatch.setattr(inserts, "recording_html", lambda recording, **_: recording.title)
     page = "<!-- insert: failover -->"
-    assert "Run 1" in filled(page, "welcome", [], tmp_path)
-    assert "Run 1" in filled(page, "welcome", [], tmp_path)
+    assert "Run 1" in expand_inserts(page, "welcome", [], tmp_path)
+    assert "Run 1" in expand_inserts(page, "welcome", [], tmp_path)
     monkeypatch.setattr(inserts, "_package_digest", lambda: "another")
-    assert "Run 2" in filled(page, "welcome", [], tmp_path)
+    assert "Run 2" in expand_inserts(page, "welcome", [], tmp_path)
     assert len(list(tmp_path.iterdir())) == 1
     # The live lab resumes at the time of the frame that the page opens with.
     assert inserts.first_lab(tmp_path) == {"kind": "failover", "scenario": "{}", "time": 0.5}

@@ -44,12 +44,12 @@ required = ["pyzmq==1"]
 """
 
 
-def write_package(folder, name, more=""):
+def write_package(folder, name, extra_toml=""):
     folder.mkdir(parents=True)
     (folder / "backend.py").write_text(BACKEND, encoding="utf-8")
     (folder / "pyproject.toml").write_text(
         '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
-        f'[project]\nname = "{name}"\nversion = "1"\n{more}',
+        f'[project]\nname = "{name}"\nversion = "1"\n{extra_toml}',
         encoding="utf-8",
     )
     return folder

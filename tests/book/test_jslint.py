@@ -10,10 +10,10 @@ import sys
 import pytest
 
 from book.tools.jslint import checked_files, environment, exempt_files
-from tests.tidy.tree import ROOT, files, name
+from tests.tidy.tree import ROOT, project_files, relative_name
 
 TYPED = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
-GOOD = {
+VALID_FILES = {
     "typed.js": TYPED,
     "page.js": 'document.title = "x";\n',
     "lab-worker.mjs": 'importScripts("x.js");\n',
@@ -24,7 +24,7 @@ GOOD = {
     "uses-exempt.mjs": 'import { old } from "./book/alive/page.mjs";\nold(1);\n',
     "book/alive/page.mjs": "export function old(x) { var unused; return x == missing; }\n",
 }
-BAD = {
+INVALID_FILES = {
     "no-types.js": ("export const twice = (n) => 2 * n;\n", "TS7006"),
     "wrong-type.js": (TYPED + 'twice("2");\n', "TS2345"),
     "loose.js": ('export const same = document.title == "x";\n', "eqeqeq"),
@@ -47,22 +47,22 @@ def lint(folder, sources):
 @pytest.mark.node
 @pytest.mark.xdist_group("jslint")
 def test_correct_files_pass_in_every_environment(tmp_path):
-    done = lint(tmp_path, GOOD)
+    done = lint(tmp_path, VALID_FILES)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.node
 @pytest.mark.xdist_group("jslint")
 def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
-    done = lint(tmp_path, {path: text for path, (text, _) in BAD.items()})
+    done = lint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})
     assert done.returncode == 1
-    for path, (_, code) in BAD.items():
+    for path, (_, code) in INVALID_FILES.items():
         # tsc reports on the line with the file's name, ESLint on the next.
         assert re.search(rf"{re.escape(path)}(\(.*|\n.*){code}", done.stdout), (path, done.stdout)
 
 
 def test_every_script_is_either_checked_or_exempt():
-    scripts = {name(path) for path in files(".js", ".mjs", ".cjs")}
+    scripts = {relative_name(path) for path in project_files(".js", ".mjs", ".cjs")}
     assert scripts - exempt_files() <= set(checked_files(ROOT))
     assert len(exempt_files()) <= 39, "new files are never exempt"
 
@@ -72,7 +72,7 @@ def test_a_declared_environment_wins_over_the_name():
 
 
 def test_no_lock_file_names_a_registry():
-    locks = [path for path in files(".json") if path.name == "package-lock.json"]
+    locks = [path for path in project_files(".json") if path.name == "package-lock.json"]
     assert len(locks) >= 3
     for lock in locks:
         packages = json.loads(lock.read_text(encoding="utf-8"))["packages"]

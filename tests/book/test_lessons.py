@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from book.tools.lessons import lessons
-from book.tools.minutes import reading_of
+from book.tools.minutes import reading_effort
 from redislab.worlds.ports import free_port
 from tests.book.conftest import ROOT
 
@@ -23,7 +23,7 @@ SECTIONS = ("## Check yourself", "## One step on: real Redis", "## Summary", "##
 PORTS = r"\b(?:639\d|760\d|22121|22222)\b"
 
 # Make redis-cli wait for a server that is still starting in the background, as a person would.
-PATIENCE = """
+WAITING_REDIS_CLI = """
 redis-cli() {
   [ "$1" = --cluster ] || until command redis-cli "$1" "$2" PING >/dev/null 2>&1; do sleep 0.1; done
   command redis-cli "$@"
@@ -40,44 +40,46 @@ def prose(lesson):
     return "\n".join(cell.source for cell in cells(lesson, "markdown"))
 
 
-def session(lesson):
+def shell_session(lesson):
     """Return the shell commands from the first that starts a server to the last that stops one."""
     blocks = re.findall(r"(?ms)^```bash\n(.*?)^```", prose(lesson))
-    starts = [at for at, block in enumerate(blocks) if re.search(r"(?m)^ *redis-server ", block)]
-    stops = [at for at, block in enumerate(blocks) if "SHUTDOWN" in block]
+    starts = [
+        index for index, block in enumerate(blocks) if re.search(r"(?m)^ *redis-server ", block)
+    ]
+    stops = [index for index, block in enumerate(blocks) if "SHUTDOWN" in block]
     return "\n".join(blocks[starts[0] : stops[-1] + 1]) if starts and stops else ""
 
 
-def sessions():
+def shell_sessions():
     """Return the shell session of each lesson that has one, as pytest parameters."""
-    found = [pytest.param(session(lesson), id=lesson.name) for lesson in lessons(ROOT)]
-    return [one for one in found if one.values[0]]
+    found = [pytest.param(shell_session(lesson), id=lesson.name) for lesson in lessons(ROOT)]
+    return [parameter for parameter in found if parameter.values[0]]
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_a_lesson_begins_with_a_question_and_has_all_its_parts_in_order(lesson):
+def test_lesson_opens_with_a_question_and_has_all_sections_in_order(lesson):
     text = prose(lesson)
     question = text.splitlines()[2]
     assert question.startswith("**")
     assert question.endswith("?**")
-    places = [text.index(f"{section}\n") for section in SECTIONS]
-    assert places == sorted(places)
+    positions = [text.index(f"{section}\n") for section in SECTIONS]
+    assert positions == sorted(positions)
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_a_lesson_says_how_long_it_takes_and_what_it_needs(lesson):
+def test_lesson_states_its_reading_time_and_prerequisites(lesson):
     if lesson.minutes is None:
         pytest.xfail("this lesson does not state its reading time yet")
     line = prose(lesson).splitlines()[4]
-    words = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
-    assert re.fullmatch(words, line), line
-    estimate = reading_of(nbformat.read(lesson.path, as_version=4)).minutes
+    pattern = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
+    assert re.fullmatch(pattern, line), line
+    estimate = reading_effort(nbformat.read(lesson.path, as_version=4)).minutes
     assert abs(lesson.minutes - estimate) <= 7, "run `python -m book.tools.minutes --write`"
     assert lesson.minutes <= 30  # plus 15 minutes for the three exercises
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_a_question_stands_on_the_page_and_not_in_code_beside_it(lesson):
+def test_prediction_cells_hide_their_code(lesson):
     if lesson.minutes is None:
         pytest.xfail("this lesson is not shortened yet")
     for cell in cells(lesson, "code"):
@@ -89,13 +91,13 @@ def test_a_question_stands_on_the_page_and_not_in_code_beside_it(lesson):
 def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
     code = [cell.source for cell in cells(lesson, "code")]
     asked = {
-        name: at
-        for at, source in enumerate(code)
+        name: index
+        for index, source in enumerate(code)
         for name in re.findall(r"(?m)^(\w+) = predict\(", source)
     }
     checked = {
-        name: at
-        for at, source in enumerate(code)
+        name: index
+        for index, source in enumerate(code)
         for name in re.findall(r"(?m)^check\(\s*(\w+)", source)
     }
     assert len(asked) >= 3
@@ -104,7 +106,7 @@ def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_what_explains_an_answer_is_folded_away_until_then(lesson):
+def test_check_cells_hide_their_code(lesson):
     for cell in cells(lesson, "code"):
         if re.search(r"(?m)^check\(", cell.source):
             assert "hide-input" in cell.metadata.tags, cell.source
@@ -112,7 +114,7 @@ def test_what_explains_an_answer_is_folded_away_until_then(lesson):
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
-def test_three_exercises_have_their_solutions_folded(lesson):
+def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
     exercises = prose(lesson).split("## Exercises\n")[1]
     assert re.findall(r"(?m)^### (\d)\. ", exercises) == ["1", "2", "3"]
     for exercise in re.split(r"(?m)^### \d\. ", exercises)[1:]:
@@ -130,8 +132,8 @@ def test_three_exercises_have_their_solutions_folded(lesson):
 
 @pytest.mark.redis
 @pytest.mark.slow
-@pytest.mark.parametrize("commands", sessions())
-def test_the_commands_for_a_machine_of_ones_own_work(commands, tmp_path):
+@pytest.mark.parametrize("commands", shell_sessions())
+def test_lesson_shell_commands_work_with_real_redis(commands, tmp_path):
     if shutil.which("redis-server") is None or shutil.which("redis-benchmark") is None:
         pytest.skip("redis-server and its tools are not installed (apt install redis-server)")
     if re.search(r"(?m)^nutcracker ", commands) and shutil.which("nutcracker") is None:
@@ -142,22 +144,22 @@ def test_the_commands_for_a_machine_of_ones_own_work(commands, tmp_path):
     commands = re.sub(r"-n (\d+)0\b", r"-n \1", commands)  # a tenth of the requests will do
     try:
         done = subprocess.run(
-            ["bash", "-e", "-c", PATIENCE + commands],
+            ["bash", "-e", "-c", WAITING_REDIS_CLI + commands],
             cwd=tmp_path,
             capture_output=True,
             text=True,
             check=False,
         )
     finally:
-        left = [port for port in ports.values() if answers(port)]
-        end_daemons(tmp_path)
+        open_ports = [port for port in ports.values() if is_listening(port)]
+        kill_daemons(tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "Could not connect" not in done.stdout + done.stderr
     assert done.stdout.strip()
-    assert not left, "a server is still running"
+    assert not open_ports, "a server is still running"
 
 
-def answers(port):
+def is_listening(port):
     """Return whether a local port accepts connections."""
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", int(port))) == 0
@@ -173,7 +175,7 @@ def daemons_in(folder):
     return found
 
 
-def end_daemons(folder):
+def kill_daemons(folder):
     """Kill the daemons of an aborted session, which could wait forever for a deleted folder."""
     for process in daemons_in(folder):
         with contextlib.suppress(psutil.NoSuchProcess):
@@ -181,13 +183,13 @@ def end_daemons(folder):
             process.wait()
 
 
-def test_a_session_that_breaks_off_leaves_nothing(tmp_path):
+def test_daemons_of_an_aborted_shell_session_are_killed(tmp_path):
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server is not installed (apt install redis-server)")
     start = f"redis-server --port {free_port()} --daemonize yes --dir {tmp_path}"
     subprocess.run(["bash", "-e", "-c", f"{start}; false"], cwd=tmp_path, check=False)
     assert daemons_in(tmp_path)
-    end_daemons(tmp_path)
+    kill_daemons(tmp_path)
     assert not daemons_in(tmp_path)
 
 
@@ -201,7 +203,7 @@ def configuration_files():
 
 
 @pytest.mark.parametrize("text", configuration_files())
-def test_our_command_takes_the_configuration_file_of_a_lesson(text, tmp_path):
+def test_our_server_and_sentinel_accept_lesson_config_files(text, tmp_path):
     for folder in re.findall(r"(?m)^dir (\S+)$", text):
         (tmp_path / folder).mkdir(parents=True)
     path = tmp_path / "redis.conf"
@@ -214,7 +216,7 @@ def test_our_command_takes_the_configuration_file_of_a_lesson(text, tmp_path):
     assert ">>> 'maxmemory \"lots\"'" in done.stdout + done.stderr
 
 
-def proxies_files():
+def proxy_config_files():
     """Return the proxy configuration files that lessons show, as pytest parameters."""
     return [
         pytest.param(text, id=f"{lesson.name}-{number}")
@@ -225,8 +227,8 @@ def proxies_files():
     ]
 
 
-@pytest.mark.parametrize("text", proxies_files())
-def test_both_proxies_take_the_configuration_file_of_a_lesson(text, tmp_path):
+@pytest.mark.parametrize("text", proxy_config_files())
+def test_our_proxy_and_nutcracker_accept_lesson_config_files(text, tmp_path):
     (tmp_path / "nutcracker.yml").write_text(text, encoding="utf-8")
     ours = [sys.executable, "-m", "redislab", "proxy"]
     programs = [ours, ["nutcracker"]] if shutil.which("nutcracker") else [ours]

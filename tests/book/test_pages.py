@@ -12,7 +12,7 @@ from tests.book.conftest import ROOT
 
 pytestmark = pytest.mark.site
 
-LOADING = {
+RESOURCE_ATTRIBUTES = {
     "script": "src",
     "link": "href",
     "img": "src",
@@ -42,17 +42,17 @@ def test_every_page_of_the_book_was_built(soups):
 
 
 def test_pages_load_only_files_of_the_site(soups):
-    foreign = [
-        f"{page}: {tag.name} {tag[LOADING[tag.name]]}"
+    external = [
+        f"{page}: {tag.name} {tag[RESOURCE_ATTRIBUTES[tag.name]]}"
         for page, soup in soups.items()
-        for tag in soup.find_all(list(LOADING))
-        if urlsplit(tag.get(LOADING[tag.name], "")).netloc
+        for tag in soup.find_all(list(RESOURCE_ATTRIBUTES))
+        if urlsplit(tag.get(RESOURCE_ATTRIBUTES[tag.name], "")).netloc
     ]
-    assert foreign == []
+    assert external == []
 
 
 def test_style_sheets_load_only_files_of_the_site(site):
-    foreign = [
+    external = [
         f"{path.relative_to(site)}: {match}"
         for path in site.rglob("*.css")
         for match in re.findall(
@@ -60,11 +60,11 @@ def test_style_sheets_load_only_files_of_the_site(site):
             path.read_text(encoding="utf-8"),
         )
     ]
-    assert foreign == []
+    assert external == []
 
 
-def test_links_within_the_site_lead_somewhere(site, soups):
-    places = {page: {tag["id"] for tag in soup.find_all(id=True)} for page, soup in soups.items()}
+def test_internal_links_resolve(site, soups):
+    anchors = {page: {tag["id"] for tag in soup.find_all(id=True)} for page, soup in soups.items()}
     broken = []
     for page, soup in soups.items():
         for tag in soup.find_all(["a", "link", "script", "img"]):
@@ -76,21 +76,21 @@ def test_links_within_the_site_lead_somewhere(site, soups):
             if not path.exists():
                 broken.append(f"{page}: {target}")
             elif fragment and path.suffix == ".html":
-                known = places[path.resolve().relative_to(site.resolve()).as_posix()]
+                known = anchors[path.resolve().relative_to(site.resolve()).as_posix()]
                 if fragment not in known:
                     broken.append(f"{page}: {target}")
     assert broken == []
 
 
-def test_pictures_charts_and_replays_have_words_for_those_who_cannot_see_them(soups):
-    silent = []
+def test_images_charts_and_replays_have_alt_text(soups):
+    unlabeled = []
     for page, soup in soups.items():
         article = soup.find("article") or soup
-        silent += [f"{page}: {img}" for img in article.find_all("img") if img.get("alt") is None]
+        unlabeled += [f"{page}: {img}" for img in article.find_all("img") if img.get("alt") is None]
         for box in article.select(".lab-chart, .redislab-view"):
             if len(box.get("aria-label", "")) < 10:
-                silent.append(f"{page}: {box.get('class')} {box.get('aria-label')!r}")
-    assert silent == []
+                unlabeled.append(f"{page}: {box.get('class')} {box.get('aria-label')!r}")
+    assert unlabeled == []
 
 
 def test_no_page_carries_a_widget_that_needs_a_kernel(soups):
@@ -98,12 +98,12 @@ def test_no_page_carries_a_widget_that_needs_a_kernel(soups):
     assert dead == []
 
 
-def test_plotly_is_in_the_site_once(site):
+def test_site_contains_exactly_one_copy_of_plotly(site):
     copies = [path for path in site.rglob("*plotly*") if path.parent != site / "licenses"]
     assert [path.relative_to(site).as_posix() for path in copies] == ["assets/plotly.min.js"]
 
 
-def test_every_lesson_shows_something_that_moves_and_something_drawn(soups):
+def test_every_lesson_has_a_view_or_a_chart(soups):
     for lesson in lessons(ROOT):
         soup = soups[f"{lesson.name}.html"]
         assert soup.select(".redislab-view, .lab-chart"), lesson.name
@@ -114,11 +114,11 @@ def test_every_lesson_can_be_opened_on_binder(soups):
     project = urlsplit(repository["url"]).path.strip("/")
     for lesson in lessons(ROOT):
         links = [link.get("href", "") for link in soups[f"{lesson.name}.html"].find_all("a")]
-        wanted = f"/v2/gh/{project}/{repository['branch']}?urlpath=lab/tree/{lesson.name}.ipynb"
-        assert any(link.endswith(wanted) for link in links), lesson.name
+        expected = f"/v2/gh/{project}/{repository['branch']}?urlpath=lab/tree/{lesson.name}.ipynb"
+        assert any(link.endswith(expected) for link in links), lesson.name
 
 
-def test_the_status_page_tells_the_run_time_of_every_lesson(soups):
+def test_status_page_lists_the_run_time_of_every_lesson(soups):
     page = soups["book/status.html"]
     rows = {
         row.find("a")["href"]: row.get_text(" ") for row in page.find_all("tr") if row.find("a")
@@ -128,7 +128,7 @@ def test_the_status_page_tells_the_run_time_of_every_lesson(soups):
         assert re.search(r"\d+\.\d s", line), line
 
 
-def test_the_site_shows_the_runs_of_papermill_and_nothing_else(site):
+def test_site_uses_papermill_runs_and_no_jupyter_cache(site):
     executed = ROOT / "_build" / "executed"
     for lesson in lessons(ROOT):
         assert (executed / lesson.world / f"{lesson.name}.ipynb").exists()

@@ -36,7 +36,7 @@ CASES = {
 
 @pytest.mark.node
 @pytest.mark.parametrize("case", CASES)
-def test_plan(case):
+def test_plan_chooses_the_restart_and_the_cells_to_run_first(case):
     node = shutil.which("node") or pytest.skip("node is not installed")
     target, required, ran, edited, *expected = CASES[case]
     given = json.dumps({"target": target, "required": required, "ran": ran, "edited": edited})

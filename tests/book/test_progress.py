@@ -31,19 +31,21 @@ TABLE = (
     '<table class="table"><thead><tr><th>it says</th><th>so it is</th></tr></thead><tbody><tr>'
     f"<td><code>{'a' * 60}</code></td><td>Something that matters</td></tr></tbody></table>"
 )
-START = '<p class="lab-start"><a href="../notebooks/one.html">Start with lesson 1</a></p>' + TABLE
+START_LINK_HTML = (
+    '<p class="lab-start"><a href="../notebooks/one.html">Start with lesson 1</a></p>' + TABLE
+)
 
 
-def moment(words):
+def frame_state(caption):
     nodes = [{"name": "redis-1", "up": True, "follows": ""}]
     counts = {"writes": True, "acknowledged": 1, "failed": 0}
-    return {"master": "redis-1", "nodes": nodes, "sentinels": [], "words": words, **counts}
+    return {"master": "redis-1", "nodes": nodes, "sentinels": [], "words": caption, **counts}
 
 
-FRAMES = (Frame(0.0, moment("before")), Frame(1.5, moment("after")))
-FILM = Recording("failover", "A master is replaced", FRAMES, meta={"plays": True})
-COLORS = predict("Which color?", ["red", "blue"])
-SIZE = predict("How many bytes?", unit="bytes")
+FRAMES = (Frame(0.0, frame_state("before")), Frame(1.5, frame_state("after")))
+FAILOVER_RECORDING = Recording("failover", "A master is replaced", FRAMES, meta={"plays": True})
+COLOR_QUESTION = predict("Which color?", ["red", "blue"])
+SIZE_QUESTION = predict("How many bytes?", unit="bytes")
 
 
 def cell(tag, content):
@@ -53,12 +55,12 @@ def cell(tag, content):
 def lesson():
     """Return the content of a page with two questions, an outcome for each, and their checks."""
     parts = []
-    for number, (asked, answer) in enumerate([(COLORS, "red"), (SIZE, 14)]):
-        told = check(asked, answer, "Because of the rule.")
+    for number, (question, answer) in enumerate([(COLOR_QUESTION, "red"), (SIZE_QUESTION, 14)]):
+        verdict = check(question, answer, "Because of the rule.")
         parts += [
-            cell("tag_asks", recording_html(asked.recorder.recording, inline=False)),
+            cell("tag_asks", recording_html(question.recorder.recording, inline=False)),
             cell("tag_waits", f"<p id='outcome-{number}'>The outcome</p>"),
-            recording_html(told.recording, inline=False),
+            recording_html(verdict.recording, inline=False),
         ]
     return "".join(parts) + '<p style="height: 3000px">More words.</p>'
 
@@ -70,7 +72,7 @@ def reader(tmp_path, chromium):
     shutil.copytree(ROOT / "book" / "static", book / "_static")
     shutil.copytree(ROOT / "redislab" / "views" / "static", book / "_static" / "redislab")
     pages = {
-        "book/welcome": recording_html(FILM, inline=False) + START,
+        "book/welcome": recording_html(FAILOVER_RECORDING, inline=False) + START_LINK_HTML,
         "notebooks/one": lesson(),
         "notebooks/two": lesson(),
     }
@@ -108,41 +110,41 @@ def verdicts(reader):
     )
 
 
-def covers(reader):
+def count_covers(reader):
     return reader.run("return document.querySelectorAll('.lab-cover').length")
 
 
-def marks(reader):
+def navigation_labels(reader):
     return reader.run(
         "return [...document.querySelectorAll('.bd-links a')].map((one) => one.textContent)"
     )
 
 
-def test_an_answer_is_still_there_after_a_reload_and_so_is_what_it_covered(reader):
+def test_answers_and_uncovered_outputs_survive_a_reload(reader):
     visit(reader, "notebooks/one")
-    assert covers(reader) == 2
+    assert count_covers(reader) == 2
     answer_both(reader)
     reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
-    said = verdicts(reader)
-    assert [text.partition(".")[0] for text in said] == [
+    verdict_texts = verdicts(reader)
+    assert [text.partition(".")[0] for text in verdict_texts] == [
         "You said blue: not quite",
         "You said 14 bytes: right",
     ]
     visit(reader, "notebooks/one")
-    assert (verdicts(reader), covers(reader)) == (said, 0)
+    assert (verdicts(reader), count_covers(reader)) == (verdict_texts, 0)
     assert reader.run("return document.querySelectorAll('.rl-locked').length") == 2
     # Answers are stored per page, even for identical questions.
     visit(reader, "notebooks/two")
-    assert covers(reader) == 2
+    assert count_covers(reader) == 2
 
 
-def test_an_answer_that_was_given_up_stays_shown(reader):
+def test_revealed_answer_stays_visible_after_a_reload(reader):
     visit(reader, "notebooks/one")
     reader.run("document.querySelector('.rl-verdict button').click()")
     reader.run("document.querySelector('.lab-cover button').click()")
-    assert covers(reader) == 0
+    assert count_covers(reader) == 0
     visit(reader, "notebooks/one")
-    assert covers(reader) == 0
+    assert count_covers(reader) == 0
     assert ["The answer" in text for text in verdicts(reader)] == [True, False]
     reader.run(
         "const form = document.querySelectorAll('.rl-kind-predict form')[1];"
@@ -151,15 +153,15 @@ def test_an_answer_that_was_given_up_stays_shown(reader):
     assert verdicts(reader)[1].startswith("You said 1 byte: not quite")
 
 
-def test_the_navigation_tells_what_was_read_and_the_first_page_goes_on_there(reader):
+def test_navigation_marks_read_lessons_and_first_page_links_to_the_next_one(reader):
     visit(reader, "notebooks/one")
-    assert marks(reader) == ["Welcome", "The First", "The Second"]
+    assert navigation_labels(reader) == ["Welcome", "The First", "The Second"]
     answer_both(reader)
     reader.wait("return document.querySelector('.bd-links').textContent.includes('begun')")
     reader.run("document.querySelector('.lab-end').scrollIntoView({behavior: 'instant'})")
     reader.wait("return document.querySelector('.bd-links').textContent.includes('read')")
     visit(reader, "book/welcome")
-    assert marks(reader) == ["Welcome", "The First✓, read", "The Second"]
+    assert navigation_labels(reader) == ["Welcome", "The First✓, read", "The Second"]
     assert reader.run("return document.querySelector('.lab-start').textContent") == (
         "Go on with “The Second”"
     )
@@ -171,18 +173,18 @@ def test_a_lesson_or_the_book_can_be_started_over(reader):
         answer_both(reader)
     reader.run("document.querySelector('.lab-end button').click()")
     reader.wait("return document.querySelectorAll('.lab-cover').length === 2")
-    assert marks(reader) == ["Welcome", "The First◐, begun", "The Second"]
+    assert navigation_labels(reader) == ["Welcome", "The First◐, begun", "The Second"]
     reader.run("localStorage.setItem('somebody', 'else')")
     reader.run("setTimeout(() => document.querySelector('.lab-progress button').click())")
     WebDriverWait(reader.browser, 20).until(alert_is_present()).accept()
     reader.wait("return !document.querySelector('.bd-links').textContent.includes('begun')")
     assert reader.run("return localStorage.getItem('somebody')") == "else"
     visit(reader, "notebooks/one")
-    assert covers(reader) == 2
+    assert count_covers(reader) == 2
 
 
 @pytest.mark.parametrize("motion", ["no-preference", "reduce"])
-def test_the_first_picture_moves_once_unless_a_reader_wants_less_motion(reader, motion):
+def test_first_recording_autoplays_once_unless_reduced_motion_is_preferred(reader, motion):
     feature = {"name": "prefers-reduced-motion", "value": motion}
     reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [feature]})
     try:
@@ -196,7 +198,7 @@ def test_the_first_picture_moves_once_unless_a_reader_wants_less_motion(reader, 
         reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
 
 
-def test_a_wide_table_on_a_phone_has_each_column_in_sight(reader):
+def test_wide_table_is_stacked_on_a_phone(reader):
     reader.browser.execute_cdp_cmd(
         "Emulation.setDeviceMetricsOverride",
         {"width": PHONE[0], "height": PHONE[1], "deviceScaleFactor": 1, "mobile": True},
@@ -209,22 +211,22 @@ def test_a_wide_table_on_a_phone_has_each_column_in_sight(reader):
     assert reader.run(before) == '"so it is: "'
 
 
-def test_a_browser_that_keeps_nothing_does_no_harm(reader):
-    refuse = (
+def test_pages_work_when_local_storage_is_blocked(reader):
+    block_storage = (
         "Object.defineProperty(window, 'localStorage',"
         " { get() { throw new DOMException('refused', 'SecurityError'); } })"
     )
     added = reader.browser.execute_cdp_cmd(
-        "Page.addScriptToEvaluateOnNewDocument", {"source": refuse}
+        "Page.addScriptToEvaluateOnNewDocument", {"source": block_storage}
     )
     try:
-        reader.complaints()
+        reader.browser_errors()
         visit(reader, "notebooks/one")
         answer_both(reader)
         reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
         assert "keeps nothing" in reader.run(
             "return document.querySelector('.lab-progress').textContent"
         )
-        assert reader.complaints() == []
+        assert reader.browser_errors() == []
     finally:
         reader.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)

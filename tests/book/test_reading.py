@@ -9,11 +9,11 @@ pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("si
 
 PAGES = [f"{page}.html" for page in pages(ROOT)]
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
-SHORT = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
+TIMED_LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
 HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
 
 
-@pytest.mark.turns(2)  # every page on every commit, alternating between the two sizes
+@pytest.mark.tick_order(2)  # every page on every commit, alternating between the two sizes
 @pytest.mark.parametrize(
     ("size", "themes"),
     [(LAPTOP, ("light", "dark")), (PHONE, ("dark", "light"))],
@@ -23,26 +23,29 @@ HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for 
 def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):
     """Open the page in a preselected theme, then switch to the other with the theme button."""
     reader.open(page, size, themes[0])
-    shown = reader.run(INKS)
+    initial_colors = reader.run(CHART_FONT_COLORS_SCRIPT)
     for theme in themes:
         reader.turn_to(theme)
         assert reader.run("return document.documentElement.scrollWidth") <= size[0]
-        if page in SHORT and size == LAPTOP:
+        if page in TIMED_LESSONS and size == LAPTOP:
             assert reader.run("return document.documentElement.scrollHeight") <= HEIGHT_MAX
-        assert reader.run(MISFITS) == [], theme
-        assert reader.run(FAINT) == [], theme
-    assert all(ink != before for ink, before in zip(reader.run(INKS), shown, strict=True))
-    assert reader.run(NAMELESS) == []
-    assert reader.complaints() == []
+        assert reader.run(MISSIZED_CHARTS_SCRIPT) == [], theme
+        assert reader.run(LOW_CONTRAST_SCRIPT) == [], theme
+    assert all(
+        color != before
+        for color, before in zip(reader.run(CHART_FONT_COLORS_SCRIPT), initial_colors, strict=True)
+    )
+    assert reader.run(UNLABELED_CONTROLS_SCRIPT) == []
+    assert reader.browser_errors() == []
 
 
-INKS = """
+CHART_FONT_COLORS_SCRIPT = """
 return [...document.querySelectorAll(".lab-chart")].map((box) =>
   box.querySelector(".main-svg") && box.querySelector(".js-plotly-plot").layout.font.color);
 """
 """Returns the font color of every chart, or null for a chart that is not drawn."""
 
-MISFITS = """
+MISSIZED_CHARTS_SCRIPT = """
 return [...document.querySelectorAll(".lab-chart")].filter((box) => box.offsetParent)
   .map((box) => [box, box.querySelector(".main-svg").getBoundingClientRect()])
   .filter(([box, drawn]) => drawn.width > box.clientWidth + 1
@@ -51,7 +54,7 @@ return [...document.querySelectorAll(".lab-chart")].filter((box) => box.offsetPa
 """
 """Returns the charts that do not fit their boxes. On a phone, boxes grow to hold the legend."""
 
-FAINT = """
+LOW_CONTRAST_SCRIPT = """
 const parse = (text) => (text.match(/[\\d.]+/g) ?? []).map(Number);
 const light = ([r, g, b]) => [r, g, b].map((c) => c / 255)
   .map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4))
@@ -79,7 +82,7 @@ return faint;
 """
 """Returns the text whose contrast ratio is below the 4.5 that WCAG requires."""
 
-NAMELESS = """
+UNLABELED_CONTROLS_SCRIPT = """
 const named = (e) => (e.getAttribute("aria-label") || e.title || e.textContent || "").trim()
   || [...(e.labels ?? [])].some((label) => label.textContent.trim())
   || e.getAttribute("placeholder") || e.querySelector("img[alt]:not([alt=''])");
@@ -90,9 +93,9 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 """Returns the controls that have no accessible name for screen readers."""
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize("page", LESSONS)
-def test_replays_play_pause_change_speed_and_slide(reader, page):
+def test_replays_play_pause_change_speed_and_seek(reader, page):
     reader.open(page)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     # Solutions are collapsed, and some contain a replay.
@@ -117,14 +120,14 @@ def test_replays_play_pause_change_speed_and_slide(reader, page):
         reader.run("arguments[0].scrollIntoView({block: 'center'})", view)
         reader.run("arguments[0].focus()", slider)
         slider.send_keys("\ue011")  # Home
-        at = "return Number(arguments[0].querySelector('.rl-slider').value)"
-        assert reader.run(at, view) == 0
+        position_script = "return Number(arguments[0].querySelector('.rl-slider').value)"
+        assert reader.run(position_script, view) == 0
         # Step forward and back by keyboard.
         slider.send_keys("\ue014")  # right arrow
-        stepped = reader.run(at, view)
+        stepped = reader.run(position_script, view)
         assert stepped > 0
         slider.send_keys("\ue012")  # left arrow
-        assert reader.run(at, view) == 0
+        assert reader.run(position_script, view) == 0
         # Play at the highest speed, and pause unless the replay has already ended.
         reader.run(
             "const speed = arguments[0].querySelector('select');"
@@ -140,12 +143,12 @@ def test_replays_play_pause_change_speed_and_slide(reader, page):
         if pausing:
             play.click()
         reader.wait("return window.shown.querySelector('.rl-play').ariaLabel.startsWith('Play')")
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize("page", LESSONS)
-def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
+def test_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader, page):
     covers = "return [...document.querySelectorAll('.lab-cover')].length"
     reader.open(page)
     first = reader.run(covers)
@@ -157,14 +160,14 @@ def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
     assert reader.run(hidden)
     # Submit the first prediction by keyboard: the first choice, or a number.
     # If two questions come in a row, the covers belong to the second.
-    asking = reader.run(
+    question_cell = reader.run(
         "const cells = [...document.querySelectorAll('.cell.tag_asks, .cell.tag_waits')];"
         "return cells[cells.findIndex((one) => one.classList.contains('tag_waits')) - 1]"
     )
-    field = reader.run("return arguments[0].querySelector('input')", asking)
+    field = reader.run("return arguments[0].querySelector('input')", question_cell)
     reader.run("arguments[0].scrollIntoView({block: 'center'}); arguments[0].focus()", field)
     field.send_keys(" " if field.get_attribute("type") == "radio" else "33")
-    commit = reader.run("return arguments[0].querySelector('.rl-commit')", asking)
+    commit = reader.run("return arguments[0].querySelector('.rl-commit')", question_cell)
     commit.send_keys("\ue007")  # Enter
     reader.wait(f"return (() => {{ {covers} }})() < {first}")
     assert (
@@ -185,10 +188,10 @@ def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
     assert "The answer:" in reader.run(
         "return [...document.querySelectorAll('.rl-verdict')].at(-1).textContent"
     )
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
-def test_the_menu_of_a_phone_opens_and_leads_to_a_lesson(reader):
+def test_phone_menu_opens_and_navigates_to_a_lesson(reader):
     reader.open(PAGES[0], PHONE)
     toggle = reader.run("return document.querySelector('.primary-toggle')")
     toggle.click()
@@ -212,7 +215,7 @@ def test_the_search_finds_a_word_of_the_glossary(reader):
     reader.wait("return document.querySelectorAll('#search-results .context').length > 3")
     excerpts = reader.run("return document.querySelector('#search-results').innerText")
     assert "Contents" not in excerpts
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
 def test_the_theme_button_changes_the_theme(reader):

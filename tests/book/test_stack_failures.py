@@ -17,7 +17,7 @@ from tests.book.deployment import (
     SENTINELS,
     Deployment,
     Result,
-    end,
+    kill_process_group,
 )
 from tests.patience import until
 
@@ -44,26 +44,26 @@ def stack(proxy):
     return proxy
 
 
-def check_passes(stack, proxy, *words):
+def check_passes(stack, proxy, *arguments):
     # Retry like keepalived does, because a busy machine can exceed the script's own timeouts.
     until(
-        lambda: stack.run(proxy, "check-proxy.sh", *words).ok,
-        lambda: repr(stack.run(proxy, "check-proxy.sh", *words)),
+        lambda: stack.run(proxy, "check-proxy.sh", *arguments).ok,
+        lambda: repr(stack.run(proxy, "check-proxy.sh", *arguments)),
     )
 
 
-def check_fails(stack, proxy, reason, *words):
+def check_fails(stack, proxy, reason, *arguments):
     def fails_for_that_reason():
-        result = stack.run(proxy, "check-proxy.sh", *words)
+        result = stack.run(proxy, "check-proxy.sh", *arguments)
         assert result.status == 1, result
         return reason in result.output
 
     until(fails_for_that_reason, f"the check never reported: {reason}")
 
 
-def check_notification_succeeds(stack, *words):
+def check_notification_succeeds(stack, *arguments):
     # Like Sentinel, retry after a failure.
-    until(lambda: Result(stack.notify(*words)).ok, "reconfigure-proxies.sh keeps failing")
+    until(lambda: Result(stack.notify(*arguments)).ok, "reconfigure-proxies.sh keeps failing")
 
 
 class TestConfiguration:
@@ -114,12 +114,12 @@ class TestConfiguration:
 
 
 @pytest.mark.slow
-def test_a_real_failover_moves_one_proxy_at_once_and_the_other_when_it_returns(hosts):
+def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(hosts):
     def replicas_online(server):
         info = hosts.ask(server, "INFO", "replication")
         return info.get("min_slaves_good_slaves", 0)
 
-    def knows_everyone(sentinel):
+    def has_discovered_all_peers(sentinel):
         with hosts.client(sentinel) as client:
             shards = client.sentinel_masters().values()
         return all((each["num-slaves"], each["num-other-sentinels"]) == (2, 2) for each in shards)
@@ -128,7 +128,10 @@ def test_a_real_failover_moves_one_proxy_at_once_and_the_other_when_it_returns(h
     hosts.start(*REPLICAS, replicate=True)
     until(lambda: all(replicas_online(master) == 2 for master in MASTERS.values()), "no replicas")
     hosts.start(*SENTINELS)
-    until(lambda: all(map(knows_everyone, SENTINELS)), "the Sentinels did not find each other")
+    until(
+        lambda: all(map(has_discovered_all_peers, SENTINELS)),
+        "the Sentinels did not find each other",
+    )
     for sentinel in SENTINELS:
         hosts.ask(sentinel, "SENTINEL", "DEBUG", "SCRIPT-RETRY-DELAY", 500)  # instead of 30 seconds
     for key in KEYS:
@@ -161,7 +164,7 @@ def test_a_real_failover_moves_one_proxy_at_once_and_the_other_when_it_returns(h
     assert [hosts.restarts(proxy) for proxy in PROXIES] == [1, 1]
 
 
-class TestMove:
+class TestMoveShardScript:
     def test_a_failed_restart_is_retried(self, proxy):
         proxy.fault(11, "systemctl-fails")
         assert proxy.move(11, "shard-2", 25).status == 1
@@ -185,7 +188,7 @@ class TestMove:
         proxy.fault(11, "systemctl-hangs")
         move = proxy.spawn(11, "move-shard.sh", "shard-2", *proxy.address(25))
         until(lambda: proxy.restarts(11), "the move never got to the restart")
-        end(move)
+        kill_process_group(move)
         # The restart that it left behind still hangs, and must not hold the lock.
         assert "did not restart" in proxy.move(11, "shard-2", 25, RELOAD="false").output
         proxy.repair(11)
@@ -211,14 +214,16 @@ class TestMove:
         shards = ("", "shard-4", "shard", "shard-.", ".*", "shard-2 ", "shard-2\nshard-1")
         ips = ("", "127.0.0", "127.0.0.256", "127.0.0.025", "::1", "&", f"{ip}/8", f"{ip}\nx")
         ports = ("", 0, -1, 65536, "9" * 30, "port", f"{port}:1")
-        for words in (
+        for arguments in (
             *[(), ("shard-2",), ("shard-2", ip), ("shard-2", ip, port, "more")],
             *[(bad, ip, port) for bad in shards],
             *[("shard-2", bad, port) for bad in ips],
             *[("shard-2", ip, bad) for bad in ports],
         ):
-            result = proxy.run(11, "move-shard.sh", *words)
-            assert (result.status, file.read_text(), proxy.restarts(11)) == (2, before, 0), words
+            result = proxy.run(11, "move-shard.sh", *arguments)
+            assert (result.status, file.read_text(), proxy.restarts(11)) == (2, before, 0), (
+                arguments
+            )
             assert result.output.startswith("move-shard.sh: ")
 
     def test_a_move_changes_only_the_address(self, proxy):
@@ -248,7 +253,7 @@ class TestMove:
         assert proxy.routes(11) == {21, 22, 23}
 
 
-class TestNotification:
+class TestReconfigureProxiesScript:
     def test_late_and_repeated_calls_do_not_move_a_shard_back(self, stack):
         # Sentinel 33 has missed the failover, and retries the call for an earlier one.
         stack.point((31, 32), "shard-2", 25)
@@ -285,7 +290,7 @@ class TestNotification:
         assert call.poll() is None
 
 
-class TestCheck:
+class TestCheckProxyScript:
     @pytest.mark.parametrize("fault", ["kill", "hang"])
     def test_passes_until_every_shard_is_down(self, stack, fault):
         getattr(stack, fault)(21, 22)
@@ -311,7 +316,7 @@ class TestCheck:
         check_passes(stack, 11)
         assert stack.routes(11) == {21, 25, 23}
 
-    def test_without_sentinels_the_servers_say_which_proxy_is_stale(self, proxy):
+    def test_without_sentinels_server_roles_reveal_a_stale_proxy(self, proxy):
         proxy.start(12)
         proxy.ask(22, "REPLICAOF", *proxy.address(25))
         assert proxy.move(12, "shard-2", 25).ok
@@ -333,7 +338,7 @@ def test_the_scripts_read_quoted_servers_and_windows_line_ends(stack, quote, lin
     assert file.read_bytes() == before.replace(old, new)
 
 
-def test_windows_line_ends_in_sentinels_env_are_named(hosts):
+def test_windows_line_ends_in_sentinels_env_are_reported(hosts):
     hosts.start(11)
     file = hosts.path(11, "sentinels.env")
     file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n"))

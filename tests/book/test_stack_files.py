@@ -16,20 +16,20 @@ from pathlib import Path
 
 import pytest
 
-from tests.book.deployment import FILES, INSTALLS, PAGE, PATH, Deployment
-from tests.ring.vrrp.segment import Segment, why_not
+from tests.book.deployment import DEPLOYMENT_GUIDE, FILES, INSTALLS, PATH, Deployment
+from tests.ring.vrrp.segment import Segment, skip_reason
 
 NAMES = sorted(file.name for file in FILES.iterdir())
 SCRIPTS = [name for name in NAMES if name.endswith(".sh")]
 UNITS = Path("/lib/systemd/system")
 
 
-def run(*words, **options):
-    words = [str(word) for word in words]
-    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+def run(*arguments, **options):
+    arguments = [str(word) for word in arguments]
+    return subprocess.run(arguments, capture_output=True, text=True, check=False, **options)
 
 
-def program(name):
+def find_program_or_skip(name):
     return shutil.which(name, path=PATH) or pytest.skip(f"{name} is not installed")
 
 
@@ -52,7 +52,7 @@ def test_the_lesson_links_to_every_file_and_the_page_installs_it():
 
 
 def test_every_file_with_a_password_is_listed_and_not_world_readable():
-    rows = re.findall(r"(?m)^\| `(change-me[\w-]*)` \|.*\|(.*)\|$", PAGE)
+    rows = re.findall(r"(?m)^\| `(change-me[\w-]*)` \|.*\|(.*)\|$", DEPLOYMENT_GUIDE)
     listed = {(word, name) for word, names in rows for name in re.findall(r"`(.+?)`", names)}
     found = {
         (word, name) for name in NAMES for word in re.findall(r"change-me[\w-]*", text_of(name))
@@ -62,7 +62,7 @@ def test_every_file_with_a_password_is_listed_and_not_world_readable():
 
 
 def test_shellcheck_accepts_every_script():
-    done = run(program("shellcheck"), "--external-sources", *SCRIPTS, cwd=FILES)
+    done = run(find_program_or_skip("shellcheck"), "--external-sources", *SCRIPTS, cwd=FILES)
     assert done.returncode == 0, done.stdout
 
 
@@ -83,7 +83,7 @@ def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
 
 
 def test_keepalived_accepts_its_file(tmp_path):
-    keepalived = program("keepalived")
+    keepalived = find_program_or_skip("keepalived")
     interface = next(name for _, name in reversed(socket.if_nameindex()) if name != "lo")
     text = text_of("keepalived.conf").replace("eth0", interface)
     text = text.replace("/usr/local/bin/check-proxy.sh", "/bin/true")
@@ -95,9 +95,9 @@ def test_keepalived_accepts_its_file(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.turns(5)
+@pytest.mark.tick_order(5)
 def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
-    if reason := why_not():
+    if reason := skip_reason():
         pytest.skip(reason)
     first, second = "192.168.200.11", "192.168.200.12"
     files = {}
@@ -139,7 +139,7 @@ def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
 @pytest.mark.parametrize(
     ("unit", "name"), [("redis-server", "redis.conf"), ("redis-sentinel", "sentinel.conf")]
 )
-def test_debians_unit_lets_redis_write_where_the_file_says(unit, name):
+def test_debian_unit_allows_writes_to_the_configured_paths(unit, name):
     text = debian_unit(unit)
     assert f"ExecStart=/usr/bin/{unit} {INSTALLS[name][1]} " in text
     assert "\nUser=redis\n" in text
@@ -159,7 +159,7 @@ def test_debians_unit_for_nutcracker_lacks_what_the_drop_in_adds():
 
 
 def test_systemd_accepts_every_unit_and_drop_in(tmp_path):
-    analyze = program("systemd-analyze")
+    analyze = find_program_or_skip("systemd-analyze")
     units = []
     for name in NAMES:
         _, is_unit, path = INSTALLS[name][1].partition("/etc/systemd/system/")

@@ -17,11 +17,17 @@ import psutil
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_output
 
-from book.tools.crew import Crew
-from book.tools.execute import NEVER_RUN, execute, executed_path, kept
+from book.tools.crew import LessonRunner
+from book.tools.execute import NEVER_RUN, cached_run, execute, executed_path
 from book.tools.lessons import LessonError, lessons, pages, read_lesson
-from book.tools.minutes import Reading, correct, reading_of
-from book.tools.outputs import PLOTLY, WIDGET, OutputError, chart_html, make_static
+from book.tools.minutes import ReadingEffort, reading_effort, write_minutes
+from book.tools.outputs import (
+    PLOTLY_MIME_TYPE,
+    WIDGET_MIME_TYPE,
+    OutputError,
+    chart_html,
+    make_static,
+)
 from book.tools.status import status_page
 from book.tools.terminal import Terminal
 from redislab.views.predictions import check, predict
@@ -45,7 +51,7 @@ def project(tmp_path):
     return tmp_path, write
 
 
-def shown(*data):
+def notebook_with_outputs(*data):
     """Return a notebook whose last cell has these outputs."""
     book = notebook("show()")
     book.cells[-1].outputs = [new_output("display_data", data=item) for item in data]
@@ -58,7 +64,7 @@ def test_the_table_of_contents_is_read_in_its_order():
     assert names.index("notebooks/01-measure/first-server") < names.index("book/glossary")
 
 
-def test_a_lesson_without_parameters_is_refused(project):
+def test_lesson_without_a_parameters_cell_is_rejected(project):
     _, write = project
     book = notebook()
     del book.cells[1]
@@ -66,20 +72,20 @@ def test_a_lesson_without_parameters_is_refused(project):
         write(book)
 
 
-def test_a_lesson_whose_world_is_none_of_its_worlds_is_refused(project):
+def test_lesson_with_an_unsupported_default_world_is_rejected(project):
     _, write = project
     with pytest.raises(LessonError, match="its parameters choose world 'redis'"):
         write(notebook(world="redis"))
 
 
-def test_a_listed_page_that_does_not_exist_is_named(project):
+def test_missing_page_in_the_table_of_contents_is_reported(project):
     folder, _ = project
     with pytest.raises(LessonError, match=r"_toc\.yml lists lesson"):
         lessons(folder)
 
 
 @pytest.mark.notebook
-def test_a_failing_cell_is_named_with_its_notebook_and_its_error(project):
+def test_cell_failure_reports_the_notebook_cell_and_error(project):
     folder, write = project
     lesson = write(notebook("print('fine')", "1 / 0"))
     error = execute(folder, lesson, "sim").error
@@ -95,17 +101,17 @@ def test_a_failing_cell_is_named_with_its_notebook_and_its_error(project):
         ("import time\ntime.sleep(1000)", "TimeoutError: the cell timed out after 5 s"),
     ],
 )
-def test_what_came_before_a_cell_that_never_ends_is_kept(project, monkeypatch, source, told):
+def test_outputs_before_a_hanging_or_crashing_cell_are_kept(project, monkeypatch, source, told):
     monkeypatch.setattr("book.tools.execute.CELL_SECONDS_MAX", 5)
     folder, write = project
     run = execute(folder, write(notebook("print('fine')", source)), "sim")
     assert f"cell 4 raised {told}" in run.error
-    kept = nbformat.read(executed_path(folder, "lesson", "sim"), as_version=4)
-    assert "fine" in str(kept.cells)
+    executed = nbformat.read(executed_path(folder, "lesson", "sim"), as_version=4)
+    assert "fine" in str(executed.cells)
 
 
 @pytest.mark.notebook
-def test_a_run_is_kept_for_each_world(project):
+def test_runs_are_cached_per_world(project):
     folder, write = project
     lesson = write(notebook("print(world)"))
     first = execute(folder, lesson, "live")
@@ -113,19 +119,19 @@ def test_a_run_is_kept_for_each_world(project):
     assert execute(folder, lesson, "live") == first
     text = executed_path(folder, "lesson", "live").read_text(encoding="utf-8")
     assert "live" in json.loads(text)["cells"][-1]["outputs"][0]["text"][0]
-    assert kept(folder, lesson, "sim") == (None, NEVER_RUN)
+    assert cached_run(folder, lesson, "sim") == (None, NEVER_RUN)
 
 
-def settings(**values):
+def notebook_with_parameters(**values):
     """Return a small notebook with these additional parameters."""
     book = notebook("print(seconds, requests)")
     book.cells[1].source += "".join(f"\n{name} = {value!r}" for name, value in values.items())
     return book
 
 
-def test_the_brief_form_of_a_lesson_measures_for_a_shorter_time(project):
+def test_brief_parameters_shorten_the_measurements(project):
     _, write = project
-    assert write(settings(seconds=1.5, requests=100_000)).brief == {
+    assert write(notebook_with_parameters(seconds=1.5, requests=100_000)).brief == {
         "seconds": 0.45,
         "requests": 30_000,
     }
@@ -133,9 +139,9 @@ def test_the_brief_form_of_a_lesson_measures_for_a_shorter_time(project):
 
 
 @pytest.mark.notebook
-def test_a_brief_run_stands_for_no_full_one_and_a_full_run_for_both(project):
+def test_cached_full_run_satisfies_a_brief_request_but_not_vice_versa(project):
     folder, write = project
-    lesson = write(settings(seconds=2.0, requests=10))
+    lesson = write(notebook_with_parameters(seconds=2.0, requests=10))
 
     def printed():
         text = executed_path(folder, "lesson", "sim").read_text(encoding="utf-8")
@@ -150,45 +156,45 @@ def test_a_brief_run_stands_for_no_full_one_and_a_full_run_for_both(project):
 
 
 @pytest.mark.notebook
-def test_the_build_tells_how_far_it_is_and_runs_only_what_it_must(project):
+def test_build_reports_progress_and_skips_cached_runs(project):
     folder, write = project
     lesson = write(notebook("print(world)", alone=True))
     execute(folder, lesson, "sim")
-    said = StringIO()
-    runs = Crew(folder, 1, Terminal(said)).run([(lesson, "sim"), (lesson, "live")])
+    output = StringIO()
+    runs = LessonRunner(folder, 1, Terminal(output)).run([(lesson, "sim"), (lesson, "live")])
     assert [(run.world, run.error) for run in runs] == [("sim", None), ("live", None)]
-    assert [re.sub(r"[\d.]+ s$", "", line).split() for line in said.getvalue().splitlines()] == [
+    assert [re.sub(r"[\d.]+ s$", "", line).split() for line in output.getvalue().splitlines()] == [
         ["Running", "1", "of", "2", "lessons,", "for", "about"],
         ["1/1", "A", "Small", "Lesson", "(live)"],
     ]
-    Crew(folder, 1, Terminal(said)).run([(lesson, "sim"), (lesson, "live")])
-    assert said.getvalue().endswith("Nothing has changed for 2 lessons\n")
+    LessonRunner(folder, 1, Terminal(output)).run([(lesson, "sim"), (lesson, "live")])
+    assert output.getvalue().endswith("Nothing has changed for 2 lessons\n")
 
 
 @pytest.mark.notebook
-def test_a_quick_build_measures_for_a_shorter_time_and_is_no_build_for_readers(project):
+def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project):
     folder, write = project
-    book = settings(seconds=2.0, requests=10)
+    book = notebook_with_parameters(seconds=2.0, requests=10)
     book.metadata["redislab"]["alone"] = True
     lesson = write(book)
-    for quick, is_brief, how in (
+    for quick, is_brief, first_line in (
         (True, True, "Running 1 of 1 lesson"),
         (True, True, "Nothing has changed for 1 lesson"),
         (False, False, "Running 1 of 1 lesson"),
         (True, False, "Nothing has changed for 1 lesson"),
     ):
-        said = StringIO()
-        [run] = Crew(folder, 1, Terminal(said), quick=quick).run([(lesson, "live")])
+        output = StringIO()
+        [run] = LessonRunner(folder, 1, Terminal(output), quick=quick).run([(lesson, "live")])
         assert (run.error, run.brief) == (None, is_brief)
-        assert said.getvalue().startswith(how)
-    told = "`make test` built these pages"
-    assert told in status_page([lesson], [replace(run, brief=True)])
-    assert told not in status_page([lesson], [run])
+        assert output.getvalue().startswith(first_line)
+    warning = "`make test` built these pages"
+    assert warning in status_page([lesson], [replace(run, brief=True)])
+    assert warning not in status_page([lesson], [run])
 
 
 @pytest.mark.notebook
 @pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-def test_a_build_that_is_stopped_leaves_nobody_behind(tmp_path, how):
+def test_stopped_build_leaves_no_processes_behind(tmp_path, how):
     long = notebook("import time\nopen('begun', 'w').close()\ntime.sleep(100)")
     write_book(tmp_path, {"lesson": long})
     command = [sys.executable, "-m", "book.tools.build", "--root", tmp_path, "--serve", "--port=0"]
@@ -196,46 +202,46 @@ def test_a_build_that_is_stopped_leaves_nobody_behind(tmp_path, how):
         while not (tmp_path / "begun").exists():
             assert build.poll() is None
             time.sleep(0.05)
-        others = psutil.Process(build.pid).children(recursive=True)
-        assert any("ipykernel_launcher" in " ".join(each.cmdline()) for each in others)
+        children = psutil.Process(build.pid).children(recursive=True)
+        assert any("ipykernel_launcher" in " ".join(each.cmdline()) for each in children)
         build.send_signal(how)
-        said = build.communicate()[1]
+        stderr = build.communicate()[1]
         # The kernel checks once per second whether its parent is alive.
-        assert psutil.wait_procs(others, timeout=30)[1] == []
+        assert psutil.wait_procs(children, timeout=30)[1] == []
     if how != signal.SIGKILL:
-        assert (build.returncode, said.strip()[:7]) == (130, "Stopped")
+        assert (build.returncode, stderr.strip()[:7]) == (130, "Stopped")
 
 
-def test_a_chart_stays_in_the_page_as_data_with_words():
+def test_chart_is_embedded_as_data_with_alt_text():
     figure = {"data": [{"y": [1, 2]}], "layout": {"title": {"text": "Throughput</script>"}}}
-    book = shown({PLOTLY: figure, "text/plain": "Figure"})
+    book = notebook_with_outputs({PLOTLY_MIME_TYPE: figure, "text/plain": "Figure"})
     make_static(book, "lesson")
     page = book.cells[-1].outputs[0].data["text/html"]
     assert 'role="img" aria-label="Throughput' in page
     assert page.count("</script>") == 1
 
 
-def test_words_of_a_chart_may_be_given():
+def test_chart_alt_text_can_be_set_explicitly():
     page = chart_html({"layout": {"meta": {"alt": "Latency rises with the number of clients."}}})
     assert 'aria-label="Latency rises with the number of clients."' in page
 
 
-def test_a_chart_without_words_is_refused():
+def test_chart_without_alt_text_is_rejected():
     with pytest.raises(OutputError, match=r"lesson\.ipynb, cell 3: a chart needs a title"):
-        make_static(shown({PLOTLY: {"data": [], "layout": {}}}), "lesson")
+        make_static(notebook_with_outputs({PLOTLY_MIME_TYPE: {"data": [], "layout": {}}}), "lesson")
 
 
-def test_a_widget_gives_way_to_its_recording():
+def test_widget_is_replaced_by_its_recording():
     recording = Recording("server", "One server", (Frame(0.0, {"keys": 1}),))
-    view = {WIDGET: {"model_id": "1"}, "text/html": recording_html(recording)}
-    book = shown(view)
+    view = {WIDGET_MIME_TYPE: {"model_id": "1"}, "text/html": recording_html(recording)}
+    book = notebook_with_outputs(view)
     make_static(book, "lesson")
     data = book.cells[-1].outputs[0].data
     assert set(data) == {"text/html"}
     assert "One server" in data["text/html"]
 
 
-def test_what_would_give_a_prediction_away_is_tagged():
+def test_cells_that_would_reveal_a_prediction_are_tagged():
     question = predict("Which?", ["this", "that"])
     asks = {"text/html": question.html}
     answers = {"text/html": check(question, "that")._repr_mimebundle_()["text/html"]}
@@ -250,7 +256,7 @@ def test_what_would_give_a_prediction_away_is_tagged():
     assert tags == [["asks"], ["waits"], [], [], []]
 
 
-def test_a_question_that_is_never_checked_keeps_nothing_waiting():
+def test_question_without_a_check_tags_no_cells():
     book = notebook("ask()", "run()")
     book.cells[2].outputs = [new_output("display_data", data={"text/html": predict("?").html})]
     book.cells[3].outputs = [new_output("stream", text="181 bytes")]
@@ -258,21 +264,26 @@ def test_a_question_that_is_never_checked_keeps_nothing_waiting():
     assert not any("tags" in cell.metadata for cell in book.cells[2:])
 
 
-def test_a_widget_that_would_be_dead_on_the_page_is_refused():
-    dead = {WIDGET: {"model_id": "1"}, "text/plain": "IntSlider(value=3)"}
+def test_widget_without_an_html_fallback_is_rejected():
+    dead = {WIDGET_MIME_TYPE: {"model_id": "1"}, "text/plain": "IntSlider(value=3)"}
     with pytest.raises(OutputError, match=r"cell 3: IntSlider\(value=3\) has no HTML"):
-        make_static(shown(dead), "lesson")
+        make_static(notebook_with_outputs(dead), "lesson")
 
 
-def test_html_that_loads_from_elsewhere_is_refused():
+def test_html_that_loads_external_resources_is_rejected():
     with pytest.raises(OutputError, match="its HTML loads"):
-        make_static(shown({"text/html": '<script src="https://example.org/a.js"></script>'}), "n")
-    linked = shown({"text/html": '<a href="https://redis.io/">Redis</a>'})
+        make_static(
+            notebook_with_outputs(
+                {"text/html": '<script src="https://example.org/a.js"></script>'}
+            ),
+            "n",
+        )
+    linked = notebook_with_outputs({"text/html": '<a href="https://redis.io/">Redis</a>'})
     make_static(linked, "lesson")
     assert "redis.io" in linked.cells[-1].outputs[0].data["text/html"]
 
 
-def test_the_status_page_names_every_lesson_and_the_versions():
+def test_status_page_lists_every_lesson_and_the_versions():
     page = status_page(lessons(ROOT), [])
     assert all(lesson.title in page for lesson in lessons(ROOT))
     assert "| fakeredis | 2.40.0 |" in page
@@ -300,12 +311,12 @@ def served(tmp_path):
         process.communicate()
 
 
-def test_the_server_takes_a_free_port_and_stops_at_ctrl_c(served):
+def test_server_falls_back_to_a_free_port_and_stops_on_ctrl_c(served):
     process, lines = served
     assert "is taken; using a free one." in lines[0]
     address = next(line for line in lines if "http://" in line).split()[-1]
-    with urllib.request.urlopen(address, timeout=10) as answer:
-        assert b"hello" in answer.read()
+    with urllib.request.urlopen(address, timeout=10) as response:
+        assert b"hello" in response.read()
     with pytest.raises(urllib.error.HTTPError, match="404"):
         urllib.request.urlopen(f"{address}no-such-page.html", timeout=10)
     process.send_signal(signal.SIGINT)
@@ -317,14 +328,14 @@ def test_the_server_takes_a_free_port_and_stops_at_ctrl_c(served):
     )
 
 
-def test_the_server_says_so_when_there_is_no_website(tmp_path):
+def test_server_reports_a_missing_website(tmp_path):
     command = [sys.executable, "-m", "book.tools.serve", "--folder", str(tmp_path / "nothing")]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 1
     assert done.stderr.strip().endswith("Build it: make site")
 
 
-def test_the_minutes_of_a_lesson_are_counted_from_what_its_page_shows(project):
+def test_reading_time_is_computed_from_the_visible_content(project):
     folder, write = project
     text = "word " * 175
     folded = {"tags": ["hide-input"]}
@@ -338,9 +349,9 @@ def test_the_minutes_of_a_lesson_are_counted_from_what_its_page_shows(project):
         new_markdown_cell(f"One more.\n\n## Exercises\n\n{text}"),
         new_code_cell("view"),
     ]
-    one = reading_of(content)
+    effort = reading_effort(content)
     # Title, parameters, x = 1, the text, both questions, the %%redis cell, and "One more."
-    assert one == Reading(3 + 4 + 2 + 175 + 4 + 2 + 2 + 2, choices=1, numbers=1, outputs=2)
-    assert one.minutes == pytest.approx(194 / 175 + 0.5 + 1 + 2 / 3)
-    correct(write(content), one.rounded)
-    assert read_lesson(folder, "lesson").minutes == one.rounded == 5
+    assert effort == ReadingEffort(3 + 4 + 2 + 175 + 4 + 2 + 2 + 2, choices=1, numbers=1, outputs=2)
+    assert effort.minutes == pytest.approx(194 / 175 + 0.5 + 1 + 2 / 3)
+    write_minutes(write(content), effort.rounded)
+    assert read_lesson(folder, "lesson").minutes == effort.rounded == 5

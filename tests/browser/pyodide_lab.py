@@ -38,8 +38,8 @@ with SingleLab(world="sim", seed=7) as lab:
     }
 
 # Lesson 1.2's lab: the report comes from simulated time, so no process is needed for it.
-near = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
-with SingleLab(world="sim", seed=7, work=Work(), faults=near) as lab:
+low_latency = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
+with SingleLab(world="sim", seed=7, work=Work(), faults=low_latency) as lab:
     result["report"] = lab.benchmark("-t", "get", "-n", "2000", "-q")[:7]
 
 with SingleLab(world="sim") as lab, lab.clock():

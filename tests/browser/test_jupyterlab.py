@@ -22,16 +22,16 @@ import psutil
 import pytest
 
 from redislab.worlds.ports import free_port
-from tests.book.conftest import FLAGS
-from tests.patience import PATIENCE, until
+from tests.book.conftest import CHROMIUM_FLAGS
+from tests.patience import TIMEOUT_SCALE, until
 
 ROOT = Path(__file__).parents[2]
 LESSON_1 = "01-measure/first-server.ipynb"
 LESSON_2 = "01-measure/benchmark.ipynb"
 LESSON_3 = "02-replication/read-write-split.ipynb"
-CONTROLS = "controls.ipynb"
-MARK = "REDISLAB_TEST_MARK"
-QUIET = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
+CONTROLS_NOTEBOOK = "controls.ipynb"
+MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
+NO_NOTIFICATIONS = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
 
 pytestmark = [
     pytest.mark.browser,
@@ -52,7 +52,7 @@ class JupyterLab:
         self.origin = f"http://127.0.0.1:{self.port}"
         settings = folder / "settings" / "@jupyterlab" / "apputils-extension"
         settings.mkdir(parents=True)
-        (settings / "notification.jupyterlab-settings").write_text(json.dumps(QUIET))
+        (settings / "notification.jupyterlab-settings").write_text(json.dumps(NO_NOTIFICATIONS))
         (folder / "home").mkdir()
         with (folder / "log").open("w") as log:
             self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, env=self.env())
@@ -71,7 +71,7 @@ class JupyterLab:
         ]
 
     def env(self):
-        places = {
+        folders = {
             "HOME": "home",
             "IPYTHONDIR": "ipython",
             "JUPYTER_CONFIG_DIR": "config",
@@ -80,12 +80,12 @@ class JupyterLab:
             "JUPYTERLAB_SETTINGS_DIR": "settings",
             "JUPYTERLAB_WORKSPACES_DIR": "workspaces",
         }
-        ours = {name: str(self.folder / place) for name, place in places.items()}
-        return {**os.environ, **ours, MARK: self.mark, "TMPDIR": str(self.folder)}
+        ours = {name: str(self.folder / subfolder) for name, subfolder in folders.items()}
+        return {**os.environ, **ours, MARKER_ENV_VAR: self.mark, "TMPDIR": str(self.folder)}
 
     def wait_until_it_listens(self):
-        ends = time.monotonic() + 60 * PATIENCE
-        while time.monotonic() < ends and self.process.poll() is None:
+        deadline = time.monotonic() + 60 * TIMEOUT_SCALE
+        while time.monotonic() < deadline and self.process.poll() is None:
             with socket.socket() as probe:
                 if probe.connect_ex(("127.0.0.1", self.port)) == 0:
                     return
@@ -98,7 +98,9 @@ class JupyterLab:
         for process in psutil.process_iter():
             try:
                 command = " ".join(process.cmdline())
-                if process.environ().get(MARK) == self.mark and all(w in command for w in words):
+                if process.environ().get(MARKER_ENV_VAR) == self.mark and all(
+                    w in command for w in words
+                ):
                     found.append(command)
             except (psutil.NoSuchProcess, psutil.AccessDenied, psutil.ZombieProcess):
                 continue
@@ -108,13 +110,13 @@ class JupyterLab:
         """Send SIGTERM, wait for the exit, and return any leftover processes."""
         self.process.send_signal(signal.SIGTERM)
         self.process.wait(30)
-        ends = time.monotonic() + 10 * PATIENCE
-        while self.processes() and time.monotonic() < ends:
+        deadline = time.monotonic() + 10 * TIMEOUT_SCALE
+        while self.processes() and time.monotonic() < deadline:
             time.sleep(0.1)
         return self.processes()
 
 
-class Workbench:
+class JupyterLabDriver:
     """Drives JupyterLab in a browser, as a reader would."""
 
     def __init__(self, browser, lab):
@@ -131,8 +133,8 @@ class Workbench:
 
     def wait(self, script, *arguments, seconds=60):
         """Wait until a script in the page returns a true value, and return that value."""
-        ends = time.monotonic() + seconds * PATIENCE
-        while time.monotonic() < ends:
+        deadline = time.monotonic() + seconds * TIMEOUT_SCALE
+        while time.monotonic() < deadline:
             found = self.run(script, *arguments)
             if found:
                 return found
@@ -149,7 +151,7 @@ class Workbench:
         )
         assert self.wait("return window.done", seconds=seconds) == "yes"
 
-    def open(self, path, least=10):
+    def open(self, path, min_cells=10):
         """Save the open notebook, open a copy of another, and wait for its kernel.
 
         Also wait until more than `min_cells` cells have loaded.
@@ -162,63 +164,63 @@ class Workbench:
         notebooks = self.lab.folder / "notebooks"
         original, path = path, path.replace(".ipynb", f"-{token}.ipynb")
         shutil.copyfile(notebooks / original, notebooks / path)
-        place = f"{self.lab.origin}/lab/workspaces/{token}"
-        self.browser.get(f"{place}/tree/{path}?token={self.lab.token}")
+        workspace_url = f"{self.lab.origin}/lab/workspaces/{token}"
+        self.browser.get(f"{workspace_url}/tree/{path}?token={self.lab.token}")
         self.wait(
             "return cells.length > arguments[1] && book.context.path === arguments[0]"
             " && book.sessionContext.session?.kernel?.status === 'idle'",
             path,
-            least,
+            min_cells,
         )
 
     def choose(self, text):
         """Select and scroll to the code cell that contains this text; return its index."""
-        at = self.run(
+        cell_index = self.run(
             "return cells.findIndex((cell) => cell.model.type === 'code'"
             " && cell.model.sharedModel.source.includes(arguments[0]))",
             text,
         )
-        assert at >= 0, text
-        self.run("book.content.activeCellIndex = arguments[0]", at)
-        self.run("book.content.scrollToItem(arguments[0], 'start')", at)
-        self.wait("return cells[arguments[0]].node.isConnected", at)
-        return at
+        assert cell_index >= 0, text
+        self.run("book.content.activeCellIndex = arguments[0]", cell_index)
+        self.run("book.content.scrollToItem(arguments[0], 'start')", cell_index)
+        self.wait("return cells[arguments[0]].node.isConnected", cell_index)
+        return cell_index
 
-    def within(self, at, selector, which=0):
+    def within(self, cell_index, selector, match_index=0):
         """Wait for an element in a cell's output, scroll it into view, and return it."""
         script = "return cells[arguments[0]].node.querySelectorAll(arguments[1])[arguments[2]]"
-        found = self.wait(script, at, selector, which)
+        found = self.wait(script, cell_index, selector, match_index)
         self.run("arguments[0].scrollIntoView({block: 'center'})", found)
         return found
 
-    def button(self, at, name):
+    def button(self, cell_index, name):
         """Return the button with this label in a cell's output."""
         script = (
             "return [...cells[arguments[0]].node.querySelectorAll('button')]"
             ".find((one) => one.textContent.trim() === arguments[1])"
         )
-        found = self.wait(script, at, name)
+        found = self.wait(script, cell_index, name)
         self.run("arguments[0].scrollIntoView({block: 'center'})", found)
         return found
 
-    def text(self, at, selector):
+    def text(self, cell_index, selector):
         """Return the text and the aria-label of an element in a cell's output."""
         return self.run(
             "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
             "return one ? one.textContent + ' ' + (one.getAttribute('aria-label') ?? '') : ''",
-            at,
+            cell_index,
             selector,
         )
 
-    def says(self, at, selector, words, seconds=30):
+    def wait_for_text(self, cell_index, selector, text, seconds=30):
         """Wait until an element in a cell's output has this text in its content or label."""
         self.wait(
             "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
             "return one && (one.textContent + ' ' + (one.getAttribute('aria-label') ?? ''))"
             ".includes(arguments[2])",
-            at,
+            cell_index,
             selector,
-            words,
+            text,
             seconds=seconds,
         )
 
@@ -243,7 +245,7 @@ class Workbench:
             expression,
         )
 
-    def complaints(self):
+    def browser_errors(self):
         """Return console errors and external requests."""
         found = [
             entry["message"]
@@ -275,7 +277,7 @@ def jupyterlab(tmp_path_factory):
     kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
     book = nbformat.v4.new_notebook(metadata={"kernelspec": kernel})
     book.cells = [nbformat.v4.new_code_cell(cell) for cell in cells]
-    nbformat.write(book, folder / "notebooks" / CONTROLS)
+    nbformat.write(book, folder / "notebooks" / CONTROLS_NOTEBOOK)
     lab = JupyterLab(folder)
     try:
         lab.wait_until_it_listens()
@@ -307,7 +309,7 @@ def browser(tmp_path_factory):
         pytest.skip("chromium and chromedriver are not installed (apt install chromium-driver)")
     options = webdriver.ChromeOptions()
     options.binary_location = program
-    for flag in (*FLAGS, f"--user-data-dir={tmp_path_factory.mktemp('chromium')}"):
+    for flag in (*CHROMIUM_FLAGS, f"--user-data-dir={tmp_path_factory.mktemp('chromium')}"):
         options.add_argument(flag)
     options.add_argument("--window-size=1280,1000")
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
@@ -316,8 +318,10 @@ def browser(tmp_path_factory):
     chromium.set_script_timeout(30)
     # anywidget gives up on a view whose script does not load within two seconds. That can take
     # longer in a parallel test run, while JupyterLab renders a whole notebook's output.
-    patience = "const wait = AbortSignal.timeout; AbortSignal.timeout = (ms) => wait(20 * ms);"
-    chromium.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": patience})
+    extend_timeouts = (
+        "const wait = AbortSignal.timeout; AbortSignal.timeout = (ms) => wait(20 * ms);"
+    )
+    chromium.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": extend_timeouts})
     yield chromium
     chromium.quit()
 
@@ -325,42 +329,42 @@ def browser(tmp_path_factory):
 @pytest.fixture
 def workbench(browser, jupyterlab):
     """Yield a JupyterLab driver, and check afterward that the browser logged no errors."""
-    reader = Workbench(browser, jupyterlab)
-    yield reader
-    assert reader.complaints() == []
+    driver = JupyterLabDriver(browser, jupyterlab)
+    yield driver
+    assert driver.browser_errors() == []
 
 
-def test_lesson_1_runs_and_its_widgets_answer(workbench):
+def test_lesson_1_runs_and_its_widgets_respond(workbench):
     workbench.open(LESSON_1)
     # Submit a prediction before running the rest, so that its check sees the answer.
     workbench.choose("bytes_guess = predict")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
-    asked = workbench.choose("bytes_guess = predict")
-    workbench.within(asked, "input[type=number]").send_keys("33")
-    workbench.within(asked, ".rl-commit").click()
-    workbench.says(asked, ".redislab-view", "locked")
+    question_cell = workbench.choose("bytes_guess = predict")
+    workbench.within(question_cell, "input[type=number]").send_keys("33")
+    workbench.within(question_cell, ".rl-commit").click()
+    workbench.wait_for_text(question_cell, ".redislab-view", "locked")
     workbench.choose("talk = WireView")
     workbench.command("notebook:run-all-below")
 
     outputs = workbench.outputs()
-    assert [one for one in outputs if one[1] == "error"] == []
-    never = "(cell) => cell.model.type === 'code' && !cell.model.executionCount"
-    assert workbench.run(f"return cells.filter({never}).length") == 0
+    assert [output for output in outputs if output[1] == "error"] == []
+    never_executed = "(cell) => cell.model.type === 'code' && !cell.model.executionCount"
+    assert workbench.run(f"return cells.filter({never_executed}).length") == 0
     assert any(text.startswith("You said 33 bytes: right.") for _, _, text in outputs)
 
     # The wire view: typed commands go to the server, and the reply bytes are shown.
-    talk = workbench.choose("talk = WireView")
-    workbench.within(talk, ".rl-form input").send_keys("ECHO hello\n")
-    workbench.says(talk, ".rl-talk", "ECHO hello")
-    workbench.says(talk, ".rl-message:last-of-type", "server → client")
+    wire_view_cell = workbench.choose("talk = WireView")
+    workbench.within(wire_view_cell, ".rl-form input").send_keys("ECHO hello\n")
+    workbench.wait_for_text(wire_view_cell, ".rl-talk", "ECHO hello")
+    workbench.wait_for_text(wire_view_cell, ".rl-message:last-of-type", "server → client")
     assert workbench.python("talk.recording.frames[-1].state['segments'][1]['text']") == "'5'"
     # By keyboard: seek to the beginning, then step forward.
-    slider = workbench.within(talk, ".rl-slider")
+    slider = workbench.within(wire_view_cell, ".rl-slider")
     slider.send_keys("\ue011")
-    workbench.says(talk, ".rl-clock", "step 1 of")
+    workbench.wait_for_text(wire_view_cell, ".rl-clock", "step 1 of")
     slider.send_keys("\ue014")
-    workbench.says(talk, ".rl-clock", "step 2 of")
+    workbench.wait_for_text(wire_view_cell, ".rl-clock", "step 2 of")
 
     # Choose by keyboard: the arrow selects the next option, not the next cell; Enter submits.
     choice = workbench.choose("freed_guess = predict")
@@ -368,7 +372,7 @@ def test_lesson_1_runs_and_its_widgets_answer(workbench):
     workbench.browser.switch_to.active_element.send_keys(" \ue015")
     assert workbench.run("return document.activeElement.value") == "used_memory alone"
     workbench.browser.switch_to.active_element.send_keys("\ue007")
-    workbench.says(choice, ".redislab-view", "locked")
+    workbench.wait_for_text(choice, ".redislab-view", "locked")
     assert workbench.python("freed_guess.guess") == "'used_memory alone'"
     assert workbench.run("return book.content.activeCellIndex") == choice
 
@@ -376,16 +380,16 @@ def test_lesson_1_runs_and_its_widgets_answer(workbench):
     view = workbench.choose("view = lab.view()")
     before = workbench.python("client.dbsize()")
     workbench.button(view, "write 1,000 keys").click()
-    workbench.says(view, ".rl-stage > svg", f"{int(before) + 1000:,} keys")
+    workbench.wait_for_text(view, ".rl-stage > svg", f"{int(before) + 1000:,} keys")
     workbench.button(view, "kill -9").click()
-    workbench.says(view, ".rl-stage > svg", "is down")
+    workbench.wait_for_text(view, ".rl-stage > svg", "is down")
     workbench.button(view, "write 1,000 keys").click()
-    workbench.says(view, ".widget-html-content", "The server cannot be reached")
+    workbench.wait_for_text(view, ".widget-html-content", "The server cannot be reached")
     workbench.button(view, "restart").click()
-    workbench.says(view, ".rl-stage > svg", "is up: ")
+    workbench.wait_for_text(view, ".rl-stage > svg", "is up: ")
 
 
-def test_a_cell_that_is_run_again_takes_the_place_of_its_lab_and_of_its_view(workbench):
+def test_rerunning_a_cell_replaces_its_lab_and_its_view(workbench):
     workbench.open(LESSON_1)
     workbench.choose("lab = SingleLab(world=world")
     workbench.command("notebook:run-all-above")
@@ -396,14 +400,14 @@ def test_a_cell_that_is_run_again_takes_the_place_of_its_lab_and_of_its_view(wor
     # A view refreshes after every later cell, until its own cell is rerun.
     workbench.choose("bytes_guess = predict")
     workbench.command("notebook:run-cell")
-    following = "len(get_ipython().events.callbacks['post_run_cell'])"
-    before = workbench.python(following)
+    callback_count = "len(get_ipython().events.callbacks['post_run_cell'])"
+    before = workbench.python(callback_count)
     workbench.command("notebook:run-cell")
     workbench.command("notebook:run-cell")
-    assert workbench.python(following) == before
+    assert workbench.python(callback_count) == before
 
 
-def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_nothing(
+def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     workbench, jupyterlab
 ):
     workbench.open(LESSON_2)
@@ -417,50 +421,57 @@ def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_noth
         workbench.command("notebook:run-cell")
     board = workbench.choose("dashboard = BenchmarkDashboard.of")
     workbench.command("notebook:run-cell")
-    workbench.says(board, ".rl-stage", "No run yet.")
+    workbench.wait_for_text(board, ".rl-stage", "No run yet.")
     assert len(jupyterlab.processes("redislab server")) == 1
 
     workbench.button(board, "Start").click()
-    workbench.says(board, ".rl-stage table", "SET, 50 clients")
+    workbench.wait_for_text(board, ".rl-stage table", "SET, 50 clients")
     assert len(jupyterlab.processes("redislab.benchmark.worker")) >= 1
     workbench.button(board, "Start").click()
-    workbench.says(board, ".jp-OutputArea-output", "stop it first")
+    workbench.wait_for_text(board, ".jp-OutputArea-output", "stop it first")
     workbench.button(board, "Stop the load").click()
     until(lambda: not jupyterlab.processes("redislab.benchmark.worker"))
     frames = "len(dashboard.recording.frames)"
     assert int(workbench.python(frames)) < 30 * 4
 
     # Interrupting a one-minute measurement also stops its load generator.
-    at = workbench.choose("def measure(clients)")
+    cell_index = workbench.choose("def measure(clients)")
     workbench.run(
-        "cells[arguments[0]].model.sharedModel.source = 'lab.measure(\"GET\", duration_s=60.0)'", at
+        "cells[arguments[0]].model.sharedModel.source = 'lab.measure(\"GET\", duration_s=60.0)'",
+        cell_index,
     )
     workbench.run("window.jupyterapp.commands.execute('notebook:run-cell').catch(() => null)")
     until(lambda: jupyterlab.processes("redislab.benchmark.worker"))
     workbench.command("notebook:interrupt-kernel")
     workbench.wait("return book.sessionContext.session.kernel.status === 'idle'")
     assert jupyterlab.processes("redislab.benchmark.worker") == []
-    assert [one for one in workbench.outputs() if one[1] == "error" and one[0] == at]
+    assert [
+        output for output in workbench.outputs() if output[1] == "error" and output[0] == cell_index
+    ]
     assert workbench.python("lab.client().ping()") == "True"
 
     # A live view polls its node from exactly one thread, however often its cell is run.
-    workbench.run("cells[arguments[0]].model.sharedModel.source = 'view = lab.view()\\nview'", at)
+    workbench.run(
+        "cells[arguments[0]].model.sharedModel.source = 'view = lab.view()\\nview'", cell_index
+    )
     for _ in range(3):
         workbench.command("notebook:run-cell")
     names = "[one.name for one in __import__('threading').enumerate()]"
-    ends = time.monotonic() + 5
-    while time.monotonic() < ends and workbench.python(names).count("redislab-view") > 1:
+    deadline = time.monotonic() + 5
+    while time.monotonic() < deadline and workbench.python(names).count("redislab-view") > 1:
         time.sleep(0.1)
     assert workbench.python(names).count("redislab-view") == 1
 
 
-def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_slider_says(workbench):
+def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(LESSON_3)
     view = workbench.choose("view = stage.view()")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
     drawing = ".rl-stage > svg"
-    workbench.says(view, drawing, "redis-6381: replica, follows redis-6379, link up, in step")
+    workbench.wait_for_text(
+        view, drawing, "redis-6381: replica, follows redis-6379, link up, in step"
+    )
 
     # Clicking an element in the drawing selects it as the target of the buttons.
     link = "cells[arguments[0]].node.querySelectorAll('.rl-pick')[1]"
@@ -471,12 +482,14 @@ def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_sli
         view,
     )
     workbench.button(view, "cut").click()
-    workbench.says(view, drawing, "link cut, not noticed yet")
+    workbench.wait_for_text(view, drawing, "link cut, not noticed yet")
     workbench.button(view, "write 1,000 keys").click()
-    workbench.says(view, drawing, "not noticed yet, 140,0")
+    workbench.wait_for_text(view, drawing, "not noticed yet, 140,0")
     workbench.button(view, "heal all").click()
     workbench.button(view, "run 10 s").click()
-    workbench.says(view, drawing, "redis-6381: replica, follows redis-6379, link up, in step")
+    workbench.wait_for_text(
+        view, drawing, "redis-6381: replica, follows redis-6379, link up, in step"
+    )
     for button, words in {
         "pause": "redis-6379: paused",
         "resume": "redis-6379: master",
@@ -484,7 +497,7 @@ def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_sli
         "restart": "redis-6379: master",
     }.items():
         workbench.button(view, button).click()
-        workbench.says(view, drawing, words)
+        workbench.wait_for_text(view, drawing, words)
 
     # A chart is drawn by JupyterLab's own plotly.
     for text in ("total = {}", "figures.read_scaling"):
@@ -496,21 +509,21 @@ def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_sli
     for text in ("lab = ReplicationLab(world", "meter = StaleReadMeter", "for lag in (0.0"):
         meter = workbench.choose(text)
         workbench.command("notebook:run-cell")
-    workbench.says(meter, drawing, "is 200 ms late")
+    workbench.wait_for_text(meter, drawing, "is 200 ms late")
     workbench.within(meter, ".noUi-handle").send_keys("\ue014")
     workbench.button(meter, "Measure 1.2 s").click()
-    workbench.says(meter, drawing, "is 100 ms late; each key is written 10 times a second")
+    workbench.wait_for_text(meter, drawing, "is 100 ms late; each key is written 10 times a second")
     share = float(workbench.python("meter.runs[-1].reads.share"))
     assert 0.5 < share < 0.75
 
 
-def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(workbench, jupyterlab):
-    workbench.open(CONTROLS, least=2)
+def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbench, jupyterlab):
+    workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     view = workbench.choose("view = lab.view()")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
     drawing = ".rl-stage > svg"
-    workbench.says(view, drawing, "The Sentinels name redis-1")
+    workbench.wait_for_text(view, drawing, "The Sentinels name redis-1")
     workbench.button(view, "start a client").click()
 
     # Time keeps playing, even while cells that advance time themselves are running.
@@ -519,26 +532,28 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
     cell = workbench.choose("lab.run_for(0.05)")
     for _ in range(3):
         workbench.command("notebook:run-cell")
-    assert [one for one in workbench.outputs() if one[1] == "error" and one[0] == cell] == []
+    assert [
+        output for output in workbench.outputs() if output[1] == "error" and output[0] == cell
+    ] == []
     workbench.choose("view = lab.view()")
     workbench.button(view, "kill -9").click()
-    workbench.says(view, drawing, "redis-1: killed")
-    workbench.says(view, drawing, "epoch 1", seconds=60)
+    workbench.wait_for_text(view, drawing, "redis-1: killed")
+    workbench.wait_for_text(view, drawing, "epoch 1", seconds=60)
     workbench.button(view, "pause time").click()
     workbench.button(view, "play time")
-    stands = workbench.python("lab.now")
-    assert float(stands) > 6
+    paused_at = workbench.python("lab.now")
+    assert float(paused_at) > 6
     assert workbench.python("view.panel.complaint") == "('', '')"
 
     # Seek to the beginning of the recording by keyboard, fork there, and continue.
     workbench.within(view, ".rl-slider").send_keys("\ue011")
-    workbench.says(view, ".rl-clock", "2.3 s /")
+    workbench.wait_for_text(view, ".rl-clock", "2.3 s /")
     workbench.button(view, "Fork from here").send_keys("\ue007")
-    workbench.says(view, ".rl-said", "Forked at 2.30 s")
-    workbench.says(view, drawing, "redis-1: master")
+    workbench.wait_for_text(view, ".rl-said", "Forked at 2.30 s")
+    workbench.wait_for_text(view, drawing, "redis-1: master")
     workbench.button(view, "run 10 s").click()
-    workbench.says(view, ".rl-clock", "/ 12.3")
-    assert workbench.python("lab.now, view.lab.master.name") == f"({stands}, 'redis-1')"
+    workbench.wait_for_text(view, ".rl-clock", "/ 12.3")
+    assert workbench.python("lab.now, view.lab.master.name") == f"({paused_at}, 'redis-1')"
 
     # Export the scenario to a file, and import it again.
     folder = jupyterlab.folder / "downloads"
@@ -555,38 +570,40 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
         "return cells[arguments[0]].node.querySelector('.rl-tools input[type=file]')", view
     )
     field.send_keys(str(path))
-    workbench.says(view, ".rl-said", "Imported a scenario of 12.3")
+    workbench.wait_for_text(view, ".rl-said", "Imported a scenario of 12.3")
     (folder / "bad.json").write_text('{"version": 3}')
     field.send_keys(str(folder / "bad.json"))
-    workbench.says(view, ".rl-said", "The file cannot be used: this is version 3")
-    workbench.says(view, ".rl-clock", "/ 12.3")
+    workbench.wait_for_text(view, ".rl-said", "The file cannot be used: this is version 3")
+    workbench.wait_for_text(view, ".rl-clock", "/ 12.3")
 
 
-def test_a_shard_that_was_killed_lives_on_in_a_fork(workbench):
-    workbench.open(CONTROLS, least=2)
+def test_forking_before_a_kill_leaves_the_shard_running(workbench):
+    workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     source = "from redislab import RingLab\nlab = RingLab(seed=7, hash='md5')"
-    made = workbench.choose("import redislab")
-    workbench.run("cells[arguments[0]].model.sharedModel.source = arguments[1]", made, source)
+    lab_cell = workbench.choose("import redislab")
+    workbench.run("cells[arguments[0]].model.sharedModel.source = arguments[1]", lab_cell, source)
     workbench.command("notebook:run-cell")
     view = workbench.choose("view = lab.view()")
     workbench.command("notebook:run-cell")
     drawing = ".rl-stage > svg"
     for button in ("start a client", "run 1 s", "kill -9", "run 1 s"):
         workbench.button(view, button).click()
-    workbench.says(view, drawing, "redis-1: killed, ejected by proxy-1")
+    workbench.wait_for_text(view, drawing, "redis-1: killed, ejected by proxy-1")
     workbench.within(view, ".rl-slider").send_keys("\ue011" + "\ue014" * 3)
-    workbench.says(view, drawing, "redis-1: up")
+    workbench.wait_for_text(view, drawing, "redis-1: up")
     workbench.button(view, "Fork from here").click()
-    workbench.says(view, ".rl-said", "Forked at 0.")
+    workbench.wait_for_text(view, ".rl-said", "Forked at 0.")
     for button in ("add a shard", "run 1 s"):
         workbench.button(view, button).click()
-    workbench.says(view, drawing, "redis-4: up")
+    workbench.wait_for_text(view, drawing, "redis-4: up")
     states = "lab.place.state('redis-1'), view.lab.place.state('redis-1'), len(lab.shards)"
     assert workbench.python(states) == "('killed', 'running', 3)"
 
 
-def test_nothing_is_left_when_jupyterlab_has_ended(jupyterlab):
+def test_stopping_jupyterlab_leaves_no_processes_or_temp_files(jupyterlab):
     assert jupyterlab.processes("ipykernel_launcher")
     assert jupyterlab.stop() == []
-    left = [path.name for path in jupyterlab.folder.iterdir() if path.name.startswith("redislab")]
-    assert left == []
+    leftovers = [
+        path.name for path in jupyterlab.folder.iterdir() if path.name.startswith("redislab")
+    ]
+    assert leftovers == []

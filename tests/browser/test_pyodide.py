@@ -14,7 +14,12 @@ CACHE = ROOT / ".cache" / "pyodide"
 PYODIDE = "314.0.6"
 DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
-pytestmark = [pytest.mark.node, pytest.mark.slow, pytest.mark.timeout(300), pytest.mark.turns(2)]
+pytestmark = [
+    pytest.mark.node,
+    pytest.mark.slow,
+    pytest.mark.timeout(300),
+    pytest.mark.tick_order(2),
+]
 
 
 @pytest.fixture(scope="module")
@@ -46,8 +51,8 @@ def wheels(tmp_path_factory):
     return found
 
 
-def run(*words, cwd=None):
-    done = subprocess.run(words, cwd=cwd, capture_output=True, text=True, check=False)
+def run(*command, cwd=None):
+    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

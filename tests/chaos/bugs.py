@@ -56,12 +56,12 @@ def bug(finding, incident, **seeds):
 
 @bug(r"resumes at offset \d+, but \S+ left that history", "lone_master", sentinel=52)
 def partial_resync_past_the_fork(monkeypatch):
-    refusal = History.refusal
+    refusal = History.psync_refusal_reason
 
     def lenient(self, asked_id, asked, replica):
         return None if asked_id == self.second_id else refusal(self, asked_id, asked, replica)
 
-    monkeypatch.setattr(History, "refusal", lenient)
+    monkeypatch.setattr(History, "psync_refusal_reason", lenient)
 
 
 @bug(r"are at offset \d+ of one history, but differ", "lagging_failover", sentinel=131)
@@ -84,7 +84,7 @@ def replica_drops_part_of_the_stream(monkeypatch):
 
 @bug(r"answers WAIT with \d, but \d replicas have", "lone_master", sentinel=52)
 def wait_counts_replicas_that_have_not_acknowledged(monkeypatch):
-    monkeypatch.setattr(MasterSide, "acknowledged_by", lambda self, _: len(list(self.online())))
+    monkeypatch.setattr(MasterSide, "count_acks", lambda self, _: len(list(self.online())))
 
 
 @bug(r"starts again without", "power_off", sentinel=1)
@@ -136,45 +136,47 @@ def migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch):
     cluster=1046,
 )
 def stale_config_epoch_wins(monkeypatch):
-    judge = claims.judge
+    judge = claims.evaluate
     monkeypatch.setattr(
-        claims, "judge", lambda cluster, claimant, _, slots: judge(cluster, claimant, 2**62, slots)
+        claims,
+        "evaluate",
+        lambda cluster, claimant, _, slots: judge(cluster, claimant, 2**62, slots),
     )
 
 
 @bug(r"votes for \w+ in epoch \d+, after", "rival_replicas", cluster=229)
 def master_votes_twice_in_an_epoch(monkeypatch):
-    refusal = cluster_votes.refusal
+    refusal = cluster_votes.denial_reason
 
     def forgetful(*args, **kwargs):
         why = refusal(*args, **kwargs)
         return None if why and why.startswith("already voted") else why
 
-    monkeypatch.setattr(cluster_votes, "refusal", forgetful)
+    monkeypatch.setattr(cluster_votes, "denial_reason", forgetful)
 
 
 @bug(r"wins epoch \d+ with \d of \d votes", "rival_replicas", cluster=442)
 def replica_wins_without_a_majority(monkeypatch):
-    go_on = election.go_on
+    original = election.handle_replica_failover
 
     def hasty(membership):
         with monkeypatch.context() as patch:
             patch.setattr(Cluster, "majority", 1)
-            go_on(membership)
+            original(membership)
 
-    monkeypatch.setattr(election, "go_on", hasty)
+    monkeypatch.setattr(election, "handle_replica_failover", hasty)
 
 
 @bug(r"accepts \S+ after \S+ s in a minority", "lone_master", cluster=1046)
 def minority_master_keeps_accepting_writes(monkeypatch):
-    judge = state.judge
+    judge = state.update_state
 
     def confident(membership):
         with monkeypatch.context() as patch:
             patch.setattr(Cluster, "majority", 1)
             judge(membership)
 
-    monkeypatch.setattr(state, "judge", confident)
+    monkeypatch.setattr(state, "update_state", confident)
 
 
 @bug(r"stands for election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
@@ -184,4 +186,4 @@ def replica_with_less_data_stands_first(monkeypatch):
 
 @bug(r"accepts \S+ while it hands over", "lagging_handover", cluster=137)
 def master_keeps_writing_in_a_manual_failover(monkeypatch):
-    monkeypatch.setattr(ClusterNode, "hold_writes", lambda *_: None)
+    monkeypatch.setattr(ClusterNode, "pause_writes", lambda *_: None)

@@ -8,8 +8,8 @@ from itertools import islice
 
 import pytest
 
-from redislab.chaos.command import RUNS, carry_out
-from redislab.chaos.draw import draw, incidents
+from redislab.chaos.command import RUNS, run_schedule
+from redislab.chaos.draw import generate_schedule, incidents
 from tests.chaos.bugs import BUGS
 
 SECONDS = 30.0
@@ -22,7 +22,7 @@ class CaughtError(Exception):
 
 def catches(bug, seed):
     """Return whether a seed's schedule produces the failure that identifies the bug."""
-    with closing(RUNS[bug.lab](draw(seed, SECONDS, bug.lab))) as run:
+    with closing(RUNS[bug.lab](generate_schedule(seed, SECONDS, bug.lab))) as run:
         run_for = run.lab.run_for
 
         def found():
@@ -50,12 +50,12 @@ def candidates(bug):
 
 @cache
 def failures_without_a_bug(lab, seed):
-    return carry_out(draw(seed, SECONDS, lab)).failures
+    return run_schedule(generate_schedule(seed, SECONDS, lab)).failures
 
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: f"{bug.plant.__name__}-{bug.lab}")
-def test_a_drawn_schedule_catches_the_bug(bug):
+def test_generated_schedule_catches_the_bug(bug):
     seeds = islice(candidates(bug), SEEDS_MAX)
     with pytest.MonkeyPatch.context() as monkeypatch:
         bug.plant(monkeypatch)

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from redislab.choosing import RULES, choose
-from redislab.choosing.words import ANY, say
+from redislab.choosing.words import ANY, format_figure
 from tests.tidy.tree import ROOT
 
 ZHIHU = {
@@ -22,7 +22,7 @@ ZHIHU = {
 }
 
 
-def test_a_small_shop_needs_sentinels_and_everything_else_breaks_a_limit():
+def test_default_needs_fit_only_sentinel():
     plans = choose()
     assert plans.fits == ["sentinel"]
     assert plans["sentinel"]["servers"] == 3
@@ -32,10 +32,10 @@ def test_a_small_shop_needs_sentinels_and_everything_else_breaks_a_limit():
     assert plans["sentinel"]["down_s"] == plans["sentinel"].settings["down-after-milliseconds"] + 2
 
 
-def test_patience_follows_from_the_outage_that_is_allowed():
-    for allowed, patience in ((10, 8), (60, 30), (4, 2)):
+def test_down_after_is_derived_from_the_allowed_outage():
+    for allowed, down_after in ((10, 8), (60, 30), (4, 2)):
         plan = choose(outage_s=allowed)["sentinel"]
-        assert plan.settings["down-after-milliseconds"] == patience
+        assert plan.settings["down-after-milliseconds"] == down_after
         assert plan["down_s"] <= allowed
     hasty = choose(outage_s=3)["sentinel"]
     assert hasty.ruled_out == "An outage would last 4 seconds. You allow 3 seconds."
@@ -47,14 +47,14 @@ def test_no_mode_keeps_every_acknowledged_write():
     assert all("would be lost. You allow 0 writes" in plan.ruled_out for plan in none.plans)
 
 
-def test_zhihu_needs_more_than_a_cluster_may_have_and_a_proxy_only_for_a_cache():
+def test_zhihu_workload_exceeds_the_cluster_limit_and_fits_a_proxy_only_as_a_cache():
     cache = choose(ZHIHU, lost_writes=ANY)
     assert cache.fits == ["proxy"]
     assert "A cluster can have 1,000 nodes." in cache["cluster"].ruled_out
     assert choose(ZHIHU, lost_writes=1e5).fits == []
 
 
-def test_replicas_share_reads_and_no_writes():
+def test_replicas_scale_reads_but_not_writes():
     more = choose(reads=100_000, writes=1000, on_call=3, outage_s=3600, budget=1e5)
     # 43,000 requests at 57% are 24,510, of which 1,000 are writes: five servers for the reads.
     assert more["replicas"]["replicas"] == 5
@@ -65,7 +65,7 @@ def test_replicas_share_reads_and_no_writes():
     )
 
 
-def test_needs_are_numbers_that_make_sense():
+def test_invalid_needs_and_unknown_names_are_rejected():
     assert choose(writes=np.int64(50)).needs["writes"] == 50
     with pytest.raises(TypeError, match="no need 'write'; did you mean writes"):
         choose(write=5)
@@ -101,22 +101,22 @@ def test_a_choice_is_plain_data():
         (ANY, "writes", "any number of writes"),
     ],
 )
-def test_figures_in_words(figure, unit, words):
-    assert say(figure, unit) == words
+def test_figures_are_formatted_with_their_units(figure, unit, words):
+    assert format_figure(figure, unit) == words
 
 
-def _random_needs(chance):
+def _random_needs(rng):
     return {
-        name: round(max(need["from"], 1) + chance.random() ** 4 * need["to"], 3)
+        name: round(max(need["from"], 1) + rng.random() ** 4 * need["to"], 3)
         for name, need in RULES.needs.items()
     }
 
 
 @pytest.mark.skipif(shutil.which("node") is None, reason="no node")
-def test_a_page_without_python_makes_the_same_plans(tmp_path):
-    chance = Random(6)
-    wanted = [choose(), choose(lost_writes=0, writes=0.5), choose(ZHIHU, lost_writes=ANY)]
-    wanted += [choose(_random_needs(chance)) for _ in range(200)]
+def test_javascript_computes_the_same_plans(tmp_path):
+    rng = Random(6)
+    choices = [choose(), choose(lost_writes=0, writes=0.5), choose(ZHIHU, lost_writes=ANY)]
+    choices += [choose(_random_needs(rng)) for _ in range(200)]
     module = tmp_path / "choosing.mjs"
     module.write_text((ROOT / "redislab/views/static/kind-choosing.js").read_text())
     page = tmp_path / "page.mjs"
@@ -126,14 +126,14 @@ def test_a_page_without_python_makes_the_same_plans(tmp_path):
         'const { rules, all } = JSON.parse(readFileSync(0, "utf-8"));\n'
         "console.log(JSON.stringify(all.map((needs) => plans(rules, needs))));\n"
     )
-    told = {"rules": RULES.to_plain(), "all": [choice.needs for choice in wanted]}
+    payload = {"rules": RULES.to_plain(), "all": [choice.needs for choice in choices]}
     ran = subprocess.run(
-        ["node", str(page)], input=json.dumps(told), capture_output=True, text=True, check=True
+        ["node", str(page)], input=json.dumps(payload), capture_output=True, text=True, check=True
     )
-    for choice, made in zip(wanted, json.loads(ran.stdout), strict=True):
-        for plan, other in zip(choice.plans, made, strict=True):
-            said = (plan.ruled_out, plan.lesson, plan.minute)
-            assert (other["ruled_out"], other["lesson"], other["minute"]) == said
+    for choice, js_plans in zip(choices, json.loads(ran.stdout), strict=True):
+        for plan, other in zip(choice.plans, js_plans, strict=True):
+            expected = (plan.ruled_out, plan.lesson, plan.minute)
+            assert (other["ruled_out"], other["lesson"], other["minute"]) == expected
             assert dict(other["settings"]) == plan.settings
             assert {name: other["figures"][name] for name in plan.figures} == pytest.approx(
                 plan.figures

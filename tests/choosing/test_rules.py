@@ -4,16 +4,16 @@ import pytest
 import yaml
 
 from redislab.choosing import RULES, FormulaError, Rules, choose
-from redislab.choosing.formulas import tree, value
+from redislab.choosing.formulas import evaluate, parse_formula
 from tests.tidy.tree import ROOT
 
 FILE = ROOT / "redislab" / "choosing" / "rules.toml"
 
 
 def test_a_formula_is_a_tree_of_plain_data():
-    assert tree("max(3, ceil(data / room))") == ["max", 3, ["ceil", ["/", "data", "room"]]]
+    assert parse_formula("max(3, ceil(data / room))") == ["max", 3, ["ceil", ["/", "data", "room"]]]
     known = {"a": 7.0, "b": 2.0, "none": 0.0}
-    for formula, wanted in {
+    for formula, expected in {
         "a - b * 3": 1,
         "(a - b) * 3": 15,
         "-a + 1e3": 993,
@@ -23,7 +23,7 @@ def test_a_formula_is_a_tree_of_plain_data():
         "min(a, b / none)": 7,
         "none / none": 0,
     }.items():
-        assert value(tree(formula), known) == wanted, formula
+        assert evaluate(parse_formula(formula), known) == expected, formula
 
 
 @pytest.mark.parametrize(
@@ -40,12 +40,12 @@ def test_a_formula_is_a_tree_of_plain_data():
         "True",
     ],
 )
-def test_what_is_no_formula_is_refused_with_what_would_be_one(wrong):
+def test_invalid_formula_is_rejected_with_a_syntax_hint(wrong):
     with pytest.raises(FormulaError, match="it may have numbers"):
-        tree(wrong)
+        parse_formula(wrong)
 
 
-def test_every_rule_says_why_and_cites_a_lesson_of_the_book():
+def test_every_rule_has_a_reason_and_cites_an_existing_lesson():
     toc = yaml.safe_load((ROOT / "_toc.yml").read_text())
     pages = {}
     for number, part in enumerate(toc["parts"][:5], start=1):
@@ -61,7 +61,7 @@ def test_every_rule_says_why_and_cites_a_lesson_of_the_book():
     assert {limit["lesson"] for limit in RULES.sheet["limits"].values()} <= set(pages)
 
 
-def test_a_reader_changes_a_number_or_a_formula():
+def test_change_overrides_a_number_or_a_formula():
     late = RULES.change(lag_s=2)
     assert choose(rules=late, writes=100)["replicas"]["lost"] == 200
     shared = RULES.change({"cluster.servers": "max(3, masters)"})
@@ -75,7 +75,7 @@ def test_a_reader_changes_a_number_or_a_formula():
         RULES.change({"cluster.servers": "2 * master"})
 
 
-def test_a_file_of_ones_own_is_read_however_it_was_saved(tmp_path):
+def test_custom_rules_file_is_read_despite_bom_and_crlf(tmp_path):
     text = FILE.read_text().replace("is = 0.2\n", "is = 5\n").replace("\n", "\r\n")
     own = tmp_path / "mine.toml"
     own.write_bytes(b"\xef\xbb\xbf" + text.encode())
@@ -88,7 +88,7 @@ def test_a_file_of_ones_own_is_read_however_it_was_saved(tmp_path):
         Rules.read(own)
 
 
-def test_the_rules_show_themselves():
+def test_rules_have_text_and_html_representations():
     assert "sentinel.down_s" in str(RULES)
     assert repr(RULES).startswith("<Rules for single, replicas, sentinel, cluster, proxy")
     assert "<td>3.2</td>" in RULES._repr_html_()

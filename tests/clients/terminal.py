@@ -18,15 +18,15 @@ from typing import Self
 
 import pytest
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import Address
 
 ROWS, COLUMNS = 40, 120
-PATIENCE_S = 10.0 * PATIENCE
+TIMEOUT_S = 10.0 * TIMEOUT_SCALE
 CONTROL_C, CONTROL_D, ENTER = b"\x03", b"\x04", b"\r"
 
 
-def program() -> str:
+def redis_cli_path() -> str:
     found = shutil.which("redis-cli")
     if found is None:
         pytest.skip("redis-cli is not installed (Debian package redis-tools)")
@@ -42,7 +42,7 @@ class Terminal:
     """
 
     def __init__(self, server: Address, *options: str) -> None:
-        argv = [program(), "-p", str(server.port), *options]
+        argv = [redis_cli_path(), "-p", str(server.port), *options]
         self._port = server.port
         self.pid, self._fd = pty.fork()
         if self.pid == 0:
@@ -51,8 +51,8 @@ class Terminal:
             fcntl.ioctl(0, termios.TIOCSWINSZ, size)
             os.environ.update(TERM="xterm", HOME="/nonexistent", LC_ALL="C")
             os.execv(argv[0], argv)
-        self._shown = b""
-        self._looked = 0
+        self._output = b""
+        self._search_from = 0
 
     def __enter__(self) -> Self:
         return self
@@ -74,26 +74,26 @@ class Terminal:
         Args:
             pattern: A regular expression.
         """
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while True:
-            found = re.search(pattern, self._shown[self._looked :])
+            found = re.search(pattern, self._output[self._search_from :])
             if found is not None:
-                self._looked += found.end()
+                self._search_from += found.end()
                 return
             if time.monotonic() > deadline:
-                pytest.fail(f"not shown: {pattern!r}; but: {self._shown[self._looked :]!r}")
+                pytest.fail(f"not shown: {pattern!r}; but: {self._output[self._search_from :]!r}")
             self._read(0.1)
 
     def wait_for_end(self) -> None:
         """Wait until the program exits."""
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
             self._read(0.02)
             if os.waitpid(self.pid, os.WNOHANG)[0]:
                 while self._read(0):
                     pass
                 return
-        pytest.fail(f"still running; output: {self._shown!r}")
+        pytest.fail(f"still running; output: {self._output!r}")
 
     def enter(self, line: bytes) -> None:
         """Type a line, and wait for the next prompt."""
@@ -103,18 +103,18 @@ class Terminal:
         self.wait_for(rb"(?:^|\n)[^\r\n]*> $")
 
     @property
-    def shown(self) -> bytes:
+    def output(self) -> bytes:
         """All output so far, with the port replaced by "<port>"."""
-        return self._shown.replace(b"%d" % self._port, b"<port>")
+        return self._output.replace(b"%d" % self._port, b"<port>")
 
     def _read(self, wait_s: float) -> bool:
         if not select.select([self._fd], [], [], wait_s)[0]:
             return False
         try:
             data = os.read(self._fd, 65536)
-        except OSError as gone:
-            if gone.errno != errno.EIO:  # the other side is closed
+        except OSError as error:
+            if error.errno != errno.EIO:  # the other side is closed
                 raise
             return False
-        self._shown += data
+        self._output += data
         return bool(data)

@@ -24,9 +24,9 @@ def address(node):
     return f"{node.host}:{node.port}"
 
 
-def cluster(*words, answer=""):
+def run_cluster_cli(*words, answer=""):
     """Run `redis-cli --cluster`; return its exit code and what it printed, without colors."""
-    done = subprocess.run(
+    result = subprocess.run(
         ["redis-cli", "--cluster", *map(str, words)],
         input=answer,
         capture_output=True,
@@ -34,142 +34,148 @@ def cluster(*words, answer=""):
         timeout=100,
         check=False,
     )
-    return done.returncode, re.sub(r"\x1b\[[\d;]*m", "", done.stdout + done.stderr)
+    return result.returncode, re.sub(r"\x1b\[[\d;]*m", "", result.stdout + result.stderr)
 
 
-def slots(lab):
-    return {
-        each.node.name: each.self_sight.count for each in lab.snapshot().members if each.node.up
-    }
+def slot_counts(lab):
+    return {each.node.name: each.myself.count for each in lab.snapshot().members if each.node.up}
 
 
-def until_agreed(lab):
+def wait_until_settled(lab):
     lab.wait_until(lambda now: now.settled, 100)
 
 
 def test_create():
     with ClusterLab(replicas=1, node_timeout_ms=5000, world="live", ready=False) as fresh:
-        places = [address(node) for node in fresh.nodes.values()]
-        code, said = cluster("create", *places[:4], "--cluster-replicas", 1, "--cluster-yes")
+        addresses = [address(node) for node in fresh.nodes.values()]
+        code, output = run_cluster_cli(
+            "create", *addresses[:4], "--cluster-replicas", 1, "--cluster-yes"
+        )
         assert code == 1
-        assert "Redis Cluster requires at least 3 master nodes" in said
-        code, said = cluster("create", *places, "--cluster-replicas", 1, answer="yes\n")
-        assert code == 0, said
-        until_agreed(fresh)
+        assert "Redis Cluster requires at least 3 master nodes" in output
+        code, output = run_cluster_cli(
+            "create", *addresses, "--cluster-replicas", 1, answer="yes\n"
+        )
+        assert code == 0, output
+        wait_until_settled(fresh)
         assert [len(fresh.replicas_of(master)) for master in fresh.masters] == [1, 1, 1]
-        code, said = cluster("create", *places, "--cluster-yes")
+        code, output = run_cluster_cli("create", *addresses, "--cluster-yes")
         assert code == 1
-        assert "is not empty" in said
+        assert "is not empty" in output
 
 
 def test_check_and_info(lab):
     first = address(lab.find("redis-1"))
-    code, said = cluster("check", first)
+    code, output = run_cluster_cli("check", first)
     assert code == 0
-    assert "[OK] All nodes agree about slots configuration." in said
-    assert "[OK] All 16384 slots covered." in said
-    code, said = cluster("info", first)
+    assert "[OK] All nodes agree about slots configuration." in output
+    assert "[OK] All 16384 slots covered." in output
+    code, output = run_cluster_cli("info", first)
     assert code == 0
-    assert "[OK] 200 keys in 3 masters." in said
+    assert "[OK] 200 keys in 3 masters." in output
 
 
 def test_call_and_set_timeout(lab):
     first = address(lab.find("redis-1"))
-    code, said = cluster("call", first, "config", "get", "cluster-node-timeout")
+    code, output = run_cluster_cli("call", first, "config", "get", "cluster-node-timeout")
     assert code == 0
-    assert said.count("5000") == 3
-    assert cluster("set-timeout", first, 6000)[0] == 0
+    assert output.count("5000") == 3
+    assert run_cluster_cli("set-timeout", first, 6000)[0] == 0
     assert [lab.cli("CONFIG GET cluster-node-timeout", node) for node in lab.masters] == [
         '1) "cluster-node-timeout"\n2) "6000"'
     ] * 3
 
 
 @pytest.mark.parametrize("weights", [(1, 1.01, 1), (2, 1, 0.5), (0, 1, 3), (5, 4, 0)])
-def test_the_labs_plan_to_rebalance_is_that_of_redis_cli(lab, weights):
-    counts = {name: count for name, count in slots(lab).items() if count}
+def test_rebalance_plan_matches_redis_cli(lab, weights):
+    counts = {name: count for name, count in slot_counts(lab).items() if count}
     weights = dict(zip(counts, weights, strict=False))
     words = [f"{lab.id_of(name)}={weight}" for name, weight in weights.items()]
     first = address(lab.find("redis-1"))
-    code, said = cluster("rebalance", first, "--cluster-weight", *words, "--cluster-simulate")
-    assert code == 0, said
-    assert re.findall(r"Moving (\d+) slots from (\S+) to (\S+)", said) == [
+    code, output = run_cluster_cli(
+        "rebalance", first, "--cluster-weight", *words, "--cluster-simulate"
+    )
+    assert code == 0, output
+    assert re.findall(r"Moving (\d+) slots from (\S+) to (\S+)", output) == [
         (str(many), address(lab.find(source)), address(lab.find(target)))
         for source, target, many in rebalance_plan(counts, weights, 2)
     ]
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 def test_reshard_and_rebalance(lab):
     source, target = lab.find("redis-1"), lab.find("redis-2")
     ends = ("--cluster-from", lab.id_of(source), "--cluster-to", lab.id_of(target))
     amount = ("--cluster-slots", 20, "--cluster-yes")
-    code, _ = cluster("reshard", address(source), *ends, *amount)
+    code, _ = run_cluster_cli("reshard", address(source), *ends, *amount)
     assert code == 0
-    until_agreed(lab)
-    assert slots(lab)["redis-2"] == 5462 + 20
+    wait_until_settled(lab)
+    assert slot_counts(lab)["redis-2"] == 5462 + 20
     weights = ("--cluster-weight", f"{lab.id_of(source)}=1.02", "--cluster-threshold", 1)
-    code, said = cluster("rebalance", address(source), *weights)
-    assert code == 0, said
-    until_agreed(lab)
-    assert slots(lab)["redis-1"] > 5461, said
-    assert sum(slots(lab).values()) == 16384
-    assert cluster("info", address(source))[1].count("200 keys in 3 masters") == 1
+    code, output = run_cluster_cli("rebalance", address(source), *weights)
+    assert code == 0, output
+    wait_until_settled(lab)
+    assert slot_counts(lab)["redis-1"] > 5461, output
+    assert sum(slot_counts(lab).values()) == 16384
+    assert run_cluster_cli("info", address(source))[1].count("200 keys in 3 masters") == 1
 
 
-def test_a_move_that_was_broken_off_is_fixed(lab):
+def test_fix_repairs_an_interrupted_migration(lab):
     slot = 12182  # the slot of "foo"
     client = lab.client()
     client.set("foo", "bar")
     owner = lab.owner(slot)
     other = next(node for node in lab.masters if node != owner)
-    lab.tell(other, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
-    lab.tell(owner, "SETSLOT", slot, "MIGRATING", lab.id_of(other))
-    code, said = cluster("check", address(owner))
+    lab.cluster_command(other, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
+    lab.cluster_command(owner, "SETSLOT", slot, "MIGRATING", lab.id_of(other))
+    code, output = run_cluster_cli("check", address(owner))
     assert code == 1
-    assert "[WARNING] The following slots are open: 12182" in said
-    code, said = cluster("fix", address(owner))
-    assert code == 0, said
-    until_agreed(lab)
-    assert cluster("check", address(owner))[0] == 0
+    assert "[WARNING] The following slots are open: 12182" in output
+    code, output = run_cluster_cli("fix", address(owner))
+    assert code == 0, output
+    wait_until_settled(lab)
+    assert run_cluster_cli("check", address(owner))[0] == 0
     assert client.get("foo") == b"bar"
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 def test_nodes_are_added_and_deleted(lab):
     first = lab.find("redis-1")
-    new = lab._add(real=None)
-    assert cluster("add-node", address(new), address(first))[0] == 0
-    until_agreed(lab)
-    replica = lab._add(real=None)
+    new = lab._start_node(real=None)
+    assert run_cluster_cli("add-node", address(new), address(first))[0] == 0
+    wait_until_settled(lab)
+    replica = lab._start_node(real=None)
     follow = ("--cluster-slave", "--cluster-master-id", lab.id_of(first))
-    code, said = cluster("add-node", address(replica), address(first), *follow)
-    assert code == 0, said
-    until_agreed(lab)
+    code, output = run_cluster_cli("add-node", address(replica), address(first), *follow)
+    assert code == 0, output
+    wait_until_settled(lab)
     assert lab.replicas_of(first) == [replica]
     weight = ("--cluster-weight", f"{lab.id_of(new)}=0.01")
-    code, said = cluster("rebalance", address(first), "--cluster-use-empty-masters", *weight)
-    assert code == 0, said
-    until_agreed(lab)
-    assert 20 < slots(lab)[new.name] < 100
-    code, said = cluster("del-node", address(first), lab.id_of(new))
+    code, output = run_cluster_cli(
+        "rebalance", address(first), "--cluster-use-empty-masters", *weight
+    )
+    assert code == 0, output
+    wait_until_settled(lab)
+    assert 20 < slot_counts(lab)[new.name] < 100
+    code, output = run_cluster_cli("del-node", address(first), lab.id_of(new))
     assert code == 1
-    assert "is not empty" in said
-    code, said = cluster("del-node", address(first), lab.id_of(replica))
-    assert code == 0, said
+    assert "is not empty" in output
+    code, output = run_cluster_cli("del-node", address(first), lab.id_of(replica))
+    assert code == 0, output
     lab.wait_until(lambda now: replica.name not in now.members[0].sights, 100)
 
 
-def test_data_come_in_from_a_server_and_out_into_files(lab, tmp_path):
+def test_import_and_backup(lab, tmp_path):
     from redislab import SingleLab
 
     first = lab.find("redis-1")
     with SingleLab(world="live") as old:
         old.client().set("from-outside", "1")
         (server,) = old.nodes.values()
-        code, said = cluster("import", address(first), "--cluster-from", address(server))
-        assert code == 0, said
+        code, output = run_cluster_cli("import", address(first), "--cluster-from", address(server))
+        assert code == 0, output
     assert lab.client().get("from-outside") == b"1"
-    code, said = cluster("backup", address(first), tmp_path)
-    assert code == 0, said
+    code, output = run_cluster_cli("backup", address(first), tmp_path)
+    assert code == 0, output
     assert (tmp_path / "nodes.json").exists()
     assert len(list(tmp_path.glob("*.rdb"))) == len(lab.masters)

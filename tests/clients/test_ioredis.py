@@ -18,9 +18,9 @@ def test_a_program_with_ioredis_runs(ioredis: Path) -> None:
     program = Path(__file__).parent / "ioredis_talk.cjs"
     with our_server() as ours:
         words = ["node", str(program), str(ioredis), str(ours.port)]
-        done = subprocess.run(words, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout) == {
+        result = subprocess.run(words, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
+    assert json.loads(result.stdout) == {
         "set": "OK",
         "get": "hello",
         "binary": [0, 13, 10, 255],

@@ -3,19 +3,19 @@
 import pytest
 
 from redislab.labs.cluster import ClusterLab
-from redislab.labs.outside import OutsideWriter
+from redislab.labs.outside import ExternalWriter
 from tests.clients.conftest import PROGRAM
 
 # One xdist group, so that ioredis is installed only once.
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.usefixtures("ioredis")
 def test_ioredis_follows_slots_and_a_failover():
     program = PROGRAM.with_name("cluster.cjs")
     with ClusterLab(world="live", node_timeout_ms=3000, seed=1) as lab:
-        writer = OutsideWriter(lab, program, {"pauseMs": 10})
+        writer = ExternalWriter(lab, program, {"pauseMs": 10})
         lab.reshard("redis-2", 5)
         lab.run_for(0.5)
         assert not writer.failed

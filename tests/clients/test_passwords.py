@@ -18,27 +18,27 @@ SENTINEL = (
 )
 # The outcome when Sentinels lack a permission: the lab never settles, it works until a failover is
 # needed, or nothing breaks.
-NEVER, LATE, WELL = "never", "late", "well"
-WITHOUT = {
-    "allchannels": NEVER,
-    "+multi": WELL,
-    "+slaveof": LATE,
-    "+ping": NEVER,
-    "+exec": LATE,
-    "+subscribe": NEVER,
-    "+config|rewrite": LATE,
-    "+role": WELL,
-    "+publish": NEVER,
-    "+info": NEVER,
-    "+client|setname": WELL,
-    "+client|kill": LATE,
-    "+script|kill": WELL,
+NEVER_SETTLES, FAILOVER_FAILS, WORKS = "never", "late", "well"
+OUTCOME_WITHOUT = {
+    "allchannels": NEVER_SETTLES,
+    "+multi": WORKS,
+    "+slaveof": FAILOVER_FAILS,
+    "+ping": NEVER_SETTLES,
+    "+exec": FAILOVER_FAILS,
+    "+subscribe": NEVER_SETTLES,
+    "+config|rewrite": FAILOVER_FAILS,
+    "+role": WORKS,
+    "+publish": NEVER_SETTLES,
+    "+info": NEVER_SETTLES,
+    "+client|setname": WORKS,
+    "+client|kill": FAILOVER_FAILS,
+    "+script|kill": WORKS,
 }
 # Generous, because nodes can be slow on a busy machine (but not in simulated time).
-PATIENCE_SECONDS = 60
+TIMEOUT_SECONDS = 60
 
 
-def guarded(world, rules=SENTINEL, **options):
+def lab_with_acls(world, rules=SENTINEL, **options):
     """Return a lab whose replicas and Sentinels authenticate as restricted ACL users."""
     return SentinelLab(
         world=world,
@@ -58,7 +58,7 @@ def guarded(world, rules=SENTINEL, **options):
     )
 
 
-def refused(lab):
+def denied_objects(lab):
     """Return the commands and channels that running servers have denied, per their ACL LOG."""
     running = [node.name for node in lab.snapshot().nodes if node.up]
     logs = [lab.client(name, decode_responses=True).acl_log() for name in running]
@@ -66,27 +66,27 @@ def refused(lab):
 
 
 @pytest.mark.parametrize("world", WORLDS[::2])
-def test_the_documented_rights_are_enough_and_one_fewer_shows_in_the_failover(world):
-    with guarded(world) as lab:
+def test_documented_acls_suffice_and_removing_one_breaks_failover(world):
+    with lab_with_acls(world) as lab:
         lab.kill("redis-1")
-        lab.wait_until(lambda now: now.master.up, timeout=PATIENCE_SECONDS)
-        assert refused(lab) == set()
+        lab.wait_until(lambda now: now.master.up, timeout=TIMEOUT_SECONDS)
+        assert denied_objects(lab) == set()
         # Twice the failover-timeout must pass before another failover can begin.
-        heir = lab.master
+        new_master = lab.master
         for node in lab.replicas:
-            if lab.place.state(node.name) == "running":
+            if lab.backend.state(node.name) == "running":
                 lab.cli("ACL SETUSER sentinel-user -config|rewrite", node, password="data")
         lab.run_for(1)
-        lab.wait_until(lambda _: forced(lab), timeout=PATIENCE_SECONDS, every=0.5)
+        lab.wait_until(lambda _: try_failover(lab), timeout=TIMEOUT_SECONDS, every=0.5)
         lab.wait_until(
-            lambda _: "-failover-abort-slave-timeout" in {event.kind for event in lab.told()},
-            timeout=PATIENCE_SECONDS,
+            lambda _: "-failover-abort-slave-timeout" in {event.kind for event in lab.log_events()},
+            timeout=TIMEOUT_SECONDS,
         )
-        assert lab.master == heir
-        assert refused(lab) == {"config|rewrite"}
+        assert lab.master == new_master
+        assert denied_objects(lab) == {"config|rewrite"}
 
 
-def forced(lab):
+def try_failover(lab):
     """Request a failover, and return whether a Sentinel started it."""
     try:
         lab.failover()
@@ -95,22 +95,22 @@ def forced(lab):
     return True
 
 
-@pytest.mark.parametrize(("rule", "fate"), WITHOUT.items(), ids=WITHOUT)
-def test_what_a_sentinel_lacks_shows_at_once_or_in_the_failover(rule, fate):
+@pytest.mark.parametrize(("rule", "fate"), OUTCOME_WITHOUT.items(), ids=OUTCOME_WITHOUT)
+def test_missing_permission_breaks_discovery_or_failover(rule, fate):
     rules = " ".join(each for each in SENTINEL.split() if each != rule)
-    with guarded("sim", rules, replicas=1, ready=False) as lab:
+    with lab_with_acls("sim", rules, replicas=1, ready=False) as lab:
         lab.run_for(12)
-        assert lab.snapshot().settled == (fate != NEVER)
-        if fate != NEVER:
+        assert lab.snapshot().settled == (fate != NEVER_SETTLES)
+        if fate != NEVER_SETTLES:
             lab.kill("redis-1")
             lab.run_for(8)
-            assert lab.snapshot().master.up == (fate == WELL)
-        never_said = rule in {"+role", "+script|kill"}
-        assert bool(refused(lab)) != never_said
+            assert lab.snapshot().master.up == (fate == WORKS)
+        is_unused = rule in {"+role", "+script|kill"}
+        assert bool(denied_objects(lab)) != is_unused
 
 
 @pytest.mark.parametrize("world", WORLDS[::2])
-def test_with_two_passwords_at_a_time_nobody_is_turned_away(world):
+def test_rotation_with_two_passwords_rejects_no_client(world):
     with SentinelLab(world=world, seed=7, password="old", down_after_ms=1000) as lab:
 
         def on_every_server(command, password):

@@ -18,8 +18,8 @@ def test_every_default_test_runs() -> None:
         pytest.skip("redis-benchmark is not installed (Debian package redis-tools)")
     with our_server() as ours:
         argv = [program, "-p", str(ours.port), "-n", "200", "-c", "5", "--csv"]
-        done = subprocess.run(argv, capture_output=True, text=True, check=True)
-    names = [line.split(",")[0].strip('"') for line in done.stdout.splitlines()[1:]]
+        result = subprocess.run(argv, capture_output=True, text=True, check=True)
+    names = [line.split(",")[0].strip('"') for line in result.stdout.splitlines()[1:]]
     assert names[:4] == ["PING_INLINE", "PING_MBULK", "SET", "GET"]
     assert len(names) == 20
-    assert "error" not in done.stderr.lower()
+    assert "error" not in result.stderr.lower()

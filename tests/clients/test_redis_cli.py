@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clients.terminal import CONTROL_C, CONTROL_D, Terminal, program
+from tests.clients.terminal import CONTROL_C, CONTROL_D, Terminal, redis_cli_path
 from tests.servers import HOST, Address, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
@@ -22,74 +22,74 @@ def servers() -> Iterator[tuple[Address, Address]]:
 
 
 @pytest.fixture(autouse=True)
-def emptied(servers: tuple[Address, Address]) -> None:
+def flush_servers(servers: tuple[Address, Address]) -> None:
     for server in servers:
         with Wire(server) as wire:
             wire.call(b"FLUSHALL")
 
 
-def compare_shown(
-    servers: tuple[Address, Address], talk: Callable[[Terminal], None], *options: str
+def compare_terminal_output(
+    servers: tuple[Address, Address], session: Callable[[Terminal], None], *options: str
 ) -> bytes:
     """Run a terminal session against both servers, assert equal output, and return it."""
     seen = []
     for server in servers:
         with Terminal(server, *options) as terminal:
-            talk(terminal)
-            seen.append(terminal.shown)
+            session(terminal)
+            seen.append(terminal.output)
     real, ours = seen
     assert ours == real
     return ours
 
 
-def run(server: Address, *options: str, given: bytes = b"") -> str:
-    done = subprocess.run(
-        [program(), "-p", str(server.port), *options],
-        input=given,
+def run(server: Address, *options: str, stdin: bytes = b"") -> str:
+    result = subprocess.run(
+        [redis_cli_path(), "-p", str(server.port), *options],
+        input=stdin,
         capture_output=True,
         check=False,
     )
-    printed = (done.stdout + done.stderr).decode(errors="backslashreplace")
-    return f"{done.returncode}\n{printed}"
+    printed = (result.stdout + result.stderr).decode(errors="backslashreplace")
+    return f"{result.returncode}\n{printed}"
 
 
-def compare_printed(
+def compare_piped_output(
     servers: tuple[Address, Address],
     *options: str,
-    given: bytes = b"",
-    same: Callable[[str], object] = str,
+    stdin: bytes = b"",
+    normalize: Callable[[str], object] = str,
 ) -> str:
     """Run redis-cli in a pipe against both servers, assert equal output, and return it.
 
     Args:
         servers: The real server and the redislab server.
         options: The command-line arguments.
-        given: The standard input.
-        same: Reduces the output to the part that must match.
+        stdin: The standard input.
+        normalize: Reduces the output to the part that must match.
     """
-    real, ours = (run(server, *options, given=given) for server in servers)
-    assert same(ours) == same(real)
+    real, ours = (run(server, *options, stdin=stdin) for server in servers)
+    assert normalize(ours) == normalize(real)
     return ours
 
 
-def lines(*typed: bytes) -> Callable[[Terminal], None]:
-    def talk(terminal: Terminal) -> None:
+def type_lines(*typed: bytes) -> Callable[[Terminal], None]:
+    def session(terminal: Terminal) -> None:
         terminal.wait_for(rb"> $")
         for line in typed:
             terminal.enter(line)
         terminal.press(CONTROL_D)
         terminal.wait_for_end()
 
-    return talk
+    return session
 
 
 # -- in a terminal --------------------------------------------------------------------------------
 
 
 def test_replies_and_hints(servers: tuple[Address, Address]) -> None:
-    shown = compare_shown(
+    shown = compare_terminal_output(
         servers,
-        lines(
+        type_lines(
             b"set greeting hello ex 100",
             b"get greeting",
             b"get none",
@@ -120,7 +120,7 @@ def test_replies_and_hints(servers: tuple[Address, Address]) -> None:
 def test_hints_of_subcommands(servers: tuple[Address, Address]) -> None:
     names = (b"client no-evict ", b"config set ", b"xgroup create ", b"acl dryrun ", b"memory ")
 
-    def talk(terminal: Terminal) -> None:
+    def session(terminal: Terminal) -> None:
         terminal.wait_for(rb"> $")
         for name in names:
             terminal.press(name)
@@ -128,15 +128,15 @@ def test_hints_of_subcommands(servers: tuple[Address, Address]) -> None:
             terminal.press(b"\x15")  # Ctrl-U clears the line
             terminal.wait_for(rb"> \r\x1b\[\d+C")
 
-    compare_shown(servers, talk)
+    compare_terminal_output(servers, session)
 
 
-def test_the_prompt_tells_of_the_database_and_of_a_transaction(
+def test_prompt_shows_database_and_transaction(
     servers: tuple[Address, Address],
 ) -> None:
-    shown = compare_shown(
+    shown = compare_terminal_output(
         servers,
-        lines(
+        type_lines(
             b"select 3",
             b"multi",
             b"set a 1",
@@ -159,13 +159,15 @@ def test_the_prompt_tells_of_the_database_and_of_a_transaction(
 
 
 def test_the_prompt_of_a_reset_connection(servers: tuple[Address, Address]) -> None:
-    compare_shown(servers, lines(b"client reply on", b"select 5", b"multi", b"reset", b"get none"))
+    compare_terminal_output(
+        servers, type_lines(b"client reply on", b"select 5", b"multi", b"reset", b"get none")
+    )
 
 
-def test_replies_of_the_third_protocol(servers: tuple[Address, Address]) -> None:
-    shown = compare_shown(
+def test_resp3_replies(servers: tuple[Address, Address]) -> None:
+    shown = compare_terminal_output(
         servers,
-        lines(
+        type_lines(
             b"hset h f1 v1",
             b"hgetall h",
             b"sadd s a",
@@ -196,7 +198,7 @@ def test_subscriptions(servers: tuple[Address, Address], protocol: str) -> None:
             terminal.press(CONTROL_C)
             terminal.wait_for(rb"> $")
             terminal.enter(b"pubsub channels")
-            seen.append(terminal.shown)
+            seen.append(terminal.output)
     real, ours = seen
     assert ours == real
 
@@ -216,27 +218,27 @@ def test_monitor(servers: tuple[Address, Address]) -> None:
             terminal.press(CONTROL_C)
             terminal.wait_for(rb"> $")
             terminal.enter(b"ping")
-            seen.append(re.sub(rb"\d+\.\d{6}|127\.0\.0\.1:\d{4,}\]", b"<>", terminal.shown))
+            seen.append(re.sub(rb"\d+\.\d{6}|127\.0\.0\.1:\d{4,}\]", b"<>", terminal.output))
     real, ours = seen
     assert ours == real
     assert b'[0 lua] "get" "a"' in ours
 
 
-def test_a_password(servers: tuple[Address, Address]) -> None:
+def test_password_authentication(servers: tuple[Address, Address]) -> None:
     with real_server("--requirepass", "secret") as real, our_server("--requirepass", "secret") as o:
         typed = (b"ping", b"auth wrong", b"ping", b"auth secret", b"ping", b"acl whoami")
-        shown = compare_shown((real, o), lines(*typed))
+        shown = compare_terminal_output((real, o), type_lines(*typed))
         assert b"NOAUTH" in shown
         assert b"WRONGPASS" in shown
-        compare_printed((real, o), "-a", "secret", "ping")
-        compare_printed((real, o), "-a", "wrong", "ping")
-        compare_printed(
+        compare_piped_output((real, o), "-a", "secret", "ping")
+        compare_piped_output((real, o), "-a", "wrong", "ping")
+        compare_piped_output(
             (real, o), "--user", "default", "--pass", "secret", "--no-auth-warning", "ping"
         )
 
 
-def test_a_server_that_goes_away(servers: tuple[Address, Address]) -> None:
-    def talk(terminal: Terminal) -> None:
+def test_server_shutdown_during_a_session(servers: tuple[Address, Address]) -> None:
+    def session(terminal: Terminal) -> None:
         terminal.wait_for(rb"> $")
         terminal.enter(b"ping")
         terminal.press(b"shutdown nosave\r")
@@ -244,7 +246,7 @@ def test_a_server_that_goes_away(servers: tuple[Address, Address]) -> None:
         terminal.enter(b"ping")
 
     with real_server() as real, our_server() as ours:
-        shown = compare_shown((real, ours), talk)
+        shown = compare_terminal_output((real, ours), session)
     assert b"Could not connect to Redis at 127.0.0.1:<port>: Connection refused" in shown
 
 
@@ -274,25 +276,25 @@ def without_progress(text: str) -> list[str]:
 @pytest.mark.parametrize("options", [(), ("--pattern", "s*"), ("--quoted-pattern", '"s*"')])
 def test_scan(servers: tuple[Address, Address], options: tuple[str, ...]) -> None:
     fill(servers)
-    printed = compare_printed(servers, "--scan", *options, same=sorted_lines)
+    printed = compare_piped_output(servers, "--scan", *options, normalize=sorted_lines)
     assert "stream" in printed
 
 
 def test_biggest_keys(servers: tuple[Address, Address]) -> None:
     fill(servers)
-    printed = compare_printed(servers, "--bigkeys", same=without_progress)
+    printed = compare_piped_output(servers, "--bigkeys", normalize=without_progress)
     assert "Biggest string found '\"str\"' has 100 bytes" in printed
 
 
 def test_biggest_keys_by_memory(servers: tuple[Address, Address]) -> None:
     fill(servers)
-    compare_printed(servers, "del", "stream")  # its size is an estimate
-    printed = compare_printed(servers, "--memkeys", same=without_progress)
+    compare_piped_output(servers, "del", "stream")  # its size is an estimate
+    printed = compare_piped_output(servers, "--memkeys", normalize=without_progress)
     assert "Sampled 5 keys in the keyspace!" in printed
 
 
 def test_hot_keys(servers: tuple[Address, Address]) -> None:
-    compare_printed(servers, "--hotkeys")  # refused, because no LFU policy is set
+    compare_piped_output(servers, "--hotkeys")  # refused, because no LFU policy is set
     for server in servers:
         with Wire(server) as wire:
             wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lfu")
@@ -301,7 +303,7 @@ def test_hot_keys(servers: tuple[Address, Address]) -> None:
             for _ in range(20):
                 wire.call(b"GET", b"hot")
     try:
-        printed = compare_printed(servers, "--hotkeys")
+        printed = compare_piped_output(servers, "--hotkeys")
     finally:
         for server in servers:
             with Wire(server) as wire:
@@ -309,34 +311,34 @@ def test_hot_keys(servers: tuple[Address, Address]) -> None:
     assert "hot key found with counter: 25\tkeyname: " in printed
 
 
-def test_a_flood_of_commands(servers: tuple[Address, Address]) -> None:
+def test_pipe_mode_mass_insertion(servers: tuple[Address, Address]) -> None:
     commands = b"".join(
         b"*3\r\n$3\r\nSET\r\n$%d\r\n%b\r\n$1\r\nx\r\n" % (len(key), key)
         for key in (b"key:%d" % number for number in range(5000))
     )
-    printed = compare_printed(servers, "--pipe", given=commands)
+    printed = compare_piped_output(servers, "--pipe", stdin=commands)
     assert "errors: 0, replies: 5000" in printed
     wrong = b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n*1\r\n$3\r\nGET\r\n" * 3
-    assert "errors: 3, replies: 6" in compare_printed(servers, "--pipe", given=wrong)
-    compare_printed(servers, "--pipe", given=b"SET a 1\r\nGET a\r\n")
-    assert "5001" in compare_printed(servers, "dbsize")
+    assert "errors: 3, replies: 6" in compare_piped_output(servers, "--pipe", stdin=wrong)
+    compare_piped_output(servers, "--pipe", stdin=b"SET a 1\r\nGET a\r\n")
+    assert "5001" in compare_piped_output(servers, "dbsize")
 
 
-def test_what_is_read_from_a_pipe(servers: tuple[Address, Address]) -> None:
-    compare_printed(servers, "-x", "set", "k", given=b"from a pipe\n\xff")
-    compare_printed(servers, "--no-raw", "get", "k")
-    compare_printed(servers, "get", "k", same=repr)
-    compare_printed(servers, "-X", "tag", "set", "tagged", "tag", given=b"value")
-    compare_printed(servers, "get", "tagged")
-    compare_printed(servers, given=b"set a 1\nget a\nnosuch\nincr a\n\nmulti\nincr a\nexec\n")
-    compare_printed(servers, "-e", given=b"nosuch\nping\n")
-    compare_printed(servers, "-e", "lpush", "a", "x")
-    compare_printed(servers, "-n", "3", "set", "there", "1")
-    compare_printed(servers, "-n", "3", "dbsize")
+def test_input_from_stdin(servers: tuple[Address, Address]) -> None:
+    compare_piped_output(servers, "-x", "set", "k", stdin=b"from a pipe\n\xff")
+    compare_piped_output(servers, "--no-raw", "get", "k")
+    compare_piped_output(servers, "get", "k", normalize=repr)
+    compare_piped_output(servers, "-X", "tag", "set", "tagged", "tag", stdin=b"value")
+    compare_piped_output(servers, "get", "tagged")
+    compare_piped_output(servers, stdin=b"set a 1\nget a\nnosuch\nincr a\n\nmulti\nincr a\nexec\n")
+    compare_piped_output(servers, "-e", stdin=b"nosuch\nping\n")
+    compare_piped_output(servers, "-e", "lpush", "a", "x")
+    compare_piped_output(servers, "-n", "3", "set", "there", "1")
+    compare_piped_output(servers, "-n", "3", "dbsize")
 
 
 @pytest.mark.parametrize("form", ["--raw", "--no-raw", "--csv", "--json", "--quoted-json"])
-def test_forms_of_output(servers: tuple[Address, Address], form: str) -> None:
+def test_output_formats(servers: tuple[Address, Address], form: str) -> None:
     fill(servers)
     for words in (
         ("lrange", "list", "0", "-1"),
@@ -348,50 +350,50 @@ def test_forms_of_output(servers: tuple[Address, Address], form: str) -> None:
         ("strlen", "str"),
         ("nosuch",),
     ):
-        compare_printed(servers, form, *words)
+        compare_piped_output(servers, form, *words)
 
 
 def test_repeated_commands_and_scripts(servers: tuple[Address, Address], tmp_path: Path) -> None:
-    compare_printed(servers, "-r", "3", "-i", "0.01", "incr", "n")
+    compare_piped_output(servers, "-r", "3", "-i", "0.01", "incr", "n")
     script = tmp_path / "script.lua"
     script.write_text("return {KEYS[1], ARGV[1], redis.call('incr', KEYS[1])}")
-    compare_printed(servers, "--eval", str(script), "counter", ",", "word")
+    compare_piped_output(servers, "--eval", str(script), "counter", ",", "word")
     script.write_text("return redis.call('nosuch')")
-    compare_printed(servers, "--eval", str(script))
+    compare_piped_output(servers, "--eval", str(script))
 
 
 def test_help_of_the_server(servers: tuple[Address, Address]) -> None:
     # The summaries are worded differently, but the command syntax must match.
-    def forms(text: str) -> list[str]:
+    def without_summaries(text: str) -> list[str]:
         return [line for line in text.splitlines() if "summary:" not in line]
 
     for name in ("set", "zadd", "xreadgroup", "client list", "function load"):
-        compare_printed(servers, "help", name, same=forms)
+        compare_piped_output(servers, "help", name, normalize=without_summaries)
 
 
 # -- continuous modes -------------------------------------------------------------------------
 
 
-def watched(servers: tuple[Address, Address], pattern: bytes, *options: str) -> list[str]:
+def output_until(servers: tuple[Address, Address], pattern: bytes, *options: str) -> list[str]:
     """Return each server's terminal output up to a pattern, with numbers replaced by N."""
     seen = []
     for server in servers:
         with Terminal(server, *options) as terminal:
             terminal.wait_for(pattern)
-            text = terminal.shown.decode()
+            text = terminal.output.decode()
         seen.append(re.sub(r"\d+(?:\.\d+)?[KMGB]*", "N", text))
     return seen
 
 
-def test_statistics_line_by_line(servers: tuple[Address, Address]) -> None:
-    real, ours = watched(servers, rb"(?:\(\+\d+\)[^\n]*\n[^\n]*){2}", "--stat", "-i", "0.1")
+def test_stat_mode(servers: tuple[Address, Address]) -> None:
+    real, ours = output_until(servers, rb"(?:\(\+\d+\)[^\n]*\n[^\n]*){2}", "--stat", "-i", "0.1")
     assert [line.split() for line in ours.splitlines()[:5]] == [
         line.split() for line in real.splitlines()[:5]
     ]
 
 
 def test_latency(servers: tuple[Address, Address]) -> None:
-    real, ours = watched(servers, rb"\(3\d samples\)", "--latency")
+    real, ours = output_until(servers, rb"\(3\d samples\)", "--latency")
     assert set(re.split(r"[\r\n]|\x1b\[\S", ours)) == set(re.split(r"[\r\n]|\x1b\[\S", real))
 
 
@@ -399,13 +401,13 @@ def test_latency_in_a_pipe(servers: tuple[Address, Address]) -> None:
     def numbers(text: str) -> str:
         return re.sub(r"\d+\.?\d*", "N", text)
 
-    compare_printed(servers, "--raw", "--latency", "-i", "1", same=numbers)
+    compare_piped_output(servers, "--raw", "--latency", "-i", "1", normalize=numbers)
 
 
-def test_nobody_there() -> None:
-    done = subprocess.run(
-        [program(), "-h", HOST, "-p", "1", "ping"],
+def test_connection_refused_exits_with_1() -> None:
+    result = subprocess.run(
+        [redis_cli_path(), "-h", HOST, "-p", "1", "ping"],
         capture_output=True,
         check=False,
     )
-    assert done.returncode == 1
+    assert result.returncode == 1

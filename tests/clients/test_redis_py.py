@@ -15,14 +15,14 @@ PROTOCOLS = pytest.mark.parametrize("protocol", [2, 3])
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def server() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
 
 @PROTOCOLS
-def test_blocking_client(ours: Address, protocol: int) -> None:
-    with redis.Redis(port=ours.port, protocol=protocol, client_name="tester") as client:
+def test_blocking_client(server: Address, protocol: int) -> None:
+    with redis.Redis(port=server.port, protocol=protocol, client_name="tester") as client:
         client.flushall()
         assert client.set("greeting", "hello")
         assert client.get("greeting") == b"hello"
@@ -37,8 +37,8 @@ def test_blocking_client(ours: Address, protocol: int) -> None:
 
 
 @PROTOCOLS
-def test_pipelines_and_transactions(ours: Address, protocol: int) -> None:
-    with redis.Redis(port=ours.port, protocol=protocol) as client:
+def test_pipelines_and_transactions(server: Address, protocol: int) -> None:
+    with redis.Redis(port=server.port, protocol=protocol) as client:
         client.set("n", 1)
         with client.pipeline() as pipe:
             pipe.watch("n")
@@ -52,8 +52,8 @@ def test_pipelines_and_transactions(ours: Address, protocol: int) -> None:
 
 
 @PROTOCOLS
-def test_messages(ours: Address, protocol: int) -> None:
-    with redis.Redis(port=ours.port, protocol=protocol) as client, client.pubsub() as listener:
+def test_pubsub_messages(server: Address, protocol: int) -> None:
+    with redis.Redis(port=server.port, protocol=protocol) as client, client.pubsub() as listener:
         listener.psubscribe("news.*")
         assert listener.get_message(timeout=5)["type"] == "psubscribe"
         assert client.publish("news.tech", "hi") == 1
@@ -62,9 +62,9 @@ def test_messages(ours: Address, protocol: int) -> None:
 
 
 @PROTOCOLS
-def test_asyncio_client(ours: Address, protocol: int) -> None:
+def test_asyncio_client(server: Address, protocol: int) -> None:
     async def talk() -> list[object]:
-        async with redis.asyncio.Redis(port=ours.port, protocol=protocol) as client:
+        async with redis.asyncio.Redis(port=server.port, protocol=protocol) as client:
             await client.delete("queue")
             waiting = asyncio.create_task(client.blpop(["queue"], timeout=5))
             await asyncio.sleep(0.05)
@@ -76,16 +76,16 @@ def test_asyncio_client(ours: Address, protocol: int) -> None:
     assert echoed == b"x"
 
 
-def test_errors_are_those_of_redis(ours: Address) -> None:
-    with redis.Redis(port=ours.port) as client:
+def test_errors_map_to_redis_py_exceptions(server: Address) -> None:
+    with redis.Redis(port=server.port) as client:
         client.set("s", "text")
         with pytest.raises(redis.ResponseError, match="WRONGTYPE"):
             client.lpush("s", "x")
         client.config_set("requirepass", "secret")
         try:
             with pytest.raises(redis.AuthenticationError):
-                redis.Redis(port=ours.port).ping()
-            with redis.Redis(port=ours.port, password="secret") as friend:
-                assert friend.ping()
+                redis.Redis(port=server.port).ping()
+            with redis.Redis(port=server.port, password="secret") as authenticated:
+                assert authenticated.ping()
         finally:
             client.config_set("requirepass", "")

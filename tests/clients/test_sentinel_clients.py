@@ -21,17 +21,17 @@ from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
 from redislab import SentinelLab
-from redislab.labs.numbered import Write, missing_at
-from redislab.labs.outside import OutsideWriter, missing_program
-from redislab.labs.writer import explain
+from redislab.labs.numbered import Write, find_missing_writes
+from redislab.labs.outside import ExternalWriter, missing_program
+from redislab.labs.writer import explain_loss
 from tests.clients.conftest import PROGRAM
 
 # Nodes can stall on a busy machine; with one second, Sentinels would mark them as down.
-TIMES = {"down_after_ms": 2000, "failover_timeout_ms": 6000}
-BOTH = {"password": "data", "sentinel_password": "watch"}
-PATIENCE_SECONDS = 90
+TIMEOUTS = {"down_after_ms": 2000, "failover_timeout_ms": 6000}
+PASSWORDS = {"password": "data", "sentinel_password": "watch"}
+TIMEOUT_SECONDS = 90
 # With these options, ioredis waits for a new master indefinitely.
-WORDS = {"password": "data", "sentinelPassword": "watch", "maxRetriesPerRequest": None}
+IOREDIS_OPTIONS = {"password": "data", "sentinelPassword": "watch", "maxRetriesPerRequest": None}
 
 needs_redis = pytest.mark.skipif(
     not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
@@ -39,20 +39,22 @@ needs_redis = pytest.mark.skipif(
 )
 
 
-def real(where, name):
-    return pytest.param(where, id=name, marks=[pytest.mark.redis, needs_redis])
+def real_redis_param(lab_options, name):
+    return pytest.param(lab_options, id=name, marks=[pytest.mark.redis, needs_redis])
 
 
-COMPANIES = [
+DEPLOYMENTS = [
     pytest.param({"world": "live"}, id="ours"),
-    real({"world": "redis"}, "real"),
-    real({"world": "live", "real_servers": [0], "real_sentinels": [1, 2]}, "mixed"),
+    real_redis_param({"world": "redis"}, "real"),
+    real_redis_param({"world": "live", "real_servers": [0], "real_sentinels": [1, 2]}, "mixed"),
 ]
 
 
-def finder(lab: SentinelLab, kind: Any = redis.sentinel.Sentinel, **options: Any) -> Any:
+def make_sentinel_client(
+    lab: SentinelLab, sentinel_class: Any = redis.sentinel.Sentinel, **options: Any
+) -> Any:
     """Return a redis-py Sentinel client with the Sentinels' addresses and both passwords."""
-    return kind(
+    return sentinel_class(
         [(each.host, each.port) for each in lab.sentinels],
         # A live node may be slow on a busy machine, while a killed one refuses immediately.
         sentinel_kwargs={"password": "watch", "socket_timeout": 10.0},
@@ -67,24 +69,24 @@ class BlockingWriter:
         self.writes: list[Write] = []
         self._lab = lab
         self._names = {(each.host, each.port): each.name for each in lab.servers}
-        self._client = finder(lab).master_for(lab.service)
-        self._is_over = threading.Event()
+        self._client = make_sentinel_client(lab).master_for(lab.service)
+        self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._run)
         self._thread.start()
 
     def stop(self) -> None:
-        self._is_over.set()
+        self._stopped.set()
         self._thread.join()
         self._client.close()
 
     def lost(self) -> list[Any]:
-        wanted = [write for write in self.writes if write.acknowledged]
-        missing = missing_at(self._lab.client(decode_responses=True), wanted)
-        reigns = self._lab.reigns()
-        return [explain(write, reigns) for write in missing]
+        acknowledged = [write for write in self.writes if write.acknowledged]
+        missing = find_missing_writes(self._lab.client(decode_responses=True), acknowledged)
+        master_terms = self._lab.master_history()
+        return [explain_loss(write, master_terms) for write in missing]
 
     def _run(self) -> None:
-        while not self._is_over.wait(0.02):
+        while not self._stopped.wait(0.02):
             number = len(self.writes)
             write = Write(f"blocking:{number}", number, self._lab.now)
             try:
@@ -98,14 +100,14 @@ class BlockingWriter:
 
 def wait_for(writer: Any, node: str, lab: SentinelLab) -> None:
     """Wait until `node` acknowledges one of the writer's writes, then run a little longer."""
-    deadline = lab.now + PATIENCE_SECONDS
+    deadline = lab.now + TIMEOUT_SECONDS
     while not any(write.node == node for write in list(writer.writes)):
         assert lab.now < deadline, f"no write reaches {node}"
         lab.run_for(0.1)
     lab.run_for(0.2)
 
 
-def has_ended_during(writer: OutsideWriter, write: Write) -> bool:
+def failed_on_client_end(writer: ExternalWriter, write: Write) -> bool:
     """Return whether a write failed because a master switch made ioredis emit "end".
 
     This happens when `failoverDetector` aborts a master lookup in progress (see lesson 3.4).
@@ -120,89 +122,93 @@ def has_ended_during(writer: OutsideWriter, write: Write) -> bool:
 @pytest.mark.timeout(180)
 @pytest.mark.node
 @pytest.mark.xdist_group("ioredis")
-@pytest.mark.parametrize("where", COMPANIES)
+@pytest.mark.parametrize("where", DEPLOYMENTS)
 def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
-    with SentinelLab(seed=7, **TIMES, **BOTH, **where) as lab:
+    with SentinelLab(seed=7, **TIMEOUTS, **PASSWORDS, **where) as lab:
         writers = {
             "blocking": BlockingWriter(lab),
             "asyncio": lab.writer(rate=40),
-            "ioredis": OutsideWriter(lab, PROGRAM, WORDS),
-            "alert": OutsideWriter(lab, PROGRAM, WORDS | {"failoverDetector": True}, name="alert"),
+            "ioredis": ExternalWriter(lab, PROGRAM, IOREDIS_OPTIONS),
+            "alert": ExternalWriter(
+                lab, PROGRAM, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
+            ),
         }
         lab.run_for(1)
         killed_at = lab.now
         lab.kill("redis-1")
-        now = lab.wait_until(lambda now: now.master.up, timeout=PATIENCE_SECONDS)
-        heir = now.named
+        now = lab.wait_until(lambda now: now.master.up, timeout=TIMEOUT_SECONDS)
+        new_master = now.master_name
         for writer in writers.values():
-            wait_for(writer, heir, lab)
+            wait_for(writer, new_master, lab)
         for writer in writers.values():
             writer.stop()
         for name, writer in writers.items():
             good = [write for write in writer.writes if write.acknowledged]
-            assert {write.node for write in good} == {"redis-1", heir}, name
+            assert {write.node for write in good} == {"redis-1", new_master}, name
             assert {write.ended is None for write in writer.writes[:-1]} == {False}, name
             # Nothing was lost in a way that replication does not explain.
             reasons = {each.reason for each in writer.lost()}
             assert reasons <= {"asynchronous replication"}, name
-        told = [write.error for write in writers["blocking"].writes if write.error]
-        assert any("ConnectionError" in error for error in told)
+        errors = [write.error for write in writers["blocking"].writes if write.error]
+        assert any("ConnectionError" in error for error in errors)
         assert all(write.ended > killed_at for write in writers["blocking"].writes if write.error)
         # ioredis queues what it could not send, so the application only sees a slow write.
         assert writers["ioredis"].failed == []
         for name in ("ioredis", "alert"):
             longest = max(writers[name].writes[:-1], key=lambda write: write.ended - write.sent)
-            assert longest.node == heir or has_ended_during(writers[name], longest)
+            assert longest.node == new_master or failed_on_client_end(writers[name], longest)
         for write in writers["alert"].failed:
-            assert has_ended_during(writers["alert"], write)
+            assert failed_on_client_end(writers["alert"], write)
 
 
 @pytest.mark.slow
 @pytest.mark.node
 @pytest.mark.xdist_group("ioredis")
-def test_only_who_is_told_leaves_a_master_that_hangs(ioredis):
+def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
     """ioredis waits for a reply forever, unless it subscribes to the Sentinels."""
-    with SentinelLab(world="live", seed=7, **TIMES, **BOTH) as lab:
-        plain = OutsideWriter(lab, PROGRAM, WORDS, name="plain")
-        alert = OutsideWriter(lab, PROGRAM, WORDS | {"failoverDetector": True}, name="alert")
+    with SentinelLab(world="live", seed=7, **TIMEOUTS, **PASSWORDS) as lab:
+        plain = ExternalWriter(lab, PROGRAM, IOREDIS_OPTIONS, name="plain")
+        alert = ExternalWriter(
+            lab, PROGRAM, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
+        )
         lab.run_for(0.5)
         lab.pause("redis-1")
         now = lab.wait_until(
-            lambda now: now.named != "redis-1" and now.master.up, timeout=PATIENCE_SECONDS
+            lambda now: now.master_name != "redis-1" and now.master.up, timeout=TIMEOUT_SECONDS
         )
-        wait_for(alert, now.named, lab)
+        wait_for(alert, now.master_name, lab)
         plain.stop()
         alert.stop()
         assert {write.node for write in plain.writes} == {"redis-1"}
-        assert {write.node for write in alert.acknowledged} == {"redis-1", now.named}
+        assert {write.node for write in alert.acknowledged} == {"redis-1", now.master_name}
         assert {event.kind for event in plain.events} == {"ready"}
         assert "reconnecting" in {event.kind for event in alert.events}
 
 
-def test_a_program_that_lacks_something_says_what(tmp_path: Path) -> None:
+def test_external_writer_reports_missing_dependencies(tmp_path: Path) -> None:
     script = tmp_path / "writer.cjs"
     script.touch()
     expected = "npm ci" if shutil.which("node") else "Node.js"
     assert expected in missing_program(script)
     with SentinelLab(replicas=0, sentinels=1, quorum=1, ready=False) as lab:
         with pytest.raises(RuntimeError, match=expected):
-            OutsideWriter(lab, script)
+            ExternalWriter(lab, script)
         (tmp_path / "node_modules").mkdir()
         if shutil.which("node"):
             script.write_text("console.error('no such thing'); process.exit(3)")
             with pytest.raises(RuntimeError, match="no such thing"):
-                OutsideWriter(lab, script)
+                ExternalWriter(lab, script)
 
 
 # -- redis-py behavior that the book describes ------------------------------------------------
 
 
-def test_who_comes_from_a_sentinel_does_not_repeat() -> None:
-    for kind in (redis.sentinel.Sentinel, redis.asyncio.sentinel.Sentinel):
-        client = kind([("127.0.0.1", 1)]).master_for("m")
+def test_sentinel_clients_do_not_retry_by_default() -> None:
+    for sentinel_class in (redis.sentinel.Sentinel, redis.asyncio.sentinel.Sentinel):
+        client = sentinel_class([("127.0.0.1", 1)]).master_for("m")
         assert client.connection_pool.make_connection().retry.get_retries() == 0
-    repeats = 10 if redis.__version__ >= "8" else 3
-    assert redis.Redis().connection_pool.make_connection().retry.get_retries() == repeats
+    retries = 10 if redis.__version__ >= "8" else 3
+    assert redis.Redis().connection_pool.make_connection().retry.get_retries() == retries
 
 
 class Caller:
@@ -221,21 +227,23 @@ class Caller:
 
     def run(self) -> None:
         retry = Retry(ConstantBackoff(0.25), 24)
-        client = finder(self.lab, retry=retry, socket_timeout=None).master_for(self.lab.service)
+        client = make_sentinel_client(self.lab, retry=retry, socket_timeout=None).master_for(
+            self.lab.service
+        )
         client.ping()
         self.wait()
         for number in range(2):
             try:
-                self.note(client.set("city", number))
+                self.record(client.set("city", number))
             except redis.RedisError as failure:
-                self.note(failure)
+                self.record(failure)
         client.close()
 
     def wait(self) -> None:
         self.is_connected.set()
         self.may_write.wait()
 
-    def note(self, result: object) -> None:
+    def record(self, result: object) -> None:
         self.calls.append((result, self.lab.now))
 
 
@@ -247,26 +255,26 @@ class AsyncCaller(Caller):
 
     async def call(self) -> None:
         retry = AsyncRetry(ConstantBackoff(0.25), 24)
-        kind = redis.asyncio.sentinel.Sentinel
-        found = finder(self.lab, kind, retry=retry, socket_timeout=None)
-        client = found.master_for(self.lab.service)
+        sentinel_class = redis.asyncio.sentinel.Sentinel
+        manager = make_sentinel_client(self.lab, sentinel_class, retry=retry, socket_timeout=None)
+        client = manager.master_for(self.lab.service)
         await client.ping()
         self.wait()
         for number in range(2):
             try:
-                self.note(await client.set("city", number))
+                self.record(await client.set("city", number))
             except redis.RedisError as failure:
-                self.note(failure)
-        for each in (client, *found.sentinels):
+                self.record(failure)
+        for each in (client, *manager.sentinels):
             await each.aclose()
 
 
 @pytest.mark.slow
 @pytest.mark.redis
 @needs_redis
-def test_a_command_is_repeated_at_the_address_where_it_began():
+def test_retries_go_to_the_old_master_address():
     """Retries go to the dead server, and only the next command asks the Sentinels."""
-    with SentinelLab(world="redis", seed=7, **TIMES, **BOTH) as lab:
+    with SentinelLab(world="redis", seed=7, **TIMEOUTS, **PASSWORDS) as lab:
         callers = [Caller(lab), AsyncCaller(lab)]
         assert all(each.is_connected.wait(10) for each in callers)
         lab.pause("redis-1")
@@ -274,11 +282,11 @@ def test_a_command_is_repeated_at_the_address_where_it_began():
             each.may_write.set()
         lab.run_for(0.5)
         lab.kill("redis-1")
-        lab.wait_until(lambda now: now.master.up, timeout=PATIENCE_SECONDS)
-        crowned_at = lab.now
+        lab.wait_until(lambda now: now.master.up, timeout=TIMEOUT_SECONDS)
+        promoted_at = lab.now
         for each in callers:
             each.thread.join()
             (first, ended_at), (second, _) = each.calls
             assert isinstance(first, redis.ConnectionError)
-            assert ended_at > crowned_at
+            assert ended_at > promoted_at
             assert second is True

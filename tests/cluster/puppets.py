@@ -17,64 +17,69 @@ from redislab.wire.bus import BusReader, Flag, Header, Kind, Message, decode, en
 from redislab.wire.requests import split_words
 from redislab.worlds.ports import free_port
 from tests.differential.harness import show
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.servers import HOST, Address, Wire
 
 WAIT_S = 20.0
 A, B, C = (letter * 40 for letter in "abc")
-SHARES = {A: (0, 5460), B: (5461, 10922), C: (10923, 16383)}
+SLOT_RANGES = {A: (0, 5460), B: (5461, 10922), C: (10923, 16383)}
 EPOCHS = {A: 1, B: 2, C: 3}
 
 
-def share(name: str) -> int:
+def initial_slots(name: str) -> int:
     """Return the bitmap of a member's initial slots."""
-    first, last = SHARES[name]
+    first, last = SLOT_RANGES[name]
     return (1 << last + 1) - (1 << first)
 
 
-def ask(wire: Wire, line: str) -> str:
+def call_line(wire: Wire, line: str) -> str:
     """Send a command line and return the reply, formatted on one line."""
     return show(wire.call(*split_words(line.encode())))
 
 
 def messages(connection: socket.socket) -> Iterator[Message]:
     """Yield the messages that arrive on a bus connection."""
-    connection.settimeout(WAIT_S * PATIENCE)
+    connection.settimeout(WAIT_S * TIMEOUT_SCALE)
     reader = BusReader()
     while data := connection.recv(65536):
         yield from map(decode, reader.feed(data))
 
 
-class Puppet:
+class FakePeer:
     """A fake cluster member: one socket for both ports, which never answers on its own."""
 
     def __init__(self, name: str, stack: ExitStack) -> None:
         self.name = name
         self.socket = stack.enter_context(socket.socket())
         self.socket.bind((HOST, 0))
-        self.socket.settimeout(WAIT_S * PATIENCE)
+        self.socket.settimeout(WAIT_S * TIMEOUT_SCALE)
         self.port = self.socket.getsockname()[1]
 
     def header(self, **changes: object) -> Header:
         """Return the header for this peer's messages, with optional overrides."""
         ports = {"port": self.port, "bus_port": self.port}
-        facts = {"slots": share(self.name), "config_epoch": EPOCHS[self.name], **ports, **changes}
-        return Header(self.name, Flag.MASTER, current_epoch=3, is_ok=True)._replace(**facts)
+        fields = {
+            "slots": initial_slots(self.name),
+            "config_epoch": EPOCHS[self.name],
+            **ports,
+            **changes,
+        }
+        return Header(self.name, Flag.MASTER, current_epoch=3, is_ok=True)._replace(**fields)
 
 
 @dataclass
-class Play:
+class NodeWithPeers:
     """The node under test, `a`, and its fake peers."""
 
     address: Address
     bus_port: int
-    b: Puppet
-    c: Puppet
+    b: FakePeer
+    c: FakePeer
 
-    def tell(self, line: str) -> str:
+    def call(self, line: str) -> str:
         """Send one command over a new connection."""
         with Wire(self.address) as wire:
-            return ask(wire, line)
+            return call_line(wire, line)
 
     def ping(self, header: Header, *before: Message) -> Message:
         """Send messages and a PING as a peer; the returned PONG proves they were processed."""
@@ -82,13 +87,15 @@ class Play:
             connection.sendall(b"".join(map(encode, (*before, Message(Kind.PING, header)))))
             return next(each for each in messages(connection) if each.kind == Kind.PONG)
 
-    def until_it_serves(self) -> None:
+    def wait_until_ok(self) -> None:
         """Wait for `cluster_state:ok`, which a master reaches two seconds after startup."""
-        until(lambda: "cluster_state:ok" in self.tell("CLUSTER INFO"))
+        until(lambda: "cluster_state:ok" in self.call("CLUSTER INFO"))
 
 
 @contextmanager
-def play(server, folder: Path, *options: str, others: tuple[Puppet, ...] = ()) -> Iterator[Play]:
+def node_with_peers(
+    server, folder: Path, *options: str, others: tuple[FakePeer, ...] = ()
+) -> Iterator[NodeWithPeers]:
     """Start a node with two fake peers.
 
     Args:
@@ -98,10 +105,10 @@ def play(server, folder: Path, *options: str, others: tuple[Puppet, ...] = ()) -
         others: Existing fake peers to reuse, so that two nodes report the same ports.
     """
     with ExitStack() as stack:
-        b, c = others or (Puppet(B, stack), Puppet(C, stack))
+        b, c = others or (FakePeer(B, stack), FakePeer(C, stack))
         lines = [
             f"{name} {HOST}:{port}@{port} {flags} - 0 0 {EPOCHS[name]} connected "
-            f"{SHARES[name][0]}-{SHARES[name][1]}\n"
+            f"{SLOT_RANGES[name][0]}-{SLOT_RANGES[name][1]}\n"
             for name, port, flags in (
                 (A, 0, "myself,master"),
                 (B, b.port, "master"),
@@ -112,4 +119,4 @@ def play(server, folder: Path, *options: str, others: tuple[Puppet, ...] = ()) -
         bus_port = free_port()
         common = ("--cluster-enabled", "yes", "--cluster-node-timeout", "3600000")
         own = ("--cluster-port", str(bus_port), "--dir", str(folder))
-        yield Play(stack.enter_context(server(*common, *own, *options)), bus_port, b, c)
+        yield NodeWithPeers(stack.enter_context(server(*common, *own, *options)), bus_port, b, c)

@@ -15,7 +15,7 @@ import pytest
 
 from redislab.cluster.slots import key_slot
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, Address, started
 from tests.tcl.suite import OUR_PROGRAM
 
@@ -24,7 +24,7 @@ OURS = OUR_PROGRAM
 WAIT_S = 60.0
 
 
-class Members:
+class ProcessCluster:
     """A set of node processes that have not yet been joined into a cluster.
 
     Args:
@@ -36,88 +36,88 @@ class Members:
         self.addresses = list(addresses)
         self._tls = tls
 
-    def place(self, which: int) -> str:
+    def host_port(self, index: int) -> str:
         """Return a node's address as `host:port`."""
-        return f"{HOST}:{self.addresses[which].port}"
+        return f"{HOST}:{self.addresses[index].port}"
 
     def cli(self, *words: object, fails: bool = False) -> str:
         """Run redis-cli; return what it printed, without colors."""
-        done = subprocess.run(
+        result = subprocess.run(
             ["redis-cli", *self._tls, *map(str, words)],
             capture_output=True,
             text=True,
-            timeout=WAIT_S * PATIENCE,
+            timeout=WAIT_S * TIMEOUT_SCALE,
             check=False,
         )
-        said = re.sub(r"\x1b\[[\d;]*m", "", done.stdout + done.stderr).strip()
-        assert (done.returncode != 0) == fails, said
-        return said
+        output = re.sub(r"\x1b\[[\d;]*m", "", result.stdout + result.stderr).strip()
+        assert (result.returncode != 0) == fails, output
+        return output
 
-    def tell(self, which: int, *words: object) -> str:
+    def call(self, index: int, *words: object) -> str:
         """Send a command to a node."""
-        return self.cli("-p", self.addresses[which].port, *words)
+        return self.cli("-p", self.addresses[index].port, *words)
 
     def until(self, condition: Callable[[], object]) -> None:
         """Wait until a condition is true."""
-        ends = time.monotonic() + WAIT_S * PATIENCE
+        deadline = time.monotonic() + WAIT_S * TIMEOUT_SCALE
         while not condition():
-            assert time.monotonic() < ends, "timed out waiting for a condition"
+            assert time.monotonic() < deadline, "timed out waiting for a condition"
             time.sleep(0.2)
 
-    def found(self, *, replicas: int = 0) -> None:
+    def create(self, *, replicas: int = 0) -> None:
         """Join the nodes with `redis-cli --cluster create`; the first ones become masters."""
-        places = [self.place(n) for n in range(len(self.addresses))]
-        self.cli("--cluster", "create", *places, "--cluster-replicas", replicas, "--cluster-yes")
+        endpoints = [self.host_port(n) for n in range(len(self.addresses))]
+        self.cli("--cluster", "create", *endpoints, "--cluster-replicas", replicas, "--cluster-yes")
         self.settle()
 
-    def id_of(self, which: int) -> str:
+    def id_of(self, index: int) -> str:
         """Return a node's ID."""
-        return self.tell(which, "cluster", "myid")
+        return self.call(index, "cluster", "myid")
 
-    def first_slot(self, which: int) -> int:
+    def first_slot(self, index: int) -> int:
         """Return the lowest slot that a node serves."""
-        lines = self.tell(which, "cluster", "nodes").splitlines()
+        lines = self.call(index, "cluster", "nodes").splitlines()
         (own,) = (line.split() for line in lines if "myself" in line)
         return int(own[8].partition("-")[0])
 
     def reshard(self, source: int, target: int, slots: int) -> None:
         """Move the first slots of a node to another one."""
-        ends = ("--cluster-from", self.id_of(source), "--cluster-to", self.id_of(target))
+        direction = ("--cluster-from", self.id_of(source), "--cluster-to", self.id_of(target))
         amount = ("--cluster-slots", slots, "--cluster-yes")
-        self.cli("--cluster", "reshard", self.place(source), *ends, *amount)
+        self.cli("--cluster", "reshard", self.host_port(source), *direction, *amount)
         self.settle()
 
-    def link(self, which: int) -> str:
+    def link_status(self, index: int) -> str:
         """Return a node's `master_link_status` line from INFO, or an empty string."""
-        lines = self.tell(which, "info", "replication").splitlines()
+        lines = self.call(index, "info", "replication").splitlines()
         return next((line for line in lines if line.startswith("master_link_status")), "")
 
     def settle(self) -> None:
         """Wait until all running nodes report `cluster_state:ok` and agree on the slots."""
         alive = [n for n, each in enumerate(self.addresses) if each.process.poll() is None]
         serve = ("cluster", "info")
-        self.until(lambda: all("cluster_state:ok" in self.tell(n, *serve) for n in alive))
-        self.until(lambda: self._agree(self.place(alive[0])))
+        self.until(lambda: all("cluster_state:ok" in self.call(n, *serve) for n in alive))
+        self.until(lambda: self._agree(self.host_port(alive[0])))
 
-    def _agree(self, place: str) -> bool:
-        done = subprocess.run(
-            ["redis-cli", *self._tls, "--cluster", "check", place],
+    def _agree(self, endpoint: str) -> bool:
+        result = subprocess.run(
+            ["redis-cli", *self._tls, "--cluster", "check", endpoint],
             capture_output=True,
-            timeout=WAIT_S * PATIENCE,
+            timeout=WAIT_S * TIMEOUT_SCALE,
             check=False,
         )
-        return done.returncode == 0
+        return result.returncode == 0
 
-    def kill(self, which: int) -> None:
+    def kill(self, index: int) -> None:
         """Kill a node's process."""
-        self.addresses[which].process.kill()
-        self.addresses[which].process.wait()
+        self.addresses[index].process.kill()
+        self.addresses[index].process.wait()
 
 
 @contextmanager
-def members(
+def cluster_processes(
     programs: Sequence[tuple[str, ...]], *options: str, certificates: Path | None = None
-) -> Iterator[Members]:
+) -> Iterator[ProcessCluster]:
     """Start cluster-enabled node processes.
 
     Args:
@@ -128,22 +128,22 @@ def members(
     if shutil.which("redis-cli") is None or shutil.which("redis-server") is None:
         pytest.skip("redis-server and redis-cli are not installed")
     common = ["--cluster-enabled", "yes", "--save", "", "--repl-diskless-sync-delay", "0", *options]
-    speak: tuple[str, ...] = ()
+    cli_tls_options: tuple[str, ...] = ()
     if certificates is not None:
         files = [str(certificates / name) for name in ("node.crt", "node.key", "ca.crt")]
         names = ("--tls-cert-file", "--tls-key-file", "--tls-ca-cert-file")
         common += [word for pair in zip(names, files, strict=True) for word in pair]
         common += ["--tls-cluster", "yes", "--tls-replication", "yes", "--port", "0"]
         pairs = zip(("--cert", "--key", "--cacert"), files, strict=True)
-        speak = ("--tls", *(word for pair in pairs for word in pair))
-    listens = "--port" if certificates is None else "--tls-port"
+        cli_tls_options = ("--tls", *(word for pair in pairs for word in pair))
+    port_option = "--port" if certificates is None else "--tls-port"
     with ExitStack() as stack:
         found = []
         for program in programs:
             port = free_port(with_bus=True)
-            argv = [*program, *common, listens, str(port)]
+            argv = [*program, *common, port_option, str(port)]
             found.append(stack.enter_context(started(argv, port)))
-        yield Members(found, speak)
+        yield ProcessCluster(found, cli_tls_options)
 
 
 def key_of(slot: int) -> str:
@@ -151,7 +151,7 @@ def key_of(slot: int) -> str:
     return next(key for n in count() if key_slot((key := f"key:{n}").encode()) == slot)
 
 
-def certify(folder: Path) -> Path:
+def make_certificates(folder: Path) -> Path:
     """Create a CA and a certificate signed by it: `ca.crt`, `node.crt` and `node.key`."""
     if shutil.which("openssl") is None:
         pytest.skip("openssl is not installed")

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.cluster.puppets import A, B, ask, play, share
+from tests.cluster.puppets import A, B, call_line, initial_slots, node_with_peers
 from tests.differential.harness import show
 from tests.patience import until
 from tests.servers import HOST, Wire, our_server, real_server
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.redis
 
 IMPORT = f"CLUSTER SETSLOT 7365 IMPORTING {B}"
 READ = "EVAL \"return redis.call('get', KEYS[1])\" 1"
-SCENES = {
+SCENARIOS = {
     "a script is asked for": f"""
         {IMPORT}
         {READ} c
@@ -218,40 +218,42 @@ SCENES = {
 def nodes(tmp_path_factory):
     pytest.importorskip("lupa")
     with (
-        play(real_server, tmp_path_factory.mktemp("real")) as real,
-        play(our_server, tmp_path_factory.mktemp("ours"), others=(real.b, real.c)) as ours,
+        node_with_peers(real_server, tmp_path_factory.mktemp("real")) as real,
+        node_with_peers(
+            our_server, tmp_path_factory.mktemp("ours"), others=(real.b, real.c)
+        ) as ours,
     ):
-        real.until_it_serves()
-        ours.until_it_serves()
+        real.wait_until_ok()
+        ours.wait_until_ok()
         yield real, ours
 
 
-def heard(node, scene):
+def run_scenario(node, scenario):
     """Run a scenario and return each command with its reply."""
-    node.tell("FLUSHALL")
+    node.call("FLUSHALL")
     for slot in (3300, 7365):
-        node.tell(f"CLUSTER SETSLOT {slot} STABLE")
+        node.call(f"CLUSTER SETSLOT {slot} STABLE")
     found = []
     with ExitStack() as stack:
         first, second = (stack.enter_context(Wire(node.address)) for _ in range(2))
-        for line in map(str.strip, scene.strip().splitlines()):
+        for line in map(str.strip, scenario.strip().splitlines()):
             wire, call = (second, line[2:]) if line.startswith("2 ") else (first, line)
             if call.startswith("> "):
                 wire.send(*call[2:].encode().split())
             elif call.startswith("? "):
-                until(lambda it=call[2:]: it in node.tell("INFO") + node.tell("CLUSTER INFO"))
+                until(lambda it=call[2:]: it in node.call("INFO") + node.call("CLUSTER INFO"))
             else:
-                found.append((line, show(wire.read()) if call == "<" else ask(wire, call)))
+                found.append((line, show(wire.read()) if call == "<" else call_line(wire, call)))
     return found
 
 
-@pytest.mark.parametrize("scene", SCENES)
+@pytest.mark.parametrize("scene", SCENARIOS)
 def test_same_replies(scene, nodes):
-    real, ours = (heard(node, SCENES[scene]) for node in nodes)
+    real, ours = (run_scenario(node, SCENARIOS[scene]) for node in nodes)
     assert ours == real
 
 
-def test_a_client_that_reads_from_replicas_is_flagged(nodes):
+def test_readonly_client_flag(nodes):
     def flags(node):
         with Wire(node.address) as wire:
             for call in (
@@ -262,59 +264,59 @@ def test_a_client_that_reads_from_replicas_is_flagged(nodes):
                 "READWRITE",
                 "RESET",
             ):
-                ask(wire, call)
-                yield re.search(r"flags=(\w+)", ask(wire, "CLIENT INFO"))[1]
+                call_line(wire, call)
+                yield re.search(r"flags=(\w+)", call_line(wire, "CLIENT INFO"))[1]
 
     real, ours = (list(flags(node)) for node in nodes)
     assert ours == real == ["r", "N", "e", "re", "e", "e"]
 
 
 @pytest.mark.parametrize("server", [real_server, our_server])
-def test_the_bus_counts_against_maxclients(server, tmp_path):
-    with play(server, tmp_path) as node, Wire(node.address) as first:
-        until(lambda: "connected_clients:1" in ask(first, "INFO clients"))
-        ask(first, "CONFIG SET maxclients 6")  # two for each fake peer
+def test_bus_connections_count_against_maxclients(server, tmp_path):
+    with node_with_peers(server, tmp_path) as node, Wire(node.address) as first:
+        until(lambda: "connected_clients:1" in call_line(first, "INFO clients"))
+        call_line(first, "CONFIG SET maxclients 6")  # two for each fake peer
         with Wire(node.address) as second:
-            assert "PONG" in ask(second, "PING")
+            assert "PONG" in call_line(second, "PING")
             with Wire(node.address) as third:
                 refusal = third.read().text
         assert refusal == b"ERR max number of clients + cluster connections reached"
-        assert "rejected_connections:1" in ask(first, "INFO stats")
+        assert "rejected_connections:1" in call_line(first, "INFO stats")
 
 
 @pytest.mark.parametrize("server", [real_server, our_server])
-def test_the_connections_that_migrate_keeps_are_counted(server):
+def test_migrate_cached_sockets_are_counted(server):
     with server() as source, real_server() as target, Wire(source) as wire:
-        for kept in (0, 1, 1):
-            assert f"migrate_cached_sockets:{kept}" in ask(wire, "INFO stats")
-            ask(wire, "SET b 1")
-            assert "OK" in ask(wire, f"MIGRATE {HOST} {target.port} b 0 10000 REPLACE")
+        for cached in (0, 1, 1):
+            assert f"migrate_cached_sockets:{cached}" in call_line(wire, "INFO stats")
+            call_line(wire, "SET b 1")
+            assert "OK" in call_line(wire, f"MIGRATE {HOST} {target.port} b 0 10000 REPLACE")
 
 
 @pytest.mark.parametrize("server", [real_server, our_server])
-def test_a_request_that_is_refused_uses_up_caching_as_well(server):
+def test_rejected_request_clears_client_caching(server):
     with server() as address, Wire(address, 3) as wire:
-        ask(wire, "CLIENT TRACKING on OPTIN")
-        kept = []
+        call_line(wire, "CLIENT TRACKING on OPTIN")
+        still_set = []
         for call in ("NONSENSE", "GET", "CLIENT NONSENSE", "CLIENT ID 1"):
-            ask(wire, "CLIENT CACHING yes")
-            ask(wire, call)
-            kept.append("caching-yes" in ask(wire, "CLIENT TRACKINGINFO"))
-        assert kept == [False, False, False, True]
+            call_line(wire, "CLIENT CACHING yes")
+            call_line(wire, call)
+            still_set.append("caching-yes" in call_line(wire, "CLIENT TRACKINGINFO"))
+        assert still_set == [False, False, False, True]
 
 
 @pytest.mark.parametrize("server", [real_server, our_server])
 @pytest.mark.parametrize("late_ping", [False, True])
-def test_a_new_master_yields_a_slot_that_a_late_ping_has_left_out(server, late_ping, tmp_path):
-    with play(server, tmp_path, "--cluster-require-full-coverage", "no") as node:
-        node.tell("CLUSTER DELSLOTSRANGE 0 5460")
-        node.tell(f"CLUSTER REPLICATE {B}")
+def test_promoted_replica_loses_a_slot_that_a_late_ping_omitted(server, late_ping, tmp_path):
+    with node_with_peers(server, tmp_path, "--cluster-require-full-coverage", "no") as node:
+        node.call("CLUSTER DELSLOTSRANGE 0 5460")
+        node.call(f"CLUSTER REPLICATE {B}")
         if late_ping:
-            node.ping(node.b.header(slots=share(B) & ~(1 << 7365)))
+            node.ping(node.b.header(slots=initial_slots(B) & ~(1 << 7365)))
         node.ping(node.b.header())
-        node.tell("CLUSTER FAILOVER TAKEOVER")
-        until(lambda: "OK" in node.tell("SET c 1"))
-        assert "cluster_my_epoch:4" in node.tell("CLUSTER INFO")
+        node.call("CLUSTER FAILOVER TAKEOVER")
+        until(lambda: "OK" in node.call("SET c 1"))
+        assert "cluster_my_epoch:4" in node.call("CLUSTER INFO")
         node.ping(node.b.header())  # the old master is back, with epoch 2
-        assert ("MOVED 7365" in node.tell("GET c")) == late_ping
-        assert ("db0:keys=1" not in node.tell("INFO keyspace")) == late_ping
+        assert ("MOVED 7365" in node.call("GET c")) == late_ping
+        assert ("db0:keys=1" not in node.call("INFO keyspace")) == late_ping

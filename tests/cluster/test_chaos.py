@@ -4,10 +4,10 @@ from contextlib import closing
 
 import pytest
 
-from redislab.chaos.clusterchecks import ClusterChecks, Sight
+from redislab.chaos.clusterchecks import ClusterChecks, NodeObservation
 from redislab.chaos.clusterrun import ClusterRun
-from redislab.chaos.command import carry_out
-from redislab.chaos.draw import draw
+from redislab.chaos.command import run_schedule
+from redislab.chaos.draw import generate_schedule
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule
 from redislab.cluster import election
 from redislab.cluster.slots import key_slot
@@ -17,76 +17,91 @@ from tests.chaos.bugs import migrate_deletes_its_keys_after_a_failed_transfer
 A, B = "a" * 40, "b" * 40
 
 
-def test_a_schedule_for_a_cluster_moves_slots_and_survives_json():
-    schedule = draw(7, 300.0, "cluster")
-    assert schedule == draw(7, 300.0, "cluster") != draw(8, 300.0, "cluster")
+def test_cluster_schedule_has_reshards_and_round_trips_through_json():
+    schedule = generate_schedule(7, 300.0, "cluster")
+    assert (
+        schedule == generate_schedule(7, 300.0, "cluster") != generate_schedule(8, 300.0, "cluster")
+    )
     assert Schedule.from_json(schedule.to_json()) == schedule
     assert schedule.setup.lab == "cluster"
-    done = {action.do for seed in range(5) for action in draw(seed, 300.0, "cluster").actions}
-    assert {"reshard", "failover", "kill", "cut", "pause"} <= done
+    kinds = {
+        action.do
+        for seed in range(5)
+        for action in generate_schedule(seed, 300.0, "cluster").actions
+    }
+    assert {"reshard", "failover", "kill", "cut", "pause"} <= kinds
     with pytest.raises(ValueError, match="masters: of Setup there is"):
         Schedule.from_json('{"seed": 1, "seconds": 2, "setup": {"masters": 3}}')
 
 
-def test_two_votes_and_two_winners_in_an_epoch_are_seen():
+def test_double_vote_and_two_winners_in_one_epoch_are_detected():
     checks = ClusterChecks()
 
-    def told(name, text):
-        checks.line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
+    def log(name, text):
+        checks.on_log_line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
         return [failure.what for failure in checks.failures]
 
-    assert told("one", f"Failover auth granted to {A} for epoch 7") == []
-    assert told("two", f"Failover auth granted to {B} for epoch 7") == []
-    assert told("one", f"Failover auth granted to {B} for epoch 8") == []
-    assert told("one", f"Failover auth granted to {B} for epoch 7") == [
+    assert log("one", f"Failover auth granted to {A} for epoch 7") == []
+    assert log("two", f"Failover auth granted to {B} for epoch 7") == []
+    assert log("one", f"Failover auth granted to {B} for epoch 8") == []
+    assert log("one", f"Failover auth granted to {B} for epoch 7") == [
         f"one votes for {B} in epoch 7, after {A}"
     ]
-    assert len(told("one", "configEpoch set to 7 after successful failover")) == 1
-    assert told("two", "configEpoch set to 7 after successful failover")[1:] == [
+    assert len(log("one", "configEpoch set to 7 after successful failover")) == 1
+    assert log("two", "configEpoch set to 7 after successful failover")[1:] == [
         "two is elected in epoch 7, in which one was"
     ]
 
 
-def test_an_epoch_that_goes_back_and_a_key_that_is_nobodys_are_seen():
+def test_epoch_regression_and_keys_in_unowned_slots_are_detected():
     checks = ClusterChecks()
-    one = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
+    one = NodeObservation(
+        "one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011
+    )
     two = one._replace(name="two", config_epoch=3, slots=0b1100)
-    assert checks.look(1.0, [one, two]) == [(one, 0b0011), (two, 0b1100)]
-    assert checks.look(2.0, [one, two._replace(slots=0b1110, config_epoch=6)])[0][1] == 0b0010
-    checks.ended("one")
-    checks.look(3.0, [one._replace(epoch=4, config_epoch=4)])  # gossiped, never saved
+    assert checks.check_states(1.0, [one, two]) == [(one, 0b0011), (two, 0b1100)]
+    assert (
+        checks.check_states(2.0, [one, two._replace(slots=0b1110, config_epoch=6)])[0][1] == 0b0010
+    )
+    checks.on_exit("one")
+    checks.check_states(3.0, [one._replace(epoch=4, config_epoch=4)])  # gossiped, never saved
     assert not checks.failures
-    checks.look(4.0, [one._replace(epoch=3, config_epoch=4)])
+    checks.check_states(4.0, [one._replace(epoch=3, config_epoch=4)])
     assert checks.failures.pop().what == "the epoch of one goes back from 4 to 3"
-    checks.ended("one")
-    checks.look(5.0, [one._replace(vote_epoch=3)])
+    checks.on_exit("one")
+    checks.check_states(5.0, [one._replace(vote_epoch=3)])
     assert checks.failures.pop().what == "the vote_epoch of one goes back from 4 to 3"
 
-    checks.keys(6.0, one, used=0b0111, given=0b0100, inherited=0)
+    checks.check_keys(6.0, one, used=0b0111, importing=0b0100, inherited=0)
     assert not checks.failures
-    checks.keys(7.0, one, used=0b0111, given=0, inherited=0)
+    checks.check_keys(7.0, one, used=0b0111, importing=0, inherited=0)
     assert checks.failures.pop().what == "one has keys in slot 2, which it does not serve"
 
 
-MASTER = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
+MASTER = NodeObservation("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
 REPLICA = MASTER._replace(name="two", is_master=False, config_epoch=2, slots=0)
 
 
-def twins(before, logged, slots):
+def check_shared_epoch(before, logged, slots):
     """Return the failures and notes when a second node takes the config epoch of `MASTER`."""
     checks = ClusterChecks()
-    checks.look(1.0, [MASTER, before])
+    checks.check_states(1.0, [MASTER, before])
     for text in logged:
-        checks.line("two", LogLine(1.5, f"7:M 01 Jan 2025 00:00:01.500 # {text}"))
+        checks.on_log_line("two", LogLine(1.5, f"7:M 01 Jan 2025 00:00:01.500 # {text}"))
     for time in (2, 3):
-        checks.look(time, [MASTER, MASTER._replace(name="two", slots=slots, epoch=5 + time)])
+        checks.check_states(
+            time, [MASTER, MASTER._replace(name="two", slots=slots, epoch=5 + time)]
+        )
     return [each.what for each in checks.failures], [each.what for each in checks.notes]
 
 
 @pytest.mark.parametrize("logged", [[], ["configEpoch set to 5 after successful failover"]])
-def test_an_epoch_that_two_masters_were_given_is_a_failure(logged):
-    assert twins(REPLICA, logged, 0b0110) == (["one and two both serve slot 1 in epoch 5"], [])
-    assert twins(REPLICA, logged, 0b1100) == (["one and two both have epoch 5"], [])
+def test_two_masters_elected_with_one_epoch_is_a_failure(logged):
+    assert check_shared_epoch(REPLICA, logged, 0b0110) == (
+        ["one and two both serve slot 1 in epoch 5"],
+        [],
+    )
+    assert check_shared_epoch(REPLICA, logged, 0b1100) == (["one and two both have epoch 5"], [])
 
 
 @pytest.mark.parametrize(
@@ -97,12 +112,15 @@ def test_an_epoch_that_two_masters_were_given_is_a_failure(logged):
         (REPLICA._replace(is_master=True, slots=0b0100), []),
     ],
 )
-def test_an_epoch_that_was_taken_without_a_vote_may_be_shared(before, logged):
-    assert twins(before, logged, 0b0110) == ([], ["one and two both serve slot 1 in epoch 5"])
-    assert twins(before, logged, 0b1100) == ([], [])
+def test_epoch_taken_without_a_vote_may_be_shared(before, logged):
+    assert check_shared_epoch(before, logged, 0b0110) == (
+        [],
+        ["one and two both serve slot 1 in epoch 5"],
+    )
+    assert check_shared_epoch(before, logged, 0b1100) == ([], [])
 
 
-def test_a_replica_that_wins_without_a_new_epoch_fails_the_schedule(monkeypatch):
+def test_replica_winning_without_a_new_epoch_fails_the_schedule(monkeypatch):
     win = election._win
 
     def with_the_epoch_of_its_master(membership, *more):
@@ -113,11 +131,11 @@ def test_a_replica_that_wins_without_a_new_epoch_fails_the_schedule(monkeypatch)
 
     monkeypatch.setattr(election, "_win", with_the_epoch_of_its_master)
     actions = (Action(1.0, "failover", "redis-4"),)
-    report = carry_out(Schedule(7, 2.0, ClusterSetup(), actions))
+    report = run_schedule(Schedule(7, 2.0, ClusterSetup(), actions))
     assert report.failures[0].what == "redis-1 and redis-4 both serve slot 0 in epoch 1"
 
 
-def test_a_cluster_comes_through_a_failover_while_slots_move():
+def test_cluster_survives_a_failover_during_resharding():
     setup = ClusterSetup(node_timeout_ms=1000, write_rate=10.0)
     slots = list(range(0, 16384, 400))
     actions = (
@@ -127,24 +145,24 @@ def test_a_cluster_comes_through_a_failover_while_slots_move():
         Action(6.0, "restart", "redis-2"),
     )
     schedule = Schedule(7, 8.0, setup, actions)
-    report = carry_out(schedule)
+    report = run_schedule(schedule)
     assert report.is_good, report.failures
     assert report.failovers == 1
     assert 0.5 < report.acknowledged / report.writes < 1
 
 
-def test_a_second_winner_is_only_noted_if_the_first_has_voted_for_it():
+def test_second_winner_is_only_a_note_if_the_first_voted_for_it():
     checks = ClusterChecks()
     for name, text in [
         ("one", "configEpoch set to 5 after successful failover"),
         ("one", f"Failover auth granted to {B} for epoch 5"),
         ("two", "configEpoch set to 5 after successful failover"),
     ]:
-        checks.line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
-    checks.look(2.0, [MASTER, MASTER._replace(name="two", slots=0b1100)])
+        checks.on_log_line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
+    checks.check_states(2.0, [MASTER, MASTER._replace(name="two", slots=0b1100)])
     assert not checks.failures
     assert checks.notes[0].what.endswith("in which one was, with the vote of one")
-    checks.look(3.0, [MASTER, MASTER._replace(name="two", slots=0b1110)])
+    checks.check_states(3.0, [MASTER, MASTER._replace(name="two", slots=0b1110)])
     assert checks.failures[0].what == "one and two both serve slot 1 in epoch 5"
 
 
@@ -153,7 +171,7 @@ SLOTS = [slot for number in range(9) if (slot := key_slot(b"write-1:%d" % number
 
 
 @pytest.mark.parametrize("were_moved", [True, False])
-def test_a_stale_claim_explains_a_loss_only_in_a_slot_that_was_moved(were_moved):
+def test_stale_claim_explains_a_loss_only_in_a_moved_slot(were_moved):
     moves = [
         Action(0.9, "reshard", name, options={"slots": SLOTS}) for name in ("redis-2", "redis-1")
     ]
@@ -171,29 +189,29 @@ def test_a_stale_claim_explains_a_loss_only_in_a_slot_that_was_moved(were_moved)
 
         def mark(action):
             if action.do == "kill":  # as late pings would
-                run.lab.place.running("redis-4").cluster.unclaimed = sum(1 << n for n in SLOTS)
+                run.lab.backend.running("redis-4").cluster.unclaimed = sum(1 << n for n in SLOTS)
 
         report = run.run(mark)
     assert report.is_good == were_moved, report.failures
     assert {each.reason for each in report.lost} == {"stale claim" if were_moved else "unexplained"}
 
 
-def test_a_broken_move_is_no_excuse_for_a_key_that_migrate_has_destroyed(monkeypatch):
+def test_key_lost_by_a_buggy_migrate_is_reported_as_unexplained(monkeypatch):
     actions = (
         Action(1.0, "cut", "redis-1", "redis-2"),
         Action(1.0, "reshard", "redis-2", options={"slots": SLOTS[:1], "timeout": 0.5}),
     )
     schedule = Schedule(7, 2.0, ClusterSetup(node_timeout_ms=5000, write_rate=10.0), actions)
-    report = carry_out(schedule)
+    report = run_schedule(schedule)
     assert (report.failures, report.lost) == ((), ())
     migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch)
-    report = carry_out(schedule)
+    report = run_schedule(schedule)
     (lost,) = report.lost
     assert lost.reason == "unexplained"
     assert report.failures[0].what == f"redis-1 drops {lost.key}, which MIGRATE has not delivered"
 
 
-def test_a_fault_strikes_in_the_middle_of_a_slow_move():
+def test_link_cut_during_a_slow_migration_loses_nothing():
     actions = (
         Action(1.0, "delay", "redis-1", "redis-2", seconds=0.2),
         Action(1.0, "reshard", "redis-2", options={"slots": SLOTS, "timeout": 1.0}),
@@ -206,7 +224,7 @@ def test_a_fault_strikes_in_the_middle_of_a_slow_move():
     assert (report.failures, report.lost) == ((), ())
 
 
-def test_a_key_that_failovers_leave_outside_its_move_is_lost_to_the_moved_slot():
+def test_key_stranded_by_failovers_mid_migration_is_attributed_to_the_moved_slot():
     slot = SLOTS[0]
     actions = (
         *(Action(1.0, "reshard", f"redis-{n}", options={"slots": [slot]}) for n in (2, 1)),
@@ -220,9 +238,9 @@ def test_a_key_that_failovers_leave_outside_its_move_is_lost_to_the_moved_slot()
         def leave_a_move_open(action):
             if action.do == "heal":
                 target = lab.nodes["redis-2"]
-                lab.tell(target, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-1"))
-                lab.tell("redis-1", "SETSLOT", slot, "MIGRATING", lab.id_of(target))
-                moved.extend(lab.tell("redis-1", "GETKEYSINSLOT", slot, 1))
+                lab.cluster_command(target, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-1"))
+                lab.cluster_command("redis-1", "SETSLOT", slot, "MIGRATING", lab.id_of(target))
+                moved.extend(lab.cluster_command("redis-1", "GETKEYSINSLOT", slot, 1))
                 lab.client("redis-1").migrate(target.host, target.port, moved, 0, 1000)
 
         report = run.run(leave_a_move_open)

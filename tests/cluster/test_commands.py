@@ -19,30 +19,30 @@ from tests.servers import Address, Wire, our_server, real_server
 pytestmark = pytest.mark.redis
 
 CASES = list(read_cases(Path(__file__).parent / "calls"))
-PATIENCE_S = 60.0
+TIMEOUT_S = 60.0
 
 
 @contextmanager
-def founded(server) -> Iterator[Address]:
+def single_node_cluster(server) -> Iterator[Address]:
     """Start a node that serves all slots."""
     with server("--cluster-enabled", "yes") as address, Wire(address) as wire:
         assert wire.call(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383").text == b"OK"
-        ends = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while b"cluster_state:ok" not in wire.call(b"CLUSTER", b"INFO").text:
-            assert time.monotonic() < ends, "the cluster did not reach state ok"
+            assert time.monotonic() < deadline, "the cluster did not reach state ok"
             time.sleep(0.05)
         yield address
 
 
 @pytest.fixture(scope="module")
 def real() -> Iterator[Address]:
-    with founded(real_server) as address:
+    with single_node_cluster(real_server) as address:
         yield address
 
 
 @pytest.fixture(scope="module")
 def ours() -> Iterator[Address]:
-    with founded(our_server) as address:
+    with single_node_cluster(our_server) as address:
         yield address
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from redislab.cluster.cron import period_s
 from redislab.wire.bus import Kind
-from tests.cluster.puppets import play
+from tests.cluster.puppets import node_with_peers
 from tests.patience import until
 from tests.servers import Wire, our_server, real_server
 
@@ -17,63 +17,66 @@ pytestmark = pytest.mark.redis
 both = pytest.mark.parametrize("server", [real_server, our_server])
 
 
-def hang_up(puppet):
+def accept_and_close(peer):
     """Wait for the node to connect, then close the connection."""
-    puppet.socket.accept()[0].close()
+    peer.socket.accept()[0].close()
 
 
-def stays_away(puppet):
+def does_not_reconnect(peer):
     """Return whether the node fails to connect within five cron periods."""
-    patience = puppet.socket.gettimeout()
-    puppet.socket.settimeout(0.5)
+    old_timeout = peer.socket.gettimeout()
+    peer.socket.settimeout(0.5)
     try:
-        hang_up(puppet)
+        accept_and_close(peer)
     except TimeoutError:
         return True
     finally:
-        puppet.socket.settimeout(patience)
+        peer.socket.settimeout(old_timeout)
     return False
 
 
 @pytest.mark.parametrize(
     ("hz", "ms"), [(1, 1000), (3, 333), (10, 100), (15, 66), (25, 80), (500, 100)]
 )
-def test_looks_fall_on_the_ticks_of_the_server(hz, ms):
+def test_cron_period_is_a_multiple_of_the_server_tick(hz, ms):
     assert period_s(hz) == pytest.approx(ms / 1000, abs=0.001)
 
 
 @both
-def test_a_low_hz_slows_it_down(server, tmp_path):
-    with play(server, tmp_path, "--hz", "2") as node:
+def test_low_hz_slows_the_cron(server, tmp_path):
+    with node_with_peers(server, tmp_path, "--hz", "2") as node:
         node.b.socket.listen()
-        hang_up(node.b)
+        accept_and_close(node.b)
         began = time.monotonic()
         for _ in range(3):
-            hang_up(node.b)
+            accept_and_close(node.b)
         assert time.monotonic() - began > 0.9  # two full periods, even if the first was seen late
 
 
 @both
-def test_beside_a_busy_script_it_answers_pings_and_does_not_look(server, tmp_path):
+def test_busy_script_stops_the_cron_but_pings_are_answered(server, tmp_path):
     pytest.importorskip("lupa")
     pytest.importorskip("greenlet")
-    with play(server, tmp_path, "--busy-reply-threshold", "1") as node, Wire(node.address) as wire:
+    with (
+        node_with_peers(server, tmp_path, "--busy-reply-threshold", "1") as node,
+        Wire(node.address) as wire,
+    ):
         wire.send(b"EVAL", b"while true do end", b"0")
         try:
-            until(lambda: "BUSY" in node.tell("PING"))
+            until(lambda: "BUSY" in node.call("PING"))
             node.b.socket.listen()
             assert node.ping(node.c.header()).kind == Kind.PONG
-            assert stays_away(node.b)
+            assert does_not_reconnect(node.b)
         finally:
-            node.tell("SCRIPT KILL")
-        hang_up(node.b)
+            node.call("SCRIPT KILL")
+        accept_and_close(node.b)
 
 
 @both
-def test_it_does_not_look_while_the_cron_is_paused(server, tmp_path):
-    with play(server, tmp_path, "--enable-debug-command", "yes") as node:
-        assert "OK" in node.tell("DEBUG PAUSE-CRON 1")
+def test_debug_pause_cron_stops_the_cluster_cron(server, tmp_path):
+    with node_with_peers(server, tmp_path, "--enable-debug-command", "yes") as node:
+        assert "OK" in node.call("DEBUG PAUSE-CRON 1")
         node.b.socket.listen()
-        assert stays_away(node.b)
-        node.tell("DEBUG PAUSE-CRON 0")
-        hang_up(node.b)
+        assert does_not_reconnect(node.b)
+        node.call("DEBUG PAUSE-CRON 0")
+        accept_and_close(node.b)

@@ -4,20 +4,20 @@ import re
 
 import pytest
 
-from tests.cluster.puppets import ask
+from tests.cluster.puppets import call_line
 from tests.differential.harness import show
 from tests.servers import HOST, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
 
-def traces(server, target):
+def side_effects(server, target):
     options = ("--notify-keyspace-events", "Kg", "--slowlog-log-slower-than", "0")
     with server(*options) as source, Wire(source) as wire, Wire(source) as listener:
         move = f"MIGRATE {HOST} {target.port}"
-        ask(listener, "PSUBSCRIBE *")
-        said = [
-            ask(wire, line)
+        call_line(listener, "PSUBSCRIBE *")
+        observed = [
+            call_line(wire, line)
             for line in (
                 "MSET a 1 b 2 c 3",
                 f'{move} "" 0 5000 REPLACE KEYS a b',
@@ -28,15 +28,17 @@ def traces(server, target):
                 f"{move} c 0 5000 AUTH2 nobody one AUTH two",
             )
         ]
-        said.append(show(wire.call(b"SLOWLOG", b"GET", b"1").items[0].items[3]))
-        said += re.findall(r"cmdstat_migrate:.*?(failed_calls=\d+)", ask(wire, "INFO commandstats"))
+        observed.append(show(wire.call(b"SLOWLOG", b"GET", b"1").items[0].items[3]))
+        observed += re.findall(
+            r"cmdstat_migrate:.*?(failed_calls=\d+)", call_line(wire, "INFO commandstats")
+        )
         listener.send(b"PING")
-        while "pong" not in said[-1]:
-            said.append(show(listener.read()))
-        return said
+        while "pong" not in observed[-1]:
+            observed.append(show(listener.read()))
+        return observed
 
 
-def test_it_leaves_the_same_traces():
+def test_migrate_side_effects_match_redis():
     pytest.importorskip("greenlet")
     with real_server() as target:
-        assert traces(our_server, target) == traces(real_server, target)
+        assert side_effects(our_server, target) == side_effects(real_server, target)

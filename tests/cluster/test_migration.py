@@ -6,11 +6,11 @@ import pytest
 import redis
 
 from redislab import ClusterLab
-from redislab.cluster.migration import TABLE, SetSlot, SlotState
+from redislab.cluster.migration import TRANSITIONS, SetSlot, SlotState
 
 
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
-def test_every_form_of_setslot_leads_where_the_table_says(world):
+def test_setslot_transitions_match_the_table(world):
     with ClusterLab(masters=2, replicas=0, world=world) as lab:
         myself, other = lab.id_of("redis-1"), lab.id_of("redis-2")
         lab.kill("redis-2")  # or its pings would take slots back
@@ -21,7 +21,7 @@ def test_every_form_of_setslot_leads_where_the_table_says(world):
             SetSlot.NODE_MYSELF: ("NODE", myself),
             SetSlot.NODE_OTHER: ("NODE", other),
         }
-        ways = {
+        setup_forms = {
             SlotState.OWNED: [],
             SlotState.MIGRATING: [SetSlot.MIGRATING],
             SlotState.ELSEWHERE: [SetSlot.NODE_OTHER],
@@ -30,17 +30,17 @@ def test_every_form_of_setslot_leads_where_the_table_says(world):
 
         def after(slot, forms):
             for form in forms:
-                lab.tell("redis-1", "SETSLOT", slot, *words[form])
-            now = lab.ask()
-            is_open = any(each == slot for each, _, _ in now.moving())
+                lab.cluster_command("redis-1", "SETSLOT", slot, *words[form])
+            now = lab.topology()
+            is_open = any(each == slot for each, _, _ in now.migrations())
             if now.owner(slot):
                 return SlotState.MIGRATING if is_open else SlotState.OWNED
             return SlotState.IMPORTING if is_open else SlotState.ELSEWHERE
 
         for slot, (state, form) in enumerate(product(SlotState, SetSlot)):
-            assert after(slot, ways[state]) is state
-            if form in TABLE[state]:
-                assert after(slot, [form]) is TABLE[state][form], (state, form)
+            assert after(slot, setup_forms[state]) is state
+            if form in TRANSITIONS[state]:
+                assert after(slot, [form]) is TRANSITIONS[state][form], (state, form)
             else:
                 with pytest.raises(redis.ResponseError, match=f"the owner of hash slot {slot}"):
                     after(slot, [form])

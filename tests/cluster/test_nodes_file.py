@@ -11,13 +11,13 @@ import pytest
 from redislab.server.configuration.config import Config
 from redislab.server.configuration.rewrite import rewritten
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import Wire, our_server, real_server
 from tests.tcl.suite import OUR_PROGRAM
 
 REAL, OURS = "redis-server", "ours"
 NAME = b"a" * 40
-TAKEN = (
+LOCKED_ERROR = (
     "Sorry, the cluster configuration file nodes.conf is already used by a different Redis Cluster "
     "node. Please make sure that different nodes use different cluster configuration files."
 )
@@ -30,19 +30,19 @@ def running(kind: str, folder: Path, *options: str):
     return start("--cluster-enabled", "yes", "--dir", str(folder), *options)
 
 
-def refused(kind: str, folder: Path) -> str:
+def failed_start_output(kind: str, folder: Path) -> str:
     """Return the output of a node that refuses to start with the files in a directory."""
     program = OUR_PROGRAM if kind == OURS else (shutil.which(REAL) or pytest.skip("no real one"),)
     options = ("--port", str(free_port(with_bus=True)), "--cluster-enabled", "yes")
-    done = subprocess.run(
+    result = subprocess.run(
         [*program, *options, "--dir", str(folder)],
         capture_output=True,
         text=True,
-        timeout=60 * PATIENCE,
+        timeout=60 * TIMEOUT_SCALE,
         check=False,
     )
-    assert done.returncode == 1, done.stdout
-    return done.stdout
+    assert result.returncode == 1, result.stdout
+    return result.stdout
 
 
 @pytest.mark.redis
@@ -53,16 +53,16 @@ def test_two_nodes_do_not_share_a_file(first: str, second: str, tmp_path: Path) 
             wire.call(b"CLUSTER", b"SAVECONFIG").text == b"OK"
         )  # flush what has changed since startup
         before = (tmp_path / "nodes.conf").read_bytes()
-        assert TAKEN in refused(second, tmp_path)
+        assert LOCKED_ERROR in failed_start_output(second, tmp_path)
         assert (tmp_path / "nodes.conf").read_bytes() == before
         # The file is rewritten in place, so the lock stays valid.
         assert wire.call(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383").text == b"OK"
         assert wire.call(b"CLUSTER", b"SAVECONFIG").text == b"OK"
-        assert TAKEN in refused(second, tmp_path)
+        assert LOCKED_ERROR in failed_start_output(second, tmp_path)
 
 
 @pytest.mark.redis
-def test_either_program_goes_on_with_the_file_of_the_other(tmp_path: Path) -> None:
+def test_redis_and_redislab_can_load_each_others_file(tmp_path: Path) -> None:
     seen = []
     for kind in (REAL, OURS, REAL):
         with running(kind, tmp_path) as address, Wire(address) as wire:
@@ -77,22 +77,22 @@ def test_either_program_goes_on_with_the_file_of_the_other(tmp_path: Path) -> No
     assert seen[1:] == seen[:-1]
 
 
-def test_a_rewritten_configuration_names_no_master() -> None:
+def test_config_rewrite_omits_replicaof_in_cluster_mode() -> None:
     config = Config.from_mapping({"cluster-enabled": "yes"})
     config.replicaof = ("127.0.0.1", 7000)
     assert b"replicaof" not in rewritten(config, [], b"port 1\nreplicaof 127.0.0.1 7000\n")
 
 
 @pytest.mark.parametrize("kind", [OURS, pytest.param(REAL, marks=pytest.mark.redis)])
-def test_a_damaged_file_is_left_as_it_is(kind: str, tmp_path: Path) -> None:
+def test_corrupt_file_is_left_untouched(kind: str, tmp_path: Path) -> None:
     text = b"%b 127.0.0.1:1@2 myself,master - 0 0 1 connected 16384\n" % NAME
     (tmp_path / "nodes.conf").write_bytes(text)
-    assert CORRUPT in refused(kind, tmp_path)
+    assert CORRUPT in failed_start_output(kind, tmp_path)
     assert (tmp_path / "nodes.conf").read_bytes() == text
 
 
 @pytest.mark.parametrize("kind", [OURS, pytest.param(REAL, marks=pytest.mark.redis)])
-def test_an_unknown_variable_is_named_and_passed_over(kind: str, tmp_path: Path) -> None:
+def test_unknown_variable_is_logged_and_skipped(kind: str, tmp_path: Path) -> None:
     line = b"%b 127.0.0.1:1@2 myself,master - 0 0 1 connected\n" % NAME
     (tmp_path / "nodes.conf").write_bytes(line + b"vars Later on currentEpoch 7\n")
     log = tmp_path / "log"

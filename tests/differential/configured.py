@@ -15,7 +15,7 @@ from tests.servers import Address, free_port, started
 
 OUR_PROGRAM = [sys.executable, "-m", "redislab", "server"]
 # Directives whose values depend on where a server runs.
-ELSEWHERE = {"port", "bind", "dir"}
+HOST_DIRECTIVES = {"port", "bind", "dir"}
 
 
 def real_program() -> str:
@@ -26,13 +26,13 @@ def real_program() -> str:
 
 
 @contextlib.contextmanager
-def from_file(program: list[str], path: Path, *options: str) -> Iterator[Address]:
+def server_from_file(program: list[str], path: Path, *options: str) -> Iterator[Address]:
     """Run a server with a configuration file, followed by command-line options."""
     port = free_port()
     with started([*program, str(path), "--port", str(port), *options], port) as address:
         yield address
 
 
-def table(reply: Reply) -> dict[bytes, bytes]:
+def config_dict(reply: Reply) -> dict[bytes, bytes]:
     texts = [item.text or b"" for item in reply.items or ()]
     return dict(zip(texts[::2], texts[1::2], strict=True))

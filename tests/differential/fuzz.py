@@ -19,11 +19,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 from tests.differential.fuzz_generator import DATA_FAMILIES, Atom, Plan, plan
-from tests.differential.fuzz_runner import HANGS, Difference, Runner, shown
+from tests.differential.fuzz_runner import SERVER_HANGS, Difference, Runner, format_step
 from tests.servers import our_server, real_server
 
 OPTIONS = ("--proto-max-bulk-len", "1mb")  # so that a huge offset cannot exhaust memory
-TRIES_MAX = 400
+SHRINK_ATTEMPTS_MAX = 400
 
 
 @dataclass(frozen=True)
@@ -41,87 +41,87 @@ class Finding:
         for atom in self.plan.atoms:
             for step in atom:
                 wait = f"   (then {step.wait_ms} ms pass)" if step.wait_ms else ""
-                lines.append(f"  {step.mark or ' '} {shown(step)}{wait}")
+                lines.append(f"  {step.mark or ' '} {format_step(step)}{wait}")
         return "\n".join(lines)
 
 
-def search(runner: Runner, whole: Plan) -> Finding | None:
+def search(runner: Runner, sequence: Plan) -> Finding | None:
     """Run a sequence, and return the shrunk difference that it shows, or None."""
-    difference = runner.run(whole)
+    difference = runner.run(sequence)
     if difference is None:
         return None
-    if difference[0] == HANGS:
-        return Finding(whole, *difference)
-    return shrink(runner, whole, difference)
+    if difference[0] == SERVER_HANGS:
+        return Finding(sequence, *difference)
+    return shrink(runner, sequence, difference)
 
 
 def search_all(
     runner: Runner, plans: Iterable[Plan], seconds: float, findings_max: int = 5
 ) -> None:
     """Run sequences until time is up or enough differences are found, and print them."""
-    ends = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     found = ran = 0
-    for whole in plans:
-        if time.monotonic() > ends or found >= findings_max:
+    for sequence in plans:
+        if time.monotonic() > deadline or found >= findings_max:
             break
-        finding = search(runner, whole)
+        finding = search(runner, sequence)
         ran += 1
         if finding is not None:
             found += 1
             print(finding, "\n", flush=True)  # noqa: T201 - command-line output
-            if finding.kind == HANGS:
+            if finding.kind == SERVER_HANGS:
                 break
     print(f"{ran} sequences, {runner.calls} calls, {found} differences")  # noqa: T201
 
 
-def shrink(runner: Runner, whole: Plan, difference: Difference) -> Finding:
+def shrink(runner: Runner, sequence: Plan, difference: Difference) -> Finding:
     """Return the smallest sequence found that shows the same kind of difference."""
-    best = Finding(whole, *difference)
+    best = Finding(sequence, *difference)
     tries = 0
 
-    def still(candidate: Plan) -> bool:
+    def still_fails(candidate: Plan) -> bool:
         nonlocal best, tries
         tries += 1
-        found = runner.run(candidate) if tries <= TRIES_MAX else None
+        found = runner.run(candidate) if tries <= SHRINK_ATTEMPTS_MAX else None
         if found is None or found[0] != best.kind:
             return False
         best = Finding(candidate, *found)
         return True
 
-    _fewer_atoms(lambda atoms: still(replace(whole, atoms=atoms)), whole.atoms)
-    for name in list(whole.settings):
+    _shrink_atoms(lambda atoms: still_fails(replace(sequence, atoms=atoms)), sequence.atoms)
+    for name in list(sequence.settings):
         settings = {key: value for key, value in best.plan.settings.items() if key != name}
-        still(replace(best.plan, settings=settings))
-    for place in range(len(best.plan.atoms)):
-        _fewer_words(still, best, place)
+        still_fails(replace(best.plan, settings=settings))
+    for index in range(len(best.plan.atoms)):
+        _shrink_arguments(still_fails, best, index)
     return best
 
 
-def _fewer_atoms(still: Callable[[tuple[Atom, ...]], bool], atoms: tuple[Atom, ...]) -> None:
+def _shrink_atoms(still_fails: Callable[[tuple[Atom, ...]], bool], atoms: tuple[Atom, ...]) -> None:
     """Remove halves, quarters, eighths and so on, as long as the difference remains."""
     size = max(len(atoms) // 2, 1)
     while size:
         at = 0
         while at < len(atoms):
             fewer = atoms[:at] + atoms[at + size :]
-            if fewer and still(fewer):
+            if fewer and still_fails(fewer):
                 atoms = fewer
             else:
                 at += size
         size //= 2
 
 
-def _fewer_words(still: Callable[[Plan], bool], found: Finding, place: int) -> None:
+def _shrink_arguments(still_fails: Callable[[Plan], bool], found: Finding, index: int) -> None:
     """Remove arguments from an atom that consists of a single call."""
-    if len(found.plan.atoms[place]) > 1:
+    if len(found.plan.atoms[index]) > 1:
         return
-    words = found.plan.atoms[place][0].words
+    words = found.plan.atoms[index][0].words
     at = len(words) - 1
     while at > 0:
         fewer = words[:at] + words[at + 1 :]
         atoms = list(found.plan.atoms)
-        atoms[place] = (replace(atoms[place][0], words=fewer),)
-        if still(replace(found.plan, atoms=tuple(atoms))):
+        atoms[index] = (replace(atoms[index][0], words=fewer),)
+        if still_fails(replace(found.plan, atoms=tuple(atoms))):
             words = fewer
             found = Finding(replace(found.plan, atoms=tuple(atoms)), found.kind, found.text)
         at -= 1

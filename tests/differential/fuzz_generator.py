@@ -23,10 +23,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
 
-from tests.differential.fuzz_words import FLOATS, LEXICAL_KEYS, SLOTS, Drawing
+from tests.differential.fuzz_words import FLOATS, LEXICAL_KEYS, SLOTS, ArgumentSource
 
 TEMPLATES = Path(__file__).with_name("fuzz_templates.txt")
-SPOILED = 0.12
+MUTATION_RATE = 0.12
 NORMAL_CLIENTS = (0, 1, 2)
 SUBSCRIBERS = (3, 4)
 PROTOCOLS = (0, 2, 3, 2, 3)  # RESP version of each client; 0 picks one at random
@@ -76,22 +76,22 @@ class Part:
     optional: bool = False
     repeated: bool = False
 
-    def draw(self, drawing: Drawing, into: list[bytes]) -> None:
+    def draw(self, source: ArgumentSource, into: list[bytes]) -> None:
         """Generate the words of this part and append them to `into`."""
-        if self.optional and drawing.random.random() < 0.55:
+        if self.optional and source.random.random() < 0.55:
             return
         while True:
             if self.word is not None:
                 into.append(self.word)
             elif self.slot == "@":
-                into.append(drawing.first_key or b"")
+                into.append(source.first_key or b"")
             elif self.slot:
-                drawn = SLOTS[self.slot](drawing)
+                drawn = SLOTS[self.slot](source)
                 into.extend(drawn if isinstance(drawn, list) else [drawn])
             else:
-                for part in drawing.random.choice(self.alternatives):
-                    part.draw(drawing, into)
-            if not self.repeated or drawing.random.random() < 0.5:
+                for part in source.random.choice(self.alternatives):
+                    part.draw(source, into)
+            if not self.repeated or source.random.random() < 0.5:
                 return
 
 
@@ -101,24 +101,24 @@ class Template:
 
     calls: tuple[tuple[str, tuple[Part, ...]], ...]
 
-    def draw(self, drawing: Drawing, client: int) -> Atom:
+    def draw(self, source: ArgumentSource, client: int) -> Atom:
         """Generate the calls, filling in every placeholder."""
         steps = []
-        drawing.first_key = None
+        source.first_key = None
         for mark, parts in self.calls:
             words: list[bytes] = []
-            drawing.waits = 0
+            source.wait_ms = 0
             for part in parts:
-                part.draw(drawing, words)
-            if len(self.calls) == 1 and mark != "s" and drawing.random.random() < SPOILED:
-                spoil(drawing, words)
-            steps.append(Step(client, tuple(words), mark, drawing.waits))
+                part.draw(source, words)
+            if len(self.calls) == 1 and mark != "s" and source.random.random() < MUTATION_RATE:
+                mutate(source, words)
+            steps.append(Step(client, tuple(words), mark, source.wait_ms))
         return tuple(steps)
 
 
-def spoil(drawing: Drawing, words: list[bytes]) -> None:
+def mutate(source: ArgumentSource, words: list[bytes]) -> None:
     """Introduce one random mistake into a call."""
-    random = drawing.random
+    random = source.random
     at = random.randrange(len(words))
     kind = random.randrange(7)
     if kind == 0 and len(words) > 1:
@@ -126,13 +126,13 @@ def spoil(drawing: Drawing, words: list[bytes]) -> None:
     elif kind == 1:
         words.insert(at, words[max(at, 1) - 1])
     elif kind == 2:
-        words.append(drawing.value())
+        words.append(source.value())
     elif kind == 3 and at:
-        words[at] = drawing.pick((drawing.integer(), drawing.value(), drawing.pick(drawing.floats)))
+        words[at] = source.pick((source.integer(), source.value(), source.pick(source.floats)))
     elif kind == 4:
         words[at] = words[at].swapcase()
     elif kind == 5 and at:
-        words[at] = drawing.key()
+        words[at] = source.key()
     elif len(words) > 2:
         other = random.randrange(1, len(words))
         at = max(at, 1)
@@ -198,9 +198,9 @@ SETTINGS = {
 # -- sequences -----------------------------------------------------------------------------------
 
 FAMILIES = read_templates()
-OVERFLOWING = ("streams", "groups", "blocking")  # their ids may not fit into 64 bits
-ALSO_FAMILIES = ("keys", "transactions", "connection")
-DATA_FAMILIES = [name for name in FAMILIES if name not in {*ALSO_FAMILIES, "subscriber"}]
+OVERFLOWING_FAMILIES = ("streams", "groups", "blocking")  # their ids may not fit into 64 bits
+EXTRA_FAMILIES = ("keys", "transactions", "connection")
+DATA_FAMILIES = [name for name in FAMILIES if name not in {*EXTRA_FAMILIES, "subscriber"}]
 
 
 def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
@@ -211,15 +211,15 @@ def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
         families: The command families to draw from. By default, the seed chooses a few.
     """
     random = Random(seed)
-    drawing = Drawing(random)
+    source = ArgumentSource(random)
     chosen = list(families) or random.sample(DATA_FAMILIES, random.randint(1, 3))
     if not families:
-        chosen += [name for name in ALSO_FAMILIES if random.random() < 0.25]
+        chosen += [name for name in EXTRA_FAMILIES if random.random() < 0.25]
     settings = {name: random.choice(values) for name, values in SETTINGS.items()}
     if "sort" in chosen:  # SORT mistakes an earlier command's overflow for its own
-        drawing.floats = FLOATS
-        chosen = [name for name in chosen if name not in OVERFLOWING]
-    keys = drawing.keys
+        source.floats = FLOATS
+        chosen = [name for name in chosen if name not in OVERFLOWING_FAMILIES]
+    keys = source.keys
     callers = NORMAL_CLIENTS[:1] if random.random() < 0.3 else NORMAL_CLIENTS
     listens = not families and random.random() < 0.3
     atoms = []
@@ -227,7 +227,7 @@ def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
         client, family = random.choice(callers), random.choice(chosen)
         if listens and random.random() < 0.3:
             client, family = random.choice(SUBSCRIBERS), "subscriber"
-        drawing.keys = LEXICAL_KEYS if family == "lex" else keys
-        atoms.append(random.choice(FAMILIES[family]).draw(drawing, client))
+        source.keys = LEXICAL_KEYS if family == "lex" else keys
+        atoms.append(random.choice(FAMILIES[family]).draw(source, client))
     protocols = tuple(protocol or random.choice([2, 3]) for protocol in PROTOCOLS)
     return Plan(seed, settings, protocols, tuple(atoms))

@@ -20,13 +20,13 @@ from tests.differential.fuzz_generator import SETTINGS, SUBSCRIBERS, Plan, Step
 from tests.differential.harness import show
 from tests.servers import Address, Wire
 
-LATE_S = 0.003  # after this long, check whether the client is blocked
-HANGS_S = 10.0
+SLOW_REPLY_S = 0.003  # after this long, check whether the client is blocked
+HANG_TIMEOUT_S = 10.0
 SHOWN_MAX = 1500  # characters of a reply
 TIME_TOLERANCE = 3000  # maximum milliseconds between the two calls of one step
 # Redis stores a whole-number INCRBYFLOAT result as a string, and ours as an integer. The replies to
 # these commands reveal the difference.
-TELLTALE = {(b"OBJECT", b"ENCODING"), (b"OBJECT", b"REFCOUNT")}
+ENCODING_COMMANDS = {(b"OBJECT", b"ENCODING"), (b"OBJECT", b"REFCOUNT")}
 EPOCH_MS = 10**12  # a larger integer is a timestamp
 # The runner's own commands, whose counts differ between the servers.
 NOT_COUNTED = re.compile(rb"cmdstat_(client\|list|client\|id|info|config\|\w+|debug|[hsz]?scan)$")
@@ -35,12 +35,12 @@ INFO_FIELDS = (
     b"pubsub_patterns pubsubshard_channels blocked_clients rdb_changes_since_last_save "
     b"unexpected_error_replies"
 ).split()
-HANGS = "a server hangs"
+SERVER_HANGS = "a server hangs"
 T = TypeVar("T")
 Difference = tuple[str, str]  # the kind of difference, and its description
 
 
-class DiffersError(Exception):
+class MismatchError(Exception):
     """The two servers differ; `args` holds a `Difference`."""
 
 
@@ -54,15 +54,15 @@ class Side:
     clients: list[Wire]
     ids: list[bytes]
 
-    def ask(self, *words: bytes) -> Reply:
+    def query(self, *words: bytes) -> Reply:
         """Send a command over the control connection and return the reply."""
         return self.control.call(*words)
 
     def blocked(self) -> set[int]:
         """Return the indexes of the blocked clients."""
-        lines = (self.ask(b"CLIENT", b"LIST").text or b"").splitlines()
+        lines = (self.query(b"CLIENT", b"LIST").text or b"").splitlines()
         waiting = {_field(line, b"id") for line in lines if b"b" in _field(line, b"flags")}
-        return {client for client, its_id in enumerate(self.ids) if its_id in waiting}
+        return {client for client, client_id in enumerate(self.ids) if client_id in waiting}
 
 
 def _field(line: bytes, name: bytes) -> bytes:
@@ -91,10 +91,10 @@ class Runner:
         ]
         try:
             self.begin(sides).run(plan)
-        except DiffersError as found:
+        except MismatchError as found:
             return found.args[0], found.args[1]
         except OSError as broken:
-            return HANGS, f"{HANGS}: {broken}"
+            return SERVER_HANGS, f"{SERVER_HANGS}: {broken}"
         finally:
             for side in sides:
                 for wire in (*side.clients, side.listener):
@@ -138,7 +138,7 @@ class _Run:
         # For each server, maps the IDs that XADD generated from its clock to shared placeholder
         # names.
         self.clock_ids: tuple[dict[bytes, bytes], dict[bytes, bytes]] = ({}, {})
-        self.dirty = [_changes(side) for side in sides]
+        self.dirty = [_dirty_count(side) for side in sides]
 
     def run(self, plan: Plan) -> None:
         """Run every call of the plan, then compare the final state.
@@ -148,17 +148,17 @@ class _Run:
         """
         for number, atom in enumerate(plan.atoms):
             for step in atom:
-                self.has_float |= _name(step) == "INCRBYFLOAT"
+                self.has_float |= _command_name(step) == "INCRBYFLOAT"
                 if step.client in self.waiting:
                     continue
-                self.where = f"call {number}, {shown(step)}"
+                self.where = f"call {number}, {format_step(step)}"
                 self.runner.calls += 1
                 if step.client in SUBSCRIBERS:
-                    self.listen(step)
+                    self.subscriber_call(step)
                 else:
                     self.call(step)
                 if self.waiting:
-                    self.look_for_served()
+                    self.check_unblocked()
         self.where = "at the end"
         self.finish()
 
@@ -169,7 +169,7 @@ class _Run:
         if step.mark == "s" and step.client not in self.transactions:
             self.iterated = True
             self.compare(
-                step, [_iterate(side.clients[step.client], step.words) for side in self.sides]
+                step, [_scan_all(side.clients[step.client], step.words) for side in self.sides]
             )
             return
         for side in self.sides:
@@ -178,18 +178,18 @@ class _Run:
         if replies[0] is None or replies[1] is None:
             if replies[0] is not replies[1]:
                 shown_replies = ["waits" if each is None else show(each) for each in replies]
-                self.differ(f"waits {_name(step)}", *shown_replies)
+                self.report_difference(f"waits {_command_name(step)}", *shown_replies)
             self.waiting[step.client] = step
             return
-        self.answered(step, [each for each in replies if each is not None])
+        self.handle_replies(step, [each for each in replies if each is not None])
 
-    def answered(self, step: Step, replies: list[Reply]) -> None:
+    def handle_replies(self, step: Step, replies: list[Reply]) -> None:
         """Compare the replies to a call, and keep track of transactions."""
         first = replies[0]
         wait_ms = step.wait_ms
-        if _name(step) == "MULTI" and first.text == b"OK":
+        if _command_name(step) == "MULTI" and first.text == b"OK":
             self.transactions.add(step.client)
-        elif _name(step) in {"EXEC", "DISCARD", "RESET"}:
+        elif _command_name(step) in {"EXEC", "DISCARD", "RESET"}:
             self.transactions.discard(step.client)
         if first.kind == "+" and first.text == b"QUEUED":
             self.compare(step, replies, "")
@@ -210,46 +210,48 @@ class _Run:
         """Compare the replies of a transaction, each according to the mark of its call."""
         parts = [each.items or () for each in replies]
         if len(parts[0]) != len(parts[1]) or len(parts[0]) != len(queued):
-            self.differ("EXEC", *map(show, replies))
-        for one, *pair in zip(queued, *parts, strict=True):
-            if one.mark != "s":
-                self.compare(one, list(pair))
+            self.report_difference("EXEC", *map(show, replies))
+        for call, *pair in zip(queued, *parts, strict=True):
+            if call.mark != "s":
+                self.compare(call, list(pair))
 
     def reply_or_none(self, side: Side, client: int) -> Reply | None:
         """Return a client's reply, or None if the client is blocked."""
         wire = side.clients[client]
-        deadline = time.monotonic() + HANGS_S
-        while not _readable(wire, LATE_S):
+        deadline = time.monotonic() + HANG_TIMEOUT_S
+        while not _readable(wire, SLOW_REPLY_S):
             if client in side.blocked() and not _readable(wire, 0):
                 return None
             if time.monotonic() > deadline:
-                self.differ("hangs", f"no reply on port {side.address.port}", "")
+                self.report_difference("hangs", f"no reply on port {side.address.port}", "")
         return _read(wire)
 
-    def look_for_served(self) -> None:
+    def check_unblocked(self) -> None:
         """Compare the replies of the clients that the last call unblocked."""
         while self.waiting:
             blocked = [side.blocked() & self.waiting.keys() for side in self.sides]
             if blocked[0] != blocked[1]:
-                names = [str({c: shown(self.waiting[c]) for c in sorted(each)}) for each in blocked]
-                self.differ("who waits", *names)
+                names = [
+                    str({c: format_step(self.waiting[c]) for c in sorted(each)}) for each in blocked
+                ]
+                self.report_difference("who waits", *names)
             served = [client for client in self.waiting if client not in blocked[0]]
             if not served:
                 return
             for client in served:
                 step = self.waiting.pop(client)
-                self.answered(step, [_read(side.clients[client]) for side in self.sides])
+                self.handle_replies(step, [_read(side.clients[client]) for side in self.sides])
 
     # -- pub/sub ---------------------------------------------------------------------------------
 
-    def listen(self, step: Step) -> None:
+    def subscriber_call(self, step: Step) -> None:
         """Run a subscriber's call, and compare everything received up to a marker PING."""
         received = []
         for side in self.sides:
             wire = side.clients[step.client]
             wire.send(*step.words)
             wire.send(b"PING", b"sentinel")
-            received.append(_runs_sorted(_up_to_sentinel(wire), _message))
+            received.append(_sort_within_runs(_read_until_marker(wire), _pmessage_key))
         mark = "?" if step.words[0].upper().endswith(b"UNSUBSCRIBE") else None
         self.compare(step, [Reply("*", items=tuple(each)) for each in received], mark)
 
@@ -259,50 +261,50 @@ class _Run:
     def finish(self) -> None:
         """Compare the remaining messages, the keyspace events, the counters and the data."""
         for client in SUBSCRIBERS:
-            self.listen(Step(client, (b"PING",)))
+            self.subscriber_call(Step(client, (b"PING",)))
         events = []
         for side in self.sides:
             side.listener.send(b"PING", b"sentinel")
-            told = [_event(each) for each in _up_to_sentinel(side.listener)]
-            events.append(_runs_sorted(told, _left_open))
-        self.same_lists("events", events)
+            received = [_format_event(each) for each in _read_until_marker(side.listener)]
+            events.append(_sort_within_runs(received, _has_unspecified_order))
+        self.compare_lists("events", events)
         counted = [
-            _changes(side) - before for side, before in zip(self.sides, self.dirty, strict=True)
+            _dirty_count(side) - before for side, before in zip(self.sides, self.dirty, strict=True)
         ]
         if counted[0] != counted[1]:
-            self.differ("changes counted", *map(str, counted))
+            self.report_difference("changes counted", *map(str, counted))
         counters = [_counters(side) for side in self.sides]
         for name in sorted(counters[0].keys() | counters[1].keys()):
             if name == b"keyspace_hits" and self.iterated:
                 continue
             figures = [each.get(name, b"none").decode() for each in counters]
             if figures[0] != figures[1]:
-                self.differ(f"INFO {name.decode()}", *figures)
+                self.report_difference(f"INFO {name.decode()}", *figures)
         self.compare_data()
 
     def compare_data(self) -> None:
         """Compare the data of both servers, key by key."""
         spaces = [_keyspace(side) for side in self.sides]
         if spaces[0] != spaces[1]:
-            self.differ("INFO keyspace", *map(str, spaces))
+            self.report_difference("INFO keyspace", *map(str, spaces))
         for number in spaces[0]:
             for side in self.sides:
-                side.ask(b"SELECT", number)
-            keys = [sorted(_texts(side.ask(b"KEYS", b"*"))) for side in self.sides]
-            self.same_lists(f"keys of database {number.decode()}", keys)
+                side.query(b"SELECT", number)
+            keys = [sorted(_texts(side.query(b"KEYS", b"*"))) for side in self.sides]
+            self.compare_lists(f"keys of database {number.decode()}", keys)
             for key in keys[0]:
                 self.compare_key(key)
         for side in self.sides:
-            side.ask(b"SELECT", b"0")
-        digests = [show(side.ask(b"DEBUG", b"DIGEST")) for side in self.sides]
+            side.query(b"SELECT", b"0")
+        digests = [show(side.query(b"DEBUG", b"DIGEST")) for side in self.sides]
         if digests[0] != digests[1]:
-            self.differ("DEBUG DIGEST", *digests)
+            self.report_difference("DEBUG DIGEST", *digests)
 
     def compare_key(self, key: bytes) -> None:
         """Compare the type, encoding, expiry and content of one key."""
-        kind = (self.sides[0].ask(b"TYPE", key).text or b"").decode()
-        encoding = self.sides[0].ask(b"OBJECT", b"ENCODING", key).text
-        open_order = encoding in {b"hashtable", b"skiplist"}
+        kind = (self.sides[0].query(b"TYPE", key).text or b"").decode()
+        encoding = self.sides[0].query(b"OBJECT", b"ENCODING", key).text
+        is_unordered = encoding in {b"hashtable", b"skiplist"}
         reads: dict[str, tuple[bytes, ...]] = {
             "string": (b"GET", key),
             "list": (b"LRANGE", key, b"0", b"-1"),
@@ -318,82 +320,84 @@ class _Run:
         ]
         if kind in reads:
             mark = (
-                "t" if kind == "stream" else "~" if open_order and kind in {"set", "hash"} else ""
+                "t" if kind == "stream" else "~" if is_unordered and kind in {"set", "hash"} else ""
             )
             checks.append(Step(0, reads[kind], mark))
         for check in checks:
-            self.compare(check, [side.ask(*check.words) for side in self.sides])
+            self.compare(check, [side.query(*check.words) for side in self.sides])
 
     # -- comparing -------------------------------------------------------------------------------
 
     def compare(self, step: Step, replies: list[Reply], mark: str | None = None) -> None:
         """Compare the two replies to one call."""
-        normal = _NORMAL[step.mark if mark is None else mark]
-        if draws_clock_id(step):
+        normalize = _NORMALIZERS[step.mark if mark is None else mark]
+        if uses_auto_id(step):
             self.note_clock_ids([each.text for each in replies if each.kind == "$"])
-        real, ours = map(_with_names, replies, self.clock_ids)
+        real, ours = map(_replace_texts, replies, self.clock_ids)
         if real == ours:
             return
-        if step.mark == "t" and _near(real, ours):
+        if step.mark == "t" and _equal_except_times(real, ours):
             return
-        if normal(real) != normal(ours):
-            if self.has_float and step.words[:2] in TELLTALE:
+        if normalize(real) != normalize(ours):
+            if self.has_float and step.words[:2] in ENCODING_COMMANDS:
                 return
-            self.differ(_name(step), show(real), show(ours), shown(step))
+            self.report_difference(_command_name(step), show(real), show(ours), format_step(step))
 
-    def note_clock_ids(self, told: list[bytes | None]) -> None:
+    def note_clock_ids(self, entry_ids: list[bytes | None]) -> None:
         """Give the IDs that XADD returned on both servers one shared placeholder name."""
-        if len(told) != len(self.clock_ids) or None in told:
+        if len(entry_ids) != len(self.clock_ids) or None in entry_ids:
             return
-        pairs = [(ids, each or b"") for ids, each in zip(self.clock_ids, told, strict=True)]
+        pairs = [(ids, each or b"") for ids, each in zip(self.clock_ids, entry_ids, strict=True)]
         known = [ids[each] for ids, each in pairs if each in ids]
         name = known[0] if known else b"clock-id-%d" % len(self.clock_ids[0])
         for ids, each in pairs:
             ids[each] = name
 
-    def same_lists(self, kind: str, lists: list[list[bytes]]) -> None:
+    def compare_lists(self, kind: str, lists: list[list[bytes]]) -> None:
         """Report a difference unless the two lists are equal."""
         for place in range(max(map(len, lists))):
             pair = [each[place : place + 1] for each in lists]
             if pair[0] != pair[1]:
                 around = [str(each[max(0, place - 3) : place + 4]) for each in lists]
-                self.differ(kind, *around)
+                self.report_difference(kind, *around)
 
-    def differ(self, kind: str, real: str, ours: str, what: str = "") -> None:
+    def report_difference(self, kind: str, real: str, ours: str, call: str = "") -> None:
         """Report a difference.
 
         Raises:
             MismatchError: Always.
         """
-        where = self.where if not what or what in self.where else f"{self.where}: {what}"
-        raise DiffersError(kind, f"{kind} ({where})\n  real: {_cut(real)}\n  ours: {_cut(ours)}")
+        where = self.where if not call or call in self.where else f"{self.where}: {call}"
+        raise MismatchError(
+            kind, f"{kind} ({where})\n  real: {_truncate(real)}\n  ours: {_truncate(ours)}"
+        )
 
 
-def shown(step: Step) -> str:
+def format_step(step: Step) -> str:
     """Format a call on one line."""
     words = " ".join(word.decode("latin-1").__repr__()[1:-1] or '""' for word in step.words)
     return f"{step.client}> {words if len(words) < 300 else words[:300] + '...'}"
 
 
-def draws_clock_id(step: Step) -> bool:
+def uses_auto_id(step: Step) -> bool:
     """Return whether the step is an XADD whose ID the server generates from its clock."""
-    return _name(step) == "XADD" and b"*" in step.words
+    return _command_name(step) == "XADD" and b"*" in step.words
 
 
-def _with_names(reply: Reply, names: dict[bytes, bytes]) -> Reply:
+def _replace_texts(reply: Reply, names: dict[bytes, bytes]) -> Reply:
     """Return the reply with its strings replaced according to `names`."""
     if not names:
         return reply
     if reply.items is not None:
-        return replace(reply, items=tuple(_with_names(each, names) for each in reply.items))
+        return replace(reply, items=tuple(_replace_texts(each, names) for each in reply.items))
     return replace(reply, text=names.get(reply.text, reply.text)) if reply.text else reply
 
 
-def _cut(text: str) -> str:
+def _truncate(text: str) -> str:
     return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
 
 
-def _name(step: Step) -> str:
+def _command_name(step: Step) -> str:
     return step.words[0].decode("latin-1").upper() if step.words else ""
 
 
@@ -419,11 +423,11 @@ def _shape(reply: Reply) -> object:
     return reply.kind, reply.is_null, reply.text if reply.is_error else None
 
 
-def _nothing(reply: Reply) -> object:
+def _ignored(reply: Reply) -> object:
     return None
 
 
-def _near(real: Reply, ours: Reply) -> bool:
+def _equal_except_times(real: Reply, ours: Reply) -> bool:
     """Return whether replies are equal, allowing integers to differ by `TIME_TOLERANCE`."""
     if real.kind != ours.kind:
         return False
@@ -438,19 +442,19 @@ def _near(real: Reply, ours: Reply) -> bool:
         return False
     masked = False
     for left, right in zip(real.items, ours.items, strict=True):
-        if not masked and not _near(left, right):
+        if not masked and not _equal_except_times(left, right):
             return False
         masked = left.text == b"radix-tree-nodes"  # the only figure where we differ from Redis
     return True
 
 
-_NORMAL: dict[str, Callable[[Reply], object]] = {
+_NORMALIZERS: dict[str, Callable[[Reply], object]] = {
     "": _exact,
     "~": _unordered,
     "?": _shape,
     "t": _exact,
     "s": _unordered,
-    "!": _nothing,
+    "!": _ignored,
 }
 
 
@@ -470,7 +474,7 @@ def _read(wire: Wire) -> Reply:
         return Reply("-", f"{type(broken).__name__}: {broken}".encode())
 
 
-def _up_to_sentinel(wire: Wire) -> list[Reply]:
+def _read_until_marker(wire: Wire) -> list[Reply]:
     received: list[Reply] = []
     while True:
         reply = _read(wire)
@@ -482,7 +486,7 @@ def _up_to_sentinel(wire: Wire) -> list[Reply]:
         received.append(reply)
 
 
-def _iterate(wire: Wire, words: tuple[bytes, ...]) -> Reply:
+def _scan_all(wire: Wire, words: tuple[bytes, ...]) -> Reply:
     """Run a SCAN-family command from cursor 0 to completion, and return all results."""
     at = 1 if words[0].upper() == b"SCAN" else 2
     pairs = words[0].upper() in {b"HSCAN", b"ZSCAN"}
@@ -503,33 +507,35 @@ def _iterate(wire: Wire, words: tuple[bytes, ...]) -> Reply:
             return Reply("*", items=tuple(found.values()))
 
 
-def _runs_sorted(items: list[T], key: Callable[[T], object]) -> list[T]:
+def _sort_within_runs(items: list[T], key: Callable[[T], object]) -> list[T]:
     """Sort the items within each run of equal, truthy keys.
 
     Redis does not specify the order in which patterns receive one message, nor the order in which
     SORT looks up keys as it iterates over a set.
     """
     ordered: list[T] = []
-    for told, run in groupby(items, key):
+    for run_key, run in groupby(items, key):
         items_of_run = list(run)
-        ordered += sorted(items_of_run, key=repr) if told else items_of_run
+        ordered += sorted(items_of_run, key=repr) if run_key else items_of_run
     return ordered
 
 
-def _left_open(event: bytes) -> bool:
+def _has_unspecified_order(event: bytes) -> bool:
     """Return whether an event is emitted in hash table iteration order."""
     return b"keymiss" in event or b"expired" in event
 
 
-def _message(reply: Reply) -> object:
+def _pmessage_key(reply: Reply) -> object:
     """Return a key that groups the deliveries of one message to several patterns."""
     items = reply.items or ()
     if not items or items[0].text != b"pmessage":
         return None
-    return "open" if any(_left_open(item.text or b"") for item in items[2:]) else items[2:]
+    return (
+        "open" if any(_has_unspecified_order(item.text or b"") for item in items[2:]) else items[2:]
+    )
 
 
-def _event(message: Reply) -> bytes:
+def _format_event(message: Reply) -> bytes:
     items = message.items or ()
     return b" ".join(item.text or b"" for item in items[2:]) or show(message).encode()
 
@@ -539,13 +545,13 @@ def _texts(reply: Reply) -> list[bytes]:
 
 
 def _info(side: Side, section: bytes) -> Iterable[tuple[bytes, bytes]]:
-    for line in (side.ask(b"INFO", section).text or b"").splitlines():
+    for line in (side.query(b"INFO", section).text or b"").splitlines():
         name, colon, value = line.partition(b":")
         if colon:
             yield name, value
 
 
-def _changes(side: Side) -> int:
+def _dirty_count(side: Side) -> int:
     return int(dict(_info(side, b"persistence"))[b"rdb_changes_since_last_save"])
 
 
@@ -554,8 +560,8 @@ def _counters(side: Side) -> dict[bytes, bytes]:
     for name, value in _info(side, b"commandstats"):
         if not NOT_COUNTED.match(name):
             figures = dict(pair.split(b"=") for pair in value.split(b","))
-            wanted = (b"calls", b"rejected_calls", b"failed_calls")
-            counters[name] = b",".join(figures[each] for each in wanted)
+            names = (b"calls", b"rejected_calls", b"failed_calls")
+            counters[name] = b",".join(figures[each] for each in names)
     for section in (b"stats", b"clients"):
         counters |= {name: value for name, value in _info(side, section) if name in INFO_FIELDS}
     counters.pop(b"rdb_changes_since_last_save", None)

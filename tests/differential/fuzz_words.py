@@ -19,12 +19,12 @@ def words(line: bytes) -> tuple[bytes, ...]:
     return tuple(found)
 
 
-BORDERS = words(
+BOUNDARY_INTEGERS = words(
     b"9223372036854775807 -9223372036854775808 9223372036854775808 -9223372036854775809 "
     b"18446744073709551615 2147483648 -2147483649 4294967296 2147483647"
 )
-NO_INTEGERS = words(rb'"" " 1" "1 " 01 +1 -0 1.5 x 0x10 1e3 "1\x00" -')
-SMALL = words(b"0 1 2 3 4 5 8 -1 -2 -3 -5 10 100")
+NON_INTEGERS = words(rb'"" " 1" "1 " 01 +1 -0 1.5 x 0x10 1e3 "1\x00" -')
+SMALL_INTEGERS = words(b"0 1 2 3 4 5 8 -1 -2 -3 -5 10 100")
 OUT_OF_RANGE = words(b"1e309 1e400 1e-400 5e-324")
 FLOATS = words(
     b"0 1 -1 1.5 -2.5 3.0 0.1 0.2 10.1 1e3 1e-3 1e308 1e17 123456789012345678 -1e308 1e22 inf -inf "
@@ -77,14 +77,14 @@ SCRIPTS = (
 )
 
 
-class Drawing:
+class ArgumentSource:
     """Generates random arguments for one sequence, from its own pools of keys and floats."""
 
     def __init__(self, random: Random) -> None:
         self.random = random
         self.keys = KEYS[: random.randint(1, len(KEYS))]
         self.floats = FLOATS + OUT_OF_RANGE
-        self.waits = 0
+        self.wait_ms = 0
         self.first_key: bytes | None = None
 
     def key(self) -> bytes:
@@ -98,25 +98,25 @@ class Drawing:
         """Return a random choice."""
         return choices[int(self.random.random() * len(choices))]
 
-    def mostly(self, usual: tuple[bytes, ...], odd: tuple[bytes, ...], rarely: float) -> bytes:
+    def mostly(self, usual: tuple[bytes, ...], odd: tuple[bytes, ...], odd_rate: float) -> bytes:
         """Return one of `usual`, or one of `odd` with probability `odd_rate`."""
-        return self.pick(odd if self.random.random() < rarely else usual)
+        return self.pick(odd if self.random.random() < odd_rate else usual)
 
     def number(self) -> bytes:
         """Return a small integer, a 32-bit or 64-bit boundary value, or a non-integer."""
         chance = self.random.random()
         if chance < 0.9:
-            return self.pick(SMALL)
-        return self.pick(BORDERS) if chance < 0.97 else self.pick(NO_INTEGERS)
+            return self.pick(SMALL_INTEGERS)
+        return self.pick(BOUNDARY_INTEGERS) if chance < 0.97 else self.pick(NON_INTEGERS)
 
     def integer(self) -> bytes:
         """Like `number`, but with a wider range and more boundary and invalid values."""
         chance = self.random.random()
         if chance < 0.5:
-            return self.pick(SMALL)
+            return self.pick(SMALL_INTEGERS)
         if chance < 0.7:
             return b"%d" % self.random.randint(-1000, 1000)
-        return self.pick(BORDERS) if chance < 0.9 else self.pick(NO_INTEGERS)
+        return self.pick(BOUNDARY_INTEGERS) if chance < 0.9 else self.pick(NON_INTEGERS)
 
     def value(self) -> bytes:
         """A string value."""
@@ -166,42 +166,42 @@ class Drawing:
         """Return a stream ID, usually a valid one."""
         return self.pick(STREAM_IDS) if self.random.random() < 0.15 else self.pick(PLAIN_IDS)
 
-    def time_left(self) -> bytes:
+    def ttl(self) -> bytes:
         """Return a TTL in seconds or milliseconds that does not expire during the sequence."""
         usual = words(b"1000 100000 5000000 600")
-        return self.mostly(usual, (b"0", b"-1", b"-100", *BORDERS, *NO_INTEGERS), 0.15)
+        return self.mostly(usual, (b"0", b"-1", b"-100", *BOUNDARY_INTEGERS, *NON_INTEGERS), 0.15)
 
-    def moment(self) -> bytes:
+    def timestamp(self) -> bytes:
         """Return a timestamp far in the past or future, in seconds or milliseconds."""
         usual = words(b"99999999999999 88888888888888 1 1000")
-        return self.mostly(usual, (b"0", b"-1", *BORDERS, *NO_INTEGERS), 0.15)
+        return self.mostly(usual, (b"0", b"-1", *BOUNDARY_INTEGERS, *NON_INTEGERS), 0.15)
 
-    def soon(self) -> bytes:
+    def short_ttl(self) -> bytes:
         """Return a TTL of a few milliseconds, and make the sequence wait until it expires."""
-        self.waits = 30
+        self.wait_ms = 30
         return self.pick((b"15", b"20"))
 
     def offset(self) -> bytes:
         """Return a string offset that never makes the string huge."""
         usual = words(b"0 1 3 10 44 100 2000")
-        return self.mostly(usual, (b"-1", b"9223372036854775807", b"536870912", *NO_INTEGERS), 0.1)
+        return self.mostly(usual, (b"-1", b"9223372036854775807", b"536870912", *NON_INTEGERS), 0.1)
 
-    def bit(self) -> bytes:
+    def bit_offset(self) -> bytes:
         """Return a bit offset, occasionally in BITFIELD's `#n` form."""
         usual = words(b"0 1 7 8 9 63 100 500")
-        odd = words(b"#0 #1 #3 -1 4294967296 9223372036854775807") + NO_INTEGERS
+        odd = words(b"#0 #1 #3 -1 4294967296 9223372036854775807") + NON_INTEGERS
         return self.mostly(usual, odd, 0.1)
 
-    def many(self) -> list[bytes]:
+    def many_elements(self) -> list[bytes]:
         """Return enough elements to make a collection outgrow its compact encoding."""
         start = self.random.randrange(1000)
         return [b"%d" % each for each in range(start, start + self.random.randint(20, 400))]
 
 
-Slot = Callable[[Drawing], bytes | list[bytes]]
+Slot = Callable[[ArgumentSource], bytes | list[bytes]]
 
 
-def _among(line: bytes) -> Slot:
+def _one_of(line: bytes) -> Slot:
     """Return a generator function that picks one of these words."""
     choices = words(line)
     return lambda drawing: drawing.pick(choices)
@@ -214,30 +214,30 @@ def _mostly(usual: bytes, odd: bytes) -> Slot:
 
 
 SLOTS: dict[str, Slot] = {
-    "k": Drawing.key,
-    "v": Drawing.value,
-    "e": Drawing.element,
-    "n": Drawing.number,
-    "i": Drawing.integer,
+    "k": ArgumentSource.key,
+    "v": ArgumentSource.value,
+    "e": ArgumentSource.element,
+    "n": ArgumentSource.number,
+    "i": ArgumentSource.integer,
     "f": lambda d: d.mostly(words(b"1 2 0.5 -1 10.25"), d.floats, 0.5),
     "score": lambda d: d.mostly(words(b"0 1 2 -1 1.5 3 10"), d.floats, 0.25),
-    "draws": _among(b"0 1 3 -1 -5 2147483648 9223372036854775807 x"),
-    "keys": Drawing.number_of_keys,
-    "min": Drawing.score_bound,
-    "lex": Drawing.lexical_bound,
+    "draws": _one_of(b"0 1 3 -1 -5 2147483648 9223372036854775807 x"),
+    "keys": ArgumentSource.number_of_keys,
+    "min": ArgumentSource.score_bound,
+    "lex": ArgumentSource.lexical_bound,
     "xmin": lambda d: d.stream_bound(b"-"),
     "xmax": lambda d: d.stream_bound(b"+"),
-    "sid": Drawing.stream_id,
-    "g": _among(b"g g h nogroup"),
-    "c": _among(b'c c d ""'),
+    "sid": ArgumentSource.stream_id,
+    "g": _one_of(b"g g h nogroup"),
+    "c": _one_of(b'c c d ""'),
     "idle": _mostly(b"0", b"10000000 -1 x"),
-    "ttl": Drawing.time_left,
-    "at": Drawing.moment,
-    "soon": Drawing.soon,
-    "offset": Drawing.offset,
-    "bit": Drawing.bit,
-    "bits": _among(b"u1 u8 i8 i5 u63 i64 u16 i16 u7 u64 i65 u0 x i u -1"),
-    "many": Drawing.many,
+    "ttl": ArgumentSource.ttl,
+    "at": ArgumentSource.timestamp,
+    "soon": ArgumentSource.short_ttl,
+    "offset": ArgumentSource.offset,
+    "bit": ArgumentSource.bit_offset,
+    "bits": _one_of(b"u1 u8 i8 i5 u63 i64 u16 i16 u7 u64 i65 u0 x i u -1"),
+    "many": ArgumentSource.many_elements,
     "db": _mostly(b"0 1 2", b"16 -1 x 15 4294967296"),
     "pattern": lambda d: d.pick(PATTERNS),
     "wait": _mostly(b"0 100 0.0", b'-1 x nan inf 1e400 ""'),
@@ -246,9 +246,9 @@ SLOTS: dict[str, Slot] = {
     "lat": _mostly(b"0 1 38.115556 37.502669", b"85.05112878 -85.05112878 86 inf"),
     "unit": _mostly(b"m km mi ft", b'M x ""'),
     "radius": _mostly(b"0 1 100 200.5 1000 30000000", b"-1 x 1e9 nan inf"),
-    "by": _among(b'w_* nosort * a->* *->a w_*->a # b->b "" w_*->'),
-    "w": _among(b"w_a w_b w_1 w_2 w_10"),
-    "channel": _among(rb'ch1 ch2 ch3 "" "\xff"'),
+    "by": _one_of(b'w_* nosort * a->* *->a w_*->a # b->b "" w_*->'),
+    "w": _one_of(b"w_a w_b w_1 w_2 w_10"),
+    "channel": _one_of(rb'ch1 ch2 ch3 "" "\xff"'),
     "script": lambda d: d.pick(SCRIPTS),
-    "junk": _among(rb'FOO "" "\xff\x00" "get\n" set GET object config ' + b"x" * 200),
+    "junk": _one_of(rb'FOO "" "\xff\x00" "get\n" set GET object config ' + b"x" * 200),
 }

@@ -94,8 +94,8 @@ def differences(case: Case, protocol: int, real: Address, ours: Address) -> list
         for call in case.calls:
             if call.protocol not in {None, protocol}:
                 continue
-            expected, got = (_ask(wire, call) for wire in (theirs, mine))
-            if call.unchecked or _same(expected, got, call):
+            expected, got = (_reply_or_error(wire, call) for wire in (theirs, mine))
+            if call.unchecked or _replies_match(expected, got, call):
                 continue
             shown = b" ".join(call.words).decode("utf-8", "backslashreplace")
             found.append(
@@ -105,14 +105,14 @@ def differences(case: Case, protocol: int, real: Address, ours: Address) -> list
     return found
 
 
-def _ask(wire: Wire, call: Call) -> Reply | str:
+def _reply_or_error(wire: Wire, call: Call) -> Reply | str:
     try:
         return wire.call(*call.words)
     except (OSError, ValueError) as broken:
         return f"{type(broken).__name__}: {broken}"
 
 
-def _same(expected: Reply | str, got: Reply | str, call: Call) -> bool:
+def _replies_match(expected: Reply | str, got: Reply | str, call: Call) -> bool:
     if isinstance(expected, str) or isinstance(got, str):
         return expected == got
     if call.shape_only:

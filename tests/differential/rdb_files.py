@@ -40,7 +40,7 @@ CONFIGURATIONS: dict[str, tuple[str, ...]] = {
 }
 
 
-class Talk(Wire):
+class CommandClient(Wire):
     """A callable connection that converts arguments of any type to bytes."""
 
     def __call__(self, *words: object) -> object:
@@ -53,110 +53,112 @@ class Talk(Wire):
         return reply.text if reply.items is None else reply
 
 
-def fill(talk: Talk) -> None:
+def fill(client: CommandClient) -> None:
     """Write data of every type and size to two databases, and load two function libraries."""
     random = Random(1)
-    talk("FLUSHALL")
+    client("FLUSHALL")
     for name in (b"one", b"two"):
-        talk("FUNCTION", "LOAD", "REPLACE", LIBRARY % (name, name))
-    _fill_strings(talk, random)
-    _fill_collections(talk, random)
-    _fill_streams(talk)
-    talk("SELECT", 5)
-    talk("SET", "in another database", "x", "PXAT", 4_000_000_000_000)
-    talk("SELECT", 0)
+        client("FUNCTION", "LOAD", "REPLACE", LIBRARY % (name, name))
+    _fill_strings(client, random)
+    _fill_collections(client, random)
+    _fill_streams(client)
+    client("SELECT", 5)
+    client("SET", "in another database", "x", "PXAT", 4_000_000_000_000)
+    client("SELECT", 0)
 
 
-def _fill_strings(talk: Talk, random: Random) -> None:
+def _fill_strings(client: CommandClient, random: Random) -> None:
     for number in (0, 1, -1, 127, 128, -129, 40000, 1 << 31, -(1 << 31), 1 << 40, (1 << 63) - 1):
-        talk("SET", f"int:{number}", number)
+        client("SET", f"int:{number}", number)
     for size in (0, 1, 20, 21, 63, 64, 300, 16383, 16384, 70000):
-        talk("SET", f"even:{size}", b"e" * size)
-        talk("SET", f"noise:{size}", random.randbytes(size), "PX", 10_000_000_000 + size)
-    talk("SET", b"key \0 with \xff bytes", b"\r\n\0")
-    talk("SET", 12345, "a key that is a number")
-    talk("SET", "k" * 200, "a long key")
-    talk("PFADD", "hll", *range(2000))
-    talk("PFADD", "sparse hll", "a", "b")
+        client("SET", f"even:{size}", b"e" * size)
+        client("SET", f"noise:{size}", random.randbytes(size), "PX", 10_000_000_000 + size)
+    client("SET", b"key \0 with \xff bytes", b"\r\n\0")
+    client("SET", 12345, "a key that is a number")
+    client("SET", "k" * 200, "a long key")
+    client("PFADD", "hll", *range(2000))
+    client("PFADD", "sparse hll", "a", "b")
 
 
-def _fill_collections(talk: Talk, random: Random) -> None:
+def _fill_collections(client: CommandClient, random: Random) -> None:
     texts = [random.randbytes(random.randrange(1, 90)) for _ in range(700)]
     numbers = [0, 12, 13, -1, 127, 4095, -4096, 40000, 1 << 20, 1 << 30, -(1 << 40), 1 << 62]
-    talk("RPUSH", "list", *numbers, *texts[:20], b"l" * 5000)
-    talk("RPUSH", "long list", *texts, *range(500))
-    talk("SADD", "small ints", 1, -2, 3000)
-    talk("SADD", "middle ints", 1, -2, 70000)
-    talk("SADD", "large ints", *numbers)
-    talk("SADD", "many ints", *range(1000))
-    talk("SADD", "set", *texts[:30], *range(10))
-    talk("SADD", "long set", *texts)
-    talk("HSET", "hash", *texts[:60], *numbers)
-    talk("HSET", "long hash", *texts)
-    talk("HSET", "large hash", "f", b"v" * 3000, b"g" * 70, "w")
+    client("RPUSH", "list", *numbers, *texts[:20], b"l" * 5000)
+    client("RPUSH", "long list", *texts, *range(500))
+    client("SADD", "small ints", 1, -2, 3000)
+    client("SADD", "middle ints", 1, -2, 70000)
+    client("SADD", "large ints", *numbers)
+    client("SADD", "many ints", *range(1000))
+    client("SADD", "set", *texts[:30], *range(10))
+    client("SADD", "long set", *texts)
+    client("HSET", "hash", *texts[:60], *numbers)
+    client("HSET", "long hash", *texts)
+    client("HSET", "large hash", "f", b"v" * 3000, b"g" * 70, "w")
     scores = [0, -0.0, 1, -5, 0.1, 1e300, -2.5e-10, "inf", "-inf", 1 << 53, 3.0000001]
-    talk(
+    client(
         "ZADD",
         "zset",
         *[word for score, text in zip(scores, texts, strict=False) for word in (score, text)],
     )
-    talk(
+    client(
         "ZADD",
         "long zset",
         *[word for place, text in enumerate(texts) for word in (place / 7, text)],
     )
-    talk("ZADD", "zset of numbers", 1, 1, 2, 2, 2.5, 70000)
+    client("ZADD", "zset of numbers", 1, 1, 2, 2, 2.5, 70000)
 
 
-def _fill_streams(talk: Talk) -> None:
+def _fill_streams(client: CommandClient) -> None:
     for number in range(1, 350):
         words = ("g", "h") if number % 5 == 0 else ()
-        talk("XADD", "stream", f"{number * 3}-{number % 3}", f"f{number % 4}", f"v{number}", *words)
-    talk("XDEL", "stream", "9-0", "30-1", "1047-1")
-    talk("XTRIM", "stream", "MAXLEN", 301)
-    talk("XGROUP", "CREATE", "stream", "fresh", "$")
-    talk("XGROUP", "CREATE", "stream", "busy", 0)
-    talk("XREADGROUP", "GROUP", "busy", "alice", "COUNT", 10, "STREAMS", "stream", ">")
-    talk("XREADGROUP", "GROUP", "busy", "bob", "COUNT", 130, "STREAMS", "stream", ">")
-    talk("XCLAIM", "stream", "busy", "bob", 0, "186-2", "RETRYCOUNT", 300)
-    talk("XGROUP", "CREATECONSUMER", "stream", "busy", "idle")
-    talk("XADD", "emptied", "5-5", "f", "v")
-    talk("XDEL", "emptied", "5-5")
-    talk("XGROUP", "CREATE", "groups only", "g", "$", "MKSTREAM")
-    talk("XADD", "large entries", "1-1", "f", b"v" * 6000, "g", 1)
-    talk("XADD", "large entries", f"{(1 << 64) - 1}-{(1 << 64) - 1}", "f", "v")
+        client(
+            "XADD", "stream", f"{number * 3}-{number % 3}", f"f{number % 4}", f"v{number}", *words
+        )
+    client("XDEL", "stream", "9-0", "30-1", "1047-1")
+    client("XTRIM", "stream", "MAXLEN", 301)
+    client("XGROUP", "CREATE", "stream", "fresh", "$")
+    client("XGROUP", "CREATE", "stream", "busy", 0)
+    client("XREADGROUP", "GROUP", "busy", "alice", "COUNT", 10, "STREAMS", "stream", ">")
+    client("XREADGROUP", "GROUP", "busy", "bob", "COUNT", 130, "STREAMS", "stream", ">")
+    client("XCLAIM", "stream", "busy", "bob", 0, "186-2", "RETRYCOUNT", 300)
+    client("XGROUP", "CREATECONSUMER", "stream", "busy", "idle")
+    client("XADD", "emptied", "5-5", "f", "v")
+    client("XDEL", "emptied", "5-5")
+    client("XGROUP", "CREATE", "groups only", "g", "$", "MKSTREAM")
+    client("XADD", "large entries", "1-1", "f", b"v" * 6000, "g", 1)
+    client("XADD", "large entries", f"{(1 << 64) - 1}-{(1 << 64) - 1}", "f", "v")
 
 
 def saved_by_real(folder: Path, *options: str) -> tuple[bytes, bytes]:
     """Have a real server save the data of `fill`; return the RDB file and the dataset digest."""
-    place = ("--dir", str(folder), "--dbfilename", "real.rdb")
-    with real_server(*place, *options) as address, Talk(address) as talk:
-        fill(talk)
-        talk("SAVE")
-        digest = talk("DEBUG", "DIGEST")
+    location = ("--dir", str(folder), "--dbfilename", "real.rdb")
+    with real_server(*location, *options) as address, CommandClient(address) as client:
+        fill(client)
+        client("SAVE")
+        digest = client("DEBUG", "DIGEST")
     assert isinstance(digest, bytes)
     return (folder / "real.rdb").read_bytes(), digest
 
 
 @contextmanager
-def real_with(folder: Path, data: bytes, *options: str) -> Iterator[Address]:
+def real_server_with_rdb(folder: Path, data: bytes, *options: str) -> Iterator[Address]:
     """Run a real server that has loaded the given RDB data."""
     (folder / "ours.rdb").write_bytes(data)
     with real_server("--dir", str(folder), "--dbfilename", "ours.rdb", *options) as address:
         yield address
 
 
-def load(data: bytes, piece: int = 1 << 16) -> tuple[Engine, RdbLoader]:
+def load(data: bytes, chunk_size: int = 1 << 16) -> tuple[Engine, RdbLoader]:
     """Load RDB data into a new engine, in chunks."""
     engine = Engine(16, lambda: NOW_MS, Random(0))
     loader = RdbLoader(engine, keep_expired=True)
-    for start in range(0, len(data), piece):
-        loader.feed(data[start : start + piece])
+    for start in range(0, len(data), chunk_size):
+        loader.feed(data[start : start + chunk_size])
     loader.finish()
     return engine, loader
 
 
-def checked(folder: Path, data: bytes) -> tuple[int, list[str]]:
+def run_check_rdb(folder: Path, data: bytes) -> tuple[int, list[str]]:
     """Run `redis-check-rdb` on the data, and return its exit code and output lines."""
     program = shutil.which("redis-check-rdb")
     if program is None:

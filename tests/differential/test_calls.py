@@ -10,7 +10,7 @@ from tests.differential.harness import Case, differences, read_cases
 from tests.servers import Address, our_server, real_server
 
 CASES = list(read_cases())
-DISTINCT_CALLS_LEAST = 800
+DISTINCT_CALLS_MIN = 800
 
 
 @pytest.fixture(scope="module")
@@ -27,11 +27,11 @@ def ours() -> Iterator[Address]:
 
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("case", CASES, ids=str)
-def test_same_replies(case: Case, protocol: int, real: Address, ours: Address) -> None:
+def test_replies_match_real_redis(case: Case, protocol: int, real: Address, ours: Address) -> None:
     found = differences(case, protocol, real, ours)
     assert not found, "\n".join(found)
 
 
-def test_enough_distinct_calls() -> None:
+def test_call_files_have_enough_distinct_calls() -> None:
     distinct = {call.words for case in CASES for call in case.calls if not call.unchecked}
-    assert len(distinct) >= DISTINCT_CALLS_LEAST
+    assert len(distinct) >= DISTINCT_CALLS_MIN

@@ -33,7 +33,7 @@ def ours() -> Iterator[Address]:
         yield address
 
 
-def program() -> str:
+def redis_cli_path() -> str:
     found = shutil.which("redis-cli")
     if found is None:
         pytest.skip("redis-cli is not installed (Debian package redis-tools)")
@@ -42,10 +42,10 @@ def program() -> str:
 
 def help_of(address: Address, names: list[str]) -> list[str]:
     """Return redis-cli's `help` output for commands, without the summaries, which we reword."""
-    asked = "".join(f"help {name}\n" for name in names)
+    script = "".join(f"help {name}\n" for name in names)
     done = subprocess.run(
-        [program(), "-p", str(address.port)],
-        input=asked,
+        [redis_cli_path(), "-p", str(address.port)],
+        input=script,
         capture_output=True,
         text=True,
         check=True,
@@ -53,7 +53,7 @@ def help_of(address: Address, names: list[str]) -> list[str]:
     return [line for line in done.stdout.split("\n") if "summary:" not in line]
 
 
-def test_help_of_every_command_is_that_of_redis(real: Address, ours: Address) -> None:
+def test_help_of_every_command_matches_redis(real: Address, ours: Address) -> None:
     with Wire(ours) as wire:
         listed = wire.call(b"COMMAND", b"LIST").items or ()
     names = [(item.text or b"").decode().replace("|", " ") for item in listed]
@@ -67,7 +67,7 @@ def test_help_of_every_command_is_that_of_redis(real: Address, ours: Address) ->
 
 def test_help_shows_our_summary(ours: Address) -> None:
     done = subprocess.run(
-        [program(), "-p", str(ours.port)],
+        [redis_cli_path(), "-p", str(ours.port)],
         input="help getrange\n",
         capture_output=True,
         text=True,
@@ -83,15 +83,15 @@ def hints(address: Address, typed: str) -> list[bytes]:
     if process == 0:
         termios.tcsetwinsize(0, (40, 200))
         os.environ.update(TERM="xterm", HOME="/nonexistent")
-        os.execv(program(), ["redis-cli", "-p", str(address.port)])
+        os.execv(redis_cli_path(), ["redis-cli", "-p", str(address.port)])
     try:
         prompt = b""
         while not prompt.endswith(b"> "):
-            prompt += drawn(terminal)
+            prompt += read_terminal(terminal)
         lines = []
         for at, key in enumerate(typed):
             os.write(terminal, key.encode())
-            lines.append(screen(terminal, b"> " + typed[: at + 1].encode()))
+            lines.append(wait_for_line(terminal, b"> " + typed[: at + 1].encode()))
         os.write(terminal, b"\x03")
         return lines
     finally:
@@ -99,18 +99,18 @@ def hints(address: Address, typed: str) -> list[bytes]:
         os.waitpid(process, 0)
 
 
-def drawn(terminal: int) -> bytes:
+def read_terminal(terminal: int) -> bytes:
     """Return the next bytes that redis-cli writes to its terminal."""
     ready, _, _ = select.select([terminal], [], [], TERMINAL_WAIT_S)
     assert ready, "redis-cli wrote no output"
     return os.read(terminal, 65536)
 
 
-def screen(terminal: int, awaited: bytes) -> bytes:
+def wait_for_line(terminal: int, awaited: bytes) -> bytes:
     """Return the last line drawn, once it contains `awaited` and the cursor is positioned."""
     seen = b""
     while True:
-        seen += drawn(terminal)
+        seen += read_terminal(terminal)
         *_, line, cursor = (b"\r" + _COLORS.sub(b"", seen)).split(b"\r")
         if awaited in line and re.fullmatch(rb"\x1b\[\d+C", cursor):
             return line.split(b"> ", 1)[1].replace(b"\x1b[0K", b"")

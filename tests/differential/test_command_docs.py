@@ -17,7 +17,7 @@ import pytest
 
 from redislab.engine.errors import wrong_arity
 from redislab.server import commandinfo
-from redislab.server.commands import Entry
+from redislab.server.commands import Command
 from redislab.server.facts import COMMANDS
 from redislab.wire.replies import ARRAY, MAP, Reply, ReplyParser
 from tests.differential.harness import show
@@ -82,20 +82,20 @@ class AllCommands:
     """Calls our COMMAND handlers in RESP3, with a table of all Redis commands."""
 
     def __init__(self) -> None:
-        table: dict[bytes, Entry] = {}
-        for name, fact in COMMANDS.items():
+        table: dict[bytes, Command] = {}
+        for name, spec in COMMANDS.items():
             container, bar, subcommand = name.partition(b"|")
             if bar:
-                table[container].subcommands[subcommand] = Entry(fact, None)
+                table[container].subcommands[subcommand] = Command(spec, None)
             else:
-                table[name] = Entry(fact, None)
+                table[name] = Command(spec, None)
         self.client = SimpleNamespace(resp=3, node=SimpleNamespace(commands=table))
 
     def call(self, *words: bytes) -> Reply:
         name = words[1].decode().lower()
         handler = getattr(commandinfo, f"command_{name}")
         try:
-            if not COMMANDS[f"command|{name}".encode()].fits(len(words)):
+            if not COMMANDS[f"command|{name}".encode()].matches_arity(len(words)):
                 raise wrong_arity(f"command|{name}")
             encoded = handler(self.client, list(words))
         except commandinfo.CommandError as failure:
@@ -113,28 +113,28 @@ def text(reply: Reply) -> str:
     return reply.text.decode()
 
 
-def plain(reply: Reply) -> object:
+def comparable(reply: Reply) -> object:
     """Convert a reply for comparison: keep types, ignore map order, and mask prose."""
     if reply.kind == MAP:
         return {
             name: "prose"
             if name in PROSE
-            else history(value)
+            else history_versions(value)
             if name == "history"
-            else plain(value)
+            else comparable(value)
             for name, value in fields(reply).items()
         }
     if reply.items is not None:
-        return reply.kind, [plain(item) for item in reply.items]
+        return reply.kind, [comparable(item) for item in reply.items]
     return reply.kind, reply.text
 
 
-def history(reply: Reply) -> list[str]:
+def history_versions(reply: Reply) -> list[str]:
     assert reply.items is not None
     return [text(item.items[0]) for item in reply.items if item.items]
 
 
-def in_order(described: object) -> object:
+def sort_subcommands(described: object) -> object:
     """Return a COMMAND INFO entry with its subcommands sorted by name."""
     assert isinstance(described, tuple)
     kind, items = described
@@ -143,7 +143,7 @@ def in_order(described: object) -> object:
 
 
 @pytest.mark.redis
-def test_info_of_every_command_is_that_of_redis(real: Address) -> None:
+def test_command_info_of_every_command_matches_redis(real: Address) -> None:
     mine = AllCommands()
     with Wire(real, 3) as theirs:
         listed = [
@@ -154,7 +154,7 @@ def test_info_of_every_command_is_that_of_redis(real: Address) -> None:
         for name in COMMANDS:
             (expected,) = theirs.call(b"COMMAND", b"INFO", name).items or ()
             (got,) = mine.call(b"COMMAND", b"INFO", name).items or ()
-            assert in_order(plain(got)) == in_order(plain(expected)), name
+            assert sort_subcommands(comparable(got)) == sort_subcommands(comparable(expected)), name
 
 
 @pytest.mark.redis
@@ -164,11 +164,11 @@ def test_documentation_of_every_command_has_the_structure_of_redis(real: Address
         for name in COMMANDS:
             expected = theirs.call(b"COMMAND", b"DOCS", name)
             got = mine.call(b"COMMAND", b"DOCS", name)
-            assert plain(got) == plain(expected), name
+            assert comparable(got) == comparable(expected), name
 
 
 @pytest.mark.redis
-def test_prose_is_in_our_own_words(real: Address) -> None:
+def test_summaries_are_not_copied_from_redis(real: Address) -> None:
     mine = AllCommands()
     with Wire(real, 3) as theirs:
         for name in COMMANDS:
@@ -179,7 +179,7 @@ def test_prose_is_in_our_own_words(real: Address) -> None:
 
 @pytest.mark.redis
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_a_node_describes_the_commands_that_it_has(
+def test_node_describes_its_own_commands_like_redis(
     protocol: int, real: Address, ours: Address
 ) -> None:
     with Wire(real, protocol) as theirs, Wire(ours, protocol) as mine:
@@ -192,12 +192,14 @@ def test_a_node_describes_the_commands_that_it_has(
             name = text(entry.items[0]).encode()
             (expected,) = theirs.call(b"COMMAND", b"INFO", name).items or ()
             assert expected.items
-            assert plain(entry)[1][:8] == plain(expected)[1][:8], name  # type: ignore[index]
+            assert comparable(entry)[1][:8] == comparable(expected)[1][:8], name  # type: ignore[index]
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_lists_and_wrong_calls(protocol: int, real: Address, ours: Address) -> None:
+def test_command_list_filters_and_invalid_calls_match_redis(
+    protocol: int, real: Address, ours: Address
+) -> None:
     calls = [
         "command info nosuch",
         "command info get nosuch config|get get|x config|x|y",
@@ -228,15 +230,15 @@ def test_lists_and_wrong_calls(protocol: int, real: Address, ours: Address) -> N
                     show(i) for i in expected.items or ()
                 ), call
             elif "info" in call:
-                assert [plain(i) for i in got.items or ()] == [
-                    plain(i) for i in expected.items or ()
+                assert [comparable(i) for i in got.items or ()] == [
+                    comparable(i) for i in expected.items or ()
                 ], call
             else:
                 assert got == expected, call
 
 
 @pytest.mark.redis
-def test_keys_of_chosen_requests(real: Address) -> None:
+def test_getkeys_of_edge_case_requests_matches_redis(real: Address) -> None:
     requests = [line for row in REQUESTS.split("\n") for line in row.split("|") if line]
     assert len(requests) > 170
     mine = AllCommands()
@@ -250,7 +252,7 @@ def test_keys_of_chosen_requests(real: Address) -> None:
 
 
 @pytest.mark.redis
-def test_keys_of_every_command_with_arguments_of_all_kinds(real: Address) -> None:
+def test_getkeys_of_every_command_with_generated_arguments_matches_redis(real: Address) -> None:
     kinds = [b"1", b"2", b"a", b"streams"]
     tails = [list(tail) for n in range(4) for tail in product(kinds, repeat=n)]
     tails += [[b"a"] * n for n in range(4, 9)] + [[b"1"] * n for n in range(4, 9)]

@@ -14,8 +14,14 @@ from pathlib import Path
 import pytest
 
 from redislab.server.configuration.directives import ALL, DIRECTIVES
-from redislab.server.configuration.kinds import Choice, Choices, Kind
-from tests.differential.configured import ELSEWHERE, OUR_PROGRAM, from_file, real_program, table
+from redislab.server.configuration.kinds import Choice, Choices, ValueType
+from tests.differential.configured import (
+    HOST_DIRECTIVES,
+    OUR_PROGRAM,
+    config_dict,
+    real_program,
+    server_from_file,
+)
 from tests.differential.harness import show
 from tests.patience import until
 from tests.servers import Address, Wire, free_port, our_server, real_server
@@ -42,10 +48,10 @@ VALUES = {
     "Percentiles": "50 99.9|100.0|0|101|-1|x|50  60|33.333333333|1e1|nan|inf",
     "Directory": ".|/nosuch|/etc/passwd",
 }
-WRONG = "abc||-1|1kb|yes|no|a b|99999999999999999999999|default"
+INVALID_VALUES = "abc||-1|1kb|yes|no|a b|99999999999999999999999|default"
 
 
-def values_of(name: str, kind: Kind) -> list[str]:
+def values_of(name: str, kind: ValueType) -> list[str]:
     """Return valid and invalid values for a directive."""
     if name == "requirepass":  # or the connection would lose its rights
         return []
@@ -53,7 +59,7 @@ def values_of(name: str, kind: Kind) -> list[str]:
         return ["abc", "", "-1", "65536", "1kb"]
     if name == "bind":
         return ["", "127.0.0.1"]
-    found = [*VALUES.get(type(kind).__name__, "").split("|"), *WRONG.split("|")]
+    found = [*VALUES.get(type(kind).__name__, "").split("|"), *INVALID_VALUES.split("|")]
     if name == "maxclients":  # larger values may exceed the file descriptor limit
         found = [value for value in found if not value.isdigit() or int(value) <= 5000]
     if isinstance(kind, Choice | Choices):
@@ -63,42 +69,42 @@ def values_of(name: str, kind: Kind) -> list[str]:
 
 
 @contextlib.contextmanager
-def both() -> Iterator[tuple[Address, Address]]:
+def both_servers() -> Iterator[tuple[Address, Address]]:
     with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
         yield real, ours
 
 
 @pytest.fixture(scope="module")
 def servers() -> Iterator[tuple[Address, Address]]:
-    with both() as pair:
+    with both_servers() as pair:
         yield pair
 
 
 @pytest.fixture
 def fresh_servers() -> Iterator[tuple[Address, Address]]:
     """Servers for a test that leaves unusual settings behind."""
-    with both() as pair:
+    with both_servers() as pair:
         yield pair
 
 
-def test_names_and_defaults_are_those_of_redis(servers: tuple[Address, Address]) -> None:
+def test_directive_names_and_defaults_match_redis(servers: tuple[Address, Address]) -> None:
     with Wire(servers[0]) as theirs, Wire(servers[1]) as mine:
-        expected, got = (table(w.call(b"CONFIG", b"GET", b"*")) for w in (theirs, mine))
+        expected, got = (config_dict(w.call(b"CONFIG", b"GET", b"*")) for w in (theirs, mine))
         assert len(expected) > 190
         for wire, shown in ((theirs, expected), (mine, got)):
             for directive in ALL:
                 if directive.hidden:
                     name = directive.name.encode()
                     assert name not in shown
-                    shown.update(table(wire.call(b"CONFIG", b"GET", name)))
+                    shown.update(config_dict(wire.call(b"CONFIG", b"GET", name)))
     for shown in (expected, got):
-        for name in ELSEWHERE:
+        for name in HOST_DIRECTIVES:
             del shown[name.encode()]
     assert got == expected
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_config_get_finds_what_redis_finds(protocol: int, servers: tuple[Address, Address]) -> None:
+def test_config_get_patterns_match_redis(protocol: int, servers: tuple[Address, Address]) -> None:
     calls = ["maxmemory*", "MAXMEMORY", "MaxMemory maxmemory", "*slave*", "hz *hz*", "nosuch"]
     calls += [
         "key-load-delay",
@@ -116,12 +122,14 @@ def test_config_get_finds_what_redis_finds(protocol: int, servers: tuple[Address
             patterns = [word.encode() for word in call.split(" ")]
             expected, got = (w.call(b"CONFIG", b"GET", *patterns) for w in (theirs, mine))
             assert got.kind == expected.kind
-            without = {name.encode() for name in ELSEWHERE}
-            wanted = {k: v for k, v in table(expected).items() if k not in without}
-            assert {k: v for k, v in table(got).items() if k not in without} == wanted, call
+            without = {name.encode() for name in HOST_DIRECTIVES}
+            expected_values = {k: v for k, v in config_dict(expected).items() if k not in without}
+            assert {
+                k: v for k, v in config_dict(got).items() if k not in without
+            } == expected_values, call
 
 
-def test_config_set_answers_every_value_as_redis_does(
+def test_config_set_replies_match_redis_for_every_value(
     fresh_servers: tuple[Address, Address],
 ) -> None:
     compared = 0
@@ -130,7 +138,7 @@ def test_config_set_answers_every_value_as_redis_does(
             requests = []
             for value in values_of(name, directive.kind):
                 requests.append([b"CONFIG", b"SET", name.encode(), value.encode()])
-                if name not in ELSEWHERE:
+                if name not in HOST_DIRECTIVES:
                     requests.append([b"CONFIG", b"GET", name.encode()])
             # Redis disconnects a client whose pending output exceeds the limit that it has just
             # set.
@@ -146,7 +154,7 @@ def test_config_set_answers_every_value_as_redis_does(
     assert compared > 9000
 
 
-def test_config_set_of_several_is_all_or_nothing(servers: tuple[Address, Address]) -> None:
+def test_config_set_of_multiple_directives_is_atomic(servers: tuple[Address, Address]) -> None:
     calls = """
     hz 20 maxmemory 5mb
     hz 30 maxmemory abc
@@ -186,7 +194,7 @@ def test_config_set_of_several_is_all_or_nothing(servers: tuple[Address, Address
                 )
                 for w in (theirs, mine)
             ]
-            assert table(state[1]) == table(state[0]), line
+            assert config_dict(state[1]) == config_dict(state[0]), line
 
 
 @pytest.mark.parametrize(
@@ -203,13 +211,15 @@ def test_config_set_of_several_is_all_or_nothing(servers: tuple[Address, Address
         "config help x",
     ],
 )
-def test_wrong_calls(request_: str, servers: tuple[Address, Address]) -> None:
+def test_config_usage_errors_match_redis(request_: str, servers: tuple[Address, Address]) -> None:
     words = request_.encode().split()
     with Wire(servers[0]) as theirs, Wire(servers[1]) as mine:
         assert mine.call(*words) == theirs.call(*words)
 
 
-def test_config_resetstat_sets_the_same_figures_to_zero(servers: tuple[Address, Address]) -> None:
+def test_config_resetstat_resets_the_same_counters_as_redis(
+    servers: tuple[Address, Address],
+) -> None:
     calls = ["set a b", "get a", "get nosuch", "lpush a x", "nosuch", "set b c px 1", "publish a b"]
     calls += ["config resetstat"]
     zeros = []
@@ -221,13 +231,13 @@ def test_config_resetstat_sets_the_same_figures_to_zero(servers: tuple[Address, 
             zeros.append({line for line in lines if line.endswith(":0")})
             shown = [line for line in lines if line.startswith("cmdstat_")]
             assert [line.split(":")[0] for line in shown] == ["cmdstat_config|resetstat"]
-    about = ("keyspace_hits:", "keyspace_misses:", "expired_keys:", "total_error_replies:")
-    for name in about:
+    counters = ("keyspace_hits:", "keyspace_misses:", "expired_keys:", "total_error_replies:")
+    for name in counters:
         assert f"{name}0" in zeros[0]
         assert f"{name}0" in zeros[1]
 
 
-def test_renamed_commands_have_their_new_names_only(tmp_path: Path) -> None:
+def test_renamed_commands_are_available_only_under_their_new_names(tmp_path: Path) -> None:
     path = tmp_path / "redis.conf"
     renamed = 'rename-command get Fetch\nrename-command set get\nrename-command flushall ""\n'
     path.write_text(renamed + "rename-command config settings\n")
@@ -235,7 +245,7 @@ def test_renamed_commands_have_their_new_names_only(tmp_path: Path) -> None:
     calls += ["settings get hz", "Settings nosuch", "command info set", "command getkeys get x y"]
     replies = []
     for program in ([real_program()], OUR_PROGRAM):
-        with from_file(program, path) as address, Wire(address) as wire:
+        with server_from_file(program, path) as address, Wire(address) as wire:
             replies.append([show(wire.call(*call.encode().split())) for call in calls])
     assert replies[1] == replies[0]
 
@@ -257,7 +267,7 @@ def test_config_set_port_moves_the_server(tmp_path: Path) -> None:
     path = tmp_path / "redis.conf"
     path.write_text("")
     for program in ([real_program()], OUR_PROGRAM):
-        with from_file(program, path) as address, Wire(address) as wire:
+        with server_from_file(program, path) as address, Wire(address) as wire:
             moved = free_port()
             assert wire.call(b"CONFIG", b"SET", b"port", b"%d" % moved).text == b"OK"
             assert wire.call(b"PING").text == b"PONG"

@@ -10,7 +10,13 @@ import pytest
 from redislab.server.configuration.config import Config, StartupExit
 from redislab.server.configuration.directives import ALL
 from redislab.server.configuration.kinds import Text, to_bytes
-from tests.differential.configured import ELSEWHERE, OUR_PROGRAM, from_file, real_program, table
+from tests.differential.configured import (
+    HOST_DIRECTIVES,
+    OUR_PROGRAM,
+    config_dict,
+    real_program,
+    server_from_file,
+)
 from tests.servers import Address, Wire, free_port
 
 pytestmark = pytest.mark.redis
@@ -30,31 +36,31 @@ def our_start(folder: Path, argv: list[str]) -> StartupExit | None:
     """Parse a configuration with our code, and return the startup error or None."""
     try:
         Config.from_args(argv, directory=str(folder))
-    except StartupExit as end:
-        return end
+    except StartupExit as error:
+        return error
     return None
 
 
 def compare_start(folder: Path, files: dict[str, str], argv: list[str]) -> None:
     """Compare startup with a configuration that is invalid, or valid but listens nowhere."""
     theirs, mine = folder / "theirs", folder / "mine"
-    for place in (theirs, mine):
-        place.mkdir(exist_ok=True)
+    for directory in (theirs, mine):
+        directory.mkdir(exist_ok=True)
         for name, content in files.items():
-            (place / name).write_bytes(to_bytes(content))
+            (directory / name).write_bytes(to_bytes(content))
     code, stderr, log = real_start(theirs, argv)
-    end = our_start(mine, argv)
-    if end is None:
+    error = our_start(mine, argv)
+    if error is None:
         assert not stderr
         assert "Configured to not listen anywhere, exiting." in log
         return
-    assert end.stderr.replace(str(mine), str(theirs)) == stderr
-    assert end.code == code
-    for line in end.log.splitlines():
+    assert error.stderr.replace(str(mine), str(theirs)) == stderr
+    assert error.code == code
+    for line in error.log.splitlines():
         assert line.replace(str(mine), str(theirs)) in log
 
 
-LINES = [
+BAD_LINES = [
     "prot 6379",
     "# a comment\n\nprot 6379",
     'port "1',
@@ -165,8 +171,8 @@ COMMAND_LINES = [
 ]
 
 
-@pytest.mark.parametrize("lines", LINES)
-def test_a_bad_line_is_reported_as_by_redis(lines: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("lines", BAD_LINES)
+def test_invalid_config_line_is_reported_like_redis(lines: str, tmp_path: Path) -> None:
     compare_start(tmp_path, {"redis.conf": f"port 0\n{lines}\n"}, ["redis.conf"])
 
 
@@ -181,24 +187,24 @@ def test_a_bad_line_is_reported_as_by_redis(lines: str, tmp_path: Path) -> None:
         'x on +nosuch\nuser "amy b" on',
     ],
 )
-def test_a_user_that_cannot_be_ends_the_start(user: str, tmp_path: Path) -> None:
+def test_invalid_user_directive_aborts_startup(user: str, tmp_path: Path) -> None:
     content = f"port {free_port()}\nuser {user}\n"
     compare_start(tmp_path, {"redis.conf": content}, ["redis.conf"])
 
 
-def test_a_user_in_one_word_ends_the_start(tmp_path: Path) -> None:
+def test_user_option_in_a_single_argument_aborts_startup(tmp_path: Path) -> None:
     compare_start(tmp_path, {}, ["--port", str(free_port()), "--user", "amy on nopass"])
 
 
 @pytest.mark.parametrize("argv", COMMAND_LINES, ids=" ".join)
-def test_a_command_line_is_read_as_by_redis(argv: list[str], tmp_path: Path) -> None:
+def test_command_line_is_parsed_like_redis(argv: list[str], tmp_path: Path) -> None:
     if argv == ["--save"]:
         argv = ["--port", "0", "--save"]
     compare_start(tmp_path, {}, argv)
 
 
 @pytest.mark.parametrize("value", ["abc", "-1", "99999999999999999999"])
-def test_values_in_files_are_refused_as_by_redis(value: str, tmp_path: Path) -> None:
+def test_invalid_values_in_files_are_rejected_like_redis(value: str, tmp_path: Path) -> None:
     for directive in ALL:
         plain = isinstance(directive.kind, Text) and not directive.kind.check
         if not plain and directive.name not in {"port", "bind", "dir"}:
@@ -245,7 +251,7 @@ timeout 9
 """
 
 
-def test_a_good_file_means_what_it_means_to_redis(tmp_path: Path) -> None:
+def test_valid_file_gives_the_same_settings_as_redis(tmp_path: Path) -> None:
     content = GOOD_FILE.replace("include ", f"include {tmp_path}/")
     (tmp_path / "redis.conf").write_text(content)
     (tmp_path / "extra1.conf").write_text("tcp-keepalive 11\nstream-node-max-bytes 5k")
@@ -254,19 +260,19 @@ def test_a_good_file_means_what_it_means_to_redis(tmp_path: Path) -> None:
     argv = ["--dir", str(tmp_path), "--save", "1 2", "--loglevel", "verbose"]
     file = str(tmp_path / "redis.conf")
     mine = Config.from_args([file, *argv], directory=str(tmp_path))
-    with from_file([real_program()], Path(file), *argv) as address, Wire(address) as wire:
+    with server_from_file([real_program()], Path(file), *argv) as address, Wire(address) as wire:
         wire.call(b"AUTH", b'with A and "quotes"\t')
-        expected = table(wire.call(b"CONFIG", b"GET", b"*"))
+        expected = config_dict(wire.call(b"CONFIG", b"GET", b"*"))
     got = mine.matching([b"*"])
     different = {
         name: (expected[name], got[name])
         for name in expected
-        if got[name] != expected[name] and name.decode() not in ELSEWHERE
+        if got[name] != expected[name] and name.decode() not in HOST_DIRECTIVES
     }
     assert not different
 
 
-REWRITTEN = """# My server
+FILE_TO_REWRITE = """# My server
 port 0
 
 # memory
@@ -309,29 +315,29 @@ def rewrite(address: Address, path: Path) -> tuple[list[str], list[str]]:
     return before.split("\n"), sorted(after.split("\n"))
 
 
-def test_config_rewrite_leaves_the_file_that_redis_leaves(tmp_path: Path) -> None:
+def test_config_rewrite_writes_the_same_file_as_redis(tmp_path: Path) -> None:
     found = []
     for number, program in enumerate(([real_program()], OUR_PROGRAM)):
         folder = tmp_path / str(number)
         folder.mkdir()
         path = folder / "redis.conf"
-        path.write_text(REWRITTEN.replace("nosuchdirective 5\n", ""))
-        with from_file(program, path) as address:
-            path.write_text(REWRITTEN)
+        path.write_text(FILE_TO_REWRITE.replace("nosuchdirective 5\n", ""))
+        with server_from_file(program, path) as address:
+            path.write_text(FILE_TO_REWRITE)
             before, after = rewrite(address, path)
-        kept = [line for line in after if not line.startswith("dir ")]
-        found.append(([line for line in before if not line.startswith("port ")], kept))
+        generated = [line for line in after if not line.startswith("dir ")]
+        found.append(([line for line in before if not line.startswith("port ")], generated))
     assert found[1] == found[0]
 
 
-def test_config_rewrite_needs_a_file_that_can_be_written(tmp_path: Path) -> None:
+def test_config_rewrite_with_a_missing_or_unwritable_file_matches_redis(tmp_path: Path) -> None:
     replies = []
     for number, program in enumerate(([real_program()], OUR_PROGRAM)):
         folder = tmp_path / str(number)
         folder.mkdir()
         path = folder / "redis.conf"
         path.write_text("hz 20\n")
-        with from_file(program, path) as address, Wire(address) as wire:
+        with server_from_file(program, path) as address, Wire(address) as wire:
             path.unlink()
             replies.append(wire.call(b"CONFIG", b"REWRITE"))
             assert "hz 20" in path.read_text()

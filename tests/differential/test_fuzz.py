@@ -26,31 +26,31 @@ def runner() -> Iterator[Runner]:
 
 @pytest.mark.redis
 @pytest.mark.parametrize("part", range(PARTS))
-def test_sequences_end_alike(part: int, runner: Runner) -> None:
+def test_random_sequences_match_real_redis(part: int, runner: Runner) -> None:
     found = [fuzz.search(runner, plan(seed)) for seed in range(part, SEEDS, PARTS)]
     assert not [str(finding) for finding in found if finding is not None]
 
 
 @pytest.mark.redis
-def test_a_difference_is_found_and_made_small(runner: Runner) -> None:
+def test_difference_is_detected_and_shrunk(runner: Runner) -> None:
     """Insert a command whose replies must differ into the middle of a sequence."""
     long = plan(5, ("strings",))
     odd = (Step(0, (b"CLIENT", b"ID")),)  # two servers, two ids
-    whole = replace(long, atoms=(*long.atoms[:20], odd, *long.atoms[20:]))
-    difference = runner.run(whole)
+    sequence = replace(long, atoms=(*long.atoms[:20], odd, *long.atoms[20:]))
+    difference = runner.run(sequence)
     assert difference is not None
-    finding = fuzz.shrink(runner, whole, difference)
+    finding = fuzz.shrink(runner, sequence, difference)
     assert finding.plan.atoms == (odd,)
     assert finding.plan.settings == {}
     assert "CLIENT ID" in str(finding)
 
 
-def test_a_seed_gives_the_same_sequence_again() -> None:
+def test_sequence_generation_is_deterministic() -> None:
     assert plan(7) == plan(7)
     assert plan(7) != plan(8)
 
 
-def test_every_template_can_be_drawn() -> None:
+def test_every_template_family_generates_commands() -> None:
     drawn = {
         (family, step.words[0].upper())
         for family in FAMILIES

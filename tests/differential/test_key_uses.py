@@ -23,7 +23,7 @@ FAMILIES = (
     *("bitmaps", "dump", "expiry", "geo", "hashes", "hyperloglog", "keys", "lists", "scan"),
     *("sets", "sort", "sorted_sets", "streams", "strings", "transactions"),
 )
-COUNTERS = b"""
+READ_COUNTERS_LUA = b"""
 local found = {}
 for _, key in ipairs(redis.call('keys', '*')) do
   found[#found + 1] = key
@@ -39,13 +39,13 @@ def servers() -> Iterator[tuple[Address, Address]]:
         yield real, ours
 
 
-def counters(wire: Wire) -> dict[bytes, int]:
-    items = wire.call(b"EVAL", COUNTERS, b"0").items
+def lfu_counters(wire: Wire) -> dict[bytes, int]:
+    items = wire.call(b"EVAL", READ_COUNTERS_LUA, b"0").items
     pairs = zip(items[::2], items[1::2], strict=True)
     return {key.text: int(count.text) for key, count in pairs if count.text}
 
 
-def uses(case: Case, address: Address) -> list[dict[bytes, int]]:
+def counter_changes(case: Case, address: Address) -> list[dict[bytes, int]]:
     """Return each call's change to every key's LFU counter; a new key starts from 0."""
     changes, before = [], {}
     with Wire(address) as wire, Wire(address) as observer:
@@ -53,14 +53,14 @@ def uses(case: Case, address: Address) -> list[dict[bytes, int]]:
         for call in case.calls:
             if call.protocol != 3:
                 wire.call(*call.words)
-            after = counters(observer)
+            after = lfu_counters(observer)
             changes.append({key: count - before.get(key, 0) for key, count in after.items()})
             before = after
     return changes
 
 
 def differences(case: Case, servers: tuple[Address, Address]) -> list[str]:
-    real, ours = (uses(case, address) for address in servers)
+    real, ours = (counter_changes(case, address) for address in servers)
     found = []
     for call, expected, got in zip(case.calls, real, ours, strict=True):
         if expected.keys() != got.keys():
@@ -100,7 +100,7 @@ def test_serving_blocked_clients_touches_keys_as_in_redis(wait: str, write: str,
             writer.call(*write.encode().split())
             first.read()
             second.read()
-            return counters(writer)
+            return lfu_counters(writer)
 
     real, ours = map(after_serving, servers)
     assert ours == real

@@ -12,7 +12,7 @@ import pytest
 
 from tests.servers import Address, Wire, free_port, our_server, real_server
 
-KINDS = {"ours": our_server, "real": real_server}
+SERVER_KINDS = {"ours": our_server, "real": real_server}
 KEYS = {
     b"string": (b"SET", b"string", b"\x00binary\r\n"),
     b"number": (b"SET", b"number", b"12345"),
@@ -37,7 +37,7 @@ def servers():
     with ExitStack() as stack:
         yield {
             (kind, role): stack.enter_context(start(*options))
-            for kind, start in KINDS.items()
+            for kind, start in SERVER_KINDS.items()
             for role, options in (
                 ("source", ()),
                 ("target", ()),
@@ -48,29 +48,29 @@ def servers():
 
 @pytest.fixture(scope="module")
 def expected(servers):
-    return migrated(*(servers["real", role] for role in ("source", "target", "locked")))
+    return run_migrations(*(servers["real", role] for role in ("source", "target", "locked")))
 
 
-def migrated(source: Address, target: Address, other: Address) -> list[object]:
+def run_migrations(source: Address, target: Address, other: Address) -> list[object]:
     """Run a series of MIGRATE calls, and return the replies and the resulting key states."""
-    said: list[object] = []
+    results: list[object] = []
 
     def call(wire: Wire, *words: bytes) -> None:
         reply = wire.call(*words)
-        said.append((words[0], reply))
+        results.append((words[0], reply))
 
     def move(*words: bytes, to: Address = target) -> None:
-        call(at, b"MIGRATE", b"127.0.0.1", b"%d" % to.port, *words)
+        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % to.port, *words)
 
-    with Wire(source) as at, Wire(target) as there, Wire(other) as locked:
+    with Wire(source) as source_wire, Wire(target) as target_wire, Wire(other) as locked:
         locked.call(b"AUTH", b"pw")
-        for wire in (at, there, locked):
+        for wire in (source_wire, target_wire, locked):
             wire.call(b"FLUSHALL")
         for words in KEYS.values():
-            at.call(*words)
-        at.call(b"PEXPIRE", b"number", b"1000000")
-        at.call(b"XGROUP", b"CREATE", b"stream", b"g", b"0")
-        at.call(b"XREADGROUP", b"GROUP", b"g", b"c", b"STREAMS", b"stream", b">")
+            source_wire.call(*words)
+        source_wire.call(b"PEXPIRE", b"number", b"1000000")
+        source_wire.call(b"XGROUP", b"CREATE", b"stream", b"g", b"0")
+        source_wire.call(b"XREADGROUP", b"GROUP", b"g", b"c", b"STREAMS", b"stream", b">")
         move(b"absent", b"0", b"1000")
         move(b"string", b"3", b"1000")
         move(b"", b"0", b"1000", b"COPY", b"KEYS", b"list", b"absent", b"set")
@@ -79,26 +79,26 @@ def migrated(source: Address, target: Address, other: Address) -> list[object]:
         move(b"", b"0", b"1000", b"KEYS", b"set", b"hash")
         move(b"", b"0", b"1000", b"REPLACE", b"KEYS", *KEYS)
         move(b"words", b"99", b"1000")
-        there.call(b"SELECT", b"0")
+        target_wire.call(b"SELECT", b"0")
         for key in KEYS:
-            call(there, b"TYPE", key)
-            call(at, b"EXISTS", key)
-            call(there, b"OBJECT", b"ENCODING", key)
-        call(there, b"DEBUG", b"DIGEST")
-        call(there, b"XPENDING", b"stream", b"g")
-        said.append(0 < int(there.call(b"PTTL", b"number").text) <= 1000000)
-        at.call(b"SET", b"k", b"v")
+            call(target_wire, b"TYPE", key)
+            call(source_wire, b"EXISTS", key)
+            call(target_wire, b"OBJECT", b"ENCODING", key)
+        call(target_wire, b"DEBUG", b"DIGEST")
+        call(target_wire, b"XPENDING", b"stream", b"g")
+        results.append(0 < int(target_wire.call(b"PTTL", b"number").text) <= 1000000)
+        source_wire.call(b"SET", b"k", b"v")
         move(b"k", b"0", b"1000", to=other)
         move(b"k", b"0", b"1000", b"AUTH", b"wrong", to=other)
         move(b"k", b"0", b"1000", b"AUTH", b"pw", to=other)
         call(locked, b"GET", b"k")
-        at.call(b"SET", b"k", b"w")
+        source_wire.call(b"SET", b"k", b"w")
         move(b"k", b"0", b"1000", b"REPLACE", b"AUTH2", b"default", b"pw", to=other)
         call(locked, b"GET", b"k")
-        call(at, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"words", b"0", b"500")
-        at.call(b"SET", b"k", b"w")
-        call(at, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"k", b"0", b"500")
-        call(at, b"GET", b"k")
+        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"words", b"0", b"500")
+        source_wire.call(b"SET", b"k", b"w")
+        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"k", b"0", b"500")
+        call(source_wire, b"GET", b"k")
         for wrong in (
             (b"k", b"0", b"1000", b"NONSENSE"),
             (b"k", b"0", b"1000", b"KEYS", b"k"),
@@ -108,22 +108,24 @@ def migrated(source: Address, target: Address, other: Address) -> list[object]:
             (b"k", b"0"),
         ):
             move(*wrong)
-    return said
+    return results
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("order", ["ours-real", "real-ours", "ours-ours"])
-def test_same_as_between_real_ones(servers, expected, order):
+def test_migrate_matches_migration_between_real_servers(servers, expected, order):
     source, target = order.split("-")
-    said = migrated(servers[source, "source"], servers[target, "target"], servers[target, "locked"])
-    assert said == expected
+    results = run_migrations(
+        servers[source, "source"], servers[target, "target"], servers[target, "locked"]
+    )
+    assert results == expected
 
 
-def test_nobody_is_served_while_keys_move(servers):
+def test_migrate_blocks_other_clients(servers):
     """As in Redis, a node that waits for the target runs nothing else."""
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = b"%d" % silent.getsockname()[1]
-        for kind in KINDS:
+        for kind in SERVER_KINDS:
             with Wire(servers[kind, "source"]) as moving, Wire(servers[kind, "source"]) as other:
                 moving.call(b"SET", b"k", b"v")
                 moving.send(b"MIGRATE", b"127.0.0.1", port, b"k", b"0", b"400")
@@ -136,25 +138,27 @@ def test_nobody_is_served_while_keys_move(servers):
                 assert other.call(b"GET", b"k").text == b"v"
 
 
-def with_one_connection(source: Address, target: Address) -> list[object]:
+def run_with_cached_connection(source: Address, target: Address) -> list[object]:
     """Return the replies and the target's connection counts; most migrations share a connection."""
-    said: list[object] = []
+    results: list[object] = []
     port = b"%d" % target.port
-    with Wire(source) as at, Wire(target) as there:
+    with Wire(source) as source_wire, Wire(target) as target_wire:
 
         def move(key: bytes, database: bytes, *more: bytes, to: bytes = port) -> None:
-            at.call(b"SET", key, b"v")
-            said.append(at.call(b"MIGRATE", b"127.0.0.1", to, key, database, b"1000", *more))
+            source_wire.call(b"SET", key, b"v")
+            results.append(
+                source_wire.call(b"MIGRATE", b"127.0.0.1", to, key, database, b"1000", *more)
+            )
 
         def connections() -> None:
-            stats = (there.call(b"INFO", b"stats").text or b"").split()
-            said.append(next(line for line in stats if line.startswith(b"total_connections")))
+            stats = (target_wire.call(b"INFO", b"stats").text or b"").split()
+            results.append(next(line for line in stats if line.startswith(b"total_connections")))
 
         connections()
         for database in (b"0", b"0", b"1", b"1", b"0"):
             move(b"k", database, b"REPLACE")
         connections()
-        there.call(b"CLIENT", b"KILL", b"TYPE", b"normal", b"SKIPME", b"yes")
+        target_wire.call(b"CLIENT", b"KILL", b"TYPE", b"normal", b"SKIPME", b"yes")
         move(b"k", b"0", b"REPLACE")  # finds the connection broken and reconnects
         connections()
         move(b"k", b"99", b"REPLACE")
@@ -163,7 +167,7 @@ def with_one_connection(source: Address, target: Address) -> list[object]:
         for wrong in (b"abc", b"0", b"-1"):
             move(b"k", b"0", to=wrong)
         connections()
-        at.call(b"SET", b"l", b"w")
+        source_wire.call(b"SET", b"l", b"w")
         words = (b"MIGRATE", b"127.0.0.1", port)
         for call in (
             (b"MULTI",),
@@ -180,24 +184,24 @@ def with_one_connection(source: Address, target: Address) -> list[object]:
             ),
             (b"MGET", b"k", b"l", b"z", b"n"),
         ):
-            reply = at.call(*call)
-            said.append(reply)
-        said.append(there.call(b"MGET", b"k", b"l", b"z"))
+            reply = source_wire.call(*call)
+            results.append(reply)
+        results.append(target_wire.call(b"MGET", b"k", b"l", b"z"))
         connections()
-    return said
+    return results
 
 
 @pytest.mark.redis
-def test_connections_are_kept_and_transactions_wait():
+def test_connection_reuse_and_migrate_in_transactions_match_redis():
     """The AOF must also record the deletions among the other writes of a transaction."""
     found, files = {}, {}
-    for kind, start in KINDS.items():
+    for kind, start in SERVER_KINDS.items():
         with (
             tempfile.TemporaryDirectory(prefix="redislab-test-") as folder,
             real_server() as target,
         ):
             with start("--dir", folder, "--appendonly", "yes") as source:
-                found[kind] = with_one_connection(source, target)
+                found[kind] = run_with_cached_connection(source, target)
             (file,) = Path(folder).glob("appendonlydir/*.incr.aof")
             files[kind] = file.read_bytes()
     assert found["ours"] == found["real"]

@@ -8,42 +8,42 @@ from random import Random
 import pytest
 
 from redislab.wire.rdb.opcodes import Type
-from redislab.wire.rdb.payload import FOOTER_BYTES, seal
+from redislab.wire.rdb.payload import FOOTER_BYTES, add_footer
 from redislab.wire.rdb.strings import read_length
 from redislab.wire.replies import Reply
-from tests.differential.rdb_files import CONFIGURATIONS, Talk, fill
+from tests.differential.rdb_files import CONFIGURATIONS, CommandClient, fill
 from tests.servers import our_server, real_server
 
 pytestmark = pytest.mark.redis
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Talk]:
-    with real_server("--sanitize-dump-payload", "yes") as address, Talk(address) as talk:
-        fill(talk)
-        yield talk
+def real() -> Iterator[CommandClient]:
+    with real_server("--sanitize-dump-payload", "yes") as address, CommandClient(address) as client:
+        fill(client)
+        yield client
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Talk]:
-    with our_server() as address, Talk(address) as talk:
-        yield talk
+def ours() -> Iterator[CommandClient]:
+    with our_server() as address, CommandClient(address) as client:
+        yield client
 
 
-def keys_of(talk: Talk) -> list[bytes]:
-    reply = talk("KEYS", "*")
+def keys_of(client: CommandClient) -> list[bytes]:
+    reply = client("KEYS", "*")
     assert isinstance(reply, Reply)
     return sorted(item.text for item in reply.items or () if item.text is not None)
 
 
-def digest_of(talk: Talk, key: bytes) -> bytes | None:
-    reply = talk("DEBUG", "DIGEST-VALUE", key)
+def digest_of(client: CommandClient, key: bytes) -> bytes | None:
+    reply = client("DEBUG", "DIGEST-VALUE", key)
     assert isinstance(reply, Reply)
     assert reply.items is not None
     return reply.items[0].text
 
 
-def test_payloads_cross_both_ways(real, ours):
+def test_payloads_round_trip_through_both_servers(real, ours):
     ours("FLUSHALL")
     different = []
     keys = keys_of(real)
@@ -57,14 +57,14 @@ def test_payloads_cross_both_ways(real, ours):
         real("RESTORE", b"self", 0, real("DUMP", key), "REPLACE")  # Redis's own round trip
         digests = {digest_of(real, key), digest_of(real, b"back"), digest_of(ours, key)}
         encodings = {
-            talk("OBJECT", "ENCODING", name)
-            for talk, name in ((real, b"self"), (real, b"back"), (ours, key))
+            client("OBJECT", "ENCODING", name)
+            for client, name in ((real, b"self"), (real, b"back"), (ours, key))
         }
         if len(digests) > 1 or len(encodings) > 1:
             different.append((key, digests, encodings))
         if real("TYPE", key) == b"stream":
-            asked = ("XINFO", "STREAM", key, "FULL", "COUNT", 0)
-            assert real(*asked) == real(*asked[:2], b"back", *asked[3:])
+            xinfo = ("XINFO", "STREAM", key, "FULL", "COUNT", 0)
+            assert real(*xinfo) == real(*xinfo[:2], b"back", *xinfo[3:])
         real("DEL", b"back", b"self")
     assert different == []
     assert len(keys) > 50
@@ -72,7 +72,7 @@ def test_payloads_cross_both_ways(real, ours):
 
 @pytest.mark.parametrize("compressed", [True, False])
 @pytest.mark.parametrize("fill_size", ["-2", "3", "-1"])
-def test_payloads_are_those_of_a_real_server(compressed, fill_size):
+def test_dump_payloads_match_real_redis(compressed, fill_size):
     """Compare all payloads except those that depend on memory layout or contain timestamps.
 
     Compressed payloads are compared by length. Redis does not clear its LZF hash table between
@@ -84,10 +84,10 @@ def test_payloads_are_those_of_a_real_server(compressed, fill_size):
     )
     different, compared = [], set()
     with (
-        real_server(*options) as there,
-        our_server(*options) as here,
-        Talk(there) as real,
-        Talk(here) as ours,
+        real_server(*options) as real_address,
+        our_server(*options) as our_address,
+        CommandClient(real_address) as real,
+        CommandClient(our_address) as ours,
     ):
         fill(real)
         fill(ours)
@@ -105,7 +105,7 @@ def test_payloads_are_those_of_a_real_server(compressed, fill_size):
     assert compared >= {b"raw", b"embstr", b"int", b"quicklist", b"listpack", b"skiplist"}
 
 
-def changes_of_a_stream(random):
+def random_stream_commands(random):
     """Yield commands that add, delete and trim the entries of a stream."""
     ids, last = [], 0
     yield "CONFIG", "SET", "stream-node-max-entries", random.choice((3, 10, 100))
@@ -129,23 +129,23 @@ def changes_of_a_stream(random):
                 yield "XADD", "s", *trim, ids[-1], *random.choice((same, same, ("other", 1)))
 
 
-def test_deleted_entries_stay_in_their_nodes_as_with_a_real_server(real, ours):
+def test_deleted_stream_entries_stay_in_their_nodes_like_redis(real, ours):
     for seed in range(40):
         random = Random(f"stream {seed}")
-        for talk in (real, ours):
-            talk("DEL", "s", "again", "copied")
-        for number, words in enumerate(changes_of_a_stream(random)):
-            answers = [talk(*words) for talk in (real, ours)]
+        for client in (real, ours):
+            client("DEL", "s", "again", "copied")
+        for number, words in enumerate(random_stream_commands(random)):
+            answers = [client(*words) for client in (real, ours)]
             assert answers[0] == answers[1], (seed, words)
             if number % 7 == 6:
                 assert ours("DUMP", "s") == real("DUMP", "s"), (seed, words)
         payload = real("DUMP", "s")
         if payload is not None:
-            for talk in (real, ours):
-                assert talk("RESTORE", "again", 0, payload) == b"OK"
-                assert talk("DUMP", "again") == payload
-                talk("COPY", "again", "copied")
-                talk("XADD", "again", "MAXLEN", 4, "9999-1", "a", "b")
+            for client in (real, ours):
+                assert client("RESTORE", "again", 0, payload) == b"OK"
+                assert client("DUMP", "again") == payload
+                client("COPY", "again", "copied")
+                client("XADD", "again", "MAXLEN", 4, "9999-1", "a", "b")
             assert ours("DUMP", "again") == real("DUMP", "again")
             assert ours("DUMP", "copied") == real("DUMP", "copied") == payload
     real("CONFIG", "SET", "stream-node-max-entries", 100)
@@ -156,7 +156,7 @@ def test_deleted_entries_stay_in_their_nodes_as_with_a_real_server(real, ours):
 @pytest.mark.parametrize("name", ["nothing packed", "all packed", "uncompressed"])
 def test_payloads_of_every_encoding_are_read(name, ours):
     ours("FLUSHALL")
-    with real_server(*CONFIGURATIONS[name]) as address, Talk(address) as real:
+    with real_server(*CONFIGURATIONS[name]) as address, CommandClient(address) as real:
         fill(real)
         different = []
         for key in keys_of(real):
@@ -167,7 +167,7 @@ def test_payloads_of_every_encoding_are_read(name, ours):
     assert different == []
 
 
-def test_damaged_payloads_are_refused_by_both(real, ours):
+def test_corrupt_payloads_are_rejected_by_both_servers(real, ours):
     """Redis accepts every payload that we accept, and both restore the same value.
 
     Redis also accepts some that we reject: streams with decreasing IDs or wrong entry counts,
@@ -180,15 +180,15 @@ def test_damaged_payloads_are_refused_by_both(real, ours):
         *(b"zset of numbers", b"noise:63", b"even:300", b"emptied", b"groups only", b"large hash"),
     ]
     payloads = [real("DUMP", name) for name in names] + [
-        payload for name in names if (payload := ours_of(real, ours, name)) is not None
+        payload for name in names if (payload := our_payload(real, ours, name)) is not None
     ]
     outcomes = {"both refuse": 0, "both take": 0, "only Redis takes": 0}
     for _ in range(3000):
         body = bytearray(random.choice(payloads)[:-FOOTER_BYTES])
-        damage(body, random)
-        if claims_much(body):
+        corrupt(body, random)
+        if declares_huge_length(body):
             continue
-        words = (b"RESTORE", b"damaged", b"0", seal(bytes(body)), b"REPLACE")
+        words = (b"RESTORE", b"damaged", b"0", add_footer(bytes(body)), b"REPLACE")
         theirs, mine = real.call(*words), ours.call(*words)
         if (
             body and body[0] >= Type.SET_LISTPACK
@@ -212,7 +212,7 @@ def test_damaged_payloads_are_refused_by_both(real, ours):
     assert ours("PING") == b"PONG"
 
 
-def ours_of(real: Talk, ours: Talk, name: bytes) -> bytes | None:
+def our_payload(real: CommandClient, ours: CommandClient, name: bytes) -> bytes | None:
     """Copy a key from the real server to ours, and return our DUMP payload for it."""
     ours("RESTORE", name, 0, real("DUMP", name), "REPLACE")
     payload = ours("DUMP", name)
@@ -220,25 +220,25 @@ def ours_of(real: Talk, ours: Talk, name: bytes) -> bytes | None:
     return payload
 
 
-def claims_much(body: bytearray) -> bool:
+def declares_huge_length(body: bytearray) -> bool:
     """Return whether the payload declares enough elements to stall a real server's allocation."""
     data = bytes(body) + bytes(9)
     written_singly = data[0] in {Type.SET, Type.ZSET, Type.HASH, Type.ZSET_2}
     return written_singly and data[1] in {0x80, 0x81} and read_length(data, 1)[0] > 1 << 20
 
 
-def damage(body: bytearray, random: Random) -> None:
+def corrupt(body: bytearray, random: Random) -> None:
     """Flip bits, change bytes, truncate, and insert bytes."""
     for _ in range(random.choice([1, 1, 2, 5])):
         if not body:
             return
-        place = random.randrange(len(body))
+        offset = random.randrange(len(body))
         match random.randrange(5):
             case 0 | 1:
-                body[place] ^= 1 << random.randrange(8)
+                body[offset] ^= 1 << random.randrange(8)
             case 2:
-                body[place] = random.choice([0, 1, 127, 128, 254, 255, random.randrange(256)])
+                body[offset] = random.choice([0, 1, 127, 128, 254, 255, random.randrange(256)])
             case 3:
-                del body[place:]
+                del body[offset:]
             case _:
-                body[place:place] = random.randbytes(random.randrange(1, 4))
+                body[offset:offset] = random.randbytes(random.randrange(1, 4))

@@ -17,14 +17,14 @@ from redislab.wire.rdb.report import TERMINATING, checker_report, fault_lines
 from redislab.wire.rdb.streams import GroupData, StreamData, write_node, write_stream
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux
-from tests.differential.rdb_files import LIBRARY, checked
+from tests.differential.rdb_files import LIBRARY, run_check_rdb
 from tests.servers import free_port
 from tests.wire.rdb.handmade import Recorder, blob, file_of, key_of
 from tests.wire.rdb.test_reader import FAULTS, STREAM, STREAM_BODY
 
 pytestmark = pytest.mark.redis
 
-_STAMP = re.compile(r"^\d+:[A-Z] .*? [*#.-] ")
+_LOG_PREFIX = re.compile(r"^\d+:[A-Z] .*? [*#.-] ")
 
 
 def read(data: bytes) -> tuple[RdbReader, RdbError | None]:
@@ -46,7 +46,7 @@ def report(data: bytes) -> tuple[int, list[str]]:
     return int(error is not None), checker_report("checked.rdb", reader, error, expired)
 
 
-SMALL = file_of(
+SMALL_RDB = file_of(
     aux(b"redis-ver", b"7.0.15"),
     b"\xf5" + string(LIBRARY % (b"a", b"a")),
     b"\xfe\x00\xfb\x05\x01",
@@ -59,20 +59,20 @@ SMALL = file_of(
 )
 
 
-def test_reports_of_a_file_cut_anywhere(tmp_path):
+def test_check_report_matches_redis_for_every_truncation(tmp_path):
     different = []
-    for cut in range(len(SMALL)):
-        expected, ours = checked(tmp_path, SMALL[:cut]), report(SMALL[:cut])
+    for cut in range(len(SMALL_RDB)):
+        expected, ours = run_check_rdb(tmp_path, SMALL_RDB[:cut]), report(SMALL_RDB[:cut])
         if expected != ours:
             different.append((cut, expected, ours))
     assert different == []
 
 
-def test_report_of_a_whole_file(tmp_path):
-    assert report(SMALL) == checked(tmp_path, SMALL)
-    assert report(SMALL)[0] == 0
-    unsealed = SMALL[:-8] + bytes(8)
-    assert report(unsealed) == checked(tmp_path, unsealed)
+def test_check_report_matches_redis_for_a_valid_file(tmp_path):
+    assert report(SMALL_RDB) == run_check_rdb(tmp_path, SMALL_RDB)
+    assert report(SMALL_RDB)[0] == 0
+    unsealed = SMALL_RDB[:-8] + bytes(8)
+    assert report(unsealed) == run_check_rdb(tmp_path, unsealed)
 
 
 def stream_with(**changes: object) -> bytes:
@@ -121,9 +121,9 @@ STREAM_FAULTS = {
 
 
 @pytest.mark.parametrize("name", STREAM_FAULTS)
-def test_reports_of_damaged_streams(name, tmp_path):
+def test_check_report_matches_redis_for_corrupt_streams(name, tmp_path):
     data = file_of(key_of(Type.STREAM_LISTPACKS_2, STREAM_FAULTS[name]))
-    assert report(data) == checked(tmp_path, data)
+    assert report(data) == run_check_rdb(tmp_path, data)
     assert report(data)[0] == 1
 
 
@@ -134,9 +134,9 @@ _SANITIZED_ONLY = {"twice in a hash", "intset"}
 
 
 @pytest.mark.parametrize("name", sorted(FAULTS.keys() - _SERVER_ONLY))
-def test_reports_of_faults(name, tmp_path):
+def test_check_report_matches_redis_for_each_fault(name, tmp_path):
     data = FAULTS[name][0]
-    assert report(data) == checked(tmp_path, data)
+    assert report(data) == run_check_rdb(tmp_path, data)
 
 
 def logged_by_real(folder: Path, data: bytes) -> list[str]:
@@ -150,12 +150,12 @@ def logged_by_real(folder: Path, data: bytes) -> list[str]:
     assert done.returncode == 1 or b"RDB looks OK!" in done.stdout
     lines = done.stdout.decode("utf-8", "replace").splitlines()
     begin = next(at for at, line in enumerate(lines) if "Server initialized" in line) + 1
-    logged = [_STAMP.sub("", line) for line in lines[begin:] if _STAMP.match(line)]
+    logged = [_LOG_PREFIX.sub("", line) for line in lines[begin:] if _LOG_PREFIX.match(line)]
     return [line.rstrip() for line in logged if "overcommit" not in line]
 
 
 @pytest.mark.parametrize("name", sorted(FAULTS.keys() - _SANITIZED_ONLY))
-def test_what_a_server_logs(name, tmp_path):
+def test_load_error_log_matches_redis(name, tmp_path):
     data = FAULTS[name][0]
     logged = logged_by_real(tmp_path, data)
     _, error = read(data)
@@ -166,7 +166,7 @@ def test_what_a_server_logs(name, tmp_path):
     assert set(logged[len(expected) :]) <= allowed
 
 
-def test_flipped_bits_are_refused_by_both(tmp_path):
+def test_flipped_bits_are_rejected_by_both_checkers(tmp_path):
     """Both checkers reject every file, mostly with the same message.
 
     The messages sometimes differ, because we detect out-of-order stream IDs and Redis does not.
@@ -174,10 +174,10 @@ def test_flipped_bits_are_refused_by_both(tmp_path):
     random = Random(17)
     same = 0
     for _ in range(150):
-        damaged = bytearray(SMALL)
-        place = random.randrange(9, len(damaged) - 8)
-        damaged[place] ^= 1 << random.randrange(8)
-        expected, ours = checked(tmp_path, bytes(damaged)), report(bytes(damaged))
-        assert expected[0] == ours[0] == 1, place
+        damaged = bytearray(SMALL_RDB)
+        offset = random.randrange(9, len(damaged) - 8)
+        damaged[offset] ^= 1 << random.randrange(8)
+        expected, ours = run_check_rdb(tmp_path, bytes(damaged)), report(bytes(damaged))
+        assert expected[0] == ours[0] == 1, offset
         same += expected == ours
     assert same > 100

@@ -39,7 +39,7 @@ class TestCaller(Caller):
         assert isinstance(reply, bytes)
         return reply
 
-    def sent_on(self, *words: object) -> list[list[bytes]] | None:
+    def propagated(self, *words: object) -> list[list[bytes]] | None:
         """Run a command and return what is propagated, or None for the request itself."""
         self.engine.propagating = True
         self.rewritten = None

@@ -17,7 +17,7 @@ def test_a_key_lives_through_its_last_millisecond() -> None:
     assert c.engine.expired_keys == 1
 
 
-def test_set_over_a_key_that_was_due_tells_of_both() -> None:
+def test_set_over_an_expired_key_fires_expired_and_set() -> None:
     c = TestCaller()
     c("PSETEX", "k", 100, "v")
     c.now_ms += 200
@@ -26,7 +26,7 @@ def test_set_over_a_key_that_was_due_tells_of_both() -> None:
     assert c.events == [(b"expired", b"k"), (b"set", b"k")]
 
 
-def test_the_active_cycle_removes_what_is_due_and_nothing_else() -> None:
+def test_active_cycle_removes_only_expired_keys() -> None:
     c = TestCaller()
     for number in range(500):
         c("PSETEX", f"short:{number}", 10, "v")
@@ -51,7 +51,7 @@ def test_the_active_cycle_keeps_to_its_budget_and_takes_databases_in_turn() -> N
     assert [len(database) for database in c.engine.databases[:2]] == [200, 200]
 
 
-def test_a_replica_hides_what_is_due_and_keeps_it() -> None:
+def test_replica_hides_expired_keys_but_keeps_them() -> None:
     c = TestCaller()
     c("PSETEX", "k", 100, "v")
     c.now_ms += 200
@@ -89,4 +89,4 @@ def test_replicas_are_sent_absolute_times_and_results(
     c("SET", "k", 5)
     c("SET", "t", 5, "EX", 100)
     expected = sent and [[str(word).encode() for word in argv] for argv in sent]
-    assert c.sent_on(*words) == expected
+    assert c.propagated(*words) == expected

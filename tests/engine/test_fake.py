@@ -6,7 +6,7 @@ from fakeredis.model import StreamEntryKey, XStream
 from fakeredis.model._stream import _StreamNode
 
 
-def test_a_stream_holds_its_entries_under_these_names():
+def test_stream_has_the_expected_private_attributes():
     stream = XStream()
     stream.add([b"a", b"1"], StreamEntryKey(1, 0), 100, 4096)
     stream.add([b"a", b"2"], StreamEntryKey(2, 0), 100, 4096)
@@ -20,7 +20,7 @@ def test_a_stream_holds_its_entries_under_these_names():
     assert stream._max_deleted_id == (1, 0)
 
 
-def test_a_node_has_these_fields_in_this_order():
+def test_stream_node_has_the_expected_fields_in_order():
     stream = XStream()
     stream.add([b"a", b"1"], StreamEntryKey(1, 0), 100, 4096)
     stream.add([b"a", b"2"], StreamEntryKey(2, 0), 100, 4096)
@@ -32,5 +32,5 @@ def test_a_node_has_these_fields_in_this_order():
     assert (twin.master_id, twin.live, twin.lp_bytes) == ((1, 0), 1, node.lp_bytes)
 
 
-def test_trim_takes_these_words():
+def test_trim_accepts_approx_and_limit():
     assert {"approx", "limit"} <= set(signature(XStream.trim).parameters)

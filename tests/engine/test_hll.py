@@ -13,7 +13,7 @@ SPARSE_MAX = 3000
 def filled(count: int, sparse_max: int = SPARSE_MAX) -> bytearray:
     string = hll.empty()
     for number in range(count):
-        hll.raise_register(string, *hll.place(b"element:%d" % number), sparse_max)
+        hll.raise_register(string, *hll.register_for(b"element:%d" % number), sparse_max)
     return string
 
 
@@ -33,24 +33,24 @@ def test_random_registers_survive_packing() -> None:
     random = Random(3)
     string = hll.empty()
     hll.make_dense(string)
-    wanted = bytearray(hll.REGISTERS)
+    expected = bytearray(hll.REGISTERS)
     for _ in range(5000):
         index, value = random.randrange(hll.REGISTERS), random.randrange(1, 52)
         raised = hll.raise_register(string, index, value, SPARSE_MAX)
-        assert raised == (value > wanted[index])
-        wanted[index] = max(wanted[index], value)
-    assert hll.registers(string) == wanted
+        assert raised == (value > expected[index])
+        expected[index] = max(expected[index], value)
+    assert hll.registers(string) == expected
 
 
 def test_sparse_runs_cover_every_register_after_each_change() -> None:
     random = Random(4)
     string = hll.empty()
-    wanted = bytearray(hll.REGISTERS)
+    expected = bytearray(hll.REGISTERS)
     for _ in range(300):
         index, value = random.randrange(200), random.randrange(1, 8)
         hll.raise_register(string, index, value, SPARSE_MAX)
-        wanted[index] = max(wanted[index], value)
-        assert hll.registers(string) == wanted
+        expected[index] = max(expected[index], value)
+        assert hll.registers(string) == expected
     assert string[4] == hll.SPARSE
 
 
@@ -65,27 +65,27 @@ def test_the_count_is_cached_until_something_changes() -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_many_at_once_come_to_the_same_bytes(seed: int) -> None:
+def test_bulk_update_matches_single_updates_byte_for_byte(seed: int) -> None:
     random = Random(seed)
     one_by_one, at_once = hll.empty(), hll.empty()
-    registers, most = random.choice([20, 300, hll.REGISTERS]), random.choice([2, 5, 40])
+    registers, max_value = random.choice([20, 300, hll.REGISTERS]), random.choice([2, 5, 40])
     sparse_max = random.choice([0, 60, 3000])
     for _ in range(random.randint(1, 6)):
-        wanted = [
-            (random.randrange(registers), random.randint(1, most))
+        updates = [
+            (random.randrange(registers), random.randint(1, max_value))
             for _ in range(random.choice([1, 10, 400]))
         ]
-        raised = [hll.raise_register(one_by_one, *each, sparse_max) for each in wanted]
-        assert hll.raise_registers(at_once, wanted, sparse_max) == sum(raised)
+        raised = [hll.raise_register(one_by_one, *each, sparse_max) for each in updates]
+        assert hll.raise_registers(at_once, updates, sparse_max) == sum(raised)
         for string in (at_once, one_by_one):
-            hll.forget_count(string)
+            hll.invalidate_count(string)
         assert at_once == one_by_one
 
 
-def test_the_greatest_of_two_is_taken_register_by_register() -> None:
+def test_max_registers_is_elementwise() -> None:
     random = Random(6)
     left, right = (bytes(random.randrange(64) for _ in range(hll.REGISTERS)) for _ in range(2))
-    assert hll.greatest(left, right) == bytes(map(max, left, right))
+    assert hll.max_registers(left, right) == bytes(map(max, left, right))
     string = hll.empty()
     hll.make_dense(string)
     hll.set_registers(string, left)

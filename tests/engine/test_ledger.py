@@ -30,7 +30,7 @@ CASES = list(read_cases())
 TINY = EncodingLimits(3, 8, 3, 3, 8, stream_node_max_entries=2, hll_sparse_max_bytes=30)
 
 
-class Checked(TestCaller):
+class RecountingCaller(TestCaller):
     """Compares the running count with a recount after every command."""
 
     def __init__(self, limits=None):
@@ -77,7 +77,7 @@ def fits_arity(name, words):
 def test_count_is_exact_after_every_listed_call(limits):
     ran = set()
     for case in CASES:
-        c = Checked(limits)
+        c = RecountingCaller(limits)
         for call in case.calls:
             c.run(call.words)
         ran |= c.ran
@@ -90,7 +90,7 @@ def test_count_is_exact_after_calls_in_random_order(family):
     random = Random(family)
     calls = [call.words for case in CASES if case.family == family for call in case.calls]
     for limits in (None, TINY):
-        c = Checked(limits)
+        c = RecountingCaller(limits)
         for words in random.choices(calls, k=800):
             c.now_ms += random.choice([0, 0, 50, 30_000])
             c.run(words)
@@ -105,7 +105,7 @@ def test_count_is_exact_for_elements_of_every_size():
         "xadd x * f {v}", "xadd x maxlen ~ {n} * f {v}", "xtrim x maxlen {n}", "set {v} {v}",
         "xadd y {n}-1 f {v}", "xdel y {n}-1", "xtrim y minid {n}",
     ]  # fmt: skip
-    c = Checked()
+    c = RecountingCaller()
     for template in random.choices(templates, k=600):
         size = random.choice([1, 20, 45, 64, 511, 512, 1024, 5000, 70_000])
         value = random.choice(["x" * size, random.getrandbits(random.choice([6, 20, 70])) - 30])

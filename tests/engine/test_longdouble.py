@@ -31,14 +31,14 @@ def test_sums(left: bytes, right: bytes, total: bytes) -> None:
     assert second is not None
     result = longdouble.add(first, second)
     assert result is not None
-    assert longdouble.human(result) == total
+    assert longdouble.format_human(result) == total
 
 
 @pytest.mark.parametrize(
     "text",
     [b"", b".", b"1e", b" 1", b"1 ", b"1_0", b"nan", b"0x", b"1e5000", b"1e-5000", b"1\x00"],
 )
-def test_no_number(text: bytes) -> None:
+def test_invalid_number_is_rejected(text: bytes) -> None:
     assert longdouble.parse(text) is None
 
 
@@ -49,7 +49,7 @@ def test_opposite_infinities_have_no_sum() -> None:
 def test_the_largest_numbers_have_thousands_of_digits() -> None:
     value = longdouble.parse(b"1e4931")
     assert value is not None
-    assert len(longdouble.human(value)) == 4932
+    assert len(longdouble.format_human(value)) == 4932
 
 
 def test_rounds_as_the_processor_does() -> None:

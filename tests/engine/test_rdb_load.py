@@ -13,73 +13,73 @@ from tests.engine.callers import START_MS, TestCaller
 from tests.wire.rdb.handmade import file_of, key_of
 
 
-def fresh() -> Engine:
+def new_engine() -> Engine:
     return Engine(16, lambda: START_MS, Random(0))
 
 
-def saved(facts: dict[str, object] | None = None) -> bytes:
+def sample_rdb(aux_fields: dict[str, object] | None = None) -> bytes:
     caller = TestCaller()
     caller("set", "k", "v")
     caller("rpush", "l", "a")
-    return b"".join(rdb_chunks(caller.engine, facts or {}))
+    return b"".join(rdb_chunks(caller.engine, aux_fields or {}))
 
 
-def test_facts_of_replication():
+def test_replication_aux_fields_are_exposed():
     name = "ab" * 20
-    facts = {"repl-stream-db": 3, "repl-id": name, "repl-offset": 12345}
-    loader = RdbLoader(fresh(), keep_expired=True)
+    aux_fields = {"repl-stream-db": 3, "repl-id": name, "repl-offset": 12345}
+    loader = RdbLoader(new_engine(), keep_expired=True)
     assert (loader.stream_database, loader.replication) == (0, None)
-    loader.feed(saved(facts))
+    loader.feed(sample_rdb(aux_fields))
     assert (loader.stream_database, loader.replication) == (3, (name, 12345))
 
 
-def test_a_key_twice():
+def test_duplicate_key_is_an_error_unless_replace_is_set():
     data = file_of(key_of(0, b"\1a"), key_of(0, b"\1b"))
     with pytest.raises(RdbError) as caught:
-        RdbLoader(fresh(), keep_expired=True).feed(data)
+        RdbLoader(new_engine(), keep_expired=True).feed(data)
     assert caught.value.reason == "RDB has duplicated key 'k' in DB 0"
-    engine = fresh()
+    engine = new_engine()
     RdbLoader(engine, keep_expired=True, replace=True).feed(data)
     assert engine.databases[0].values == {b"k": b"b"}
 
 
-def test_keys_join_those_that_are_there():
-    engine = fresh()
+def test_loaded_keys_are_added_to_existing_keys():
+    engine = new_engine()
     engine.databases[0].values[b"old"] = b"x"
-    RdbLoader(engine, keep_expired=True).feed(saved())
+    RdbLoader(engine, keep_expired=True).feed(sample_rdb())
     assert list(engine.databases[0].values) == [b"old", b"k", b"l"]
 
 
-def test_nobody_is_told():
+def test_loading_fires_no_events_and_wakes_no_clients():
     caller = TestCaller()
-    told: list[bytes] = []
-    caller.db.tell_new(lambda _database, key: told.append(key))
-    caller.db.awaited[b"l"] = 1
+    new_keys: list[bytes] = []
+    caller.db.observe_new_keys(lambda _database, key: new_keys.append(key))
+    caller.db.blocking_keys[b"l"] = 1
     loader = RdbLoader(caller.engine, keep_expired=True)
-    loader.feed(saved())
-    assert (loader.loaded, caller.events, told) == (2, [], [])
+    loader.feed(sample_rdb())
+    assert (loader.loaded, caller.events, new_keys) == (2, [], [])
     assert not caller.engine.ready
     assert caller.engine.dirty == 0
 
 
-def test_empty_keys_are_counted_and_told():
+def test_empty_keys_are_counted_and_reported():
     empty: list[bytes] = []
-    loader = RdbLoader(fresh(), keep_expired=True, on_empty=empty.append)
+    loader = RdbLoader(new_engine(), keep_expired=True, on_empty=empty.append)
     loader.feed(file_of(key_of(1, b"\0", b"none"), key_of(0, b"\1a", b"one")))
     assert (loader.loaded, loader.empty_keys, empty) == (1, 1, [b"none"])
 
 
-def test_a_library_that_does_not_load():
-    loader = RdbLoader(fresh(), keep_expired=True, on_library=lambda _source: "no such engine")
+def test_library_load_failure_raises_rdb_error():
+    loader = RdbLoader(new_engine(), keep_expired=True, on_library=lambda _source: "no such engine")
     with pytest.raises(RdbError) as caught:
         loader.feed(file_of(b"\xf5\1x"))
-    assert caught.value.before.startswith("Failed loading library, no such engine\n")
+    assert caught.value.log_before.startswith("Failed loading library, no such engine\n")
 
 
-def test_the_collector_rests_while_a_file_is_loaded():
-    data = saved()
+def test_garbage_collector_is_paused_during_a_load():
+    data = sample_rdb()
     assert gc.isenabled()
-    whole, cut, damaged = (RdbLoader(fresh(), keep_expired=True) for _ in range(3))
+    whole, cut, damaged = (RdbLoader(new_engine(), keep_expired=True) for _ in range(3))
     whole.feed(data[:30])
     assert not gc.isenabled()
     cut.feed(data[:20])
@@ -91,7 +91,7 @@ def test_the_collector_rests_while_a_file_is_loaded():
     with pytest.raises(RdbError):
         cut.finish()
     assert gc.isenabled()
-    forgotten = RdbLoader(fresh(), keep_expired=True)
+    forgotten = RdbLoader(new_engine(), keep_expired=True)
     forgotten.feed(data[:30])
     assert not gc.isenabled()
     del forgotten
@@ -99,9 +99,9 @@ def test_the_collector_rests_while_a_file_is_loaded():
     assert gc.isenabled()
 
 
-def test_a_load_that_is_given_up_leaves_the_collector_at_work():
-    given_up = RdbLoader(fresh(), keep_expired=True)
-    given_up.feed(saved()[:30])
+def test_abandoned_load_resumes_the_garbage_collector():
+    given_up = RdbLoader(new_engine(), keep_expired=True)
+    given_up.feed(sample_rdb()[:30])
     assert not gc.isenabled()
-    given_up.forget()
+    given_up.abandon()
     assert gc.isenabled()

@@ -14,8 +14,8 @@ from redislab.engine.rdbquick import parsers
 from redislab.engine.rdbvalues import decode
 from redislab.engine.values import EncodingLimits, HashValue, ListValue, SetValue, SortedSetValue
 from redislab.wire.rdb.faults import RdbError
-from redislab.wire.rdb.feed import Short
-from redislab.wire.rdb.objects import WHOLE
+from redislab.wire.rdb.feed import NeedData
+from redislab.wire.rdb.objects import BUFFERED_PARSERS
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.packed import COUNT_UNKNOWN, LISTPACK_HEADER
 from redislab.wire.rdb.packing import element, listpack_of
@@ -29,11 +29,11 @@ LIMITS = EncodingLimits(
 )
 
 
-def described(value: Any) -> object:
+def describe(value: Any) -> object:
     """Return a value's elements in order, with its encoding state."""
     kind = type(value)
     if kind is SetValue:
-        return value.members, list(value.places.items()), value.integers
+        return value.members, list(value.indexes.items()), value.integers
     if kind is SortedSetValue:
         return repr(list(value.scores.items())), repr(list(value.order)), value.packed
     if kind is HashValue:
@@ -42,7 +42,7 @@ def described(value: Any) -> object:
     return list(value)
 
 
-def text(random: Random) -> bytes:
+def random_element(random: Random) -> bytes:
     """Return a random element: an integer of any size, a float, or a string of any length."""
     match random.randrange(6):
         case 0:
@@ -64,10 +64,10 @@ def listpack(random: Random, words: list[bytes]) -> bytes:
     return LISTPACK_HEADER.pack(len(blob), COUNT_UNKNOWN) + blob[LISTPACK_HEADER.size :]
 
 
-def body(kind: int, random: Random) -> bytes:
+def random_body(kind: int, random: Random) -> bytes:
     """Return a random encoded value of an RDB type, which is usually valid."""
     size = random.randrange(9)
-    words = [text(random) for _ in range(size)]
+    words = [random_element(random) for _ in range(size)]
     if kind == Type.SET:
         return length(size) + b"".join(map(string, words))
     if kind == Type.SET_INTSET:
@@ -75,9 +75,9 @@ def body(kind: int, random: Random) -> bytes:
         return blob(intset(*numbers))
     if kind == Type.LIST_QUICKLIST_2:
         nodes = [
-            b"\2" + blob(listpack(random, [text(random) for _ in range(3)]))
+            b"\2" + blob(listpack(random, [random_element(random) for _ in range(3)]))
             if random.random() < 0.8
-            else b"\1" + blob(text(random))
+            else b"\1" + blob(random_element(random))
             for _ in range(size % 4)
         ]
         return length(len(nodes)) + b"".join(nodes)
@@ -91,12 +91,12 @@ def body(kind: int, random: Random) -> bytes:
     "kind",
     [Type.SET, Type.SET_INTSET, Type.HASH_LISTPACK, Type.ZSET_LISTPACK, Type.LIST_QUICKLIST_2],
 )
-def test_values_are_those_of_the_careful_way(kind):
+def test_fast_path_values_match_the_general_parser(kind):
     random = Random(kind)
     quick = parsers(LIMITS)[kind]
     taken = left = 0
     for _ in range(4000):
-        data = bytearray(body(kind, random))
+        data = bytearray(random_body(kind, random))
         if random.random() < 0.4:
             data[random.randrange(len(data))] = random.choice((0, 1, 2, 0x80, 255, 77))
         if random.random() < 0.1:
@@ -104,14 +104,14 @@ def test_values_are_those_of_the_careful_way(kind):
         given = bytes(random.randbytes(2) + data)
         try:
             value, end = quick(given, 2)
-        except (Short, IndexError, RdbError):
+        except (NeedData, IndexError, RdbError):
             end = len(given) + 1
         if end > len(given):
             left += 1
             continue
-        careful, careful_end = WHOLE[kind](given, 2)
-        assert end == careful_end
-        assert described(value) == described(decode(kind, careful, LIMITS)), given
+        general, general_end = BUFFERED_PARSERS[kind](given, 2)
+        assert end == general_end
+        assert describe(value) == describe(decode(kind, general, LIMITS)), given
         taken += 1
     assert taken > 500
     assert left > 100
@@ -142,7 +142,7 @@ def test_a_sorted_set_is_put_in_order_before_it_is_changed():
         _ = loaded().ordre  # type: ignore[attr-defined]
 
 
-def fresh() -> Engine:
+def new_engine() -> Engine:
     return Engine(16, lambda: START_MS, Random(0))
 
 
@@ -152,33 +152,33 @@ def feed(loader: RdbLoader, data: bytes, piece: int) -> None:
 
 
 @pytest.mark.parametrize("piece", [1 << 16, 40])
-def test_expired_keys_are_left_out_and_told(piece):
-    told: list[tuple[int, bytes]] = []
+def test_expired_keys_are_skipped_and_reported(piece):
+    expired: list[tuple[int, bytes]] = []
 
     def on_expired(database: Keyspace, key: bytes) -> None:
-        told.append((database.index, key))
+        expired.append((database.index, key))
 
     keys = [
         key_head(Type.STRING, b"k%d" % number, START_MS + offset, None, None) + string(b"v")
         for number, offset in enumerate((-1, 0, -5, 7))
     ]
     data = file_of(*keys, key_of(Type.STRING, string(b"x"), b"stays"))
-    loader = RdbLoader(fresh(), keep_expired=False, on_expired=on_expired)
+    loader = RdbLoader(new_engine(), keep_expired=False, on_expired=on_expired)
     feed(loader, data, piece)
     database = loader.engine.databases[0]
-    assert told == [(0, b"k0"), (0, b"k2")]
+    assert expired == [(0, b"k0"), (0, b"k2")]
     assert database.values == {b"k1": b"v", b"k3": b"v", b"stays": b"x"}
     assert database.expires == {b"k1": START_MS, b"k3": START_MS + 7}
     assert (loader.loaded, loader.expired) == (3, 2)
     assert (loader.reader.progress.keys, loader.reader.progress.expiring) == (5, 4)
 
 
-def test_a_key_twice_is_found_where_it_stands():
+def test_duplicate_key_is_reported_at_its_offset():
     first = [key_of(Type.STRING, string(b"%d" % n), b"key%d" % n) for n in range(50)]
     for again in (0, 49):
         data = file_of(*first, key_of(Type.STRING, b"\1x", b"key%d" % again), first[0])
         for piece in (1 << 16, 100):
-            loader = RdbLoader(fresh(), keep_expired=True)
+            loader = RdbLoader(new_engine(), keep_expired=True)
             with pytest.raises(RdbError) as caught:
                 feed(loader, data, piece)
             assert caught.value.reason == f"RDB has duplicated key 'key{again}' in DB 0"

@@ -30,7 +30,7 @@ class Client(Caller):
         return HANDLERS[args[0].lower()](self, args)
 
     @property
-    def sent_on(self) -> list[str] | None:
+    def propagated(self) -> list[str] | None:
         """The propagated commands as lines of text, or None for the request itself."""
         if self.rewritten is None:
             return None
@@ -74,30 +74,30 @@ def client() -> Client:
         ("GEOADD g CH 15 37 a", ["zadd g CH 3476504601741708 a"]),
     ],
 )
-def test_sent_on(client: Client, line: str, sent_on: list[str] | None) -> None:
+def test_propagated_commands(client: Client, line: str, sent_on: list[str] | None) -> None:
     client.run(line)
-    assert client.sent_on == sent_on
+    assert client.propagated == sent_on
 
 
-def test_a_pop_of_several_is_sent_on_member_by_member(client: Client) -> None:
+def test_spop_with_count_is_propagated_as_one_srem_per_member(client: Client) -> None:
     reply = client.run("SPOP s 3")
     assert isinstance(reply, bytes)
     popped = reply.split(b"\r\n")[2::2]
-    assert client.sent_on == [f"SREM s {member.decode()}" for member in popped]
+    assert client.propagated == [f"SREM s {member.decode()}" for member in popped]
     assert len(popped) == 3
 
 
-def test_a_served_client_sends_on_what_it_took(client: Client) -> None:
+def test_served_blocked_client_propagates_its_pop(client: Client) -> None:
     block = client.run("BLPOP other 0")
     assert isinstance(block, Block)
     client.run("RPUSH other x")
     client.rewritten = None
     assert block.serve(client, b"other") == b"*2\r\n$5\r\nother\r\n$1\r\nx\r\n"
-    assert client.sent_on == ["LPOP other"]
+    assert client.propagated == ["LPOP other"]
     assert block.serve(client, b"other") is None
 
 
-def test_random_choices_are_those_of_the_nodes_own_source() -> None:
+def test_random_commands_are_deterministic_for_a_seed() -> None:
     answers = []
     for _ in range(2):
         client = Client()

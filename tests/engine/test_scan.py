@@ -36,7 +36,7 @@ def test_a_full_iteration_returns_every_key_once() -> None:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_what_stays_is_returned_however_much_else_changes(seed: int) -> None:
+def test_stable_keys_are_returned_despite_concurrent_changes(seed: int) -> None:
     random = Random(seed)
     c = TestCaller()
     stay = {b"stay:%d" % number for number in range(200)}
@@ -87,7 +87,7 @@ def test_a_large_hash_is_walked_in_steps() -> None:
     assert sorted(fields) == sorted(c.db.values[b"h"])
 
 
-def test_equal_checksums_are_not_parted() -> None:
+def test_keys_with_equal_checksums_are_returned_together() -> None:
     # plumless and buckeroo have the same CRC-32.
     c = TestCaller()
     c("MSET", "plumless", 1, "buckeroo", 2)
@@ -115,7 +115,7 @@ def test_an_index_grows_and_shrinks_with_the_keys() -> None:
         assert sorted(full_iteration(c, "COUNT", 50)) == sorted(c.db.values)
 
 
-def test_expired_keys_leave_an_index_that_is_worth_walking() -> None:
+def test_index_shrinks_after_mass_expiry() -> None:
     c = TestCaller()
     for number in range(5000):
         c("SET", f"key:{number}", 1, "PX", 10)
@@ -131,7 +131,7 @@ def test_expired_keys_leave_an_index_that_is_worth_walking() -> None:
     assert steps < 5
 
 
-def test_keys_that_came_without_being_counted_are_seen() -> None:
+def test_keys_added_without_a_counted_change_are_scanned() -> None:
     c = TestCaller()
     for number in range(100):
         c("SET", f"key:{number}", 1)
@@ -141,7 +141,7 @@ def test_keys_that_came_without_being_counted_are_seen() -> None:
 
 
 @pytest.mark.parametrize("command", ["HRANDFIELD", "RANDOMKEY"])
-def test_each_is_drawn_as_often_as_any_other(command: str) -> None:
+def test_random_draws_are_uniform(command: str) -> None:
     c = TestCaller(seed=3)
     names = [f"n{number}" for number in range(1500)]
     for name in names:

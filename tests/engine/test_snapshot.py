@@ -20,7 +20,7 @@ from redislab.engine.table import HANDLERS, Block
 from redislab.engine.values import SetValue, SortedSetValue
 from redislab.server.digest import dataset_digest
 from redislab.server.facts import COMMANDS
-from redislab.wire.rdb.payload import seal
+from redislab.wire.rdb.payload import add_footer
 from redislab.wire.rdb.strings import string
 from tests.engine.callers import START_MS, TestCaller
 
@@ -86,7 +86,7 @@ FAMILIES: dict[str, tuple[str, ...]] = {
 RARE = ("flushdb", "flushall")
 MEMBERS = tuple("abcdefgh")
 TYPES = tuple(family for family in FAMILIES if family != "any")
-PAYLOAD = seal(b"\x00" + string(b"restored"))
+PAYLOAD = add_footer(b"\x00" + string(b"restored"))
 
 
 class Mutator:
@@ -118,7 +118,7 @@ class Mutator:
         """Run a template on keys of a type; subcommands take their own place as a word."""
         random = self.random
         self.new_keys += 1
-        places = {
+        placeholders = {
             "k": f"{kind}:{random.randrange(4)}",
             "o": f"{kind}:{random.randrange(4)}",
             "x": f"new:{self.new_keys % 5}",
@@ -126,7 +126,7 @@ class Mutator:
             "n": str(random.randrange(20)),
             "i": self._id(f"{kind}:{random.randrange(4)}".encode()),
         }
-        words = [word.format_map(places).encode() for word in template.split()]
+        words = [word.format_map(placeholders).encode() for word in template.split()]
         words = [PAYLOAD if word == b"payload" else word for word in words]
         handler = HANDLERS[words[0]]
         if b"|" in words[0]:
@@ -146,7 +146,7 @@ class Mutator:
         return f"{milliseconds}-{number}"
 
 
-def made(seed: int) -> Mutator:
+def populated_mutator(seed: int) -> Mutator:
     mutator = Mutator(TestCaller(seed=seed), seed)
     mutator.fill()
     for number in range(4):
@@ -158,7 +158,7 @@ def made(seed: int) -> Mutator:
     return mutator
 
 
-def loaded(data: bytes) -> Engine:
+def load_engine(data: bytes) -> Engine:
     """An engine with the data of a file."""
     engine = Engine(16, lambda: START_MS, Random(0))
     loader = RdbLoader(engine, keep_expired=True)
@@ -167,7 +167,7 @@ def loaded(data: bytes) -> Engine:
     return engine
 
 
-def described(engine: Engine) -> dict[tuple[int, bytes], object]:
+def describe(engine: Engine) -> dict[tuple[int, bytes], object]:
     """Return a deep textual description of every key in an engine."""
     found: dict[tuple[int, bytes], object] = {}
     for database in engine.databases:
@@ -197,15 +197,18 @@ def _group(group: Group) -> tuple[object, ...]:
         tuple(group.last_id),
         group.entries_read,
         [(name, each.seen_ms, list(map(tuple, each.pending))) for name, each in consumers],
-        [(tuple(entry), held.delivered_ms, held.times) for entry, held in group.pending.items()],
+        [
+            (tuple(entry), pending.delivered_ms, pending.delivery_count)
+            for entry, pending in group.pending.items()
+        ],
     )
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_what_is_written_is_what_was(seed):
-    mutator = made(seed)
+def test_saved_file_has_the_data_from_the_start_of_the_save(seed):
+    mutator = populated_mutator(seed)
     engine = mutator.caller.engine
-    before, digest = described(engine), dataset_digest(engine)
+    before, digest = describe(engine), dataset_digest(engine)
     image = RdbImage(engine, {})
     pieces = image._pieces()  # smaller than chunks, so that more happens in between
     written = []
@@ -213,9 +216,9 @@ def test_what_is_written_is_what_was(seed):
         written.append(piece)
         for _ in range(mutator.random.randrange(12)):
             mutator.run()
-    assert described(engine) != before
-    engine_again = loaded(b"".join(written) + b"\xff" + bytes(8))
-    assert described(engine_again) == before
+    assert describe(engine) != before
+    engine_again = load_engine(b"".join(written) + b"\xff" + bytes(8))
+    assert describe(engine_again) == before
     assert dataset_digest(engine_again) == digest
 
 
@@ -234,7 +237,7 @@ def test_every_command_that_writes_is_among_the_random_ones():
 def test_all_the_random_commands_run():
     ran: set[str] = set()
     for seed in range(3):
-        mutator = made(seed)
+        mutator = populated_mutator(seed)
         for _ in range(3000):
             mutator.run()
         ran |= mutator.run_names
@@ -245,7 +248,7 @@ def snapshots(engine: Engine) -> Iterator[object]:
     return (database.snapshots for database in engine.databases)
 
 
-def test_it_lets_go_at_the_end_when_closed_and_when_forgotten():
+def test_snapshot_is_released_when_finished_closed_or_dropped():
     caller = TestCaller()
     caller("set", "k", "v")
     image = RdbImage(caller.engine, {})
@@ -262,7 +265,7 @@ def test_it_lets_go_at_the_end_when_closed_and_when_forgotten():
     assert not any(snapshots(caller.engine))
 
 
-def test_two_at_a_time_see_two_moments():
+def test_concurrent_snapshots_keep_their_own_values():
     caller = TestCaller()
     caller("rpush", "l", "a")
     first = Snapshot(caller.engine)
@@ -277,7 +280,7 @@ def test_two_at_a_time_see_two_moments():
     assert caller.db.snapshots is None
 
 
-def test_when_keys_expired_is_known_at_two_moments():
+def test_concurrent_snapshots_keep_their_own_expiry_times():
     caller = TestCaller()
     for number in range(6):
         caller("psetex", f"k{number}", 1000 + number, "v")
@@ -328,7 +331,7 @@ def test_a_value_is_copied_once_and_only_if_it_is_used():
     snapshot.close()
 
 
-def test_a_file_without_data_has_libraries_and_facts():
+def test_file_without_data_has_libraries_and_aux_fields():
     caller = TestCaller()
     caller("set", "k", "v")
     image = RdbImage(caller.engine, {"a": 1}, [b"#!lua name=x\n"], with_data=False)
@@ -336,21 +339,21 @@ def test_a_file_without_data_has_libraries_and_facts():
     loader = RdbLoader(Engine(16, lambda: START_MS, Random(0)), keep_expired=False)
     loader.feed(b"".join(image))
     assert loader.reader.done
-    assert (loader.facts, loader.libraries) == ({b"a": b"1"}, [b"#!lua name=x\n"])
+    assert (loader.aux_fields, loader.libraries) == ({b"a": b"1"}, [b"#!lua name=x\n"])
     assert loader.loaded == 0
 
 
-def test_many_small_snapshots_leave_the_collector_its_work():
+def test_many_small_snapshots_do_not_prevent_garbage_collection():
     class Cycle:
         def __init__(self) -> None:
             self.own = self
             self.company = [[] for _ in range(100)]
 
     engine = TestCaller().engine
-    made: list[weakref.ref[Cycle]] = []
+    references: list[weakref.ref[Cycle]] = []
     for _ in range(2_000):
         snapshot = Snapshot(engine)
-        made.append(weakref.ref(Cycle()))
+        references.append(weakref.ref(Cycle()))
         snapshot.close()
-    kept = sum(each() is not None for each in made)
-    assert kept < len(made) / 2
+    alive = sum(each() is not None for each in references)
+    assert alive < len(references) / 2

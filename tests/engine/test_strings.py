@@ -27,7 +27,7 @@ def test_events_have_the_names_that_redis_gives_them() -> None:
     ]
 
 
-def test_a_wrong_call_changes_nothing() -> None:
+def test_invalid_command_changes_nothing() -> None:
     c = TestCaller()
     c("SET", "k", "text")
     dirty = c.engine.dirty
@@ -37,7 +37,7 @@ def test_a_wrong_call_changes_nothing() -> None:
     assert (c.engine.dirty, c("GET", "k")) == (dirty, b"$4\r\ntext\r\n")
 
 
-def test_a_copy_does_not_share_what_it_was_copied_from() -> None:
+def test_copy_is_independent_of_its_source() -> None:
     c = TestCaller()
     c("APPEND", "a", "x")
     c("APPEND", "a", "y")
@@ -54,7 +54,7 @@ def test_flushing_touches_every_key_that_was_there() -> None:
     assert c.events == [(REPLACED, b"a"), (REPLACED, b"b")]
 
 
-def plain_length(left: bytes, right: bytes) -> int:
+def reference_lcs_length(left: bytes, right: bytes) -> int:
     row = [0] * (len(right) + 1)
     for a in left:
         row_before = row
@@ -65,12 +65,12 @@ def plain_length(left: bytes, right: bytes) -> int:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_lcs_is_as_long_as_the_table_says_and_in_both_strings(seed: int) -> None:
+def test_lcs_has_the_reference_length_and_is_a_common_subsequence(seed: int) -> None:
     random = Random(seed)
     left, right = (bytes(random.choices(b"abcd", k=random.randrange(60))) for _ in range(2))
     c = TestCaller()
     c("MSET", "l", left, "r", right)
-    length = plain_length(left, right)
+    length = reference_lcs_length(left, right)
     assert c("LCS", "l", "r", "LEN") == b":%d\r\n" % length
     text = c("LCS", "l", "r").split(b"\r\n")[1]
     assert len(text) == length
@@ -96,7 +96,7 @@ def test_size_classes(asked: int, got: int) -> None:
     ("value", "size"),
     [(b"5", 48), (b"v", 64), (b"a" * 44, 96), (b"a" * 45, 112), (b"a" * 1000, 1072)],
 )
-def test_a_string_takes_what_redis_says_it_takes(value: bytes, size: int) -> None:
+def test_string_memory_matches_redis(value: bytes, size: int) -> None:
     assert key_bytes(b"k", value) == size
 
 

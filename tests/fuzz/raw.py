@@ -11,10 +11,10 @@ import re
 import socket
 from random import Random
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import Address
 
-TIMEOUT_S = 10.0 * PATIENCE
+TIMEOUT_S = 10.0 * TIMEOUT_SCALE
 _CLIENT_ID = re.compile(rb"\$2\r\nid\r\n:\d+")
 
 
@@ -51,7 +51,7 @@ REQUESTS = (
     b"*0\r\n",
     b"*-1\r\n",
 )
-PIECES = (
+JUNK_FRAGMENTS = (
     *(
         b"*",
         b"$",
@@ -83,13 +83,13 @@ PIECES = (
 )
 
 
-def damaged(random: Random) -> bytes:
+def corrupted_requests(random: Random) -> bytes:
     """Return several concatenated requests with up to three corruptions."""
     data = b"".join(random.choice(REQUESTS) for _ in range(random.randint(1, 12)))
     for _ in range(random.choice([0, 0, 1, 1, 2, 3])):
         at = random.randrange(len(data) + 1)
         lost = random.choice([0, 0, 1, 1, 2, 4])
-        piece = random.choice([b"", random.choice(PIECES), bytes([random.randrange(256)])])
+        piece = random.choice([b"", random.choice(JUNK_FRAGMENTS), bytes([random.randrange(256)])])
         data = data[:at] + piece + data[at + lost :]
     return data
 
@@ -105,7 +105,7 @@ def chunks(random: Random, data: bytes) -> list[bytes]:
     return cut
 
 
-def answer_to(address: Address, sent: list[bytes]) -> bytes:
+def raw_reply(address: Address, sent: list[bytes]) -> bytes:
     """Send the chunks, half-close the connection, and return everything the server sends."""
     received = b""
     with socket.create_connection((address.host, address.port), TIMEOUT_S) as connection:

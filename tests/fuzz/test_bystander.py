@@ -23,9 +23,9 @@ from tests.servers import HOST, Address, Wire, free_port, our_server
 
 PINGS = 200_000
 CONNECTIONS = 10_000
-AT_ONCE = 100
-LEFT_MB_MAX = 20
-SOON_S = 60.0
+BATCH_SIZE = 100
+LEAKED_MB_MAX = 20
+TIMEOUT_S = 60.0
 
 
 @pytest.fixture(scope="module")
@@ -47,10 +47,10 @@ def read_exactly(connection: socket.socket, count: int) -> int:
 
 
 def wait_for(condition: Callable[[], bool]) -> None:
-    until(condition, seconds=SOON_S)
+    until(condition, seconds=TIMEOUT_S)
 
 
-def descriptors(address: Address) -> int:
+def open_descriptors(address: Address) -> int:
     return len(list(Path(f"/proc/{address.process.pid}/fd").iterdir()))
 
 
@@ -82,7 +82,7 @@ def sending(connection: socket.socket, data: bytes) -> Iterator[None]:
         ),
     ],
 )
-def test_a_flood_lets_others_through(
+def test_flooding_client_does_not_starve_others(
     head: bytes, piece: bytes, times: int, answer: bytes, ours: Address
 ) -> None:
     flood = head + piece * times
@@ -98,9 +98,9 @@ def test_a_flood_lets_others_through(
         assert served > 10, "other clients were blocked during the flood"
 
 
-def test_requests_that_come_byte_by_byte(ours: Address) -> None:
+def test_byte_by_byte_requests_do_not_block_others(ours: Address) -> None:
     data = request(b"ECHO", b"x" * 40)
-    senders = [connect(ours) for _ in range(AT_ONCE)]
+    senders = [connect(ours) for _ in range(BATCH_SIZE)]
     with Wire(ours) as other:
         for at in range(len(data)):
             for sender in senders:
@@ -111,25 +111,25 @@ def test_requests_that_come_byte_by_byte(ours: Address) -> None:
         sender.close()
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-def test_ten_thousand_connections_leave_nothing(ours: Address) -> None:
+def test_ten_thousand_connections_leak_no_descriptors_or_memory(ours: Address) -> None:
     with Wire(ours) as other:
         other.call(b"PING")
-        files, memory = descriptors(ours), resident_mb(ours)
-        for start in range(0, CONNECTIONS, AT_ONCE):
-            opened = [connect(ours) for _ in range(AT_ONCE)]
+        files, memory = open_descriptors(ours), resident_mb(ours)
+        for start in range(0, CONNECTIONS, BATCH_SIZE):
+            opened = [connect(ours) for _ in range(BATCH_SIZE)]
             for number, connection in enumerate(opened, start):
-                _spoil(connection, number)
+                _leave_in_odd_state(connection, number)
                 connection.close()
             assert other.call(b"PING").text == b"PONG"
         wait_for(lambda: len((other.call(b"CLIENT", b"LIST").text or b"").splitlines()) == 1)
-        assert descriptors(ours) == files
-        assert resident_mb(ours) < memory + LEFT_MB_MAX
+        assert open_descriptors(ours) == files
+        assert resident_mb(ours) < memory + LEAKED_MB_MAX
         assert other.call(b"PUBSUB", b"NUMPAT").text == b"0"
 
 
-def _spoil(connection: socket.socket, number: int) -> None:
+def _leave_in_odd_state(connection: socket.socket, number: int) -> None:
     """Leave a connection in one of several states before it is closed."""
     match number % 8:
         case 0:
@@ -152,7 +152,7 @@ def _spoil(connection: socket.socket, number: int) -> None:
             pass
 
 
-def test_who_never_says_the_password_and_never_reads() -> None:
+def test_unauthenticated_client_that_never_reads_is_disconnected() -> None:
     with our_server("--requirepass", "s") as guarded, Wire(guarded) as other:
         assert other.call(b"AUTH", b"s").text == b"OK"
         with connect(guarded) as silent:
@@ -164,11 +164,11 @@ def test_who_never_says_the_password_and_never_reads() -> None:
         assert other.call(b"PING").text == b"PONG"
 
 
-def test_a_node_forgets_whoever_is_gone() -> None:
-    asyncio.run(check_that_nothing_is_left())
+def test_node_releases_all_state_of_disconnected_clients() -> None:
+    asyncio.run(check_no_client_state_leaks())
 
 
-async def check_that_nothing_is_left() -> None:
+async def check_no_client_state_leaks() -> None:
     port = free_port()
     config = Config.from_args(["--port", str(port), "--save", ""], stdin=None)
     node = Node(config, environment(lambda _: None, "node"))
@@ -177,25 +177,25 @@ async def check_that_nothing_is_left() -> None:
     try:
         for number in range(400):
             _, writer = await asyncio.open_connection(HOST, port)
-            _spoil_stream(writer, number)
+            _leave_stream_in_odd_state(writer, number)
             await writer.drain()
             writer.close()
             await asyncio.sleep(0)
-        for _ in range(int(SOON_S * 100)):
+        for _ in range(int(TIMEOUT_S * 100)):
             if node.clients:
                 await asyncio.sleep(0.01)
         assert not node.clients
         assert not node.blocking.queues
         assert not node.blocking.timers
         assert not node.watches.watchers
-        assert not node.engine.databases[0].awaited
+        assert not node.engine.databases[0].blocking_keys
         assert node.pubsub.publish(b"c", b"x") == 0
         assert asyncio.all_tasks() <= tasks
     finally:
         await node.stop()
 
 
-def _spoil_stream(writer: asyncio.StreamWriter, number: int) -> None:
+def _leave_stream_in_odd_state(writer: asyncio.StreamWriter, number: int) -> None:
     states = (
         request(b"SUBSCRIBE", b"c"),
         request(b"BLPOP", b"nothing", b"100"),

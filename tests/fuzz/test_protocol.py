@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from tests.fuzz.raw import answer_to, chunks, damaged, request
+from tests.fuzz.raw import chunks, corrupted_requests, raw_reply, request
 from tests.servers import Address, Wire, our_server, real_server
 
 SEEDS = 600
@@ -30,20 +30,22 @@ def ours() -> Iterator[Address]:
 
 @pytest.mark.redis
 @pytest.mark.parametrize("part", range(PARTS))
-def test_random_bytes(part: int, real: Address, ours: Address) -> None:
+def test_random_bytes_get_the_same_reply_as_from_redis(
+    part: int, real: Address, ours: Address
+) -> None:
     with Wire(ours) as witness:
         for seed in range(part, SEEDS, PARTS):
             random = Random(seed)
-            data = damaged(random)
+            data = corrupted_requests(random)
             sent = chunks(random, data)
             for address in (real, ours):
-                answer_to(address, [request(b"FLUSHALL")])
-            assert answer_to(ours, sent) == answer_to(real, sent), f"seed {seed}: {data!r}"
+                raw_reply(address, [request(b"FLUSHALL")])
+            assert raw_reply(ours, sent) == raw_reply(real, sent), f"seed {seed}: {data!r}"
             assert witness.call(b"ECHO", b"%d" % seed).text == b"%d" % seed
 
 
 @pytest.mark.redis
-def test_who_has_said_all_while_a_server_stands_still_is_answered_after_it() -> None:
+def test_client_that_half_closes_during_a_stall_is_answered_afterward() -> None:
     endings = (
         [request(b"PING")],
         [request(b"SET", b"k", b"v"), request(b"GET", b"k")],
@@ -52,7 +54,7 @@ def test_who_has_said_all_while_a_server_stands_still_is_answered_after_it() -> 
         [request(b"PING"), request(b"QUIT"), request(b"PING")],
         [request(b"PING") + b"*x\r\n"],
     )
-    told = []
+    replies = []
     for server in (real_server, our_server):
         with (
             server("--save", "", "--rdb-key-save-delay", "20000") as address,
@@ -62,11 +64,11 @@ def test_who_has_said_all_while_a_server_stands_still_is_answered_after_it() -> 
             wire.send(b"SAVE")
             time.sleep(0.2)
             with ThreadPoolExecutor(len(endings)) as pool:
-                told.append(list(pool.map(answer_to, [address] * len(endings), endings)))
+                replies.append(list(pool.map(raw_reply, [address] * len(endings), endings)))
             assert wire.read().text == b"OK"
             assert len((wire.call(b"CLIENT", b"LIST").text or b"").splitlines()) == 1
-    assert told[1] == told[0]
-    assert told[0][0] == b"+PONG\r\n"
+    assert replies[1] == replies[0]
+    assert replies[0][0] == b"+PONG\r\n"
 
 
 LINE_MAX = 64 * 1024
@@ -78,16 +80,16 @@ LINE_MAX = 64 * 1024
     "length", [LINE_MAX - 2, LINE_MAX - 1, LINE_MAX, LINE_MAX + 1, LINE_MAX + 2]
 )
 @pytest.mark.parametrize("start", [b"", b"*", b"*1\r\n$"], ids=["inline", "count", "bulk"])
-def test_lines_at_the_limit(
+def test_lines_at_the_length_limit_match_redis(
     start: bytes, length: int, end: bytes, real: Address, ours: Address
 ) -> None:
     data = start + b"1" * length + end
     pieces = [data[:100], data[100:LINE_MAX], data[LINE_MAX:]]
-    assert answer_to(ours, pieces) == answer_to(real, pieces)
-    assert answer_to(ours, [data]) == answer_to(real, [data])
+    assert raw_reply(ours, pieces) == raw_reply(real, pieces)
+    assert raw_reply(ours, [data]) == raw_reply(real, [data])
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.redis
 @pytest.mark.parametrize(
     "data",
@@ -109,8 +111,8 @@ def test_lines_at_the_limit(
     ],
     ids=lambda data: repr(data[:40]),
 )
-def test_before_the_password(data: bytes) -> None:
+def test_unauthenticated_requests_match_redis(data: bytes) -> None:
     with real_server("--requirepass", "s") as real, our_server("--requirepass", "s") as ours:
         random = Random(1)
         for sent in ([data], [data[:-3], data[-3:]], chunks(random, data[:2000])):
-            assert answer_to(ours, sent) == answer_to(real, sent)
+            assert raw_reply(ours, sent) == raw_reply(real, sent)

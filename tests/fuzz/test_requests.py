@@ -8,7 +8,7 @@ import pytest
 
 from redislab.wire import requests
 from redislab.wire.requests import ProtocolError, RequestParser
-from tests.fuzz.raw import chunks, damaged
+from tests.fuzz.raw import chunks, corrupted_requests
 
 SEEDS_PER_PART = 2000
 
@@ -24,23 +24,23 @@ def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]],
     return commands, None
 
 
-@pytest.mark.turns(5)
+@pytest.mark.tick_order(5)
 @pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
 @pytest.mark.parametrize("part", range(5))
-def test_hiredis_changes_nothing(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
     for seed in range(part * SEEDS_PER_PART, (part + 1) * SEEDS_PER_PART):
         random = Random(seed)
-        sent = chunks(random, damaged(random))
-        quick = parsed(RequestParser(), sent)
+        sent = chunks(random, corrupted_requests(random))
+        with_hiredis = parsed(RequestParser(), sent)
         with monkeypatch.context() as patch:
             patch.setattr(requests, "Reader", None)
-            careful = parsed(RequestParser(), sent)
-        assert quick == careful, f"seed {seed}: {sent}"
+            pure_python = parsed(RequestParser(), sent)
+        assert with_hiredis == pure_python, f"seed {seed}: {sent}"
 
 
-def test_chunks_change_nothing() -> None:
+def test_chunk_boundaries_do_not_affect_parsing() -> None:
     for seed in range(SEEDS_PER_PART):
         random = Random(seed)
-        data = damaged(random)
+        data = corrupted_requests(random)
         whole = parsed(RequestParser(), [data])
         assert parsed(RequestParser(), chunks(random, data)) == whole, f"seed {seed}: {data!r}"

@@ -13,18 +13,18 @@ from pathlib import Path
 import pytest
 
 from tests.differential.configured import OUR_PROGRAM, real_program
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, our_server
 
-_BEFORE_TEXT = re.compile(r"^\d+:[CM] \d\d \w{3} \d{4} [\d:.]+ ", re.MULTILINE)
-_IN_GOOD_ORDER = re.compile("pid=|oO0OoO0|monotonic clock|Running mode|Configuration loaded|^[^*#]")
+_LOG_PREFIX = re.compile(r"^\d+:[CM] \d\d \w{3} \d{4} [\d:.]+ ", re.MULTILINE)
+_ROUTINE_LINES = re.compile("pid=|oO0OoO0|monotonic clock|Running mode|Configuration loaded|^[^*#]")
 
 
-def complaints(argv: list[str], folder: Path) -> tuple[int, list[str]]:
+def startup_errors(argv: list[str], folder: Path) -> tuple[int, list[str]]:
     """Return the exit code and the error log lines of a server that fails to start."""
     run = subprocess.run(argv, cwd=folder, capture_output=True, check=False)
-    lines = _BEFORE_TEXT.sub("", run.stdout.decode()).splitlines()
-    return run.returncode, [line for line in lines if line and not _IN_GOOD_ORDER.search(line)]
+    lines = _LOG_PREFIX.sub("", run.stdout.decode()).splitlines()
+    return run.returncode, [line for line in lines if line and not _ROUTINE_LINES.search(line)]
 
 
 @pytest.mark.redis
@@ -40,7 +40,7 @@ def complaints(argv: list[str], folder: Path) -> tuple[int, list[str]]:
     ],
     ids=" ".join,
 )
-def test_where_it_cannot_listen(options: list[str], tmp_path: Path) -> None:
+def test_bind_failures_are_reported_like_redis(options: list[str], tmp_path: Path) -> None:
     with socket.socket() as taken:
         taken.bind((HOST, 0))
         taken.listen()
@@ -48,14 +48,14 @@ def test_where_it_cannot_listen(options: list[str], tmp_path: Path) -> None:
         words = [port if word == "BUSY" else word for word in options]
         if "--bind" not in words:
             words += ["--bind", HOST]
-        expected = complaints([real_program(), *words], tmp_path)
-        assert complaints([*OUR_PROGRAM, *words], tmp_path) == expected
+        expected = startup_errors([real_program(), *words], tmp_path)
+        assert startup_errors([*OUR_PROGRAM, *words], tmp_path) == expected
         assert expected[0] == 1
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="sends signals")
 @pytest.mark.parametrize("names", [["SIGTERM"], ["SIGINT"], ["SIGTERM"] * 2, ["SIGINT"] * 2])
-def test_signals_end_it(names: list[str], tmp_path: Path) -> None:
+def test_signals_shut_down_the_server(names: list[str], tmp_path: Path) -> None:
     with our_server("--logfile", str(tmp_path / "log")) as ours:
         with socket.create_connection((HOST, ours.port)) as client:
             # The reply shows that the server has read both commands. Unread input would cause a
@@ -65,9 +65,9 @@ def test_signals_end_it(names: list[str], tmp_path: Path) -> None:
             started = time.monotonic()
             for name in names:
                 ours.process.send_signal(getattr(signal, name))
-            code = ours.process.wait(10 * PATIENCE)
+            code = ours.process.wait(10 * TIMEOUT_SCALE)
             assert client.recv(10) == b""
-        assert time.monotonic() - started < 5 * PATIENCE
+        assert time.monotonic() - started < 5 * TIMEOUT_SCALE
     log = (tmp_path / "log").read_text(encoding="utf-8")
     assert f"Received {names[0]} scheduling shutdown..." in log
     assert "Traceback" not in log

@@ -7,33 +7,33 @@ import redis
 
 from redislab.labs.base import Lab
 from redislab.worlds.base import NodeSpec
-from tests.patience import PATIENCE
-from tests.worlds.toy import Toy
+from tests.patience import TIMEOUT_SCALE
+from tests.worlds.toy import ToyServer
 
 needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="no redis-server")
 
 
-def real(kind):
+def real_param(kind):
     """Return a pytest parameter for a lab kind that needs a real redis-server."""
     return pytest.param(kind, marks=[pytest.mark.redis, needs_redis])
 
 
-ALL_REAL = [real("redis"), real("redis-shared")]
-KINDS = ["sim", "live", real("mixed"), real("mixed-shared"), *ALL_REAL]
+ALL_REAL = [real_param("redis"), real_param("redis-shared")]
+KINDS = ["sim", "live", real_param("mixed"), real_param("mixed-shared"), *ALL_REAL]
 """The lab kinds. sim, live: redislab nodes; redis: real servers; mixed: one of each.
 
 With "-shared", all nodes share one address, as on a machine that has only 127.0.0.1.
 """
 
-REAL = {"save": "", "repl-diskless-sync-delay": "0"}
-ANSWERS = {"PONG", "+PONG"}
+REAL_SERVER_CONFIG = {"save": "", "repl-diskless-sync-delay": "0"}
+PONG_REPLIES = {"PONG", "+PONG"}
 # Allow a busy machine plenty of time to reply, but wait only briefly when no reply is expected.
-PATIENCE_SECONDS = 10 * PATIENCE
-MOMENT_SECONDS = 0.3
+REPLY_TIMEOUT_SECONDS = 10 * TIMEOUT_SCALE
+NO_REPLY_SECONDS = 0.3
 
 
 class Pair(Lab):
-    """A lab with the nodes `one` and `two`. Those that are not real servers are `Toy` nodes."""
+    """A lab with the nodes `one` and `two`. Those that are not real servers are `ToyServer` nodes."""
 
     def __init__(self, kind, **options):
         self.kind = kind
@@ -42,22 +42,22 @@ class Pair(Lab):
         if is_shared:
             options["own_addresses"] = False
         if world != "redis":
-            options["make_node"] = Toy
+            options["make_node"] = ToyServer
         super().__init__(world, 7, **options)
         self.real = {"one": world == "redis", "two": world == "redis" or kind == "mixed"}
         for name, real in self.real.items():
-            config = dict(REAL) if real else {}
+            config = dict(REAL_SERVER_CONFIG) if real else {}
             spec = NodeSpec(name, config, real=True if kind == "mixed" and real else None)
             self._start(spec)
 
     def snapshot(self):
         return [self._snapshot_of(handle) for handle in self.nodes.values()]
 
-    def quick(self, node, **options):
+    def short_timeout_client(self, node, **options):
         """Return a client with short timeouts, for requests that should get no reply."""
         return self.client(node, socket_timeout=0.3, socket_connect_timeout=0.3, **options)
 
-    def asks(self, source, target, seconds):
+    def probe(self, source, target, seconds):
         """Make one node connect to another, and return the reply or the error text.
 
         Args:
@@ -65,14 +65,14 @@ class Pair(Lab):
             target: The node to connect to.
             seconds: The timeout.
         """
-        there = self.find(target)
+        peer = self.find(target)
         client = self.client(source, at="observer", socket_timeout=seconds + 10)
         try:
             if not self.real[source]:
-                words = ("ASK", seconds, there.host, there.port, "PING")
+                words = ("ASK", seconds, peer.host, peer.port, "PING")
                 return client.execute_command(*words).decode()
             client.set("moved", 1)
-            words = (there.host, there.port, "moved", 0, int(seconds * 1000), "COPY", "REPLACE")
+            words = (peer.host, peer.port, "moved", 0, int(seconds * 1000), "COPY", "REPLACE")
             client.execute_command("MIGRATE", *words)
         except redis.ResponseError as failure:
             return str(failure)
@@ -82,8 +82,8 @@ class Pair(Lab):
 
     def reaches(self, source, target):
         """Return whether one node gets a reply from another, with a generous timeout."""
-        return self.asks(source, target, PATIENCE_SECONDS) in ANSWERS
+        return self.probe(source, target, REPLY_TIMEOUT_SECONDS) in PONG_REPLIES
 
-    def misses(self, source, target):
+    def cannot_reach(self, source, target):
         """Return whether one node gets no reply from another within a short timeout."""
-        return self.asks(source, target, MOMENT_SECONDS) not in ANSWERS
+        return self.probe(source, target, NO_REPLY_SECONDS) not in PONG_REPLIES

@@ -40,23 +40,25 @@ SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, max_wait
 """
 
 
-@pytest.mark.turns(4)
-def test_a_type_checker_names_each_slip(tmp_path: Path) -> None:
+@pytest.mark.tick_order(4)
+def test_mypy_reports_each_wrong_argument(tmp_path: Path) -> None:
     """mypy reads the rest of the package from the cache that `make lint` has filled."""
     if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():
         pytest.skip("mypy has no cache yet, and would read the whole package: make lint")
     program = tmp_path / "program.py"
     program.write_text(PROGRAM, encoding="utf-8")
-    words = [sys.executable, "-m", "mypy", "--no-error-summary", "--hide-error-context"]
-    done = subprocess.run([*words, program], cwd=ROOT, capture_output=True, text=True, check=False)
-    said = re.findall(r"program\.py:(\d+): error: (.*)", done.stdout)
+    command = [sys.executable, "-m", "mypy", "--no-error-summary", "--hide-error-context"]
+    done = subprocess.run(
+        [*command, program], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    errors = re.findall(r"program\.py:(\d+): error: (.*)", done.stdout)
     lines = {n: line for n, line in enumerate(PROGRAM.splitlines(), 1) if "  # " in line}
-    assert [int(number) for number, _ in said] == list(lines), done.stdout + done.stderr
-    for number, message in said:
+    assert [int(number) for number, _ in errors] == list(lines), done.stdout + done.stderr
+    for number, message in errors:
         assert lines[int(number)].partition("  # ")[2] in message
 
 
-def test_the_types_are_what_there_is() -> None:
+def test_argument_types_match_the_implementations() -> None:
     assert get_args(WorldName) == WORLDS
     assert get_args(DistributionName) == DISTRIBUTIONS
     assert get_args(HashName) == tuple(HASHES)
@@ -68,7 +70,7 @@ def test_the_types_are_what_there_is() -> None:
 @pytest.mark.parametrize(
     "lab", [SingleLab, ReplicationLab, SentinelLab, RingLab, CacheLab, StackLab]
 )
-def test_all_arguments_of_a_lab_are_spelled_out(lab: type[Any]) -> None:
+def test_all_lab_arguments_have_precise_types(lab: type[Any]) -> None:
     hints = typing.get_type_hints(lab.__init__)
     assert hints.pop("options") == typing.Unpack[WorldOptions]
     assert hints["world"] == WorldName
@@ -94,31 +96,33 @@ def test_all_arguments_of_a_lab_are_spelled_out(lab: type[Any]) -> None:
         (lambda: ReplicationLab(replicas="2"), "replicas is a whole number from 0 to 50"),
     ],
 )
-def test_a_lab_names_what_was_meant(make: Callable[[], object], said: str) -> None:
+def test_misspelled_argument_gets_a_suggestion(make: Callable[[], object], said: str) -> None:
     with pytest.raises((TypeError, ValueError), match=said.replace("?", r"\?")):
         make()
 
 
-def test_a_quorum_that_can_never_be_is_warned_of() -> None:
+def test_unreachable_quorum_warns() -> None:
     with (
-        pytest.warns(UserWarning, match="quorum=3 with 1 Sentinels.*no automatic failover") as told,
+        pytest.warns(
+            UserWarning, match="quorum=3 with 1 Sentinels.*no automatic failover"
+        ) as caught,
         SentinelLab(replicas=0, sentinels=1, quorum=3, ready=False),
     ):
-        assert told[0].filename == __file__
+        assert caught[0].filename == __file__
 
 
-def test_a_master_that_can_never_write_is_warned_of() -> None:
+def test_unsatisfiable_min_replicas_to_write_warns() -> None:
     config = {"min-replicas-to-write": 2}
     with (
-        pytest.warns(UserWarning, match="refuse every write") as told,
+        pytest.warns(UserWarning, match="refuse every write") as caught,
         ReplicationLab(replicas=1, config=config),
     ):
-        assert told[0].filename == __file__
+        assert caught[0].filename == __file__
 
 
-def test_a_wrong_word_is_answered_with_the_right_one() -> None:
+def test_invalid_method_argument_gets_a_helpful_message() -> None:
     with SentinelLab(replicas=1, sentinels=1, quorum=1, ready=False) as lab:
-        slips: dict[str, Callable[[], object]] = {
+        mistakes: dict[str, Callable[[], object]] = {
             "no node 'master'.*did you mean lab.master?": lambda: lab.kill("master"),
             "did you mean 'redis-1'?": lambda: lab.kill("Redis1"),
             "did you mean 'sentinel-1'?": lambda: lab.log("sentinel"),
@@ -129,8 +133,8 @@ def test_a_wrong_word_is_answered_with_the_right_one() -> None:
             "seconds is a number": lambda: lab.jump("redis-1", "1"),  # type: ignore[arg-type]
             "files must map paths": lambda: lab.put_files({"a": "b"}, "redis-1"),  # type: ignore[dict-item]
         }
-        for said, call in slips.items():
+        for message, call in mistakes.items():
             with pytest.raises(
-                (LookupError, TypeError, ValueError), match=said.replace("?", r"\?")
+                (LookupError, TypeError, ValueError), match=message.replace("?", r"\?")
             ):
                 call()

@@ -8,21 +8,21 @@ import pytest
 import redis
 
 from redislab.worlds.base import WorldError
-from tests.labs.pair import ALL_REAL, KINDS, PATIENCE_SECONDS, Pair, real
+from tests.labs.pair import ALL_REAL, KINDS, REPLY_TIMEOUT_SECONDS, Pair, real_param
 from tests.patience import until
 
-BOTH_WAYS = [("one", "two"), ("two", "one")]
-OUTSIDE = [kind for kind in KINDS if kind != "sim"]
+BOTH_DIRECTIONS = [("one", "two"), ("two", "one")]
+SOCKET_KINDS = [kind for kind in KINDS if kind != "sim"]
 """The lab kinds with real sockets, which external programs can connect to."""
 
 
 @pytest.fixture(params=KINDS)
 def lab(request):
-    with Pair(request.param) as made:
-        yield made
+    with Pair(request.param) as lab:
+        yield lab
 
 
-def redis_cli(node, *words, seconds=PATIENCE_SECONDS):
+def redis_cli(node, *words, seconds=REPLY_TIMEOUT_SECONDS):
     program = shutil.which("redis-cli")
     if program is None:
         pytest.skip("no redis-cli here")
@@ -35,31 +35,31 @@ def redis_cli(node, *words, seconds=PATIENCE_SECONDS):
     ).stdout.strip()
 
 
-def test_nodes_are_known_as_127_0_0_1_and_reach_each_other(lab):
+def test_nodes_use_127_0_0_1_and_reach_each_other(lab):
     assert [handle.host for handle in lab.nodes.values()] == ["127.0.0.1", "127.0.0.1"]
-    assert all(lab.reaches(*way) for way in BOTH_WAYS)
+    assert all(lab.reaches(*ends) for ends in BOTH_DIRECTIONS)
     assert [node.up for node in lab.snapshot()] == [True, True]
 
 
-def test_a_cut_between_nodes_cuts_nothing_else(lab):
+def test_cut_between_nodes_does_not_affect_clients(lab):
     assert lab.reaches("one", "two")
     lab.cut("one", "two")
-    assert all(lab.misses(*way) for way in BOTH_WAYS)
+    assert all(lab.cannot_reach(*ends) for ends in BOTH_DIRECTIONS)
     for name in lab.nodes:
         assert lab.client(name).ping()
         assert lab.client(name, at="elsewhere").ping()
     lab.heal()
-    assert all(lab.reaches(*way) for way in BOTH_WAYS)
+    assert all(lab.reaches(*ends) for ends in BOTH_DIRECTIONS)
 
 
-def test_one_link_is_healed_and_no_other(lab):
+def test_healing_one_link_leaves_other_cuts(lab):
     lab.cut("one", "two")
     lab.delay("one", "two", 0.01)
     lab.cut("client", "two")
     lab.heal("two", "one")
-    assert all(lab.reaches(*way) for way in BOTH_WAYS)
+    assert all(lab.reaches(*ends) for ends in BOTH_DIRECTIONS)
     with pytest.raises(redis.TimeoutError):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
     lab.heal("client", "two")
     assert lab.client("two").ping()
     assert [e.detail for e in lab.events if e.kind == "heal"] == ["two - one", "client - two"]
@@ -69,12 +69,12 @@ def test_one_link_is_healed_and_no_other(lab):
         lab.heal("one", "three")
 
 
-def test_a_cut_between_clients_and_a_node_cuts_nothing_else(lab):
+def test_cut_between_a_client_and_a_node_affects_only_that_link(lab):
     elsewhere = lab.client("one", at="elsewhere")
     elsewhere.ping()
     lab.cut("client", "one")
     with pytest.raises(redis.TimeoutError):
-        lab.quick("one").ping()
+        lab.short_timeout_client("one").ping()
     assert lab.client("two").ping()
     assert elsewhere.ping()
     assert lab.reaches("two", "one")
@@ -82,11 +82,11 @@ def test_a_cut_between_clients_and_a_node_cuts_nothing_else(lab):
     lab.cut("elsewhere", "one")
     assert lab.client("one").ping()
     with pytest.raises(redis.TimeoutError):
-        lab.quick("one", at="elsewhere").ping()
+        lab.short_timeout_client("one", at="elsewhere").ping()
 
 
 @pytest.mark.parametrize("direction", ["client->one", "one->client"])
-def test_a_one_way_cut_lets_requests_or_answers_through(lab, direction):
+def test_one_way_cut_blocks_only_requests_or_only_replies(lab, direction):
     client = lab.client("one", socket_timeout=1)
     client.set("key", "before")
     lab.cut("client", "one", direction)
@@ -97,14 +97,14 @@ def test_a_one_way_cut_lets_requests_or_answers_through(lab, direction):
 
 
 @pytest.mark.parametrize("direction", ["a->b", "b->a"])
-def test_no_connection_begins_through_a_one_way_cut(lab, direction):
+def test_one_way_cut_blocks_new_connections(lab, direction):
     lab.cut("one", "two", direction)
-    assert all(lab.misses(*way) for way in BOTH_WAYS)
+    assert all(lab.cannot_reach(*ends) for ends in BOTH_DIRECTIONS)
     lab.heal()
     assert lab.reaches("one", "two")
 
 
-def test_a_delay_between_nodes_takes_time_there_and_back(lab):
+def test_delay_between_nodes_applies_in_both_directions(lab):
     lab.reaches("one", "two")
     lab.delay("one", "two", 0.5)
     before = lab.now
@@ -115,49 +115,49 @@ def test_a_delay_between_nodes_takes_time_there_and_back(lab):
     assert lab.now - before < 1
 
 
-def test_a_killed_node_refuses_and_a_restarted_one_is_where_it_was(lab):
+def test_killed_node_refuses_connections_and_restarts_at_the_same_address(lab):
     address = lab.find("two")
     lab.kill("two")
     before = lab.now
-    answer = lab.asks("one", "two", PATIENCE_SECONDS)
+    answer = lab.probe("one", "two", REPLY_TIMEOUT_SECONDS)
     if lab.real["one"]:
         assert "error or timeout" in answer
-        assert lab.now - before < PATIENCE_SECONDS
+        assert lab.now - before < REPLY_TIMEOUT_SECONDS
     else:
         assert answer == "ConnectionRefusedError"
     with pytest.raises(redis.ConnectionError, match=r"(?i)refused|Connect call failed"):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
     lab.restart("two")
     assert lab.find("two") == address
     assert lab.reaches("one", "two")
 
 
-def test_a_killed_node_behind_a_cut_is_silent(lab):
+def test_killed_node_behind_a_cut_times_out(lab):
     lab.cut("client", "two")
     lab.kill("two")
     with pytest.raises(redis.TimeoutError):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
     lab.heal()
     with pytest.raises(redis.ConnectionError):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
 
 
-def test_a_paused_node_takes_connections_and_answers_later(lab):
+def test_paused_node_times_out_until_resumed(lab):
     lab.pause("two")
-    assert lab.misses("one", "two")
+    assert lab.cannot_reach("one", "two")
     with pytest.raises(redis.TimeoutError):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
     lab.resume("two")
     assert lab.reaches("one", "two")
 
 
-@pytest.mark.parametrize("lab", [*ALL_REAL, real("mixed")], indirect=True)
-def test_a_node_that_ends_by_itself_refuses(lab):
+@pytest.mark.parametrize("lab", [*ALL_REAL, real_param("mixed")], indirect=True)
+def test_node_refuses_connections_after_shutdown(lab):
     with pytest.raises(redis.ConnectionError):
         lab.client("two").execute_command("SHUTDOWN", "NOSAVE")
-    assert lab.misses("one", "two")
+    assert lab.cannot_reach("one", "two")
     with pytest.raises(redis.ConnectionError, match="refused"):
-        lab.quick("two").ping()
+        lab.short_timeout_client("two").ping()
     assert [event.kind for event in lab.events if event.node == "two"] == ["start"]
     assert not lab.snapshot()[1].up
     assert [event.kind for event in lab.events if event.node == "two"] == ["start", "stop"]
@@ -165,7 +165,7 @@ def test_a_node_that_ends_by_itself_refuses(lab):
     assert lab.reaches("one", "two")
 
 
-def test_files_outlive_a_kill_and_are_gone_when_wiped(lab):
+def test_files_survive_a_kill_but_not_a_wipe(lab):
     for name, is_real in lab.real.items():
         client = lab.client(name)
         client.set("key", "value")
@@ -180,7 +180,7 @@ def test_files_outlive_a_kill_and_are_gone_when_wiped(lab):
         assert lab.files(name) == {}
 
 
-def test_a_backup_is_put_back(lab):
+def test_put_files_restores_a_backup(lab):
     for name, is_real in lab.real.items():
         client = lab.client(name)
         client.set("key", "value")
@@ -193,7 +193,7 @@ def test_a_backup_is_put_back(lab):
         assert client.get("key") == b"value"
 
 
-def test_only_the_simulation_takes_a_hosts_power(lab):
+def test_power_off_works_only_in_sim(lab):
     if lab.kind != "sim":
         with pytest.raises(WorldError, match="sim"):
             lab.power_off("one")
@@ -206,15 +206,15 @@ def test_only_the_simulation_takes_a_hosts_power(lab):
     lab.disk("one").inject("sync", seconds=5.0, times=None)
     client.set("key", "lost")
     with pytest.raises(redis.TimeoutError):
-        lab.quick("one").execute_command("KEEP")
-    lab.power_off("one", kept=0.0)
+        lab.short_timeout_client("one").execute_command("KEEP")
+    lab.power_off("one", unsynced_fraction=0.0)
     assert lab.snapshot()[0].state == "crashed"
     lab.restart("one")
     # The file was truncated for the rewrite, but that never reached the disk.
     assert lab.client("one").get("key") == b"kept"
 
 
-def test_a_node_must_be_named_where_there_are_two(lab):
+def test_node_argument_is_required_with_several_nodes(lab):
     for call in (lab.kill, lab.client, lab.log, lab.files):
         with pytest.raises(KeyError, match="one, two"):
             call()
@@ -222,7 +222,7 @@ def test_a_node_must_be_named_where_there_are_two(lab):
         lab.cut("one", "three")
 
 
-def test_the_command_line_talks_to_the_node_that_is_named(lab):
+def test_cli_sends_to_the_given_node(lab):
     lab.client("two").set("key", "value")
     assert lab.cli("GET key", "two") == '"value"'
     assert lab.cli("GET key", "one") == "(nil)"
@@ -234,8 +234,8 @@ def test_the_command_line_talks_to_the_node_that_is_named(lab):
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("lab", OUTSIDE, indirect=True)
-def test_programs_that_are_no_part_of_the_lab_come_from_the_clients_host(lab):
+@pytest.mark.parametrize("lab", SOCKET_KINDS, indirect=True)
+def test_external_programs_count_as_the_client_host(lab):
     node = lab.find("one")
     assert redis_cli(node, "SET", "key", "value") == "OK"
     assert lab.client("one").get("key") == b"value"
@@ -247,7 +247,7 @@ def test_programs_that_are_no_part_of_the_lab_come_from_the_clients_host(lab):
 
 
 @pytest.mark.parametrize("lab", ALL_REAL, indirect=True)
-def test_real_replication_goes_on_after_a_cut_without_anyone_noticing(lab):
+def test_real_replication_survives_a_short_cut_without_a_resync(lab):
     """As on a real network, a cut that ends before any timeout breaks no connection."""
     master, replica = lab.find("one"), lab.find("two")
     writes, reads = lab.client(master), lab.client(replica)
@@ -269,7 +269,7 @@ def test_real_replication_goes_on_after_a_cut_without_anyone_noticing(lab):
 
 
 @pytest.mark.parametrize("lab", ALL_REAL, indirect=True)
-def test_real_nodes_meet_over_the_bus_of_a_cluster(lab):
+def test_cut_affects_the_cluster_bus_of_real_nodes(lab):
     lab.close()
     with ClusterPair(lab.kind) as pair:
         one, two = (pair.find(name) for name in ("one", "two"))

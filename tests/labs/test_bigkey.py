@@ -2,20 +2,20 @@
 
 import pytest
 
-from redislab.labs.bigkey import Pair
+from redislab.labs.bigkey import ServerPair
 from redislab.labs.single import SingleLab
 from tests.servers import WORLDS
 
 # In a simulation, commands take no time.
-REAL_TIME = [world for world in WORLDS if world != "sim"]
+REAL_TIME_WORLDS = [world for world in WORLDS if world != "sim"]
 
 
-@pytest.mark.turns(2)
-@pytest.mark.parametrize("world", REAL_TIME)
-def test_clients_of_both_ends_wait_while_a_large_key_moves(world):
+@pytest.mark.tick_order(2)
+@pytest.mark.parametrize("world", REAL_TIME_WORLDS)
+def test_large_key_migration_blocks_clients_of_both_servers(world):
     # Large enough that a migration takes longer than the interval between two pings.
     elements = 200_000 if world == "redis" else 20_000
-    with Pair(world, own_process=True) as pair:
+    with ServerPair(world, own_process=True) as pair:
         for kind in ("list", "sorted set"):
             # On a busy machine, the pinging thread may not be scheduled during a short migration.
             for _ in range(4):
@@ -29,22 +29,22 @@ def test_clients_of_both_ends_wait_while_a_large_key_moves(world):
             assert found.world == world
 
 
-def test_in_sim_nobody_waits():
+def test_sim_world_is_rejected():
     with pytest.raises(ValueError, match="no command takes time"):
-        Pair("sim")
+        ServerPair("sim")
 
 
-def test_nothing_is_left_when_the_second_server_does_not_come_up(monkeypatch):
-    made = []
+def test_first_server_is_closed_if_the_second_fails_to_start(monkeypatch):
+    labs = []
 
     class OnlyOne(SingleLab):
         def __init__(self, world, **options):
-            if made:
+            if labs:
                 raise OSError("no port is left")
             super().__init__(world, **options)
-            made.append(self)
+            labs.append(self)
 
     monkeypatch.setattr("redislab.labs.bigkey.SingleLab", OnlyOne)
     with pytest.raises(OSError, match="no port is left"):
-        Pair("live")
-    assert made[0].closed
+        ServerPair("live")
+    assert labs[0].closed

@@ -14,18 +14,18 @@ WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 def lab(request):
     if request.param == "redis" and shutil.which("redis-server") is None:
         pytest.skip("no redis-server here")
-    with CacheLab(world=request.param, caches=3, seed=7) as made:
-        yield made
+    with CacheLab(world=request.param, caches=3, seed=7) as lab:
+        yield lab
 
 
-def test_a_key_is_in_the_cache_that_it_was_written_to_and_in_no_other(lab):
+def test_key_exists_only_on_the_server_it_was_written_to(lab):
     assert [str(each) for each in lab.caches] == ["cache-1", "cache-2", "cache-3"]
     lab.client("cache-2").set("city", "Paris")
     assert [lab.client(each).get("city") for each in lab.caches] == [None, b"Paris", None]
     assert [each.keys for each in lab.snapshot().nodes] == [0, 1, 0]
 
 
-def test_one_dies_alone_and_comes_back_empty(lab):
+def test_killed_server_does_not_affect_others_and_restarts_empty(lab):
     for each in lab.caches:
         lab.client(each).set("city", "Paris")
     lab.kill("cache-1")
@@ -39,6 +39,6 @@ def test_one_dies_alone_and_comes_back_empty(lab):
     assert lab.snapshot().to_dict()["nodes"][2]["keys"] == 1
 
 
-def test_a_lab_without_a_cache_is_refused():
+def test_zero_caches_are_rejected():
     with pytest.raises(ValueError, match="caches is a whole number from 1 to 50, not 0"):
         CacheLab(caches=0)

@@ -19,8 +19,8 @@ KINDS = ["client", "async_client"]
 
 @pytest.fixture
 def lab():
-    with SingleLab(config={"hz": 1}) as made:
-        yield made
+    with SingleLab(config={"hz": 1}) as lab:
+        yield lab
 
 
 @pytest.fixture
@@ -60,7 +60,7 @@ def test_locks_wait_in_virtual_time_on_every_client(make):
 
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
 @pytest.mark.usefixtures("early_check")
-def test_a_scheduled_release_ends_the_wait(make):
+def test_scheduled_release_ends_a_lock_wait(make):
     pytest.importorskip("lupa")
     with make() as lab:
         client, began = lab.client(), lab.now
@@ -72,13 +72,17 @@ def test_a_scheduled_release_ends_the_wait(make):
         assert not client.exists("job")
 
 
-def test_locks_that_the_user_builds_wait_in_virtual_time(lab):
-    class Own(Lock):
+def test_user_constructed_locks_wait_in_virtual_time(lab):
+    class CustomLock(Lock):
         pass
 
     client = lab.client()
     shared = redis.Redis(connection_pool=client.connection_pool)
-    for lock in (Lock(client, "a"), client.lock("b", lock_class=Own), shared.lock("c", sleep=0.5)):
+    for lock in (
+        Lock(client, "a"),
+        client.lock("b", lock_class=CustomLock),
+        shared.lock("c", sleep=0.5),
+    ):
         client.set(lock.name, "other", ex=20)
         assert lock.acquire(blocking_timeout=21)
     assert round(lab.now) in {60, 61}
@@ -94,7 +98,7 @@ def test_a_lock_that_expires_too_late_is_a_deadlock(lab, options):
 
 
 @pytest.mark.usefixtures("early_check")
-def test_the_labs_own_writer_does_not_hide_a_deadlock():
+def test_running_writer_does_not_hide_a_deadlock():
     with SentinelLab() as lab:
         lab.writer(rate=1)
         lab.client().set("job", "other")
@@ -104,7 +108,7 @@ def test_the_labs_own_writer_does_not_hide_a_deadlock():
 
 
 @pytest.mark.usefixtures("early_check")
-def test_asyncio_waiters_are_stuck_only_if_nothing_can_end_their_wait(lab):
+def test_asyncio_lock_wait_is_a_deadlock_only_if_nothing_can_end_it(lab):
     client = lab.async_client()
 
     def acquire(name="job"):
@@ -134,7 +138,7 @@ def test_asyncio_waiters_are_stuck_only_if_nothing_can_end_their_wait(lab):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_lock_tokens_depend_on_the_seed_alone(kind):
+def test_lock_tokens_depend_only_on_the_seed(kind):
     def tokens(seed):
         with SingleLab(seed=seed) as lab:
             for name in "ab":
@@ -146,7 +150,7 @@ def test_lock_tokens_depend_on_the_seed_alone(kind):
 
 
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
-def test_the_delay_of_a_transaction_is_virtual(make):
+def test_transaction_watch_delay_uses_virtual_time(make):
     with make() as lab:
         client, other, tries = lab.client(), lab.client(), []
 
@@ -162,7 +166,7 @@ def test_the_delay_of_a_transaction_is_virtual(make):
 
 
 @pytest.mark.parametrize("make", [SingleLab, ClusterLab])
-def test_the_delay_of_an_asyncio_transaction_is_virtual(make):
+def test_asyncio_transaction_watch_delay_uses_virtual_time(make):
     with make() as lab:
         client, other, tries = lab.async_client(), lab.async_client(), []
 
@@ -237,7 +241,7 @@ def test_a_blocking_pool_waits_in_virtual_time(lab, timeout, error, seconds):
 
 
 @pytest.mark.filterwarnings("ignore:another thread")
-def test_a_second_thread_is_refused_and_the_lab_goes_on(lab):
+def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(lab):
     client, fresh, other = lab.client(), lab.client(), lab.async_client()
     client.ping()
     calls = [
@@ -264,7 +268,7 @@ def test_a_second_thread_is_refused_and_the_lab_goes_on(lab):
 
 
 @pytest.mark.filterwarnings("ignore:another thread")
-def test_racing_threads_get_that_error_and_no_other(lab):
+def test_racing_threads_get_only_the_thread_error(lab):
     client, start = lab.client(), threading.Barrier(4)
 
     def work():
@@ -278,14 +282,14 @@ def test_racing_threads_get_that_error_and_no_other(lab):
     assert client.ping()
 
 
-def test_threads_may_take_turns(lab):
+def test_sequential_use_from_another_thread_only_warns(lab):
     client = lab.client()
     with ThreadPoolExecutor(1) as pool, pytest.warns(RuntimeWarning, match="another thread"):
         assert (client.incr("n"), pool.submit(client.incr, "n").result()) == (1, 2)
 
 
 @pytest.mark.parametrize("make", [SingleLab, ClusterLab])
-def test_helpers_that_need_a_thread_name_the_live_world(make):
+def test_thread_based_helpers_suggest_the_live_world(make):
     with make() as lab:
         client = lab.client()
         with client.pubsub() as pubsub, pytest.raises(RuntimeError, match="world='live'"):
@@ -294,15 +298,15 @@ def test_helpers_that_need_a_thread_name_the_live_world(make):
             lab.run(asyncio.to_thread(client.get, "a"))
 
 
-def test_clients_of_a_live_lab_keep_their_threads(lab):
+def test_live_lab_clients_can_still_use_threads(lab):
     lab.client()  # this patches redis-py's methods
     with SingleLab("live") as live:
-        client, heard = live.client(), threading.Event()
+        client, received = live.client(), threading.Event()
         pubsub = client.pubsub()
-        pubsub.subscribe(news=lambda _: heard.set())
+        pubsub.subscribe(news=lambda _: received.set())
         assert pubsub.get_message(timeout=None)["type"] == "subscribe"
         worker = pubsub.run_in_thread(0.01)
         client.publish("news", "x")
-        assert heard.wait(60)
+        assert received.wait(60)
         worker.stop()
         worker.join()

@@ -24,8 +24,8 @@ HOUR = 3600
 
 @pytest.fixture
 def lab():
-    with SingleLab(config={"hz": 1}) as made:
-        yield made
+    with SingleLab(config={"hz": 1}) as lab:
+        yield lab
 
 
 def program(client):
@@ -46,7 +46,7 @@ def test_the_same_program_runs_in_every_world(world):
         assert program(lab.client()) == (None, True, True)
 
 
-def test_every_function_that_reads_the_clock_reads_the_labs(lab):
+def test_all_time_functions_return_lab_time(lab):
     from datetime import date, datetime  # a local name, bound before the block
 
     with lab.clock():
@@ -68,7 +68,7 @@ def test_every_function_that_reads_the_clock_reads_the_labs(lab):
         assert date.today() == date.fromtimestamp(now)
 
 
-def test_a_sleep_is_never_shorter_than_asked(lab):
+def test_sleep_is_never_shorter_than_requested(lab):
     with lab.clock():
         for seconds in (0.1, 0.3, 1.3, 1e-9, 0.7, 0) * 20:
             began = time.time(), time.monotonic()
@@ -76,35 +76,35 @@ def test_a_sleep_is_never_shorter_than_asked(lab):
             assert min(time.time() - began[0], time.monotonic() - began[1]) >= seconds
 
 
-def test_datetimes_are_the_ordinary_class(lab):
+def test_datetime_now_returns_the_standard_class(lab):
     with lab.clock():
         now = dt.datetime.now(dt.UTC)
         assert pickle.loads(pickle.dumps(now)) == now
     assert type(now) is dt.datetime
 
 
-def test_everything_is_restored_after_an_exception(lab):
+def test_time_functions_are_restored_after_an_exception(lab):
     before = dict(vars(time)), dict(vars(dt.datetime)), dict(vars(dt.date)), sleep
     with pytest.raises(ValueError, match="non-negative"), lab.clock():
         time.sleep(-1)
     assert (dict(vars(time)), dict(vars(dt.datetime)), dict(vars(dt.date)), sleep) == before
 
 
-def test_hot_code_follows_the_clock_in_and_out(lab):
+def test_specialized_bytecode_follows_the_clock_inside_and_after_the_block(lab):
     """The interpreter caches the lookup of a method that is called often."""
 
-    def moments():
+    def uses_lab_time():
         return {dt.datetime.now(dt.UTC).timestamp() < EPOCH + HOUR for _ in range(300)}
 
-    assert moments() == {False}
+    assert uses_lab_time() == {False}
     with lab.clock():
-        assert moments() == {True}
-        kept = time.time
-    assert moments() == {False}
-    assert kept() > EPOCH + HOUR
+        assert uses_lab_time() == {True}
+        saved = time.time
+    assert uses_lab_time() == {False}
+    assert saved() > EPOCH + HOUR
 
 
-def test_globals_outside_a_module_are_covered(lab):
+def test_exec_globals_are_patched_too(lab):
     cell = {"lab": lab}
     exec("from time import sleep\nwith lab.clock():\n    sleep(1000)", cell)
     assert lab.now >= 1000
@@ -145,7 +145,7 @@ def test_a_live_lab_in_the_same_thread_keeps_the_real_clock(lab):
     assert lab.now == before
 
 
-def test_blocks_of_two_labs_nest(lab):
+def test_clock_blocks_of_two_labs_can_nest(lab):
     with SingleLab() as other, lab.clock():
         with other.clock():
             sleep(10)
@@ -153,7 +153,7 @@ def test_blocks_of_two_labs_nest(lab):
         assert (round(lab.now), round(other.now)) == (100, 10)
 
 
-def test_spinning_on_the_clock_ends(lab):
+def test_busy_wait_on_the_clock_terminates(lab):
     with lab.clock():
         ends = time.time() + 0.2
         while time.time() < ends:
@@ -184,7 +184,7 @@ def test_coroutines_read_the_clock_but_cannot_block_it(lab, monkeypatch):
             lab.run(spin())
 
 
-def test_the_clock_is_that_of_the_clients_host(lab):
+def test_clock_follows_the_drift_of_the_client_host(lab):
     lab.drift("client", 2)
     with lab.clock():
         began = time.time()
@@ -192,7 +192,7 @@ def test_the_clock_is_that_of_the_clients_host(lab):
         assert (round(time.time() - began), round(lab.now)) == (10, 5)
 
 
-def test_the_block_does_not_change_the_history():
+def test_clock_block_does_not_change_the_journal():
     def history(*, on_clock):
         with RingLab(seed=3) as lab:
             lab.load(rate=20)

@@ -13,13 +13,13 @@ from redislab.views.partition import QUESTIONS, PartitionView
 CLOSED = r"^the lab is closed$"
 KINDS = {
     "single": SingleLab,
-    "caches": lambda **where: CacheLab(caches=2, **where),
-    "replication": lambda **where: ReplicationLab(replicas=1, **where),
-    "sentinel": lambda **where: SentinelLab(replicas=1, sentinels=1, quorum=1, **where),
-    "ring": lambda **where: RingLab(shards=2, **where),
+    "caches": lambda **options: CacheLab(caches=2, **options),
+    "replication": lambda **options: ReplicationLab(replicas=1, **options),
+    "sentinel": lambda **options: SentinelLab(replicas=1, sentinels=1, quorum=1, **options),
+    "ring": lambda **options: RingLab(shards=2, **options),
 }
 # Operations of all labs and of specific ones. Each takes the lab, a node and a second host.
-DOES = {
+OPERATIONS = {
     "kill": lambda lab, node, _: lab.kill(node),
     "power_off": lambda lab, node, _: lab.power_off(node),
     "restart": lambda lab, node, _: lab.restart(node),
@@ -31,7 +31,7 @@ DOES = {
     "heal": lambda lab, *_: lab.heal(),
     "put_files": lambda lab, node, _: lab.put_files({"a": b""}, node),
     "files": lambda lab, node, _: lab.files(node),
-    "run": lambda lab, *_: lab.run(nothing()),
+    "run": lambda lab, *_: lab.run(noop()),
     "run_for": lambda lab, *_: lab.run_for(0),
     "after": lambda lab, *_: lab.after(0, print),
     "snapshot": lambda lab, *_: lab.snapshot(),
@@ -58,7 +58,7 @@ DOES = {
     "sentinel_client": lambda lab, *_: lab.sentinel_client(),
     "writer": lambda lab, *_: lab.writer(),
     "load": lambda lab, *_: lab.load(),
-    "topology": lambda lab, *_: lab.ask(),
+    "topology": lambda lab, *_: lab.topology(),
     "stats": lambda lab, *_: lab.stats(),
     "add_shard": lambda lab, *_: lab.add_shard(),
     "remove_shard": lambda lab, node, _: lab.remove_shard(node),
@@ -66,7 +66,7 @@ DOES = {
 }
 
 
-async def nothing():
+async def noop():
     pass
 
 
@@ -81,27 +81,27 @@ def world(request):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_lab_that_is_closed_does_nothing_and_says_so(kind, world):
+def test_closed_lab_rejects_every_operation(kind, world):
     if (kind, world) == ("ring", "redis") and shutil.which("nutcracker") is None:
         pytest.skip("no nutcracker here")
     lab = KINDS[kind](world=world)
     lab.snapshot()
     node, *others = lab.nodes
     if kind == "sentinel":
-        lab.ask()
+        lab.topology()
     lab.close()
-    known = told(lab)
+    known = readable_state(lab)
     assert known["log"]
-    does = {name: act for name, act in DOES.items() if hasattr(type(lab), name)}
-    assert len(does) >= 21
-    for act in does.values():
+    operations = {name: act for name, act in OPERATIONS.items() if hasattr(type(lab), name)}
+    assert len(operations) >= 21
+    for act in operations.values():
         with pytest.raises(RuntimeError, match=CLOSED):
             act(lab, node, others[-1] if others else "client")
-    assert told(lab) == known
+    assert readable_state(lab) == known
     assert repr(lab).endswith("closed>")
 
 
-def told(lab):
+def readable_state(lab):
     """Return everything that stays readable after a lab is closed."""
     name = next(iter(lab.nodes))
     known = {"now": lab.now, "nodes": lab.nodes, "log": lab.log(name), "html": lab._repr_html_()}
@@ -111,7 +111,7 @@ def told(lab):
     return known
 
 
-def test_clients_of_a_lab_that_is_closed_have_stopped():
+def test_writers_and_loads_stop_when_the_lab_closes():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
         writer = lab.writer()
         lab.run_for(1)
@@ -128,7 +128,7 @@ def test_clients_of_a_lab_that_is_closed_have_stopped():
     assert ", stopped: " in repr(load)
 
 
-def test_what_was_put_off_is_not_done_to_a_lab_that_is_closed(capfd):
+def test_scheduled_call_does_not_run_after_close(capfd):
     done = []
     with SingleLab("live") as lab:
         lab.after(0.05, done.append, 1)
@@ -142,7 +142,7 @@ def test_what_was_put_off_is_not_done_to_a_lab_that_is_closed(capfd):
     assert capfd.readouterr().err == ""
 
 
-def test_a_fork_of_a_lab_that_is_closed_is_of_the_cell_that_has_made_it(monkeypatch):
+def test_fork_of_a_closed_lab_belongs_to_the_cell_that_created_it(monkeypatch):
     cell = ["first", 1]
     monkeypatch.setattr(registry, "_cell", lambda: tuple(cell))
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
@@ -158,7 +158,7 @@ def test_a_fork_of_a_lab_that_is_closed_is_of_the_cell_that_has_made_it(monkeypa
         assert last.now == lab.now
 
 
-def test_what_a_view_has_forked_from_a_lab_that_is_closed_ends_with_the_view():
+def test_fork_made_by_a_view_of_a_closed_lab_closes_with_the_view():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
         view = lab.view()
         lab.run_for(1)
@@ -173,50 +173,50 @@ def test_what_a_view_has_forked_from_a_lab_that_is_closed_ends_with_the_view():
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_views_of_a_lab_that_is_closed_show_what_was_and_say_what_is(world):
+def test_views_of_a_closed_lab_keep_their_recording_and_report_the_closed_lab(world):
     with SentinelLab(world=world, replicas=0, sentinels=1, quorum=1) as lab:
         first = lab.view()
-        parted = PartitionView(lab)
+        partition_view = PartitionView(lab)
         single = SingleLab(world).view()
         single.watch.lab.close()
     view = lab.view()
     assert view.recording == first.recording
     # In a simulation, a view of a lab with a scenario continues in a new lab; see the next test.
-    for each in (parted, single) if world == "sim" else (view, parted, single):
+    for each in (partition_view, single) if world == "sim" else (view, partition_view, single):
         each.widget  # noqa: B018 - creates the buttons
         for press in buttons_of(each.widget):
-            each.panel.complain()
+            each.panel.set_error()
             press.click()
-            assert "The lab is closed" in each.panel.complaint[1], press.description
-    said = []
-    parted.tell = said.append
-    parted.receive({"answers": dict.fromkeys(QUESTIONS, "both")})
-    assert said == ["The lab is closed; run its cell again."]
-    for each in (first, view, parted, single):
+            assert "The lab is closed" in each.panel.last_error[1], press.description
+    messages = []
+    partition_view.show_message = messages.append
+    partition_view.receive({"answers": dict.fromkeys(QUESTIONS, "both")})
+    assert messages == ["The lab is closed; run its cell again."]
+    for each in (first, view, partition_view, single):
         each.close()
 
 
-def test_the_buttons_go_on_in_a_new_lab_after_a_simulation_was_closed():
+def test_buttons_continue_in_a_new_lab_after_a_simulation_is_closed():
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         view = lab.view()
         lab.run_for(1)
         lab.kill("redis-2")
     buttons = {each.description: each for each in buttons_of(view.widget)}
-    said = []
-    view.tell = said.append
+    messages = []
+    view.show_message = messages.append
     buttons["run 1 s"].click()
-    assert said[-1] == "The lab was closed. This is a new one with the same past."
-    assert view.panel.complaint == ("", "")
+    assert messages[-1] == "The lab was closed. This is a new one with the same past."
+    assert view.panel.last_error == ("", "")
     assert lab.closed
     assert view.lab.now == pytest.approx(lab.now + 1, abs=0.1)
-    assert view.lab.place.state("redis-2") == "killed"
+    assert view.lab.backend.state("redis-2") == "killed"
     new = view.lab
     buttons["restart"].click()
     assert view.lab is new
     view.close()  # as rerunning its cell does
     assert new.closed
     buttons["run 1 s"].click()
-    assert "The lab is closed; run its cell again" in view.panel.complaint[1]
+    assert "The lab is closed; run its cell again" in view.panel.last_error[1]
 
 
 def buttons_of(widget):

@@ -11,8 +11,8 @@ from redislab.labs.scenarios.actions import Action
 
 @pytest.fixture
 def lab():
-    with ClusterLab(node_timeout_ms=1000) as made:
-        yield made
+    with ClusterLab(node_timeout_ms=1000) as lab:
+        yield lab
 
 
 @pytest.mark.parametrize(
@@ -37,17 +37,17 @@ def test_a_wrong_argument_changes_nothing(lab, method, arguments, advice):
     with pytest.raises((ValueError, TypeError), match=advice):
         getattr(lab, method)(*arguments)
     assert len(lab.nodes) == 6
-    assert lab.ask().moving() == ()
+    assert lab.topology().migrations() == ()
     assert not any(action.code() for action in lab.scenario().actions)
 
 
-def test_a_wrong_timeout_leaves_no_slot_open(lab):
+def test_invalid_timeout_leaves_no_slot_migrating(lab):
     with pytest.raises(ValueError, match=r"^timeout is a number"):
         lab.reshard("redis-1", 3, timeout=-1)
-    assert lab.ask().moving() == ()
+    assert lab.topology().migrations() == ()
 
 
-def test_a_failover_that_is_refused_says_what_would_do(lab):
+def test_rejected_failover_suggests_a_fix(lab):
     with pytest.raises(redis.ResponseError, match=r"lab.replicas_of\('redis-1'\)"):
         lab.failover("redis-1")
     lab.kill("redis-1")
@@ -69,28 +69,28 @@ def test_a_dead_master_can_be_removed_once_it_is_replaced(lab):
         lab.remove("redis-1")
     lab.run_for(5)
     lab.remove("redis-1")
-    assert not any("redis-1" in each.sights for each in lab.ask().members)
+    assert not any("redis-1" in each.sights for each in lab.topology().members)
     with pytest.raises(ValueError, match="has been removed"):
         lab.remove("redis-1")
 
 
-def test_no_node_is_started_that_cannot_join(lab):
+def test_add_master_is_rejected_if_the_node_could_not_join(lab):
     lab.remove("redis-4")
     lab.restart("redis-4")
     with pytest.raises(ValueError, match="redis-4 runs outside the cluster"):
         lab.add_master()
     assert len(lab.nodes) == 6
-    with ClusterLab(ready=False) as loose, pytest.raises(ValueError, match="no cluster to join"):
-        loose.add_master()
+    with ClusterLab(ready=False) as unformed, pytest.raises(ValueError, match="no cluster to join"):
+        unformed.add_master()
 
 
 def test_a_scenario_replays_every_change(lab):
     lab.writer(rate=20)
     new = lab.add_master()
-    heir = lab.add_replica(new)
+    replica = lab.add_replica(new)
     lab.reshard(new, 5)
     lab.rebalance({new: 0.002})
-    lab.failover(heir)
+    lab.failover(replica)
     lab.run_for(2)
     lab.kill(new)
     lab.remove(new)
@@ -101,11 +101,11 @@ def test_a_scenario_replays_every_change(lab):
     lab.run_for(1)
     with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
         assert again.events == lab.events
-        assert again.ask().shares() == lab.ask().shares()
+        assert again.topology().slot_ranges() == lab.topology().slot_ranges()
 
 
-def test_a_saved_run_may_have_what_a_node_refused_and_the_lab_refuses(lab):
+def test_replay_tolerates_an_action_that_was_recorded_as_refused(lab):
     lab.run_for(1)
     refused = Action(lab.now, "reshard", "redis-4", options={"slots": 1}, refused="only masters")
     with ClusterLab.from_scenario(replace(lab.scenario(), actions=(refused,))) as again:
-        assert again.ask().shares() == lab.ask().shares()
+        assert again.topology().slot_ranges() == lab.topology().slot_ranges()

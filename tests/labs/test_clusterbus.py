@@ -8,7 +8,7 @@ from redislab.labs.clusterbus import seconds_to_fail, traffic
 from redislab.worlds.base import WorldError
 
 
-def test_the_model_says_what_nodes_do():
+def test_model_matches_simulated_nodes():
     nodes, timeout = 9, 2.0
     with ClusterLab(masters=nodes, replicas=0, node_timeout_ms=2000, seed=3) as lab:
         lab.run_for(timeout)

@@ -21,21 +21,21 @@ def roles(lab):
 
 @pytest.mark.redis
 @needs_redis
-def test_a_real_server_waits_for_its_address_until_the_child_of_a_killed_one_has_let_go_of_it():
+def test_real_server_restart_waits_until_a_leftover_child_releases_the_port():
     with SingleLab("redis") as lab, socket.socket() as child:
         lab.kill(lab.node)
         child.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         child.bind(("127.0.0.1", lab.node.port))
         child.listen()
-        letting_go = threading.Timer(0.3, child.close)
-        letting_go.start()
+        release_timer = threading.Timer(0.3, child.close)
+        release_timer.start()
         lab.restart(lab.node)
-        letting_go.join()
+        release_timer.join()
         assert lab.client().ping()
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_rewritten_configuration_outlives_a_kill_and_one_that_is_not_does_not(world):
+def test_only_a_rewritten_config_survives_a_kill(world):
     with ReplicationLab(world, replicas=1, seed=7) as lab:
         first, second = lab.nodes
         lab.promote(second)
@@ -56,7 +56,7 @@ def test_a_rewritten_configuration_outlives_a_kill_and_one_that_is_not_does_not(
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_directive_can_have_several_lines(world):
+def test_directive_can_be_repeated(world):
     with SingleLab(world, seed=7) as lab:
         spec = NodeSpec(config={"rename-command": ("CONFIG fixed", 'DEBUG ""'), "save": ""})
         node = lab._start(spec)
@@ -67,17 +67,17 @@ def test_a_directive_can_have_several_lines(world):
         assert "unknown command" in lab.cli("DEBUG SLEEP 0", node)
 
 
-def test_a_rewritten_configuration_survives_the_loss_of_power():
+def test_rewritten_config_survives_a_power_failure():
     with SingleLab("sim", seed=7) as lab:
         lab.client().config_set("maxclients", 77)
         lab.client().config_rewrite()
-        lab.power_off(kept=0.0)
+        lab.power_off(unsynced_fraction=0.0)
         lab.restart()
         assert lab.client().config_get("maxclients") == {"maxclients": "77"}
 
 
 @pytest.mark.parametrize("operation", ["write", "sync", "rename"])
-def test_a_configuration_that_cannot_be_rewritten_stays_as_it_was(operation):
+def test_failed_config_rewrite_leaves_the_file_unchanged(operation):
     with SingleLab("sim", seed=7) as lab:
         before = lab.disk().files()
         lab.client().config_set("maxclients", 77)

@@ -5,32 +5,32 @@ from contextlib import closing
 import pytest
 
 from redislab.chaos.clusterrun import ClusterRun
-from redislab.chaos.custody import Custody, Holding, Removal
+from redislab.chaos.custody import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
 
 CLAIM = Removal("claimed", "two")
 
 
-def holding(letters, **changes):
+def node_keys(letters, **changes):
     """Return the state of a master with one key per letter."""
     values = {letter.encode(): b"1" for letter in letters}
-    master = Holding(
+    master = NodeKeys(
         "one", 1, values, 0, ("id", 0), is_replica=False, is_durable=True, claim_on={}.get
     )
     return master._replace(**changes)
 
 
-def filled(**changes):
+def filled_checker(**changes):
     """Return a checker that saw key a appear at 1 s, b at 2 s and c at 3 s."""
-    custody = Custody([])
+    checker = KeyLossChecker([])
     for count in (1, 2, 3):
-        custody.look(count, [holding("abc"[:count], **changes)])
-    return custody
+        checker.check_servers(count, [node_keys("abc"[:count], **changes)])
+    return checker
 
 
-def told(custody):
-    return "; ".join(failure.what for failure in custody.failures)
+def failure_text(checker):
+    return "; ".join(failure.what for failure in checker.failures)
 
 
 @pytest.mark.parametrize(
@@ -45,55 +45,55 @@ def told(custody):
         ({"is_durable": False}, {"process": 2}, ""),
     ],
 )
-def test_keys_go_only_with_a_cause(before, after, expected):
-    custody = filled(**before)
-    custody.look(4, [holding("a", **before | after)])
-    assert told(custody) == expected
+def test_key_loss_without_a_cause_is_reported(before, after, expected):
+    checker = filled_checker(**before)
+    checker.check_servers(4, [node_keys("a", **before | after)])
+    assert failure_text(checker) == expected
 
 
 @pytest.mark.parametrize(("kept", "expected"), [("ab", ""), ("ac", "one starts again without b")])
-def test_a_power_failure_takes_only_the_newest_keys_and_only_once(kept, expected):
-    custody = filled()
-    custody.power_off("one")
-    custody.look(4, [holding(kept, process=2)])
-    assert told(custody) == expected
-    custody.failures.clear()
-    custody.look(5, [holding("a", process=3)])
-    assert told(custody) == f"one starts again without {kept[1]}"
+def test_power_failure_excuses_only_the_newest_keys_and_only_once(kept, expected):
+    checker = filled_checker()
+    checker.power_off("one")
+    checker.check_servers(4, [node_keys(kept, process=2)])
+    assert failure_text(checker) == expected
+    checker.failures.clear()
+    checker.check_servers(5, [node_keys("a", process=3)])
+    assert failure_text(checker) == f"one starts again without {kept[1]}"
 
 
-def test_a_kill_takes_only_what_has_come_since_the_buffer_was_empty():
-    custody = filled()
-    custody.look(4, [holding("abcd", buffered=27)])
-    custody.look(5, [holding("ab", process=2)])
-    assert told(custody) == "one starts again without c"
+def test_kill_excuses_only_keys_written_since_the_aof_buffer_was_empty():
+    checker = filled_checker()
+    checker.check_servers(4, [node_keys("abcd", buffered=27)])
+    checker.check_servers(5, [node_keys("ab", process=2)])
+    assert failure_text(checker) == "one starts again without c"
 
 
 def test_a_replica_may_lag_but_not_differ():
-    custody, master = Custody([]), holding("ab", place=("id", 9))
-    custody.look(1, [master, holding("a", name="two", place=("id", 5))])
-    assert not custody.failures
+    checker, master = KeyLossChecker([]), node_keys("ab", place=("id", 9))
+    checker.check_servers(1, [master, node_keys("a", name="two", place=("id", 5))])
+    assert not checker.failures
     for time in (2, 3):
-        custody.look(time, [master, holding("a", name="two", place=("id", 9))])
-    assert told(custody) == "one and two are at offset 9 of one history, but differ in b"
+        checker.check_servers(time, [master, node_keys("a", name="two", place=("id", 9))])
+    assert failure_text(checker) == "one and two are at offset 9 of one history, but differ in b"
 
 
-def test_a_lagging_replica_is_compared_with_what_its_master_had_then():
-    custody = Custody([])
-    custody.look(1, [holding("ab", place=("id", 9))])
-    later = holding("abc", place=("id", 12))
-    custody.look(2, [later, holding("a", name="two", place=("id", 9), is_replica=True)])
-    assert told(custody) == "one and two are at offset 9 of one history, but differ in b"
+def test_lagging_replica_is_compared_with_the_master_at_the_same_offset():
+    checker = KeyLossChecker([])
+    checker.check_servers(1, [node_keys("ab", place=("id", 9))])
+    later = node_keys("abc", place=("id", 12))
+    checker.check_servers(2, [later, node_keys("a", name="two", place=("id", 9), is_replica=True)])
+    assert failure_text(checker) == "one and two are at offset 9 of one history, but differ in b"
 
 
 def test_a_full_resync_may_remove_keys_but_not_change_values():
-    custody = filled(is_replica=True)
-    custody.look(4, [holding("ab", is_replica=True, place=("new", 0))], resynced="one")
-    assert not custody.failures
-    assert custody.copies[b"c"][0].removal == Removal("resync", history="new")
-    changed = holding("", values={b"a": b"2"}, is_replica=True, place=("newer", 0))
-    custody.look(5, [changed], resynced="one")
-    assert told(custody) == "one has b'2' in a, which was set to b'1'"
+    checker = filled_checker(is_replica=True)
+    checker.check_servers(4, [node_keys("ab", is_replica=True, place=("new", 0))], resynced="one")
+    assert not checker.failures
+    assert checker.copies[b"c"][0].removal == Removal("resync", history="new")
+    changed = node_keys("", values={b"a": b"2"}, is_replica=True, place=("newer", 0))
+    checker.check_servers(5, [changed], resynced="one")
+    assert failure_text(checker) == "one has b'2' in a, which was set to b'1'"
 
 
 @pytest.mark.parametrize(
@@ -104,27 +104,27 @@ def test_a_full_resync_may_remove_keys_but_not_change_values():
         ([1, 2, -37, -36, -35], ""),  # set back
     ],
 )
-def test_a_power_failure_takes_only_keys_that_there_was_no_time_to_sync(clocks, expected):
-    custody = Custody([])
+def test_power_failure_excuses_only_keys_too_recent_to_be_synced(clocks, expected):
+    checker = KeyLossChecker([])
     for time, clock in enumerate(clocks, 1):
-        custody.look(time, [holding("a", clock=clock)])
-    custody.power_off("one")
-    custody.look(6, [holding("", process=2)])
-    assert told(custody) == expected
+        checker.check_servers(time, [node_keys("a", clock=clock)])
+    checker.power_off("one")
+    checker.check_servers(6, [node_keys("", process=2)])
+    assert failure_text(checker) == expected
 
 
-def test_a_server_may_not_stay_without_an_append_only_file():
-    custody = Custody([])
+def test_prolonged_missing_aof_is_reported():
+    checker = KeyLossChecker([])
     for time in range(9):
-        custody.look(time, [holding("a", clock=time, is_durable=False)])
-    assert told(custody) == "one has had no append-only file for 5 s"
+        checker.check_servers(time, [node_keys("a", clock=time, is_durable=False)])
+    assert failure_text(checker) == "one has had no append-only file for 5 s"
 
 
 @pytest.mark.parametrize(
     ("kind", "setup"),
     [(ClusterRun, ClusterSetup(node_timeout_ms=1000)), (SentinelRun, Setup(down_after_ms=1000))],
 )
-def test_a_later_failover_is_no_excuse_for_what_a_master_has_dropped(kind, setup):
+def test_later_failover_does_not_excuse_a_key_that_the_master_dropped(kind, setup):
     actions = (Action(3.0, "heal"), Action(4.0, "kill", "redis-1"))
     with closing(kind(Schedule(7, 10.0, setup, actions))) as run:
         planted = []

@@ -50,11 +50,11 @@ def history(seed, hash_seed):
     return done.stdout
 
 
-def test_two_processes_with_different_hash_seeds_have_one_history():
+def test_journal_is_independent_of_the_python_hash_seed():
     first = history(seed=7, hash_seed=1)
     assert len(first) > 10_000
     assert history(seed=7, hash_seed=2) == first
 
 
-def test_another_seed_has_another_history():
+def test_different_seed_gives_a_different_journal():
     assert history(seed=8, hash_seed=1) != history(seed=7, hash_seed=1)

@@ -7,16 +7,19 @@ from redislab.worlds.programs import server_here
 
 
 @pytest.mark.redis
-def test_memory_is_given_back_by_the_page():
+def test_resident_memory_drops_only_after_all_keys_are_deleted():
     if server_here() is None:
         pytest.skip("redis-server is not installed (apt install redis-server)")
-    for empty, full, thinned, over in (freed.as_keys_go(keys=50_000), freed.RECORDED):
+    for empty, full, thinned, flushed in (
+        freed.measure_memory_release(keys=50_000),
+        freed.RECORDED,
+    ):
         data = full.resident_mb - empty.resident_mb
         assert thinned.used_mb < full.used_mb / 2
         assert thinned.resident_mb > full.resident_mb - data / 4
-        assert over.resident_mb < full.resident_mb - data / 4
+        assert flushed.resident_mb < full.resident_mb - data / 4
 
 
-def test_without_a_server_the_figures_of_a_run_are_shown(monkeypatch):
+def test_saved_results_are_returned_without_a_real_server(monkeypatch):
     monkeypatch.setattr(freed, "server_here", lambda: None)
-    assert freed.as_keys_go() == freed.RECORDED
+    assert freed.measure_memory_release() == freed.RECORDED

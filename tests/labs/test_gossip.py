@@ -9,18 +9,18 @@ from redislab.labs.busmodel import step
 @pytest.mark.parametrize(
     ("nodes", "entries"), [(2, 0), (3, 1), (4, 2), (5, 3), (6, 3), (39, 3), (40, 4), (1000, 100)]
 )
-def test_a_message_speaks_of_a_tenth_of_the_nodes_and_of_three_at_least(nodes, entries):
-    assert gossip.entries(nodes) == entries
+def test_message_gossips_about_a_tenth_of_the_nodes_and_at_least_three(nodes, entries):
+    assert gossip.gossip_entry_count(nodes) == entries
     assert gossip.message_bytes(nodes) == 2256 + 104 * entries
 
 
-def test_a_simulation_depends_on_its_seed_alone():
+def test_traffic_depends_only_on_the_seed():
     one, again, other = (gossip.traffic(20, 2, seed=seed) for seed in (1, 1, 2))
     assert one == again
     assert one != other
 
 
-def test_two_nodes_ping_each_other_once_a_second_where_the_timeout_is_long():
+def test_two_nodes_ping_once_per_second_with_a_long_timeout():
     counted = gossip.traffic(2, 15)
     assert counted.pings == 2 * 15
     assert counted.messages_per_node == 2
@@ -28,28 +28,26 @@ def test_two_nodes_ping_each_other_once_a_second_where_the_timeout_is_long():
     assert counted.bytes_per_second == 2 * counted.bytes_per_node
 
 
-def test_a_bus_of_one_node_is_refused():
+def test_single_node_bus_is_rejected():
     with pytest.raises(ValueError, match="at least two nodes"):
         gossip.traffic(1)
 
 
 @pytest.mark.parametrize("nodes", [10, 40])
 @pytest.mark.parametrize("timeout", [1, 2, 5, 15])
-def test_traffic_lies_between_one_ping_a_second_and_everybody_in_each_half_of_the_timeout(
-    nodes, timeout
-):
-    believing = gossip.traffic(nodes, timeout)
-    doubting = gossip.traffic(nodes, timeout, trusts=False)
-    most = gossip.most_messages(nodes, timeout)
-    assert 2 <= believing.messages_per_node <= doubting.messages_per_node * 1.02
+def test_traffic_stays_within_its_theoretical_bounds(nodes, timeout):
+    trusting = gossip.traffic(nodes, timeout)
+    untrusting = gossip.traffic(nodes, timeout, trust_gossip=False)
+    upper_bound = gossip.max_messages_per_node(nodes, timeout)
+    assert 2 <= trusting.messages_per_node <= untrusting.messages_per_node * 1.02
     # A random ping replaces one that would have become due: about a tenth at these sizes.
-    assert 0.55 * most < doubting.messages_per_node <= most
-    assert doubting.believed == 0
+    assert 0.55 * upper_bound < untrusting.messages_per_node <= upper_bound
+    assert untrusting.believed == 0
 
 
-def test_belief_saves_most_where_the_cluster_is_large_and_the_timeout_long():
+def test_trusting_gossip_saves_more_pings_in_larger_clusters():
     saved = {
-        nodes: gossip.traffic(nodes, trusts=False).pings / gossip.traffic(nodes).pings
+        nodes: gossip.traffic(nodes, trust_gossip=False).pings / gossip.traffic(nodes).pings
         for nodes in (12, 50, 100)
     }
     assert saved[12] < saved[50] < saved[100]
@@ -57,7 +55,7 @@ def test_belief_saves_most_where_the_cluster_is_large_and_the_timeout_long():
 
 
 @pytest.mark.parametrize("nodes", [6, 30, 100])
-def test_a_silent_node_is_found_out_in_one_timeout_and_a_half_whatever_the_number_of_nodes(nodes):
+def test_detection_takes_about_one_and_a_half_timeouts_for_any_cluster_size(nodes):
     for seed in range(3):
         found = gossip.detection(nodes, 5, seed=seed)
         assert 5 <= found.first_suspected <= found.last_suspected
@@ -66,21 +64,21 @@ def test_a_silent_node_is_found_out_in_one_timeout_and_a_half_whatever_the_numbe
         assert found.first_suspected <= found.failed
 
 
-def test_a_majority_of_two_that_are_left_of_three_is_both():
+def test_fail_in_a_three_node_cluster_needs_both_survivors():
     found = gossip.detection(3, 2)
     assert found.failed >= found.last_suspected
 
 
-def test_news_reaches_everybody_and_one_first():
-    heard = gossip.news(30, 5)
-    assert len(heard) == 30
-    assert heard == sorted(heard)
-    assert heard[0] == 0
-    assert 0 < heard[-1] < 30
+def test_every_node_discovers_a_new_node_starting_with_the_seed_node():
+    times = gossip.discovery_times(30, 5)
+    assert len(times) == 30
+    assert times == sorted(times)
+    assert times[0] == 0
+    assert 0 < times[-1] < 30
 
 
-def test_a_settled_bus_is_its_owners_alone():
-    one, other = (gossip.settled(5, 2, seed=3) for _ in range(2))
+def test_warmed_up_buses_are_independent_copies():
+    one, other = (gossip.warmed_up_bus(5, 2, seed=3) for _ in range(2))
     moment = other.now
     step(one)
     assert one.now > other.now == moment

@@ -61,14 +61,14 @@ def test_every_number_of_every_lab_has_a_limit(make):
     ],
 )
 @pytest.mark.usefixtures("no_starts")
-def test_sizes_that_multiply_are_limited(make, sizes, message):
+def test_total_node_and_sentinel_counts_are_limited(make, sizes, message):
     with pytest.raises(ValueError, match=message):
         make(**sizes)
 
 
 def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
     monkeypatch.setattr("redislab.labs.cluster.MAX_CLUSTER_NODES", 3)
-    monkeypatch.setattr(Lab._check_room, "__defaults__", (3,))
+    monkeypatch.setattr(Lab._check_node_limit, "__defaults__", (3,))
     with ClusterLab(replicas=0) as cluster, ReplicationLab() as replicas, RingLab(shards=2) as ring:
         for grow in (
             cluster.add_master,
@@ -82,8 +82,17 @@ def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
         assert cluster.client().set("a", 1)
 
 
-SPANS = {"seconds", "timeout", "moment", "every", "step", "jitter", "wait_s", "silence_s"}
-NOT_SPANS = {
+DURATION_PARAMETERS = {
+    "seconds",
+    "timeout",
+    "moment",
+    "every",
+    "step",
+    "jitter",
+    "wait_s",
+    "silence_s",
+}
+OTHER_FLOAT_PARAMETERS = {
     "rate",
     "unsynced_fraction",
     "zipf",
@@ -100,7 +109,7 @@ UNLIMITED = {
 }
 
 
-async def nothing():
+async def noop():
     pass
 
 
@@ -113,17 +122,19 @@ def valid_arguments(lab, method):
     }  # fmt: skip
     parameters = inspect.signature(method).parameters
     arguments = {name: value for name, value in known.items() if name in parameters}
-    return arguments | ({"coroutine": nothing()} if "coroutine" in parameters else {})
+    return arguments | ({"coroutine": noop()} if "coroutine" in parameters else {})
 
 
 @pytest.mark.parametrize("make", SIMULATED)
-def test_every_method_that_takes_seconds_checks_them(make, record_property):
+def test_every_duration_parameter_is_validated(make, record_property):
     checked = 0
     with make() as lab:
         for name, function in inspect.getmembers(make, inspect.isfunction):
             spans = set() if name[0] == "_" else set(numeric_parameters(function, "float"))
-            assert spans <= SPANS | NOT_SPANS, f"is this a duration of {name}?"
-            for span in sorted(spans & SPANS):
+            assert spans <= DURATION_PARAMETERS | OTHER_FLOAT_PARAMETERS, (
+                f"is this a duration of {name}?"
+            )
+            for span in sorted(spans & DURATION_PARAMETERS):
                 refused = [math.nan, math.inf, 1e9]
                 if f"{name}.{span}" in UNLIMITED:
                     refused.remove(1e9)
@@ -142,7 +153,7 @@ def test_every_method_that_takes_seconds_checks_them(make, record_property):
 def test_the_limit_itself_and_distant_timeouts_are_accepted():
     with SingleLab() as lab:
         lab.after(1e9, lab.kill)
-        assert lab.run(nothing(), timeout=1e9) is lab.run(nothing(), timeout=math.inf) is None
+        assert lab.run(noop(), timeout=1e9) is lab.run(noop(), timeout=math.inf) is None
         assert lab.exchange(b"PING\r\n", wait_s=1e9) == b"+PONG\r\n"
         lab.kill()
         lab.run_for(limits.MAX_RUN_SECONDS)

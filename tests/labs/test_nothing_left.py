@@ -25,7 +25,7 @@ needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="n
 WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
 
 
-KILLED = """
+PARENT_PROGRAM = """
 import time
 from redislab import SingleLab
 from tests.labs.pair import Pair
@@ -38,12 +38,12 @@ time.sleep(60)
 """
 
 
-def listens(port):
+def is_listening(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-def runs(pid):
+def is_running(pid):
     try:
         # The field after the parenthesized program name is Z for a zombie.
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
@@ -51,36 +51,36 @@ def runs(pid):
         return False
 
 
-def threads():
+def redislab_threads():
     return [t.name for t in threading.enumerate() if t.name.startswith("redislab")]
 
 
 @pytest.fixture(autouse=True)
-def no_view_of_an_earlier_test():
+def wait_for_earlier_view_threads():
     """Wait for earlier tests' view threads, which end at their next poll after the lab closes."""
-    until(lambda: "redislab-view" not in threads())
+    until(lambda: "redislab-view" not in redislab_threads())
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_leaving_the_block_leaves_nothing(world):
+def test_with_block_releases_ports_threads_and_directory(world):
     with SingleLab(world=world) as lab:
         lab.client().ping()
         lab.delay("client", lab.node, 0.0)
         port, directory = lab.node.port, getattr(lab._world, "directory", None)
-    assert not listens(port)
-    assert not threads()
+    assert not is_listening(port)
+    assert not redislab_threads()
     assert directory is None or not directory.exists()
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_lab_that_is_let_go_closes(world):
+def test_garbage_collected_lab_closes(world):
     lab = SingleLab(world=world)
     lab.client().ping()
     port = lab.node.port
     del lab
     gc.collect()
-    assert not listens(port)
-    assert not threads()
+    assert not is_listening(port)
+    assert not redislab_threads()
 
 
 @contextlib.contextmanager
@@ -104,18 +104,18 @@ def ctrl_c_after(seconds, again=None):
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_an_interrupt_leaves_a_lab_that_closes(world):
+def test_lab_is_usable_and_closes_after_an_interrupt(world):
     with SingleLab(world=world) as lab:
         client = lab.client(socket_timeout=None)
         with ctrl_c_after(0.2), pytest.raises(KeyboardInterrupt):
             client.blpop("nothing", timeout=0)
         assert lab.client().ping()
         port = lab.node.port
-    assert not listens(port)
-    assert not threads()
+    assert not is_listening(port)
+    assert not redislab_threads()
 
 
-def test_an_interrupt_of_a_simulation_ends_no_event_half_way():
+def test_interrupt_does_not_abort_a_simulation_event_midway():
     with SingleLab() as lab:
 
         async def busy():
@@ -140,7 +140,7 @@ def test_an_interrupt_of_a_simulation_ends_no_event_half_way():
             assert events["ended"] == ended, "the coroutine kept running after the interrupt"
 
 
-def test_an_interrupt_comes_after_the_loop_that_ran_before_is_back(monkeypatch):
+def test_interrupt_is_raised_after_the_outer_event_loop_is_restored(monkeypatch):
     async def cell():
         def put_back(loop):
             if loop is kernel:
@@ -160,9 +160,9 @@ def test_an_interrupt_comes_after_the_loop_that_ran_before_is_back(monkeypatch):
         kernel.run_until_complete(cell())
 
 
-def test_what_an_interrupt_has_kept_from_being_done_is_done_before_time_goes_on(monkeypatch):
+def test_call_delayed_by_an_interrupt_runs_before_time_advances(monkeypatch):
     with SingleLab() as lab:
-        loop, moments, pressed = lab.place.loop, [], []
+        loop, moments, pressed = lab.backend.loop, [], []
         stop = loop.stop
 
         def press():
@@ -181,7 +181,7 @@ def test_what_an_interrupt_has_kept_from_being_done_is_done_before_time_goes_on(
         assert moments == [began + 1]
 
 
-def test_a_second_interrupt_ends_an_event_that_never_does():
+def test_second_interrupt_aborts_an_endless_event():
     async def endless():
         while True:
             pass
@@ -192,7 +192,7 @@ def test_a_second_interrupt_ends_an_event_that_never_does():
         assert lab.client().ping()
 
 
-def break_it(lab):
+def inject_faults(lab):
     """Leave a lab with open connections, a written file, a delay, a cut and a killed node."""
     clients = [lab.client(name) for name in lab.nodes]
     for client in clients:
@@ -206,10 +206,10 @@ def break_it(lab):
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("state", ["whole", "broken", "paused"])
-def test_two_nodes_and_all_that_is_between_them_leave_nothing(kind, state):
+def test_two_node_lab_cleans_up_in_any_state(kind, state):
     with Pair(kind) as lab:
         if state == "broken":
-            break_it(lab)
+            inject_faults(lab)
         elif state == "paused":
             lab.pause("one")
             lab.client("two").ping()
@@ -221,23 +221,23 @@ def test_two_nodes_and_all_that_is_between_them_leave_nothing(kind, state):
     for host, port in [*known, *own]:
         with socket.socket() as probe:
             assert probe.connect_ex((host, port)) != 0
-    assert not threads()
+    assert not redislab_threads()
     assert directory is None or not directory.exists()
 
 
 @pytest.mark.redis
 @needs_redis
-def test_a_node_that_cannot_start_leaves_nothing():
+def test_failed_node_start_cleans_up_the_lab():
     lab = Pair("redis")
     directory = lab._world.directory
     with pytest.raises(WorldError, match="nosuchdirective"):
         lab._start(NodeSpec("three", {"nosuchdirective": "1"}))
     assert lab.closed
-    assert not threads()
+    assert not redislab_threads()
     assert not directory.exists()
 
 
-def test_a_live_node_has_a_directory_and_loses_it():
+def test_live_node_directory_is_removed_on_close():
     with SingleLab(world="live") as lab:
         directory = lab._world.directory
         assert lab.client().config_get("dir") == {"dir": str(directory / lab.node.name)}
@@ -258,21 +258,21 @@ def test_a_live_node_has_a_directory_and_loses_it():
         ("live", "SingleLab('live')"),
     ],
 )
-def test_a_killed_parent_takes_its_servers_and_its_directory_along(world, make):
-    code = KILLED.format(world=world, make=make)
+def test_killing_the_parent_process_removes_its_servers_and_directory(world, make):
+    code = PARENT_PROGRAM.format(world=world, make=make)
     environment = {**os.environ, "PYTHONPATH": str(Path.cwd())}
     with subprocess.Popen(
         [sys.executable, "-c", code], stdout=subprocess.PIPE, env=environment
     ) as parent:
         port, pid, directory = parent.stdout.readline().decode().split()
-        assert listens(int(port))
+        assert is_listening(int(port))
         parent.kill()
-    until(lambda: not listens(int(port)), "the port is still open")
+    until(lambda: not is_listening(int(port)), "the port is still open")
     until(lambda: not Path(directory).exists(), "the directory is still there")
-    until(lambda: pid == "0" or not runs(pid), "the process still runs")
+    until(lambda: pid == "0" or not is_running(pid), "the process still runs")
 
 
-def test_a_lab_works_inside_a_running_loop_and_puts_it_back():
+def test_lab_works_inside_a_running_event_loop_and_restores_it():
     async def cell():
         task = asyncio.current_task()
         with SingleLab(world="sim") as lab:
@@ -291,20 +291,20 @@ def test_a_lab_works_inside_a_running_loop_and_puts_it_back():
 
 
 @pytest.mark.parametrize("kind", [SingleLab, SentinelLab, RingLab, StackLab])
-def test_a_lab_that_nobody_knows_any_more_ends_at_once(kind):
+def test_unreferenced_lab_is_freed_without_the_garbage_collector(kind):
     gc.collect()
     gc.disable()  # the collector would also free it, but only later
     try:
         lab = kind(world="sim")
-        known = weakref.ref(lab)
+        reference = weakref.ref(lab)
         del lab
-        assert known() is None
+        assert reference() is None
     finally:
         gc.enable()
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_what_cannot_wait_in_a_labs_own_loop_says_so_and_harms_nothing(world):
+def test_blocking_call_on_the_labs_own_loop_raises_and_leaves_the_lab_usable(world):
     async def call(action):
         action()
 
@@ -314,11 +314,11 @@ def test_what_cannot_wait_in_a_labs_own_loop_says_so_and_harms_nothing(world):
             lab.run(call(action))
     assert lab.client().ping()
     lab.close()
-    assert not threads()
+    assert not redislab_threads()
 
 
 @pytest.mark.parametrize("world", WORLDS[1:])
-def test_what_was_put_off_and_waits_ends_with_its_lab(world):
+def test_blocked_scheduled_call_ends_when_the_lab_closes(world):
     begun = threading.Event()
 
     def wait():
@@ -328,14 +328,14 @@ def test_what_was_put_off_and_waits_ends_with_its_lab(world):
     with SingleLab(world=world) as lab:
         lab.after(0, wait)
         assert begun.wait(10)
-    assert not threads()
+    assert not redislab_threads()
 
 
 @pytest.mark.parametrize("world", WORLDS[1:])
-def test_a_node_that_comes_up_as_its_lab_is_closed_goes_with_it(world):
+def test_node_that_starts_during_close_is_stopped_too(world):
     up = threading.Event()
     with SingleLab(world=world) as lab:
-        node = lab.place._nodes[lab.node.name]
+        node = lab.backend._nodes[lab.node.name]
         launch = node.launch
 
         def slowly():
@@ -348,18 +348,18 @@ def test_a_node_that_comes_up_as_its_lab_is_closed_goes_with_it(world):
         node.launch = slowly
         lab.after(0, lab.restart)
         assert up.wait(10)
-    assert not listens(lab.node.port)
-    assert not threads()
+    assert not is_listening(lab.node.port)
+    assert not redislab_threads()
 
 
-def test_a_lab_that_does_not_come_about_leaves_nothing():
+def test_interrupted_lab_startup_leaves_no_threads():
     with ctrl_c_after(0.7), pytest.raises(KeyboardInterrupt) as interrupt:
         SentinelLab(world="live", down_after_ms=1000)
     assert interrupt.traceback, "the traceback keeps the lab alive, as in a notebook"
-    assert not threads()
+    assert not redislab_threads()
 
 
-def test_a_client_of_a_simulation_that_is_closed_says_so():
+def test_client_of_a_closed_simulation_raises():
     with SingleLab() as lab:
         client = lab.client()
     with pytest.raises(RuntimeError, match=r"^the lab is closed$"):

@@ -4,14 +4,14 @@ import pytest
 import redis
 
 from redislab import ReplicationLab, SentinelLab
-from redislab.labs.network import sides_of
+from redislab.labs.network import partition_sides
 from tests.servers import WORLDS
 
 WAIT_MS = 400
-PATIENCE_MS = 20_000
+LONG_WAIT_MS = 20_000
 
 
-def expect_answers(lab, at, expected):
+def assert_reachable(lab, at, expected):
     """Assert that a client on a host gets replies from exactly the expected nodes."""
     found = []
     for name in lab.nodes:
@@ -25,7 +25,7 @@ def expect_answers(lab, at, expected):
     assert found == expected
 
 
-def reached_replicas(lab, at_least):
+def acknowledging_replicas(lab, at_least):
     """Write from the observer host, and return the number of replicas that acknowledge it.
 
     Reachable replicas get extra time: one that has just synced receives no stream before its next
@@ -33,7 +33,7 @@ def reached_replicas(lab, at_least):
     """
     master = lab.client(next(iter(lab.nodes)), at="observer")
     master.incr("writes")
-    master.execute_command("WAIT", at_least, PATIENCE_MS)
+    master.execute_command("WAIT", at_least, LONG_WAIT_MS)
     return master.execute_command("WAIT", 2, WAIT_MS)
 
 
@@ -42,31 +42,31 @@ def test_nothing_crosses_a_partition_until_it_is_healed(world):
     with ReplicationLab(world, replicas=2, seed=7) as lab:
         one, two, three = names = list(lab.nodes)
         lab.client(two, at="elsewhere")
-        assert reached_replicas(lab, 2) == 2
+        assert acknowledging_replicas(lab, 2) == 2
         lab.partition([lab.find(one), two, "client"], [three], between="elsewhere")
-        assert reached_replicas(lab, 1) == 1
-        expect_answers(lab, "client", [one, two])
-        expect_answers(lab, "elsewhere", names)
+        assert acknowledging_replicas(lab, 1) == 1
+        assert_reachable(lab, "client", [one, two])
+        assert_reachable(lab, "elsewhere", names)
         assert set(lab.snapshot().cuts) == {
-            way for name in (one, two, "client") for way in ((name, three), (three, name))
+            link for name in (one, two, "client") for link in ((name, three), (three, name))
         }
         lab.heal()
         assert not lab.cuts
-        expect_answers(lab, "client", names)
+        assert_reachable(lab, "client", names)
         lab.wait_until(lambda now: now.in_sync, timeout=60)
-        assert reached_replicas(lab, 2) == 2
+        assert acknowledging_replicas(lab, 2) == 2
         # The hosts that are not listed form one more side.
         lab.partition(two)
-        assert reached_replicas(lab, 1) == 1
+        assert acknowledging_replicas(lab, 1) == 1
         for host in ("client", "elsewhere"):
-            expect_answers(lab, host, [one, three])
-        told = [event.detail for event in lab.events if event.kind == "partition"]
-        assert told == [f"{three} | the others", f"{two} | the others"]
+            assert_reachable(lab, host, [one, three])
+        details = [event.detail for event in lab.events if event.kind == "partition"]
+        assert details == [f"{three} | the others", f"{two} | the others"]
         assert "cut" not in {event.kind for event in lab.events}
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_partition_that_makes_no_sense_cuts_nothing(world):
+def test_invalid_partition_cuts_nothing(world):
     with ReplicationLab(world, replicas=1, seed=7) as lab:
         one, two = lab.nodes
         with pytest.raises(ValueError, match="no host 'redis-9' to put on a side; there are cl"):
@@ -78,7 +78,7 @@ def test_a_partition_that_makes_no_sense_cuts_nothing(world):
         with pytest.raises(ValueError, match="no host 'observer'"):
             lab.partition(["observer"])
         assert not lab.cuts
-        expect_answers(lab, "client", [one, two])
+        assert_reachable(lab, "client", [one, two])
 
 
 HOSTS = ("client", "a", "b", "c", "d")
@@ -96,15 +96,15 @@ HOSTS = ("client", "a", "b", "c", "d")
     ],
 )
 def test_every_host_is_on_one_side(sides, between, expected):
-    assert sides_of(HOSTS, sides, between) == expected
+    assert partition_sides(HOSTS, sides, between) == expected
 
 
-def test_the_side_without_most_sentinels_cannot_replace_its_master():
+def test_sentinel_minority_cannot_fail_over():
     quick = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
     with SentinelLab(seed=7, **quick) as lab:
         lab.partition(["redis-1", "redis-2", "sentinel-1", "sentinel-2"])
         lab.run_for(10)
-        assert "+odown" not in {event.kind for event in lab.told()}
+        assert "+odown" not in {event.kind for event in lab.log_events()}
         lab.heal()
         lab.wait_until(lambda now: now.settled, timeout=60)
         lab.partition(["redis-1", "sentinel-1"])

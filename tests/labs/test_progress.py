@@ -25,7 +25,7 @@ def at_once(monkeypatch):
     monkeypatch.setattr(progress, "REFRESH_SECONDS", 0.001)
 
 
-def written(stream, action):
+def capture_stderr(stream, action):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "stderr", stream)
         action()
@@ -52,9 +52,9 @@ def sleep_on_the_clock(lab, seconds=60):
     ],
 )
 @pytest.mark.usefixtures("at_once")
-def test_a_terminal_gets_one_line_that_is_erased(make, action, text):
+def test_terminal_gets_one_progress_line_that_is_erased(make, action, text):
     with make() as lab:
-        shown = written(Terminal(), lambda: action(lab))
+        shown = capture_stderr(Terminal(), lambda: action(lab))
     assert re.search(text, shown)
     assert "\n" not in shown
     *lines, last = filter(None, shown.split("\r"))
@@ -62,16 +62,16 @@ def test_a_terminal_gets_one_line_that_is_erased(make, action, text):
 
 
 @pytest.mark.usefixtures("at_once")
-def test_a_pipe_gets_nothing():
+def test_pipe_gets_no_progress_output():
     with SingleLab() as lab:
-        assert written(io.StringIO(), lambda: lab.run_for(60)) == ""
+        assert capture_stderr(io.StringIO(), lambda: lab.run_for(60)) == ""
 
 
 def test_nothing_is_shown_before_the_quiet_time_is_over(monkeypatch):
     monkeypatch.setattr(progress, "QUIET_SECONDS", 1000)
     with SingleLab() as lab:
         # Virtual time must not count as real time.
-        assert written(Terminal(), lambda: sleep_on_the_clock(lab, 1200)) == ""
+        assert capture_stderr(Terminal(), lambda: sleep_on_the_clock(lab, 1200)) == ""
 
 
 CELL = """
@@ -105,7 +105,7 @@ def test_only_an_interactive_notebook_shows_progress():
 
 @pytest.mark.usefixtures("at_once")
 def test_a_scenario_shows_progress_while_no_time_passes():
-    looks = Action(0, "look", times=500, every=1e-9)
-    scenario = Scenario(seconds=1, actions=(Action(0, "kill", "redis-6379"), looks), lab="single")
-    shown = written(Terminal(), lambda: scenario.play().close())
+    polls = Action(0, "look", times=500, every=1e-9)
+    scenario = Scenario(seconds=1, actions=(Action(0, "kill", "redis-6379"), polls), lab="single")
+    shown = capture_stderr(Terminal(), lambda: scenario.play().close())
     assert re.search(r"playing a scenario, \d+ of 501 actions, 0 of 1 s of lab time", shown)

@@ -8,7 +8,7 @@ from types import ModuleType
 from redislab import SentinelLab
 
 
-def test_a_half_imported_ipython_runs_no_cell(monkeypatch):
+def test_lab_starts_while_ipython_is_partly_imported(monkeypatch):
     monkeypatch.setitem(sys.modules, "IPython", ModuleType("IPython"))
     with SentinelLab(replicas=1, sentinels=3, seed=1) as lab:
         assert lab.nodes

@@ -5,30 +5,36 @@ import shutil
 import pytest
 
 from redislab import SingleLab
-from redislab.labs.plug import Whereabouts, counted, modes, pull_the_plug, random_moments
+from redislab.labs.plug import (
+    DurabilityOffsets,
+    counter_in_files,
+    measure_crash_loss,
+    persistence_modes,
+    random_moments,
+)
 from redislab.views.durability import DurabilityView
 from redislab.views.fallback import fallback_html
 from redislab.worlds.base import WorldError
 
-REAL = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
-REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, REAL])]
-MODES = {mode.name: mode for mode in modes()}
+needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
+REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+MODES = {mode.name: mode for mode in persistence_modes()}
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize("name", MODES)
 @pytest.mark.parametrize("fault", ["kill -9", "power failure"])
-def test_no_mode_loses_more_than_it_may(name, fault):
+def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
     for seed, moment in enumerate(random_moments(3, 4, 2.0, 30.0)):
-        over = pull_the_plug(MODES[name], fault, moment, seed=seed)
-        assert over.kept_promise, over
-        assert over.lost == max(0, over.acknowledged - over.recovered)
-        assert over.acknowledged == pytest.approx(20 * moment, abs=2)
+        result = measure_crash_loss(MODES[name], fault, moment, seed=seed)
+        assert result.within_guarantee, result
+        assert result.lost == max(0, result.acknowledged - result.recovered)
+        assert result.acknowledged == pytest.approx(20 * moment, abs=2)
 
 
-def test_each_mode_loses_what_it_is_said_to_lose():
+def test_each_persistence_mode_loses_the_expected_writes():
     def lost(name, fault):
-        return pull_the_plug(MODES[name], fault, 17.3, seed=1, kept=0.0).lost
+        return measure_crash_loss(MODES[name], fault, 17.3, seed=1, unsynced_fraction=0.0).lost
 
     assert lost("nothing", "kill -9") > 300
     assert 100 < lost("RDB", "kill -9") < 200
@@ -41,25 +47,25 @@ def test_each_mode_loses_what_it_is_said_to_lose():
 
 @pytest.mark.parametrize("world", REAL_WORLDS)
 @pytest.mark.parametrize("name", ["nothing", "AOF, no", "AOF, everysec", "AOF, always"])
-def test_a_killed_process_keeps_what_is_in_a_file(world, name):
-    over = pull_the_plug(MODES[name], "kill -9", 0.4, world=world, rate=200)
-    assert over.acknowledged > 20
-    assert over.lost == (over.acknowledged if name == "nothing" else 0)
+def test_killed_process_keeps_the_writes_in_its_aof(world, name):
+    result = measure_crash_loss(MODES[name], "kill -9", 0.4, world=world, rate=200)
+    assert result.acknowledged > 20
+    assert result.lost == (result.acknowledged if name == "nothing" else 0)
 
 
-def test_a_slow_disk_lets_a_killed_process_lose_what_was_postponed():
+def test_slow_disk_makes_a_kill_lose_postponed_writes():
     mode = MODES["AOF, everysec"]
-    pulled = [
-        pull_the_plug(mode, "kill -9", moment, seed=seed, rate=10, sync_seconds=1.5)
+    results = [
+        measure_crash_loss(mode, "kill -9", moment, seed=seed, rate=10, sync_seconds=1.5)
         for seed, moment in enumerate((5.3, 6.1, 6.8))
     ]
-    assert all(one.lost for one in pulled)
-    assert all(one.kept_promise for one in pulled)
+    assert all(result.lost for result in results)
+    assert all(result.within_guarantee for result in results)
 
 
-def test_only_a_simulated_machine_can_lose_its_power():
+def test_power_failure_requires_sim():
     with pytest.raises(WorldError):
-        pull_the_plug(MODES["nothing"], "power failure", 0.1, world="live")
+        measure_crash_loss(MODES["nothing"], "power failure", 0.1, world="live")
 
 
 @pytest.mark.parametrize("world", ["sim", *REAL_WORLDS])
@@ -70,7 +76,7 @@ def test_the_counter_is_read_from_files_as_a_server_would(world):
         for _ in range(300):
             client.incr("writes")
         lab.run_for(0.1)
-        assert counted(lab.files()) == 300
+        assert counter_in_files(lab.files()) == 300
         client.bgrewriteaof()
         while lab.client().info("persistence")["aof_rewrite_in_progress"]:
             lab.run_for(0.05)
@@ -79,14 +85,16 @@ def test_the_counter_is_read_from_files_as_a_server_would(world):
         lab.run_for(0.1)
         client.save()
         files = lab.files()
-    assert counted(files) == 307
-    assert counted({"dump.rdb": files["dump.rdb"]}) == 307
-    assert counted({"dump.rdb": files["dump.rdb"][:-9]}) == 0
-    assert counted({}) == 0
+    assert counter_in_files(files) == 307
+    assert counter_in_files({"dump.rdb": files["dump.rdb"]}) == 307
+    assert counter_in_files({"dump.rdb": files["dump.rdb"][:-9]}) == 0
+    assert counter_in_files({}) == 0
 
 
-def test_the_view_shows_where_the_writes_are_and_what_came_back():
-    view = DurabilityView(MODES["AOF, everysec"], "power failure", 5.9, rate=40, kept=0.0)
+def test_durability_view_shows_the_offsets_and_the_recovered_writes():
+    view = DurabilityView(
+        MODES["AOF, everysec"], "power failure", 5.9, rate=40, unsynced_fraction=0.0
+    )
     states = [frame.state for frame in view.recording.frames]
     running = [state for state in states if not state["over"]]
     assert all(s["acknowledged"] >= s["cached"] >= s["stored"] for s in running)
@@ -99,8 +107,10 @@ def test_the_view_shows_where_the_writes_are_and_what_came_back():
     assert "on the disk" in fallback_html(view.recording)
 
 
-def test_looks_are_taken_four_times_a_second():
-    looks: list[Whereabouts] = []
-    pull_the_plug(MODES["nothing"], "kill -9", 2.0, on_look=lambda _, where: looks.append(where))
-    assert len(looks) == pytest.approx(10, abs=1)
-    assert looks[-1] == Whereabouts(0, 0, 0)
+def test_offsets_are_sampled_four_times_per_second():
+    samples: list[DurabilityOffsets] = []
+    measure_crash_loss(
+        MODES["nothing"], "kill -9", 2.0, on_sample=lambda _, offsets: samples.append(offsets)
+    )
+    assert len(samples) == pytest.approx(10, abs=1)
+    assert samples[-1] == DurabilityOffsets(0, 0, 0)

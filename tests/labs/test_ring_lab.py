@@ -35,7 +35,7 @@ KEYS += [bytes([200 + n, 0, 255 - n, 13, 10]) for n in range(20)]
 QUICK = {"server_retry_timeout_ms": 600, "timeout_ms": 300}
 
 
-def placed(lab, keys):
+def shards_holding(lab, keys):
     """Return the names of the shards that hold each key."""
     shards = [(each.name, lab.shard_client(each)) for each in lab.shards]
     return {key: [name for name, client in shards if client.exists(key)] for key in keys}
@@ -54,16 +54,16 @@ POOLS = {
 }
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("pool", POOLS)
 @pytest.mark.parametrize("where", WORLDS)
-def test_a_key_has_the_same_shard_in_every_world_and_no_other(where, pool, expected):
+def test_key_maps_to_the_same_single_shard_in_every_world(where, pool, expected):
     with RingLab(seed=7, **POOLS[pool], **where) as lab:
         client = lab.client()
         for key in KEYS:
             assert client.set(key, key)
         assert client.mget(KEYS) == KEYS
-        found = placed(lab, KEYS)
+        found = shards_holding(lab, KEYS)
         assert found == {key: [lab.owner(key).name] for key in KEYS}
         assert found == expected.setdefault(pool, found)
         assert len({name for names in found.values() for name in names}) == len(lab.shards)
@@ -86,17 +86,17 @@ def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
         lab.wait_until(lambda now: not now.ejected and now.shard("redis-2").keys > 5, timeout=60)
         lab.wait_until(lambda _: len(load.answered) > 100, timeout=60)
         load.stop()
-        told = [event for event in lab.events if event.kind in {"eject", "return"}]
-        assert {event.detail.split(" ")[0] for event in told} == {"redis-2"}
-        assert [event.kind for event in told][:2] == ["eject", "return"]
-        assert told[-1].kind == "return"
-        assert told[1].time - told[0].time == pytest.approx(0.6, abs=0.01)
+        events = [event for event in lab.events if event.kind in {"eject", "return"}]
+        assert {event.detail.split(" ")[0] for event in events} == {"redis-2"}
+        assert [event.kind for event in events][:2] == ["eject", "return"]
+        assert events[-1].kind == "return"
+        assert events[1].time - events[0].time == pytest.approx(0.6, abs=0.01)
         # Each ejection costs one failed request; all others succeed.
         assert set(load.errors) <= {"Connection refused", "Connection reset by peer", "unknown"}
-        assert len(load.failed) <= 2 * len(told)
+        assert len(load.failed) <= 2 * len(events)
         # While the shard was ejected, its keys were written to the others.
         strays = {r.key for r in load.answered if r.shard == "redis-2" and r.ended < away}
-        strays &= {r.key for r in load.answered if r.shard == "redis-2" and r.sent > told[0].time}
+        strays &= {r.key for r in load.answered if r.shard == "redis-2" and r.sent > events[0].time}
         others = [lab.shard_client(name) for name in ("redis-1", "redis-3")]
         assert any(client.exists(key) for key in strays for client in others)
 
@@ -112,7 +112,7 @@ def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
 @pytest.mark.parametrize(
     "where", [*WORLDS[1:3], real("shared", world="redis", own_addresses=False)]
 )
-def test_faults_act_between_a_proxy_and_a_shard_and_nowhere_else(where):
+def test_faults_affect_only_the_targeted_proxy(where):
     with RingLab(seed=7, hash="md5", auto_eject=False, proxies=2, **QUICK, **where) as lab:
         first, second = lab.client("proxy-1"), lab.client("proxy-2")
         key = next(key for key in KEYS if lab.owner(key).name == "redis-1")
@@ -138,20 +138,20 @@ def test_faults_act_between_a_proxy_and_a_shard_and_nowhere_else(where):
 @needs_programs
 def test_a_real_proxy_leaves_nothing_behind():
     with RingLab(world="redis", seed=7) as lab:
-        process = lab.place.process_id("proxy-1")
-        home = lab.place.directory / "proxy-1"
+        process = lab.backend.process_id("proxy-1")
+        home = lab.backend.directory / "proxy-1"
         # Debian's nutcracker writes its PID file only as a daemon.
         names = {each.name for each in home.iterdir()}
         assert names - {"nutcracker.pid"} == {"nutcracker.log", "nutcracker.yml", "output"}
         assert "nutcracker-0.5.0 built for" in lab.log("proxy-1")
-        assert lab.place.log_lines("proxy-1")[0].time == pytest.approx(lab.events[-1].time, abs=1)
+        assert lab.backend.log_lines("proxy-1")[0].time == pytest.approx(lab.events[-1].time, abs=1)
         assert lab.files("proxy-1") == {}
     assert not home.exists()
     with pytest.raises(ProcessLookupError):
         os.kill(process, 0)
 
 
-def test_our_proxy_can_be_a_program_of_its_own():
+def test_redislab_proxy_runs_in_its_own_process():
     with RingLab(world="live", seed=7, own_process=True, shards=2) as lab:
         assert lab.client().set("city", "Paris")
         assert lab.shard_client(lab.owner("city")).get("city") == b"Paris"
@@ -160,7 +160,7 @@ def test_our_proxy_can_be_a_program_of_its_own():
 
 
 @pytest.mark.parametrize("where", WORLDS[:3])
-def test_what_a_proxy_costs_can_be_measured(where):
+def test_proxy_can_be_benchmarked(where):
     with RingLab(seed=7, relayed=False, **where) as lab:
         load = {"requests": 200, "clients": 4, "keyspace": 50}
         assert lab.measure("SET", **load).requests == 200
@@ -194,18 +194,18 @@ class TestInSim:
         assert run(3) == run(3)
         assert run(3)[0] != run(4)[0]
 
-    def test_who_is_not_ejected_is_refused_each_time(self):
+    def test_dead_shard_fails_every_request_without_auto_eject(self):
         with RingLab(seed=7, hash="md5", auto_eject=False) as lab:
             lab.kill("redis-1")
             load = lab.load(rate=100, keys=60)
             lab.run_for(2)
-            mine = [each for each in load.requests if each.shard == "redis-1" and each.ended]
-            assert len(mine) > 10
-            assert load.errors == {"Connection refused": len(mine)}
+            affected = [each for each in load.requests if each.shard == "redis-1" and each.ended]
+            assert len(affected) > 10
+            assert load.errors == {"Connection refused": len(affected)}
             assert {each.shard for each in load.failed} == {"redis-1"}
             assert lab.snapshot().ejected == ()
 
-    def test_when_all_shards_are_down_the_answer_comes_at_once(self):
+    def test_requests_fail_immediately_when_all_shards_are_down(self):
         with RingLab(seed=7) as lab:
             for shard in lab.shards:
                 lab.kill(shard)
@@ -215,7 +215,7 @@ class TestInSim:
             assert load.errors == {"Connection refused": len(load.failed)}
             assert max(each.ended - each.sent for each in load.failed) < 0.01
 
-    def test_a_shard_that_stands_still_costs_a_timeout_and_then_nothing(self):
+    def test_paused_shard_causes_one_timeout_and_is_then_ejected(self):
         with RingLab(seed=7, hash="md5", timeout_ms=200, server_retry_timeout_ms=5000) as lab:
             load = lab.load(rate=200, keys=200)
             lab.run_for(1)
@@ -227,7 +227,7 @@ class TestInSim:
             (shard,) = lab.snapshot().proxies[0].servers[1:2]
             assert (shard.name, shard.ejected, shard.timeouts) == ("redis-2", True, 1)
 
-    def test_a_cache_warms_and_a_client_tells_how(self):
+    def test_cache_load_reports_a_rising_hit_rate(self):
         with RingLab(seed=7, hash="md5") as lab:
             load = lab.load("cache", rate=200, keys=50, zipf=0.5)
             lab.run_for(4)
@@ -242,7 +242,7 @@ class TestInSim:
             assert keys.count("key:0") > 2 * keys.count("key:40")
         assert Interval(0, 1, 0, 0, 0).hit_rate is None
 
-    def test_two_writers_have_keys_of_their_own(self):
+    def test_two_writers_use_distinct_keys(self):
         with RingLab(seed=7, shards=1) as lab:
             first, second = lab.writer(rate=10), lab.writer(rate=20)
             lab.run_for(1)
@@ -251,7 +251,7 @@ class TestInSim:
             assert lab.snapshot().keys == len(keys)
             assert lab.loads == [first, second]
 
-    def test_a_password_is_asked_for_on_both_sides(self):
+    def test_password_is_required_by_proxy_and_shards(self):
         with RingLab(seed=7, password="open-sesame") as lab:
             assert lab.client().set("city", "Paris")
             assert lab.shard_client(lab.owner("city")).get("city") == b"Paris"
@@ -264,18 +264,18 @@ class TestInSim:
             client = lab.client()
             for key in KEYS:
                 client.set(key, key)
-            assert placed(lab, KEYS) == {key: [lab.owner(key).name] for key in KEYS}
+            assert shards_holding(lab, KEYS) == {key: [lab.owner(key).name] for key in KEYS}
             assert lab.explain(KEYS[0]).server.label.startswith(b"127.0.0.1:63")
             assert lab.snapshot().shard("redis-2").requests > 0
 
-    def test_random_puts_a_key_anywhere(self):
+    def test_random_distribution_spreads_one_key_over_all_shards(self):
         with RingLab(seed=7, distribution="random") as lab:
             client = lab.client()
             for _ in range(30):
                 client.set("city", "Paris")
-            assert placed(lab, [b"city"]) == {b"city": ["redis-1", "redis-2", "redis-3"]}
+            assert shards_holding(lab, [b"city"]) == {b"city": ["redis-1", "redis-2", "redis-3"]}
 
-    def test_further_lines_and_options_reach_the_proxy(self):
+    def test_proxy_config_reaches_the_proxy(self):
         config = {"server_connections": "3", "mbuf_size": "512"}
         with RingLab(seed=7, shards=1, proxy_config=config, timeout_ms=None) as lab:
             for number in range(5):
@@ -297,15 +297,15 @@ class TestInSim:
             ({"world": "moon"}, "no world 'moon'"),
         ],
     )
-    def test_what_cannot_be_is_refused(self, options, said):
+    def test_invalid_arguments_are_rejected(self, options, said):
         with pytest.raises(ValueError, match=said):
             RingLab(**options)
 
-    def test_a_line_that_nutcracker_would_not_take_is_refused_in_its_words(self):
+    def test_invalid_proxy_config_is_rejected_with_nutcrackers_message(self):
         with pytest.raises(WorldError, match=r'proxy-1 .*: conf: directive "backlog" is not a n'):
             RingLab(proxy_config={"backlog": "many"})
 
-    def test_loads_that_cannot_be_are_refused(self):
+    def test_invalid_load_and_method_arguments_are_rejected(self):
         with RingLab(seed=7) as lab:
             with pytest.raises(ValueError, match="one of set, get, cache, not 'take'"):
                 lab.load("take")
@@ -326,8 +326,8 @@ class TestInSim:
                 lab.owner(3)
             with pytest.raises(ValueError, match="auto_eject of RingLab cannot be 'no'"):
                 lab.reload(auto_eject="no")
-            for none in (0, []):
+            for no_keys in (0, []):
                 with pytest.raises(ValueError, match="at least 1 key"):
-                    lab.load(keys=none)
+                    lab.load(keys=no_keys)
             with pytest.raises(ValueError, match="above zero, not 0"):
                 lab.load().over_time(0)

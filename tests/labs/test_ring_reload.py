@@ -5,7 +5,7 @@ import redis
 
 from redislab import RingLab
 from redislab.worlds.base import WorldError
-from tests.labs.test_ring_lab import KEYS, placed, real
+from tests.labs.test_ring_lab import KEYS, real, shards_holding
 
 WORLDS = [
     pytest.param({"world": "sim"}, id="sim"),
@@ -16,9 +16,9 @@ WORLDS = [
 ]
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("where", WORLDS)
-def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
+def test_adding_and_removing_shards_remaps_keys_as_the_lab_predicts(where):
     with RingLab(seed=7, hash="md5", proxies=2, **where) as lab:
         drops = ["proxy-1"] if where["world"] == "redis" else []
         if where["world"] == "redis" and "real_proxies" not in where:
@@ -26,7 +26,9 @@ def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
         clients = {each.name: lab.client(each) for each in lab.proxies}
         for client in clients.values():
             client.ping()
-        met = {name: client.connection_pool.get_connection() for name, client in clients.items()}
+        connections = {
+            name: client.connection_pool.get_connection() for name, client in clients.items()
+        }
         before = {key: lab.owner(key).name for key in KEYS}
         assert lab.add_shard().name == "redis-4"
         after = {key: lab.owner(key).name for key in KEYS}
@@ -34,13 +36,13 @@ def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
         assert {after[key] for key in moved} == {"redis-4"}
         for key in KEYS:
             clients["proxy-2"].set(key, key)
-        assert placed(lab, KEYS) == {key: [name] for key, name in after.items()}
+        assert shards_holding(lab, KEYS) == {key: [name] for key, name in after.items()}
         assert clients["proxy-1"].mget(KEYS) == KEYS
         state = lab.snapshot()
         assert [shard.weight for shard in state.shards] == [1, 1, 1, 1]
         assert len(state.proxy("proxy-1").servers) == 4
         # Existing connections survive a reload of a redislab proxy, but not of nutcracker.
-        for name, connection in met.items():
+        for name, connection in connections.items():
             connection.send_command("GET", KEYS[0])
             if name in drops:
                 with pytest.raises(redis.ConnectionError):
@@ -52,15 +54,15 @@ def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
         lab.remove_shard("redis-2")
         assert [shard.name for shard in lab.shards] == ["redis-1", "redis-3", "redis-4"]
         assert [shard.name for shard in lab.snapshot().shards] == ["redis-1", "redis-3", "redis-4"]
-        assert lab.place.state("redis-2") == "stopped"
+        assert lab.backend.state("redis-2") == "stopped"
         stay = [key for key in KEYS if after[key] != "redis-2"]
         assert [lab.owner(key).name for key in stay] == [after[key] for key in stay]
         values = dict(zip(KEYS, clients["proxy-1"].mget(KEYS), strict=True))
         assert values == {key: key if key in stay else None for key in KEYS}
-        told = [(event.node, event.kind) for event in lab.events]
-        assert told.count(("proxy-1", "reload")) == told.count(("proxy-2", "reload")) == 2
-        assert ("redis-2", "stop") in told
-        assert [told.count((name, "kill")) for name in lab.nodes if name in drops] == [
+        events = [(event.node, event.kind) for event in lab.events]
+        assert events.count(("proxy-1", "reload")) == events.count(("proxy-2", "reload")) == 2
+        assert ("redis-2", "stop") in events
+        assert [events.count((name, "kill")) for name in lab.nodes if name in drops] == [
             2 for _ in drops
         ]
         assert lab.add_shard(weight=3).name == "redis-5"
@@ -68,7 +70,7 @@ def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
 
 
 @pytest.mark.parametrize("where", [*WORLDS[:2], *WORLDS[3:]])
-def test_what_is_invalid_changes_nothing(where):
+def test_invalid_reload_changes_nothing(where):
     with RingLab(seed=7, proxies=2, **where) as lab:
         client = lab.client("proxy-2")
         client.set("city", "Paris")
@@ -86,9 +88,9 @@ def test_weights_without_names_are_refused():
         lab.reload(weights=[1, 2, 3])
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("where", WORLDS)
-def test_a_proxy_that_stands_still_or_is_down_changes_when_it_goes_on(where):
+def test_paused_or_killed_proxy_gets_the_new_config_when_it_comes_back(where):
     with RingLab(seed=7, proxies=2, **where) as lab:
         key = next(key for key in KEYS if lab.owner(key).name == "redis-1")
         lab.pause("proxy-1")
@@ -96,16 +98,16 @@ def test_a_proxy_that_stands_still_or_is_down_changes_when_it_goes_on(where):
         lab.reload(hash="md5")
         lab.add_shard()
         lab.remove_shard("redis-1")
-        assert (lab.place.state("proxy-1"), lab.place.state("proxy-2")) == ("paused", "killed")
+        assert (lab.backend.state("proxy-1"), lab.backend.state("proxy-2")) == ("paused", "killed")
         lab.resume("proxy-1")
         lab.restart("proxy-2")
         for name in ("proxy-1", "proxy-2"):
             client = lab.client(name)
             assert client.set(key, name)
-            assert placed(lab, [key]) == {key: [lab.owner(key).name]}
+            assert shards_holding(lab, [key]) == {key: [lab.owner(key).name]}
 
 
-def test_faults_act_on_a_shard_that_has_come():
+def test_faults_apply_to_an_added_shard():
     with RingLab(world="live", seed=7, timeout_ms=200, auto_eject=False) as lab:
         lab.add_shard()
         key = next(key for key in KEYS if lab.owner(key).name == "redis-4")
@@ -117,28 +119,34 @@ def test_faults_act_on_a_shard_that_has_come():
 
 
 class TestInSim:
-    def test_a_load_sees_misses_and_no_error(self):
+    def test_pool_changes_cause_cache_misses_but_no_errors(self):
         with RingLab(seed=7, hash="md5") as lab:
             writer = lab.client()
             for n in range(200):
                 writer.set(f"key:{n}", n)
             load = lab.load("get", rate=500, keys=200, clients=4)
             lab.run_for(1)
-            came = lab.now
+            added_at = lab.now
             lab.add_shard()
             lab.run_for(1)
-            gone = lab.now
+            removed_at = lab.now
             lab.remove_shard("redis-4")
             lab.run_for(1)
             load.stop()
             assert load.errors == {}
-            asked = [each for each in load.requests if each.ended]
-            during = [each for each in asked if came < each.sent and each.ended < gone]
+            completed = [each for each in load.requests if each.ended]
+            during = [
+                each for each in completed if added_at < each.sent and each.ended < removed_at
+            ]
             assert {each.shard for each in during if not each.hit} == {"redis-4"}
             assert {each.shard for each in during if each.hit} == {"redis-1", "redis-2", "redis-3"}
-            assert all(each.hit for each in asked if each.ended < came or each.sent > gone + 0.05)
+            assert all(
+                each.hit
+                for each in completed
+                if each.ended < added_at or each.sent > removed_at + 0.05
+            )
 
-    def test_everything_else_of_the_pool_can_be_changed(self):
+    def test_all_pool_settings_can_be_reloaded(self):
         with RingLab(seed=7, auto_eject=False) as lab:
             client = lab.client()
             for changes in (
@@ -151,7 +159,7 @@ class TestInSim:
                     lab.shard_client(shard).flushall()
                 for key in KEYS:
                     client.set(key, key)
-                assert placed(lab, KEYS) == {key: [lab.owner(key).name] for key in KEYS}
+                assert shards_holding(lab, KEYS) == {key: [lab.owner(key).name] for key in KEYS}
             assert lab.events[-1].detail.startswith("distribution='ketama', proxy_config=")
             lab.pause("redis-1")
             lab.reload(timeout_ms=100, auto_eject=True, server_retry_timeout_ms=500)
@@ -162,7 +170,7 @@ class TestInSim:
             lab.run_for(0.6)
             assert lab.snapshot().ejected == ()
 
-    def test_who_was_ejected_is_not_after_a_reload_and_the_events_say_so(self):
+    def test_reload_ends_ejections_and_emits_a_return_event(self):
         with RingLab(seed=7, hash="md5", server_retry_timeout_ms=30_000) as lab:
             load = lab.load(rate=200)
             lab.run_for(0.2)
@@ -201,7 +209,7 @@ class TestInSim:
 
         assert run() == run()
 
-    def test_a_paused_proxy_that_is_killed_reads_nothing_and_the_next_one_does(self):
+    def test_proxy_killed_while_paused_restarts_with_the_new_config(self):
         with RingLab(seed=7) as lab:
             lab.pause("proxy-1")
             lab.add_shard()
@@ -210,9 +218,9 @@ class TestInSim:
             lab.restart("proxy-1")
             assert len(lab.snapshot().proxy("proxy-1").servers) == 4
 
-    def test_what_cannot_be_is_refused(self):
+    def test_invalid_pool_changes_are_rejected(self):
         with RingLab(seed=7, shards=1) as lab:
-            for call, said in (
+            for call, message in (
                 (lambda: lab.add_shard(0), "a weight is a whole number from 1 on, not 0"),
                 (lambda: lab.remove_shard("redis-1"), "the only shard"),
                 (lambda: lab.remove_shard("proxy-1"), "no shard 'proxy-1'.* redis-1"),
@@ -222,15 +230,15 @@ class TestInSim:
                 (lambda: lab.reload(distribution="best"), "no distribution 'best', only ketama"),
                 (lambda: lab.reload(speed=1), "speed: there is distribution, hash"),
             ):
-                with pytest.raises(ValueError, match=said):
+                with pytest.raises(ValueError, match=message):
                     call()
             with pytest.raises(WorldError, match="mbuf_size stays as it is"):
                 lab.reload(proxy_config={"mbuf_size": "1024"})
             with pytest.raises(WorldError, match="redis-1 is no proxy"):
-                lab.place.reload(["redis-1"], {})
+                lab.backend.reload(["redis-1"], {})
             assert [event.kind for event in lab.events] == ["start", "start"]
 
-    def test_it_can_be_put_off(self):
+    def test_pool_changes_can_be_scheduled(self):
         with RingLab(seed=7, hash="md5") as lab:
             load = lab.load(rate=500)
             lab.after(0.1, lab.reload)
@@ -239,12 +247,12 @@ class TestInSim:
             lab.run_for(2)
             load.stop()
             assert [shard.name for shard in lab.shards] == ["redis-2", "redis-3", "redis-4"]
-            assert lab.place.state("redis-1") == "stopped"
+            assert lab.backend.state("redis-1") == "stopped"
             assert len(lab.snapshot().proxy("proxy-1").servers) == 3
             assert load.errors == {}
 
 
-def test_without_relays_a_node_can_be_harmed_and_a_link_between_two_cannot():
+def test_without_relays_only_faults_between_nodes_are_rejected():
     with RingLab(world="live", seed=7, relayed=False, auto_eject=False, timeout_ms=200) as lab:
         client = lab.client()
         assert client.set("city", "Paris")

@@ -16,7 +16,7 @@ SAVED = Path(__file__).parent / "saved"
         ("ring-1", 13, {"kill", "eject", "return", "reload", "start"}),
     ],
 )
-def test_a_scenario_of_the_first_release_opens_whole(name, done, kinds):
+def test_first_release_scenario_loads_and_replays(name, done, kinds):
     text = (SAVED / f"{name}.json").read_text()
     scenario = Scenario.from_json(text)
     assert len(scenario.actions) == done

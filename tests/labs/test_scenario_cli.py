@@ -6,7 +6,7 @@ from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, StackLab
 
 
 @pytest.mark.parametrize("kind", [ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab])
-def test_a_saved_run_sends_its_commands_again(kind):
+def test_cli_commands_are_replayed(kind):
     with kind() as lab:
         node = next(iter(lab.nodes))
         lab.cli("CONFIG SET maxclients 77", node)

@@ -73,8 +73,8 @@ def test_a_schedule_of_a_billion_seconds_is_refused():
 def one_action(lab, do, **fields):
     """Return a scenario whose last action is valid except for the given `fields`."""
     kind = KINDS[lab]
-    node = kind.nodes(kind.usual())[0]
-    starter = "load" if "load" in kind.can else "write"
+    node = kind.nodes(kind.default_arguments())[0]
+    starter = "load" if "load" in kind.supported_actions else "write"
     before, action = [], {"at": 0, "do": do}
     if do in {"stop", "find_lost", "stop_load"}:
         before = [{"at": 0, "do": starter}]
@@ -85,10 +85,10 @@ def one_action(lab, do, **fields):
 
 
 @pytest.mark.parametrize("lab", KINDS)
-def test_every_action_names_an_unknown_option(lab):
-    for do in KINDS[lab].can:
+def test_every_action_reports_an_unknown_option(lab):
+    for do in KINDS[lab].supported_actions:
         options = {"bogus": 1} | ({"command": "PING"} if do == "cli" else {})
-        has_method = do != "ask" or hasattr(KINDS[lab].made_by, do)
+        has_method = do != "ask" or hasattr(KINDS[lab].lab_class, do)
         message = f"^{do} has no option 'bogus'" if has_method else "cannot ask"
         # The tests' configuration turns warnings into errors.
         with pytest.raises((ValueError, UserWarning), match=message):
@@ -99,7 +99,7 @@ def test_a_stored_scenario_with_an_ignored_option_still_plays():
     with pytest.warns(UserWarning, match="kill has no option 'note'"):
         stored = Scenario.from_json(one_action("sentinel", "kill", options={"note": "rack A"}))
     with stored.play() as lab:
-        assert lab.place.state(stored.actions[-1].a) != "running"
+        assert lab.backend.state(stored.actions[-1].a) != "running"
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_a_stored_scenario_with_an_ignored_option_still_plays():
             (lab, do, {name: 1}, name)
             for lab, kind in KINDS.items()
             for do in ("write", "load")
-            if do in kind.can
+            if do in kind.supported_actions
             for name in ("name", "lab", "self", "node", "host", "port", "retry")
         ),
         ("sentinel", "write", {"rate": 1e9}, "rate"),
@@ -123,24 +123,24 @@ def test_a_stored_scenario_with_an_ignored_option_still_plays():
         ("single", "say", {"line": []}, "line"),
     ],
 )
-def test_a_conflicting_or_missing_option_is_named(lab, do, options, name):
+def test_conflicting_or_missing_option_is_reported(lab, do, options, name):
     with pytest.raises(ValueError, match=rf"\b{do}\b.*\b{name}\b|\b{name}\b.*\b{do}\b"):
         Scenario.from_json(one_action(lab, do, options=options))
 
 
 @pytest.mark.parametrize("options", [{"rate": "fast"}, {"keys": 1.5}, {"proxy": "nobody"}])
-def test_a_wrong_value_is_named_when_the_scenario_plays(options):
+def test_invalid_option_value_is_reported_during_replay(options):
     read = Scenario.from_json(one_action("ring", "load", options=options))
     with pytest.raises(ValueError, match=f"load at 0 s with the options .'{next(iter(options))}'"):
         read.play()
 
 
 @pytest.mark.parametrize("lab", ["sentinel", "cluster", "ring"])
-def test_recorded_options_of_clients_are_read(lab):
-    with KINDS[lab].made_by() as made:
-        start = made.load if lab == "ring" else made.writer
+def test_recorded_client_options_round_trip(lab):
+    with KINDS[lab].lab_class() as instance:
+        start = instance.load if lab == "ring" else instance.writer
         start(rate=5, at="app", socket_timeout=0.5, max_connections=3, health_check_interval=9)
-        recorded = made.scenario()
+        recorded = instance.scenario()
     assert Scenario.from_json(recorded.to_json()) == recorded
 
 
@@ -164,6 +164,6 @@ def test_every_kind_refuses_a_billion_databases(lab):
     for config in ({"databases": 10**9}, {"DATABASES": "100001"}):
         with pytest.raises(ValueError, match="databases is at most 100,000"):
             Scenario.from_json(scenario(lab=lab, setup={"config": config}))
-        for make in (KINDS[lab].made_by, CacheLab):
+        for make in (KINDS[lab].lab_class, CacheLab):
             with pytest.raises(ValueError, match="databases is at most 100,000"):
                 make(config=config)

@@ -16,7 +16,7 @@ from tests.servers import WORLDS
 QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
-def dead_master(lab):
+def perform_every_action(lab):
     """Perform every kind of action on a lab, mostly while its master is down."""
     lab.writer(rate=5, at="client-2", socket_timeout=0.7)
     lab.run_for(1)
@@ -24,7 +24,7 @@ def dead_master(lab):
     lab.cut("client-2", "redis-2", "a->b")
     lab.delay("sentinel-1", "sentinel-2", 0.01, 0.005)
     lab.drift("sentinel-3", 1.01)
-    lab.wait_until(lambda now: now.named != "redis-1", timeout=20)
+    lab.wait_until(lambda now: now.master_name != "redis-1", timeout=20)
     lab.client("redis-3", at="laptop")
     lab.partition(["redis-2", "laptop"], between="sentinel-1")
     lab.run_for(0.5)
@@ -34,7 +34,7 @@ def dead_master(lab):
     lab.run_for(1.5)
     lab.resume("sentinel-2")
     lab.restart("redis-1", wipe=True)
-    lab.power_off("redis-3", kept=0.5)
+    lab.power_off("redis-3", unsynced_fraction=0.5)
     lab.run_for(1)
     lab.restart("redis-3")
     lab.wait_until(lambda now: now.settled, timeout=60)
@@ -49,77 +49,79 @@ def dead_master(lab):
 
 
 @pytest.fixture(scope="module")
-def lived():
+def recorded_lab():
     setup = {"config": {"appendonly": "yes"}, "faults": Faults(jitter_seconds=0.002), **QUICK}
     with SentinelLab(seed=11, sentinel_config={"sentinel": ("deny-scripts-reconfig yes",)},
                      **setup) as lab:  # fmt: skip
-        dead_master(lab)
+        perform_every_action(lab)
         yield lab
 
 
-def test_a_run_is_had_again_byte_for_byte(lived):
-    scenario = Scenario.from_json(lived.scenario().to_json())
-    assert scenario == lived.scenario()
+def test_replay_is_byte_identical(recorded_lab):
+    scenario = Scenario.from_json(recorded_lab.scenario().to_json())
+    assert scenario == recorded_lab.scenario()
     with scenario.play() as again:
-        assert again.now == lived.now
-        assert again.events == lived.events
-        assert again.journal.to_json() == lived.journal.to_json()
+        assert again.now == recorded_lab.now
+        assert again.events == recorded_lab.events
+        assert again.journal.to_json() == recorded_lab.journal.to_json()
         assert again.scenario() == scenario
-    assert len(lived.journal.to_json()) > 1_000_000
+    assert len(recorded_lab.journal.to_json()) > 1_000_000
 
 
-def test_a_fork_has_the_same_past_and_a_future_of_its_own(lived):
-    switch = next(event.time for event in lived.events if event.kind == "+switch-master")
+def test_fork_shares_the_past_and_then_diverges(recorded_lab):
+    switch = next(event.time for event in recorded_lab.events if event.kind == "+switch-master")
     moment = switch + 0.001
-    before = [event for event in lived.events if event.time <= moment]
-    with lived.fork(moment) as other:
+    before = [event for event in recorded_lab.events if event.time <= moment]
+    with recorded_lab.fork(moment) as other:
         assert other.now == moment
         assert other.events == before
         other.run_for(3)
-        assert other.events != lived.events[: len(other.events)]
-    last = lived.fork()
-    assert last.now == lived.now
+        assert other.events != recorded_lab.events[: len(other.events)]
+    last = recorded_lab.fork()
+    assert last.now == recorded_lab.now
     with SentinelLab(**QUICK) as short:
         fork = short.fork()
         short.kill("redis-2")
-        assert fork.place.state("redis-2") == "running"
+        assert fork.backend.state("redis-2") == "running"
     assert fork.closed
-    assert not lived.closed
+    assert not recorded_lab.closed
 
 
-def test_a_scenario_is_a_program(lived):
+def test_generated_code_reproduces_the_events(recorded_lab):
     scope = {}
-    text = lived.scenario().code()
+    text = recorded_lab.scenario().code()
     exec(compile(text, "scenario", "exec"), scope)
     assert "Faults(jitter_seconds=0.002)" in text
     with scope["lab"] as lab:
-        assert lab.now == round(lived.now, 6)
-        done = [(event.kind, event.node, event.detail) for event in lived.place.journal.events]
-        same = [(event.kind, event.node, event.detail) for event in lab.place.journal.events]
+        assert lab.now == round(recorded_lab.now, 6)
+        done = [
+            (event.kind, event.node, event.detail) for event in recorded_lab.backend.journal.events
+        ]
+        same = [(event.kind, event.node, event.detail) for event in lab.backend.journal.events]
         assert same == done
 
 
-def test_a_lab_goes_on_from_a_scenario():
+def test_from_scenario_replays_up_to_the_given_time():
     text = json.dumps({"version": 1, "seed": 3, "setup": QUICK, "actions": [
         {"at": 12, "do": "pause", "a": "redis-1"},
         {"at": 5, "do": "kill", "a": "redis-1"},
     ]})  # fmt: skip
     with SentinelLab.from_scenario(text) as lab:
         assert lab.now == 12
-        assert lab.place.state("redis-1") == "killed"
+        assert lab.backend.state("redis-1") == "killed"
         assert lab.master.name != "redis-1"
     with SentinelLab.from_scenario(text, until=6) as lab:
         assert lab.now == 6
-        kinds = [event.kind for event in lab.place.journal.events]
+        kinds = [event.kind for event in lab.backend.journal.events]
         assert kinds.count("kill") == 1
 
 
-def test_looks_at_a_steady_pace_are_one_action():
+def test_evenly_spaced_polls_are_recorded_as_one_action():
     with SentinelLab(**QUICK) as lab:
         for _ in range(10):
             lab.run_for(0.2)
             lab.snapshot()
-        lab.ask()
+        lab.topology()
         assert [(each.do, each.times, each.every) for each in lab.actions] == [
             ("look", 10, 0.2), ("ask", 1, 0.0),
         ]  # fmt: skip
@@ -165,14 +167,14 @@ def scenario_with(*actions, **more):
         (scenario_with({"at": 1, "do": "power_off", "a": "redis-1", "kept": 2}), "a share"),
     ],
 )  # fmt: skip
-def test_what_is_no_scenario_is_refused_in_a_line(text, message):
+def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
     with pytest.raises(ValueError, match=message) as refusal:
         SentinelLab.from_scenario(text)
     assert "\n" not in str(refusal.value)
     assert len(str(refusal.value)) < 400
 
 
-def test_what_has_no_words_in_json_is_named():
+def test_unserializable_argument_is_reported_by_name():
     with SentinelLab(make_node=None, **QUICK) as lab:
         assert lab.scenario().setup == {"make_node": None, **QUICK}
     with SentinelLab(faults=Faults(), **QUICK) as lab:
@@ -188,7 +190,7 @@ def test_what_has_no_words_in_json_is_named():
         assert len(view.recording.frames) > 2
 
 
-def test_what_was_put_off_until_later_is_done_again_at_its_time():
+def test_scheduled_actions_are_replayed_at_their_time():
     with SentinelLab(seed=2, **QUICK) as lab:
         lab.after(1.5, lambda: lab.kill("redis-1"))
         lab.after(4, lambda: lab.pause("sentinel-1"))
@@ -201,7 +203,7 @@ def test_what_was_put_off_until_later_is_done_again_at_its_time():
             assert again.events == lab.events
 
 
-def test_clients_that_were_put_off_are_had_again_byte_for_byte():
+def test_scheduled_writers_replay_byte_identically():
     with SentinelLab(seed=2, **QUICK) as lab:
         lab.after(0.1, lab.writer)
         lab.after(0.3, lab.kill, "redis-1")
@@ -213,22 +215,22 @@ def test_clients_that_were_put_off_are_had_again_byte_for_byte():
             assert again.journal.to_json() == lab.journal.to_json()
 
 
-def test_what_comes_during_a_look_is_written_down_after_it():
+def test_action_during_a_poll_is_recorded_after_the_poll():
     with SentinelLab(seed=2, **QUICK) as lab:
         lab.after(0.0002, lab.kill, "redis-1")
         lab.snapshot()
         lab.run_for(1)
         assert [each.do for each in lab.actions] == ["look", "kill"]
-        told = lab.scenario()
-        with told.play() as one, Scenario.from_json(told.to_json()).play() as other:
+        scenario = lab.scenario()
+        with scenario.play() as one, Scenario.from_json(scenario.to_json()).play() as other:
             assert one.journal.to_json() == other.journal.to_json()
 
 
-def test_what_was_refused_is_known_whatever_was_written_down_meanwhile():
+def test_failed_action_is_amended_despite_concurrent_recording():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
 
         def fail(failure):
-            with lab.doing("failover", "sentinel-1"):
+            with lab._record_before("failover", "sentinel-1"):
                 # In a real world this may come from another thread.
                 lab._history.add(Action(lab.now - 0.5, "restart", "redis-1"))
                 raise failure
@@ -252,7 +254,7 @@ def test_what_was_refused_is_known_whatever_was_written_down_meanwhile():
         ({"password": 1234}, "password of SentinelLab cannot be 1234"),
     ],
 )
-def test_what_a_scenario_refuses_no_lab_takes(arguments, said):
+def test_constructor_and_scenario_reject_the_same_arguments(arguments, said):
     with pytest.raises(ValueError, match=said):
         SentinelLab(**arguments)
     seed = {name: value for name, value in arguments.items() if name == "seed"}
@@ -260,7 +262,7 @@ def test_what_a_scenario_refuses_no_lab_takes(arguments, said):
         Scenario.from_json(json.dumps({"version": 1, "setup": {} if seed else arguments, **seed}))
 
 
-def test_who_mixes_things_up_is_told_so():
+def test_misuse_gets_a_helpful_error():
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         lab.run_for(1)
         refusals = {
@@ -272,15 +274,15 @@ def test_who_mixes_things_up_is_told_so():
             ),
             "no Sentinel answers": lambda: (lab.kill("sentinel-1"), lab.master),
         }
-        for said, call in refusals.items():
-            with pytest.raises((TypeError, ValueError, LookupError), match=said):
+        for message, call in refusals.items():
+            with pytest.raises((TypeError, ValueError, LookupError), match=message):
                 call()
 
 
-def test_what_a_scenario_refuses_cannot_be_done():
+def test_invalid_fault_values_are_rejected_and_not_recorded():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
         for call in (
-            lambda: lab.power_off("redis-1", kept=5),
+            lambda: lab.power_off("redis-1", unsynced_fraction=5),
             lambda: lab.drift("redis-1", 0),
             lambda: lab.jump("redis-1", float("nan")),
             lambda: lab.delay("redis-1", "client", 1, float("inf")),
@@ -290,17 +292,17 @@ def test_what_a_scenario_refuses_cannot_be_done():
         assert {each.do for each in lab.actions} <= {"look", "ask"}
 
 
-def test_what_a_lab_takes_its_scenario_does():
+def test_scenario_accepts_all_constructor_options():
     options = {"messages_max": 100, "patience_seconds": 100, "real_sentinels": {1, 0}}
     with SentinelLab(world="live", real_sentinels=set(), ready=False) as lab:
         Scenario.from_json(lab.scenario().to_json())
         lab._arguments = {**lab._arguments, **options}
-        told = Scenario.from_json(lab.scenario().to_json())
-    assert told.setup == {"world": "live", "ready": False, **options, "real_sentinels": [0, 1]}
+        scenario = Scenario.from_json(lab.scenario().to_json())
+    assert scenario.setup == {"world": "live", "ready": False, **options, "real_sentinels": [0, 1]}
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_a_client_that_cannot_be_is_refused_at_the_call_and_is_no_part_of_the_run(world):
+def test_invalid_client_options_are_rejected_and_not_recorded(world):
     with SentinelLab(world=world, replicas=0, sentinels=1, quorum=1) as lab:
         for client in (lab.writer, lab.client, lab.replica_client, lab.async_client):
             with pytest.raises(TypeError, match="unexpected keyword argument 'nonsense'"):
@@ -315,7 +317,7 @@ def test_a_client_that_cannot_be_is_refused_at_the_call_and_is_no_part_of_the_ru
         assert {each.do for each in lab.actions} <= {"look", "ask"}
 
 
-def test_a_writer_goes_on_whatever_its_client_raises(monkeypatch):
+def test_writer_continues_after_any_client_exception(monkeypatch):
     async def breaks(*_, **__):
         raise AttributeError("'NoneType' object has no attribute 'writelines'")
 
@@ -331,15 +333,15 @@ def test_a_writer_goes_on_whatever_its_client_raises(monkeypatch):
         assert len(writer.failed) == pytest.approx(10, abs=1)
 
 
-def test_a_node_is_a_host_by_its_handle_as_well():
+def test_node_handle_can_be_used_as_a_host():
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         lab.writer(at=lab.nodes["redis-2"])
         lab.client(at=lab.nodes["redis-2"])
-        assert lab.place.hosts == ("client", *lab.nodes)
+        assert lab.backend.hosts == ("client", *lab.nodes)
         lab.partition(name for name in ["redis-2"])
-        told = Scenario.from_json(lab.scenario().to_json()).actions
+        actions = Scenario.from_json(lab.scenario().to_json()).actions
         assert [
-            (each.do, each.a, each.sides) for each in told if each.do not in {"look", "ask"}
+            (each.do, each.a, each.sides) for each in actions if each.do not in {"look", "ask"}
         ] == [
             ("write", "redis-2", ()),
             ("partition", "", (("redis-2",),)),
@@ -347,14 +349,14 @@ def test_a_node_is_a_host_by_its_handle_as_well():
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_dropping_what_is_under_way_breaks_connections_once(world):
+def test_drop_resets_open_connections_once(world):
     with SentinelLab(world=world, sentinels=1, quorum=1, replicas=1, **QUICK) as lab:
         client = lab.client("redis-1", client_name="mine")
         pubsub = lab.client("redis-1").pubsub()
         pubsub.subscribe("news")
         assert pubsub.get_message(timeout=5)["type"] == "subscribe"
-        told = lab.client("redis-1", at="elsewhere")
-        own = told.client_id()
+        bystander = lab.client("redis-1", at="elsewhere")
+        own = bystander.client_id()
         held = client.connection_pool.get_connection()
         held.send_command("BLPOP", "nothing", 0)
         lab.run_for(0.2)
@@ -363,10 +365,10 @@ def test_dropping_what_is_under_way_breaks_connections_once(world):
             held.read_response()
         held.disconnect()
         assert client.ping()
-        assert told.client_id() == own
-        names = [each["name"] for each in told.client_list()]
+        assert bystander.client_id() == own
+        names = [each["name"] for each in bystander.client_list()]
         assert names.count("mine") == 1
-        drops = [event for event in lab.place.journal.events if event.kind == "drop"]
+        drops = [event for event in lab.backend.journal.events if event.kind == "drop"]
         assert [event.detail for event in drops] == ["client - redis-1"]
         if world != "sim":
             with pytest.raises(WorldError, match="cannot be repeated"):
@@ -378,7 +380,7 @@ def test_dropping_what_is_under_way_breaks_connections_once(world):
             assert Action(scenario.actions[-1].at, "drop", "client", "redis-1") in scenario.actions
 
 
-def test_what_is_under_way_is_lost_between_servers():
+def test_drop_loses_replication_data_in_flight():
     with SentinelLab(sentinels=1, quorum=1, replicas=1, **QUICK) as lab:
         before = lab.client("redis-1").info("stats")["sync_partial_ok"]
         lab.delay("redis-1", "redis-2", 0.5)
@@ -394,7 +396,7 @@ def test_what_is_under_way_is_lost_between_servers():
         assert lab.client("redis-1").info("stats")["sync_partial_ok"] == before + 1
 
 
-def test_numbers_of_numpy_are_numbers():
+def test_numpy_numbers_are_serialized():
     numpy = pytest.importorskip("numpy")
     with SentinelLab(seed=3) as lab:
         lab.writer(rate=numpy.int64(5))

@@ -9,7 +9,7 @@ import redis
 
 from redislab import SentinelLab
 from redislab.labs.numbered import Write
-from redislab.labs.writer import Reign, explain, reigns_of
+from redislab.labs.writer import MasterTerm, explain_loss, master_history_from_logs
 from redislab.worlds.base import LogLine
 
 needs_redis = pytest.mark.skipif(
@@ -35,11 +35,11 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 @pytest.mark.parametrize("where", WORLDS)
 def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
     # A busy machine can stall a node, and a Sentinel that stalls for 2 s enters TILT for 30 s.
-    patience = 1000 if where["world"] == "sim" else 2000
-    with SentinelLab(seed=7, **{**QUICK, "down_after_ms": patience}, **where) as lab:
+    down_after_ms = 1000 if where["world"] == "sim" else 2000
+    with SentinelLab(seed=7, **{**QUICK, "down_after_ms": down_after_ms}, **where) as lab:
         first, second, third = lab.servers
         assert (lab.master, lab.replicas) == (first, [second, third])
-        addresses_are_the_known_ones(lab)
+        assert_nodes_report_lab_addresses(lab)
         client = lab.client(decode_responses=True)
         client.set("city", "Paris")
         writer = lab.writer(rate=50)
@@ -47,7 +47,7 @@ def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
         lab.kill(lab.master)
         killed_at = lab.now
         now = lab.wait_until(lambda now: now.master.up, timeout=90)
-        assert now.named in {"redis-2", "redis-3"}
+        assert now.master_name in {"redis-2", "redis-3"}
         lab.wait_until(lambda _: writer.writes[-5].acknowledged, timeout=10)
         assert client.get("city") == "Paris"
         assert lab.replica_client(decode_responses=True).get("city") == "Paris"
@@ -55,25 +55,25 @@ def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
         waits = [write for write in writer.writes if write.ended is None]
         assert len(waits) <= 1
         assert len(writer.failed) + len(writer.acknowledged + waits) == len(writer.writes)
-        assert {write.node for write in writer.acknowledged} == {"redis-1", now.named}
-        assert [reign.node for reign in lab.reigns()] == ["redis-1", now.named]
+        assert {write.node for write in writer.acknowledged} == {"redis-1", now.master_name}
+        assert [term.node for term in lab.master_history()] == ["redis-1", now.master_name]
         # Only writes that had not reached the replica may be lost.
         assert {each.reason for each in writer.lost()} <= {"asynchronous replication"}
-        told = lab.events
-        kinds = [event.kind for event in told if event.time >= killed_at]
+        events = lab.events
+        kinds = [event.kind for event in events if event.time >= killed_at]
         steps = ["+sdown", "+odown", "+elected-leader", "+promoted-slave", "+switch-master"]
         assert sorted(steps, key=kinds.index) == steps
-        assert [event.time for event in told] == sorted(event.time for event in told)
+        assert [event.time for event in events] == sorted(event.time for event in events)
 
 
-def addresses_are_the_known_ones(lab):
+def assert_nodes_report_lab_addresses(lab):
     """Assert that nodes report each other under the addresses that the lab knows them by."""
     known = {(each.host, each.port) for each in lab.sentinels}
     servers = {(each.host, each.port) for each in lab.servers}
     first = lab.servers[0]
     info = lab.client(first, socket_timeout=10).info("replication")
-    told = {(info[name]["ip"], info[name]["port"]) for name in ("slave0", "slave1")}
-    assert told == servers - {(first.host, first.port)}
+    reported = {(info[name]["ip"], info[name]["port"]) for name in ("slave0", "slave1")}
+    assert reported == servers - {(first.host, first.port)}
     for node in lab.servers[1:]:
         info = lab.client(node, socket_timeout=10).info("replication")
         assert (info["master_host"], info["master_port"]) == (first.host, first.port)
@@ -87,9 +87,9 @@ def addresses_are_the_known_ones(lab):
 
 
 @pytest.mark.parametrize("where", WORLDS[:1] + WORLDS[3:4])
-def test_passwords_everywhere(where):
-    words = {"password": "data", "sentinel_password": "watch"}
-    with SentinelLab(seed=7, **QUICK, **words, **where) as lab:
+def test_failover_works_with_server_and_sentinel_passwords(where):
+    passwords = {"password": "data", "sentinel_password": "watch"}
+    with SentinelLab(seed=7, **QUICK, **passwords, **where) as lab:
         with pytest.raises(redis.AuthenticationError):
             lab.client("redis-1", password=None).ping()
         with pytest.raises(redis.AuthenticationError):
@@ -100,40 +100,40 @@ def test_passwords_everywhere(where):
         assert lab.client(decode_responses=True).get("city") == "Paris"
 
 
-def test_all_is_well_again_once_the_old_master_has_come_back():
+def test_lab_settles_after_the_old_master_restarts():
     with SentinelLab(seed=7, **QUICK) as lab:
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master.up, timeout=60)
         lab.restart("redis-1")
         assert set(lab.snapshot().masters) >= {"redis-1"}
         now = lab.wait_until(lambda now: now.settled, timeout=60)
-        assert now.named != "redis-1"
-        assert [each.name for each in now.followers if each.master == now.named] == [
-            name for name in ("redis-1", "redis-2", "redis-3") if name != now.named
+        assert now.master_name != "redis-1"
+        assert [each.name for each in now.followers if each.master == now.master_name] == [
+            name for name in ("redis-1", "redis-2", "redis-3") if name != now.master_name
         ]
         assert {each.config_epoch for each in now.sentinels} == {1}
         assert json.loads(json.dumps(now.to_dict()))["sentinels"][0]["up"] is True
 
 
-def test_what_sentinels_keep_in_their_files_outlives_them():
+def test_sentinel_state_survives_a_power_failure():
     with SentinelLab(seed=7, **QUICK) as lab:
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master.up, timeout=60)
-        named = lab.master
+        master = lab.master
         before = [(each.id, each.config_epoch) for each in lab.snapshot().sentinels]
         for each in lab.sentinels:
-            lab.power_off(each, kept=0.0)
+            lab.power_off(each, unsynced_fraction=0.0)
         lab.run_for(1)
         for each in lab.sentinels:
             lab.restart(each)
         lab.run_for(0.1)
         now = lab.snapshot()
         assert [(each.id, each.config_epoch) for each in now.sentinels] == before
-        assert {each.master for each in now.sentinels} == {named.name}
+        assert {each.master for each in now.sentinels} == {master.name}
         assert {each.others for each in now.sentinels} == {2}
 
 
-def test_opinions_tell_who_is_down_in_whose_eyes_and_who_has_whose_vote():
+def test_sentinel_status_shows_sdown_and_leader_votes():
     with SentinelLab(seed=7, **QUICK) as lab:
         lab.cut("sentinel-1", "redis-1")
         now = lab.wait_until(lambda now: now.sentinels[0].s_down, timeout=10)
@@ -152,7 +152,7 @@ def test_opinions_tell_who_is_down_in_whose_eyes_and_who_has_whose_vote():
         ]
 
 
-def split(lab):
+def isolate_master_with_client(lab):
     """Partition the master and the client from all other nodes."""
     for node in lab.nodes:
         if node != "redis-1":
@@ -160,11 +160,11 @@ def split(lab):
             lab.cut("client", node)
 
 
-def test_a_split_brain_loses_writes_by_name():
+def test_split_brain_losses_are_identified_and_explained():
     with SentinelLab(seed=7, **QUICK) as lab:
         writer = lab.writer(rate=20)
         lab.run_for(1)
-        split(lab)
+        isolate_master_with_client(lab)
         lab.run_for(10)
         assert set(lab.snapshot().masters) == {"redis-1", lab.master.name}
         lab.heal()
@@ -172,7 +172,7 @@ def test_a_split_brain_loses_writes_by_name():
         lab.run_for(1)
         writer.stop()
         lost = writer.lost()
-        successor = lab.reigns()[1]
+        successor = lab.master_history()[1]
         assert successor.node == lab.master.name
         for each in lost:
             late = each.acknowledged >= successor.since
@@ -183,12 +183,12 @@ def test_a_split_brain_loses_writes_by_name():
 
 
 @pytest.mark.parametrize("numbers", [{"replicas": -1}, {"sentinels": 0}, {"sentinels": -2}])
-def test_numbers_of_nodes_that_cannot_be_are_refused_at_once(numbers):
+def test_invalid_node_counts_are_rejected(numbers):
     with pytest.raises(ValueError, match=r"(replicas|sentinels) is a whole number from "):
         SentinelLab(**numbers)
 
 
-def test_a_writer_says_who_it_is_and_how_it_fares():
+def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
     with SentinelLab(seed=7, **QUICK) as lab:
         for rate in (0, -1, float("nan")):
             with pytest.raises(ValueError, match="above zero"):
@@ -200,12 +200,12 @@ def test_a_writer_says_who_it_is_and_how_it_fares():
         assert repr(writer) == "<SentinelWriter write-1, stopped: 11 of 11 acknowledged>"
 
 
-def test_a_master_that_asks_for_replicas_closes_the_split_brain_after_the_lag():
+def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
     config = {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}
     with SentinelLab(seed=7, config=config, **QUICK) as lab:
         writer = lab.writer(rate=20)
         lab.run_for(1)
-        split(lab)
+        isolate_master_with_client(lab)
         cut_at = lab.now
         lab.run_for(10)
         lab.heal()
@@ -217,7 +217,7 @@ def test_a_master_that_asks_for_replicas_closes_the_split_brain_after_the_lag():
         assert 0 < max(each.acknowledged for each in writer.lost()) - cut_at < 2 + 1
 
 
-def test_a_failover_by_command_and_an_asyncio_client_through_it():
+def test_asyncio_client_follows_a_forced_failover():
     with SentinelLab(seed=7, **QUICK) as lab:
 
         async def count(client, times):
@@ -229,7 +229,7 @@ def test_a_failover_by_command_and_an_asyncio_client_through_it():
         lab.run(count(client, 10))
         lab.failover()
         # Until it is demoted, the old master accepts writes that will be lost.
-        lab.wait_until(lambda now: now.settled and now.named != "redis-1", timeout=60)
+        lab.wait_until(lambda now: now.settled and now.master_name != "redis-1", timeout=60)
         # redis-py first reconnects to the old address, and only then queries the Sentinels.
         with pytest.raises(redis.ConnectionError, match="is now a slave"):
             lab.run(count(client, 1))
@@ -254,16 +254,16 @@ def test_the_same_seed_has_the_same_history():
 # -- causes of lost writes -------------------------------------------------------------------------
 
 
-def acknowledged(at, node):
+def acknowledged_write(at, node):
     return Write("key", 0, at - 0.01, at, acknowledged=True, node=node)
 
 
-REIGNS = [
-    Reign(0, "a", 12, "b"),
-    Reign(10, "b"),
-    Reign(20, "a", 33, "c"),
-    Reign(25, "d", 28, "a"),
-    Reign(30, "c"),
+MASTER_HISTORY = [
+    MasterTerm(0, "a", 12, "b"),
+    MasterTerm(10, "b"),
+    MasterTerm(20, "a", 33, "c"),
+    MasterTerm(25, "d", 28, "a"),
+    MasterTerm(30, "c"),
 ]
 
 
@@ -281,23 +281,28 @@ REIGNS = [
         (5, "b", "unexplained", ""),
     ],
 )
-def test_a_lost_write_is_explained_by_who_was_the_master_when(at, node, reason, successor):
-    lost = explain(acknowledged(at, node), REIGNS)
+def test_lost_write_is_explained_by_the_master_history(at, node, reason, successor):
+    lost = explain_loss(acknowledged_write(at, node), MASTER_HISTORY)
     assert (lost.reason, lost.successor) == (reason, successor)
 
 
-def test_reigns_are_read_off_the_logs_of_servers_and_sentinels():
-    line = "7:M 01 Jan 2025 00:00:01.000 * MASTER MODE enabled (user request from 'id=5 ...')"
-    over = "7:S 01 Jan 2025 00:00:01.000 * REPLICAOF 127.0.0.1:3 enabled (user request from ...)"
+def test_master_history_is_parsed_from_server_and_sentinel_logs():
+    promoted = "7:M 01 Jan 2025 00:00:01.000 * MASTER MODE enabled (user request from 'id=5 ...')"
+    demoted = "7:S 01 Jan 2025 00:00:01.000 * REPLICAOF 127.0.0.1:3 enabled (user request from ...)"
     logs = {
-        "a": [LogLine(9.0, line)],
-        "b": [LogLine(4.0, over), LogLine(5.0, line), LogLine(6.0, "7:M x"), LogLine(8.0, over)],
+        "a": [LogLine(9.0, promoted)],
+        "b": [
+            LogLine(4.0, demoted),
+            LogLine(5.0, promoted),
+            LogLine(6.0, "7:M x"),
+            LogLine(8.0, demoted),
+        ],
         "c": [],
     }
     seen = [(5.5, "b"), (7.0, "c"), (9.5, "a")]
-    assert reigns_of("a", logs, seen, {"127.0.0.1:3": "c"}) == [
-        Reign(0.0, "a"),
-        Reign(5.0, "b", 8.0, "c"),
-        Reign(7.0, "c"),
-        Reign(9.0, "a"),
+    assert master_history_from_logs("a", logs, seen, {"127.0.0.1:3": "c"}) == [
+        MasterTerm(0.0, "a"),
+        MasterTerm(5.0, "b", 8.0, "c"),
+        MasterTerm(7.0, "c"),
+        MasterTerm(9.0, "a"),
     ]

@@ -16,11 +16,11 @@ WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 def lab(request):
     if request.param == "redis" and shutil.which("redis-server") is None:
         pytest.skip("no redis-server here")
-    with SingleLab(world=request.param, seed=7) as made:
-        yield made
+    with SingleLab(world=request.param, seed=7) as lab:
+        yield lab
 
 
-def quick(lab, **options):
+def short_timeout_client(lab, **options):
     return lab.client(socket_timeout=1, socket_connect_timeout=1, **options)
 
 
@@ -55,14 +55,14 @@ def test_an_asyncio_client_runs_on_the_labs_loop(lab):
     assert lab.run(work(), timeout=10) == [2, 3, 4, 5, 6]
 
 
-def test_the_command_line_prints_what_redis_cli_prints(lab):
+def test_cli_output_matches_redis_cli(lab):
     assert lab.cli("SET a 1") == "OK"
     assert lab.cli("INCR a") == "(integer) 2"
     assert lab.cli("GET a") == '"2"'
     assert "used_memory:" in lab.cli("INFO memory")
 
 
-def test_a_killed_node_refuses_and_a_restarted_one_is_empty(lab):
+def test_killed_node_refuses_connections_and_restarts_empty(lab):
     client = lab.client()
     client.set("a", 1)
     lab.kill(lab.node)
@@ -74,8 +74,8 @@ def test_a_killed_node_refuses_and_a_restarted_one_is_empty(lab):
     assert [event.kind for event in lab.events] == ["start", "kill", "start"]
 
 
-def test_what_is_put_off_is_done_while_time_passes(lab):
-    client = quick(lab)
+def test_scheduled_calls_run_while_the_lab_runs(lab):
+    client = short_timeout_client(lab)
     client.set("greeting", "hello")
     lab.after(0.1, lab.kill)
     lab.after(0.2, lab.restart, str(lab.node))
@@ -89,7 +89,7 @@ def test_what_is_put_off_is_done_while_time_passes(lab):
     assert client.ping()
 
 
-def test_time_passes_up_to_a_moment_and_not_to_one_beside_it():
+def test_run_until_reaches_the_exact_time():
     with SingleLab(world="sim") as lab:
         lab.run_for(0.3)
         moment = 0.982583590868057  # no float added to 0.3 gives this value
@@ -97,32 +97,32 @@ def test_time_passes_up_to_a_moment_and_not_to_one_beside_it():
         assert lab.now == moment
 
 
-def test_what_is_put_off_may_wait_as_a_cell_does(lab):
+def test_scheduled_call_may_block(lab):
     seen = []
 
     def work():
         lab.after(0.05, seen.append, "later still")
-        quick(lab).set("greeting", "hello")
+        short_timeout_client(lab).set("greeting", "hello")
         lab.run_for(0.1)
         seen.append((lab.cli("GET greeting"), lab.snapshot().node.keys))
 
     began = lab.now
     lab.after(0.1, work)
-    assert quick(lab).blpop("nothing", timeout=0.5) is None
+    assert short_timeout_client(lab).blpop("nothing", timeout=0.5) is None
     assert seen == ["later still", ('"hello"', 1)]
     lab.run_for(max(0.0, began + 0.6 - lab.now))
     assert lab.client().ping()
 
 
-def test_what_is_put_off_may_take_longer_than_others_are_patient():
-    with SingleLab(world="sim", patience_seconds=10) as lab:
+def test_scheduled_call_may_run_longer_than_the_deadlock_limit():
+    with SingleLab(world="sim", max_wait_s=10) as lab:
         client, moments = lab.client(socket_timeout=None), []
         lab.after(1, lambda: (lab.run_for(100), moments.append(lab.now)))
         assert client.blpop("nothing", timeout=5) is None
         assert moments == [101]
 
 
-def test_what_goes_wrong_when_it_was_put_off_is_told_and_stops_nobody(lab, capfd):
+def test_error_in_a_scheduled_call_is_printed_and_does_not_stop_the_lab(lab, capfd):
     lab.after(0.05, lab.kill, "nobody")
     lab.run_for(0.3)
     assert "no node 'nobody' in this lab, only redis-" in capfd.readouterr().err
@@ -132,22 +132,24 @@ def test_what_goes_wrong_when_it_was_put_off_is_told_and_stops_nobody(lab, capfd
         lab.after(-1, lab.kill)
 
 
-def test_a_node_that_does_not_start_when_it_was_put_off_stays_down():
+def test_node_stays_down_if_a_scheduled_restart_fails():
     with SingleLab(world="sim", config={"appendonly": "yes"}) as lab:
         lab.client().set("a", 1)
         lab.kill()
-        [damaged] = [path for path in lab.place.files(lab.node.name) if path.endswith(".manifest")]
-        lab.place.put_files(lab.node.name, {damaged: b"garbage"})
+        [damaged] = [
+            path for path in lab.backend.files(lab.node.name) if path.endswith(".manifest")
+        ]
+        lab.backend.put_files(lab.node.name, {damaged: b"garbage"})
         lab.after(1, lab.restart)
         lab.run_for(2)
-        assert lab.place.state(lab.node.name) == "stopped"
+        assert lab.backend.state(lab.node.name) == "stopped"
         assert "FATAL AOF MANIFEST FILE ERROR" in lab.log()
         with pytest.raises(redis.ConnectionError):
-            quick(lab).ping()
+            short_timeout_client(lab).ping()
 
 
-def test_a_paused_node_takes_connections_and_says_nothing(lab):
-    client = quick(lab)
+def test_paused_node_times_out_until_resumed(lab):
+    client = short_timeout_client(lab)
     client.set("a", 1)
     lab.pause(lab.node)
     with pytest.raises(redis.TimeoutError):
@@ -156,8 +158,8 @@ def test_a_paused_node_takes_connections_and_says_nothing(lab):
     assert client.get("a") == b"1"
 
 
-def test_a_cut_is_silence_until_it_is_healed(lab):
-    client = quick(lab)
+def test_cut_causes_timeouts_until_healed(lab):
+    client = short_timeout_client(lab)
     client.set("a", 1)
     lab.cut("client", lab.node)
     with pytest.raises(redis.TimeoutError):
@@ -167,7 +169,7 @@ def test_a_cut_is_silence_until_it_is_healed(lab):
     assert client.get("a") == b"1"
 
 
-def test_a_delay_takes_time(lab):
+def test_delay_adds_latency(lab):
     client = lab.client()
     lab.delay("client", lab.node, 0.05)
     client.ping()
@@ -196,7 +198,7 @@ def test_the_log_can_be_read(lab):
     assert lab.wait_until(lambda _: "Ready to accept" in lab.log(lab.node), timeout=5).node.up
 
 
-def test_an_unknown_node_names_the_known_ones(lab):
+def test_unknown_node_error_lists_the_known_nodes(lab):
     with pytest.raises(KeyError, match=lab.node.name):
         lab.kill("nobody")
     with pytest.raises(KeyError, match="client"):
@@ -205,7 +207,7 @@ def test_an_unknown_node_names_the_known_ones(lab):
         lab.cut("client", lab.node, direction="sideways")
 
 
-def test_what_cannot_be_is_refused_in_words(lab):
+def test_invalid_arguments_are_rejected_with_clear_messages(lab):
     refusals = {
         "a link has two ends, and client is both": lambda: lab.cut("client", "client"),
         "seconds is a number of seconds, zero or more, not '1'": lambda: lab.delay(
@@ -228,7 +230,7 @@ def test_what_cannot_be_is_refused_in_words(lab):
     assert [event.kind for event in lab.events] == ["start"]
 
 
-def test_a_lab_shows_itself_open_and_closed(lab):
+def test_repr_and_html_work_for_open_and_closed_labs(lab):
     assert lab.node.name in repr(lab)
     assert "<table>" in lab.events._repr_html_()
     assert str(lab.node.port) in lab._repr_html_()
@@ -237,12 +239,12 @@ def test_a_lab_shows_itself_open_and_closed(lab):
     assert repr(lab).endswith("closed>")
 
 
-def test_an_unknown_world_is_answered_with_the_three():
+def test_unknown_world_error_lists_the_worlds():
     with pytest.raises(ValueError, match="sim, live, redis"):
         SingleLab(world="moon")
 
 
-def test_a_node_wakes_from_a_sleep_that_is_no_whole_number_of_milliseconds():
+def test_debug_sleep_with_fractional_milliseconds_returns():
     with SingleLab(world="live", config={"enable-debug-command": "yes"}) as lab:
         client = lab.client(socket_timeout=30)
         for _ in range(20):

@@ -6,77 +6,77 @@ import pytest
 
 from redislab import SentinelLab
 from redislab.labs.sweeps import (
-    Alarms,
+    FalseAlarms,
+    count_concurrent_sdowns,
+    expected_detection_rate,
     false_alarms,
-    lost_leaders,
-    move_replicas,
-    noticed_share,
-    noticed_together,
-    stalls_of,
-    take_over,
-    take_overs,
+    measure_failover,
+    measure_replica_resync,
+    stall_schedule,
+    sweep_failover_times,
+    sweep_leader_failures,
 )
 
 
-def test_a_take_over_goes_through_its_moments_in_order():
-    found = take_overs((1000, 4000), (1, 2))
+def test_failover_milestones_are_in_order():
+    found = sweep_failover_times((1000, 4000), (1, 2))
     assert [each.down_after_ms for each in found] == [1000, 1000, 4000, 4000]
     for each in found:
-        moments = [each.noticed, each.agreed, each.elected, each.promoted, each.switched]
-        assert moments == sorted(moments)
+        milestones = [each.noticed, each.agreed, each.elected, each.promoted, each.switched]
+        assert milestones == sorted(milestones)
         assert each.switched <= each.served < each.down_after_ms / 1000 + 3
         # The kernel refuses connections to a killed server, so the timeout starts at once.
         assert 0 <= each.noticed - each.down_after_ms / 1000 < 0.3
-    assert found == take_overs((1000, 4000), (1, 2))
+    assert found == sweep_failover_times((1000, 4000), (1, 2))
 
 
-@pytest.mark.turns(3)
-def test_a_master_that_hangs_is_noticed_up_to_a_second_later_than_one_that_was_killed():
-    killed = take_overs((2000,), range(4))
-    hung = take_overs((2000,), range(4), hangs=True)
+@pytest.mark.tick_order(3)
+def test_hung_master_is_detected_up_to_a_second_later_than_a_killed_one():
+    killed = sweep_failover_times((2000,), range(4))
+    hung = sweep_failover_times((2000,), range(4), hangs=True)
     assert all(2.0 <= each.noticed < 3.3 for each in hung)
     assert mean(each.noticed for each in hung) > mean(each.noticed for each in killed) + 0.2
 
 
 def test_a_leader_that_dies_costs_twice_the_failover_timeout():
-    for setting, found in zip((5_000, 20_000), lost_leaders((5_000, 20_000)), strict=True):
+    for setting, found in zip((5_000, 20_000), sweep_leader_failures((5_000, 20_000)), strict=True):
         assert 2 * setting / 1000 < found.elected - found.agreed < 2 * setting / 1000 + 2
 
 
-def test_nobody_to_promote_is_said_so_and_not_waited_for_forever():
+def test_failover_without_a_replica_times_out():
     quick = {"down_after_ms": 1000, "failover_timeout_ms": 3000}
     with (
         SentinelLab(replicas=0, sentinels=1, quorum=1, **quick) as lab,
         pytest.raises(TimeoutError, match="no failover has completed"),
     ):
-        take_over(lab)
+        measure_failover(lab)
 
 
-def test_stalls_are_the_same_whatever_is_tried_and_as_long_as_they_should_be():
-    assert list(stalls_of("3", 20, 1.5)) == list(stalls_of("3", 20, 1.5))
-    assert list(stalls_of("3", 20, 1.5)) != list(stalls_of("4", 20, 1.5))
-    lengths = [length for _, length in stalls_of("3", 200, 1.0)]
+def test_stall_schedule_is_deterministic_and_exponentially_distributed():
+    assert list(stall_schedule("3", 20, 1.5)) == list(stall_schedule("3", 20, 1.5))
+    assert list(stall_schedule("3", 20, 1.5)) != list(stall_schedule("4", 20, 1.5))
+    lengths = [length for _, length in stall_schedule("3", 200, 1.0)]
     assert mean(lengths) == pytest.approx(1.0, rel=0.02)
     assert sum(length > 2 for length in lengths) == pytest.approx(200 * 0.135, abs=1)
 
 
-@pytest.mark.turns(3)
-def test_the_share_of_stalls_that_is_noticed_falls_as_the_formula_says():
+@pytest.mark.tick_order(3)
+def test_detected_stall_rate_matches_the_formula():
     for setting in (1000, 2000):
         seen = false_alarms("stalls", down_after_ms=setting, quorum=3, stalls=20, seed=5)
-        expected = 20 * noticed_share(setting)
+        expected = 20 * expected_detection_rate(setting)
         assert seen.s_downs / 3 == pytest.approx(expected, abs=2)
-    assert noticed_share(1000) < noticed_share(500) < 1
+    assert expected_detection_rate(1000) < expected_detection_rate(500) < 1
 
 
-def test_no_trouble_no_alarm():
+def test_no_faults_cause_no_alarms():
     seen = false_alarms("none", down_after_ms=500, quorum=1, stalls=3)
-    assert seen == Alarms("none", 500, 1, 3, seen.seconds, 0, 0, 0)
+    assert seen == FalseAlarms("none", 500, 1, 3, seen.seconds, 0, 0, 0)
     assert seen.seconds == pytest.approx(36)
 
 
-@pytest.mark.turns(3)
-def test_a_quorum_filters_what_one_sentinel_sees_and_not_what_all_see():
+@pytest.mark.tick_order(3)
+def test_quorum_filters_single_link_faults_but_not_master_stalls():
     alone, together = (false_alarms("one link", quorum=quorum) for quorum in (1, 2))
     assert alone.switches > 0
     assert together.s_downs > 0
@@ -87,19 +87,19 @@ def test_a_quorum_filters_what_one_sentinel_sees_and_not_what_all_see():
 
 
 @pytest.mark.parametrize("parallel_syncs", [1, 3])
-def test_as_many_replicas_are_away_at_once_as_parallel_syncs_allows(parallel_syncs):
-    moving = move_replicas(parallel_syncs, replicas=3)
-    assert max(moving.away) == parallel_syncs
-    assert (moving.away[0], moving.away[-1]) == (0, 0)
-    looks = sum(moving.away) / len(moving.away) * moving.times[-1]
-    assert looks == pytest.approx(3 * 1.0, rel=0.3)  # each is down for one full sync
+def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
+    resync = measure_replica_resync(parallel_syncs, replicas=3)
+    assert max(resync.away) == parallel_syncs
+    assert (resync.away[0], resync.away[-1]) == (0, 0)
+    unavailable_seconds = sum(resync.away) / len(resync.away) * resync.times[-1]
+    assert unavailable_seconds == pytest.approx(3 * 1.0, rel=0.3)  # each is down for one full sync
 
 
-def test_what_all_sentinels_see_no_quorum_filters_and_what_each_sees_for_itself_it_does():
-    stalls = noticed_together("stalls", 30, seed=1)
-    links = noticed_together("all links", 30, calm_seconds=10.0, seed=1)
+def test_stalls_cause_concurrent_sdowns_but_independent_link_faults_rarely_do():
+    stalls = count_concurrent_sdowns("stalls", 30, seed=1)
+    links = count_concurrent_sdowns("all links", 30, calm_seconds=10.0, seed=1)
     # Stalls are detected as often as the formula predicts, and usually by all Sentinels.
-    assert stalls[0] == pytest.approx(30 * noticed_share(1000), abs=4)
+    assert stalls[0] == pytest.approx(30 * expected_detection_rate(1000), abs=4)
     assert stalls[2] >= 0.7 * stalls[0]
     assert links[0] > 5
     assert links[2] <= links[1] <= 0.4 * links[0]

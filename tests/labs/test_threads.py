@@ -19,7 +19,7 @@ def in_thread(call):
         return pool.submit(call).result()
 
 
-def uses(lab):
+def lab_operations(lab):
     client, fresh, pubsub = lab.client(), lab.client(), lab.client().pubsub()
     single = lab.client(single_connection_client=True)
     single.ping()
@@ -41,9 +41,9 @@ def uses(lab):
     ]
 
 
-def test_every_use_from_another_thread_is_refused_inside_the_clock():
+def test_every_use_from_another_thread_raises_inside_a_clock_block():
     with SingleLab() as lab, lab.clock():
-        for use in uses(lab):
+        for use in lab_operations(lab):
             with pytest.raises(RuntimeError, match=MESSAGE):
                 in_thread(use)
         assert lab.client().get("n") is None
@@ -52,7 +52,7 @@ def test_every_use_from_another_thread_is_refused_inside_the_clock():
 
 def test_every_use_from_another_thread_is_refused_if_warnings_are_errors():
     with SingleLab() as lab, warnings.catch_warnings(action="error"):
-        for use in uses(lab):
+        for use in lab_operations(lab):
             with pytest.raises(RuntimeWarning, match=MESSAGE):
                 in_thread(use)
         assert lab.client().get("n") is None
@@ -69,7 +69,7 @@ def test_each_lab_warns_once_at_the_callers_line():
     assert [(each.category, each.filename) for each in caught] == [(RuntimeWarning, __file__)] * 2
 
 
-def test_a_first_thread_that_has_ended_still_counts():
+def test_warning_is_issued_even_if_the_first_thread_has_ended():
     with SingleLab() as lab:
         assert in_thread(lambda: lab.client().blpop("jobs", 2)) is None
         with pytest.warns(RuntimeWarning, match=MESSAGE):

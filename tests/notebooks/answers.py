@@ -21,7 +21,7 @@ FOLDER = Path(__file__).parent / "answers"
 _RECORDING = re.compile(r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL)
 
 
-def expected(name: str) -> dict[str, str | float] | None:
+def expected_answers(name: str) -> dict[str, str | float] | None:
     """Return a lesson's expected answers by prediction, or None if it has no answers file."""
     path = FOLDER / f"{Path(name).name}.yml"
     return yaml.safe_load(path.read_text(encoding="utf-8")) if path.exists() else None
@@ -35,7 +35,7 @@ def checks(notebook: Any) -> Iterator[tuple[str, Any]]:
                 yield name, cell
 
 
-def given(executed: Path) -> dict[str, Mapping[str, Any]]:
+def check_results(executed: Path) -> dict[str, Mapping[str, Any]]:
     """Return the result of each check in an executed notebook, by prediction.
 
     The relevant keys are `answer`, and `agrees`: whether the run matched the rule's answer.
@@ -48,7 +48,7 @@ def _verdict(cell: Any) -> Mapping[str, Any]:
     for output in cell.outputs:
         page = "".join(output.get("data", {}).get("text/html", ""))
         for found in _RECORDING.findall(page):
-            plain = json.loads(found)
-            if plain["kind"] == "check":
-                return plain["meta"]
+            recording = json.loads(found)
+            if recording["kind"] == "check":
+                return recording["meta"]
     raise AssertionError(f"this cell shows no verdict:\n{cell.source}")

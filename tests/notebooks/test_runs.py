@@ -9,8 +9,8 @@ import nbformat
 import pytest
 
 from book.tools.execute import execute, executed_path
-from book.tools.lessons import lessons, worlds_here
-from tests.notebooks.answers import checks, expected, given
+from book.tools.lessons import available_worlds, lessons
+from tests.notebooks.answers import check_results, checks, expected_answers
 from tests.tidy.tree import ROOT
 
 LESSONS = lessons(ROOT)
@@ -18,10 +18,10 @@ RUNS = [
     pytest.param(
         *(lesson, world),
         id=f"{lesson.name}-{world}",
-        marks=() if world == lesson.world else pytest.mark.turns(4),
+        marks=() if world == lesson.world else pytest.mark.tick_order(4),
     )
     for lesson in LESSONS
-    for world in worlds_here(lesson)
+    for world in available_worlds(lesson)
 ]
 
 
@@ -31,24 +31,24 @@ RUNS = [
 @pytest.mark.parametrize(("lesson", "world"), RUNS)
 def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     assert execute(ROOT, lesson, world, brief=True).error is None
-    right = expected(lesson.name)
-    if right is None:
+    answers = expected_answers(lesson.name)
+    if answers is None:
         return
-    told = given(executed_path(ROOT, lesson.name, world))
-    assert {name: check["answer"] for name, check in told.items()} == right
+    results = check_results(executed_path(ROOT, lesson.name, world))
+    assert {name: check["answer"] for name, check in results.items()} == answers
     if world == "sim":  # a simulation has no noise, so its runs must agree with the rules
-        assert {name: check["run"] for name, check in told.items() if not check["agrees"]} == {}
+        assert {name: check["run"] for name, check in results.items() if not check["agrees"]} == {}
 
 
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
-def test_each_check_has_its_answer_written_down(lesson):
-    right = expected(lesson.name)
-    if right is None:
+def test_every_check_has_an_expected_answer(lesson):
+    answers = expected_answers(lesson.name)
+    if answers is None:
         pytest.xfail("this lesson has no answers file yet")
     notebook = nbformat.read(lesson.path, as_version=4)
-    assert set(right) == {name for name, _ in checks(notebook)}
+    assert set(answers) == {name for name, _ in checks(notebook)}
 
 
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
-def test_runs_in_the_worlds_that_it_must(lesson):
+def test_lesson_supports_the_live_and_redis_worlds(lesson):
     assert {"live", "redis"} <= set(lesson.worlds)

@@ -32,7 +32,7 @@ class CrashLab:
     def __init__(self, config: Mapping[str, str], seed: int = 0) -> None:
         self.lab = SingleLab("sim", seed=seed, config={"save": ""} | dict(config))
         self.acked: dict[int, tuple[str, float]] = {}
-        self.asked: dict[str, None] = {}
+        self.sent: dict[str, None] = {}
         self.numbers = itertools.count()
         self.client = self._client()
 
@@ -45,7 +45,7 @@ class CrashLab:
 
         A rejected write or a crashed node returns False instead of raising.
         """
-        self.asked |= dict.fromkeys(items)
+        self.sent |= dict.fromkeys(items)
         try:
             if len(items) == 1:
                 lengths = [self.client.rpush(LOG, items[0])]
@@ -89,29 +89,29 @@ class CrashLab:
             found: The list after recovery.
             promised: The minimum number of items that must survive.
         """
-        for place, item in enumerate(found):
-            told = self.acked.get(place)
-            assert told is None or told[0] == item, (place, item, told)
-            assert item in self.asked, f"{item} was never sent"
+        for index, item in enumerate(found):
+            acked = self.acked.get(index)
+            assert acked is None or acked[0] == item, (index, item, acked)
+            assert item in self.sent, f"{item} was never sent"
         assert len(set(found)) == len(found), "an item was appended twice"
         assert len(found) >= promised, f"expected at least {promised} items, got {len(found)}"
         # A transaction is all or nothing; its items are named like 7.0, 7.1, 7.2.
         parts: dict[str, list[str]] = {}
-        for item in self.asked:
+        for item in self.sent:
             if "." in item:
                 parts.setdefault(item.partition(".")[0], []).append(item)
         there = set(found)
         for whole in parts.values():
             assert len(there.intersection(whole)) in {0, len(whole)}, whole
 
-    def forget_what_is_lost(self, found: list[str]) -> None:
+    def reset_history(self, found: list[str]) -> None:
         """Make these items the history that later checks compare against."""
-        self.acked = {place: (item, self.lab.now) for place, item in enumerate(found)}
-        self.asked = dict.fromkeys(found)
+        self.acked = {index: (item, self.lab.now) for index, item in enumerate(found)}
+        self.sent = dict.fromkeys(found)
 
     def acked_before(self, time: float) -> int:
         """Return the length of the list up to the last item acknowledged by `time`."""
-        return max((place + 1 for place, (_, at) in self.acked.items() if at <= time), default=0)
+        return max((index + 1 for index, (_, at) in self.acked.items() if at <= time), default=0)
 
     def close(self) -> None:
         self.lab.close()
@@ -119,8 +119,8 @@ class CrashLab:
 
 @contextlib.contextmanager
 def crash_lab(config: Mapping[str, str], seed: int = 0) -> Iterator[CrashLab]:
-    made = CrashLab(config, seed)
+    crash = CrashLab(config, seed)
     try:
-        yield made
+        yield crash
     finally:
-        made.close()
+        crash.close()

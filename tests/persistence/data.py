@@ -82,7 +82,7 @@ _IDLE = re.compile(r"b'carol', items=None\), Reply\(kind=':', text=b'\d+'")
 _RADIX = re.compile(r"b'radix-tree-(?:keys|nodes)', items=None\), Reply\(kind=':', text=b'\d+'")
 
 
-def looks(wire: Wire) -> list[str]:
+def describe_dataset(wire: Wire) -> list[str]:
     """Return the state that digests miss: encodings, expiries, stream groups and functions.
 
     Values that vary over time or between implementations are removed.
@@ -99,7 +99,10 @@ def looks(wire: Wire) -> list[str]:
         call("XINFO", "STREAM", "stream"),
         call("XINFO", "GROUPS", "stream"),
         call("XPENDING", "stream", "group"),
-        *(call("XPENDING", "stream", "group", "-", "+", 20, who) for who in ("carol", "idle")),
+        *(
+            call("XPENDING", "stream", "group", "-", "+", 20, consumer)
+            for consumer in ("carol", "idle")
+        ),
         call("FUNCTION", "LIST"),
         call("FCALL", "answer", 0),
         call("DBSIZE"),

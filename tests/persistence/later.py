@@ -99,7 +99,7 @@ def plain(reply: Reply) -> Any:
     return int(reply.text or 0) if reply.kind == ":" else reply.text
 
 
-def ask(wire: Wire, words: tuple[object, ...]) -> Any:
+def call(wire: Wire, words: tuple[object, ...]) -> Any:
     """Run a command and return its reply as a plain value."""
     return plain(wire.call(*(str(word).encode() for word in words)))
 
@@ -107,21 +107,21 @@ def ask(wire: Wire, words: tuple[object, ...]) -> Any:
 def fill(wire: Wire, *, functions: bool = True) -> None:
     """Write the data."""
     for words in (*(FUNCTIONS if functions else ()), *WRITES):
-        reply = ask(wire, words)
+        reply = call(wire, words)
         assert not isinstance(reply, str), (words, reply)
 
 
-def make(program: str, target: Path) -> None:
+def generate_rdb(program: str, target: Path) -> None:
     """Start a server, write the dataset, and copy its RDB file to `target`."""
     port = free_port()
     with tempfile.TemporaryDirectory() as folder:
         argv = [program, "--port", str(port), "--save", "", "--dir", folder]
         with started(argv, port) as address, Wire(address) as wire:
-            version = ask(wire, ("INFO", "server")).decode()
+            version = call(wire, ("INFO", "server")).decode()
             fill(wire, functions="redis_version:6" not in version)
-            assert ask(wire, ("SAVE",)) == b"OK"
+            assert call(wire, ("SAVE",)) == b"OK"
         target.write_bytes((Path(folder) / "dump.rdb").read_bytes())
 
 
 if __name__ == "__main__":
-    make(sys.argv[1], Path(sys.argv[2]))
+    generate_rdb(sys.argv[1], Path(sys.argv[2]))

@@ -20,7 +20,7 @@ from typing import Literal
 import pytest
 
 from redislab.wire.replies import Reply
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.servers import HOST, Wire, free_port
 
 Kind = Literal["ours", "real"]
@@ -28,7 +28,9 @@ KINDS: tuple[Kind, ...] = ("ours", "real")
 START_TIMEOUT_S = 60.0  # on a busy machine
 # A killed Redis child writes its last log line in pieces, which its parent's lines may interleave
 # with.
-_LAST_WORDS = re.compile(r"^\d+:signal-handler \((?:\d+\) )?(?=\d+:[A-Z] )", re.MULTILINE)
+_SIGNAL_HANDLER_FRAGMENT = re.compile(
+    r"^\d+:signal-handler \((?:\d+\) )?(?=\d+:[A-Z] )", re.MULTILINE
+)
 _LINE = re.compile(r"^\d+:([A-Z]) \d+ \w+ \d+ \d\d:\d\d:\d\d\.\d{3} ([.\-*#]) (.*)$")
 
 
@@ -82,7 +84,7 @@ class Server:
     def start(self) -> Server:
         """Start the server and wait until it answers PING."""
         process = self.launch()
-        deadline = time.monotonic() + START_TIMEOUT_S * PATIENCE
+        deadline = time.monotonic() + START_TIMEOUT_S * TIMEOUT_SCALE
         while time.monotonic() < deadline and process.poll() is None:
             with contextlib.suppress(OSError, ConnectionError), self.wire() as wire:
                 if wire.call(b"PING").text == b"PONG":
@@ -92,7 +94,7 @@ class Server:
         self.kill()
         pytest.fail(f"{self.kind} did not start (exit code {code}):\n{self.log()}")
 
-    def refusal(self) -> int:
+    def run_until_exit(self) -> int:
         """Start the server, wait for it to exit by itself, and return its exit code."""
         process = self.launch()
         try:
@@ -150,7 +152,7 @@ class Server:
     def lines(self) -> list[str]:
         """The log without times and process ids: role, level and message of each line."""
         found = []
-        for line in _LAST_WORDS.sub("", self.log()).splitlines():
+        for line in _SIGNAL_HANDLER_FRAGMENT.sub("", self.log()).splitlines():
             match = _LINE.match(line)
             found.append("{} {} {}".format(*match.groups()) if match else line)
         return found
@@ -160,8 +162,8 @@ class Server:
 def server(kind: Kind, folder: Path, *options: str) -> Iterator[Server]:
     """Yield a server that is not started yet, and kill it when the block ends."""
     folder.mkdir(parents=True, exist_ok=True)
-    made = Server(kind, folder, list(options))
+    instance = Server(kind, folder, list(options))
     try:
-        yield made
+        yield instance
     finally:
-        made.kill()
+        instance.kill()

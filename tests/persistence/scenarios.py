@@ -40,10 +40,10 @@ def run(
     kind: str, folder: Path, scenario: Scenario, *options: str
 ) -> tuple[list[object], list[str]]:
     """Run a scenario on one kind of server; return its results and the server's log."""
-    with server(kind, folder, *options) as one:  # type: ignore[arg-type]
-        found = [plain(each) for each in scenario(one)]
-        one.kill()
-        return found, log_lines(one)
+    with server(kind, folder, *options) as instance:  # type: ignore[arg-type]
+        found = [plain(each) for each in scenario(instance)]
+        instance.kill()
+        return found, log_lines(instance)
 
 
 def plain(value: object) -> object:
@@ -51,12 +51,12 @@ def plain(value: object) -> object:
     return getattr(value, "text", None) if hasattr(value, "kind") else value
 
 
-def log_lines(one: Server) -> list[str]:
+def log_lines(instance: Server) -> list[str]:
     """Return the log lines with numbers masked and Redis-only lines removed."""
     lines = []
-    for line in one.lines():
+    for line in instance.lines():
         if line and not line.startswith((" ", "_", ".", "`")) and "=" * 4 not in line[:8]:
-            text = line.replace(str(one.folder), "<dir>")
+            text = line.replace(str(instance.folder), "<dir>")
             if not any(words in text for words in _REDIS_ONLY):
                 lines.append(_NUMBER.sub("N", text))
     return lines

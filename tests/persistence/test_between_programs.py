@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.persistence.data import fill, looks
+from tests.persistence.data import describe_dataset, fill
 from tests.persistence.programs import KINDS, Kind, Server, program, server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
@@ -34,27 +34,29 @@ def write(kind: Kind, folder: Path, form: str) -> tuple[str, list[str]]:
             writer.call("BGREWRITEAOF")
             writer.wait_for("aof_rewrite_in_progress", "0")
             writer.call("SET", "after", "the rewrite")
-        seen = look(writer)
+        seen = digest_and_description(writer)
         assert writer.stop() == 0
     return seen
 
 
-def look(one: Server) -> tuple[str, list[str]]:
-    with one.wire() as wire:
-        return one.digest(), looks(wire)
+def digest_and_description(instance: Server) -> tuple[str, list[str]]:
+    with instance.wire() as wire:
+        return instance.digest(), describe_dataset(wire)
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("reader", KINDS)
 @pytest.mark.parametrize("writer", KINDS)
-def test_all_data_come_back(writer: Kind, reader: Kind, form: str, tmp_path: Path) -> None:
+def test_dataset_round_trips_between_servers(
+    writer: Kind, reader: Kind, form: str, tmp_path: Path
+) -> None:
     if writer == reader == "real":
         pytest.skip("would only test Redis itself")
     digest, seen = write(writer, tmp_path, form)
     with server(reader, tmp_path, *FORMS[form]) as again:
         again.start()
-        found_digest, found = look(again)
+        found_digest, found = digest_and_description(again)
         assert found == seen
         assert found_digest == digest
         # The reader continues with the same files, and the writer must load its changes too.
@@ -66,16 +68,16 @@ def test_all_data_come_back(writer: Kind, reader: Kind, form: str, tmp_path: Pat
         assert once_more.digest() == digest
 
 
-def test_the_checkers_find_nothing_wrong(tmp_path: Path) -> None:
+def test_redis_checkers_accept_our_files(tmp_path: Path) -> None:
     for form in FORMS:
         folder = tmp_path / form.replace(" ", "-")
         write("ours", folder, form)
         if form.startswith("rdb") and form not in REWRITTEN:
-            said = check("redis-check-rdb", folder / "dump.rdb")
-            assert "RDB looks OK" in said, said
+            output = check("redis-check-rdb", folder / "dump.rdb")
+            assert "RDB looks OK" in output, output
         else:
-            said = check("redis-check-aof", folder / "appendonlydir" / "appendonly.aof.manifest")
-            assert "All AOF files and manifest are valid" in said, said
+            output = check("redis-check-aof", folder / "appendonlydir" / "appendonly.aof.manifest")
+            assert "All AOF files and manifest are valid" in output, output
 
 
 def check(name: str, path: Path) -> str:
@@ -83,12 +85,10 @@ def check(name: str, path: Path) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("reader", KINDS)
 @pytest.mark.parametrize("preamble", ["yes", "no"])
-def test_the_single_file_of_older_versions_is_taken_over(
-    preamble: str, reader: Kind, tmp_path: Path
-) -> None:
+def test_legacy_single_file_aof_is_upgraded(preamble: str, reader: Kind, tmp_path: Path) -> None:
     options = ("--save", "", "--appendonly", "yes", "--aof-use-rdb-preamble", preamble)
     digest, _ = write("ours", tmp_path, "rdb base" if preamble == "yes" else "command base")
     directory = tmp_path / "appendonlydir"
@@ -111,7 +111,7 @@ def test_the_single_file_of_older_versions_is_taken_over(
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_what_has_expired_is_left_behind(kind: Kind, tmp_path: Path) -> None:
+def test_expired_keys_are_not_loaded(kind: Kind, tmp_path: Path) -> None:
     with server(kind, tmp_path, *RDB) as writer:
         writer.start()
         writer.call("DEBUG", "SET-ACTIVE-EXPIRE", "0")

@@ -25,7 +25,7 @@ FORMS = {
 MANIFEST = "appendonlydir/appendonly.aof.manifest"
 
 
-def written(crash: CrashLab, form: str, count: int) -> dict[str, bytes]:
+def write_files(crash: CrashLab, form: str, count: int) -> dict[str, bytes]:
     """Write items before and after a rewrite, or before a save; return the node's files."""
     for number in range(count):
         crash.push(str(number))
@@ -49,7 +49,7 @@ def cuts(files: Mapping[str, bytes]) -> Iterator[tuple[str, int]]:
             yield name, size
 
 
-def is_whole_to_redis(name: str, data: bytes, size: int) -> bool:
+def is_undetectable_truncation(name: str, data: bytes, size: int) -> bool:
     """Return whether a truncated base or manifest still looks complete to any server.
 
     A crash cannot cause this, because these files are renamed into place only when complete.
@@ -59,12 +59,12 @@ def is_whole_to_redis(name: str, data: bytes, size: int) -> bool:
     return ".base." in name and data[:size] in {b"", data[: len(select(0))]}
 
 
-@pytest.mark.turns(5)
+@pytest.mark.tick_order(5)
 @pytest.mark.parametrize("form", FORMS)
-def test_each_file_cut_at_each_byte(form: str) -> None:
+def test_each_file_truncated_at_each_byte(form: str) -> None:
     outcomes: dict[tuple[str, bool], int] = {}
     with crash_lab(FORMS[form]) as crash:
-        files = written(crash, form, 6)
+        files = write_files(crash, form, 6)
         whole = crash.start_on(files)
         assert whole is not None
         crash.check(whole, len(crash.acked))
@@ -76,7 +76,9 @@ def test_each_file_cut_at_each_byte(form: str) -> None:
                 assert crash.lab.files() == cut, "rejected files must stay unchanged"
                 continue
             if not name.endswith(".incr.aof"):
-                assert is_whole_to_redis(name, files[name], size), f"loaded a partial {name}"
+                assert is_undetectable_truncation(name, files[name], size), (
+                    f"loaded a partial {name}"
+                )
                 continue
             crash.check(found, 6)
             # Writes after the recovery must survive the next restart too.
@@ -94,10 +96,10 @@ def test_each_file_cut_at_each_byte(form: str) -> None:
         assert increment == [len(data)], name
 
 
-def test_large_files_cut_at_random_places() -> None:
+def test_large_files_truncated_at_random_offsets() -> None:
     random = Random(7)
     with crash_lab(AOF, seed=3) as crash:
-        files = written(crash, "large", 1500)
+        files = write_files(crash, "large", 1500)
         for _ in range(60):
             name = random.choice(sorted(files))
             size = random.randrange(len(files[name]))
@@ -106,20 +108,23 @@ def test_large_files_cut_at_random_places() -> None:
                 assert found is not None
                 crash.check(found, 1500)
             else:
-                assert (found is None) != is_whole_to_redis(name, files[name], size), (name, size)
+                assert (found is None) != is_undetectable_truncation(name, files[name], size), (
+                    name,
+                    size,
+                )
 
 
 @pytest.mark.redis
 @pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
-def test_a_real_server_makes_the_same_of_it(form: str, tmp_path: Path) -> None:
+def test_truncation_recovery_matches_redis(form: str, tmp_path: Path) -> None:
     random = Random(form)
     config = FORMS[form]
     options = [word for name, value in config.items() for word in (f"--{name}", value)]
     if "save" not in config:
         options += ["--save", ""]
     with crash_lab(config) as crash:
-        files = written(crash, form, 6)
+        files = write_files(crash, form, 6)
         sample = random.sample(list(cuts(files)), 14)
         for number, (name, size) in enumerate(sample):
             cut = dict(files) | {name: files[name][:size]}
@@ -130,7 +135,7 @@ def test_a_real_server_makes_the_same_of_it(form: str, tmp_path: Path) -> None:
                     (folder / path).parent.mkdir(exist_ok=True)
                     (folder / path).write_bytes(data)
                 if ours is None:
-                    assert real.refusal() == 1, (name, size)
+                    assert real.run_until_exit() == 1, (name, size)
                     continue
                 real.start()
                 items = real.call("LRANGE", "log", "0", "-1").items or ()

@@ -17,7 +17,7 @@ AOF = {"save": "", "appendonly": "yes", "appendfsync": "always"}
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_killed_node_has_what_was_saved(world: str) -> None:
+def test_killed_node_recovers_its_last_save(world: str) -> None:
     with SingleLab(world) as lab:
         client = lab.client(decode_responses=True)
         client.set("saved", "1")
@@ -35,7 +35,7 @@ def test_a_killed_node_has_what_was_saved(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_killed_node_with_an_append_only_file_has_everything(world: str) -> None:
+def test_killed_node_recovers_all_writes_from_the_aof(world: str) -> None:
     with SingleLab(world, config=AOF) as lab:
         client = lab.client(decode_responses=True)
         for number in range(20):
@@ -75,7 +75,7 @@ def test_a_node_that_is_shut_down_saves(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_lab_says_why_a_node_does_not_start(world: str) -> None:
+def test_lab_reports_why_a_node_fails_to_start(world: str) -> None:
     with SingleLab(world, config=AOF) as lab:
         client = lab.client(decode_responses=True)
         client.set("a", "1")
@@ -90,7 +90,7 @@ def test_a_lab_says_why_a_node_does_not_start(world: str) -> None:
         assert client.get("a") == "1"
 
 
-def test_power_takes_what_no_fsync_has_covered() -> None:
+def test_power_failure_loses_unsynced_writes() -> None:
     lost = {}
     for policy in ("always", "everysec", "no"):
         config = {"save": "", "appendonly": "yes", "appendfsync": policy}
@@ -101,7 +101,7 @@ def test_power_takes_what_no_fsync_has_covered() -> None:
                 client.incr("counter")
                 written += 1
                 lab.run_for(0.01)
-            lab.power_off(kept=0.0)
+            lab.power_off(unsynced_fraction=0.0)
             lab.restart()
             lost[policy] = written - int(client.get("counter") or 0)
     assert lost["always"] == 0
@@ -109,7 +109,7 @@ def test_power_takes_what_no_fsync_has_covered() -> None:
     assert lost["no"] > 400
 
 
-def test_a_whole_history_is_the_same_each_time() -> None:
+def test_simulated_crash_recovery_is_deterministic() -> None:
     def history() -> str:
         with SingleLab("sim", seed=5, config={"save": "1 3", "appendonly": "yes"}) as lab:
             client = lab.client()
@@ -123,7 +123,7 @@ def test_a_whole_history_is_the_same_each_time() -> None:
     assert history() == history()
 
 
-def test_nodes_that_stop_while_they_write_leave_nothing_running() -> None:
+def test_stopping_during_a_rewrite_leaves_nothing_running() -> None:
     config = {"save": "", "appendonly": "yes", "rdb-key-save-delay": "100000"}
     for act in ("kill", "close"):
         with SingleLab("live", config=config) as lab:
@@ -141,27 +141,27 @@ def test_nodes_that_stop_while_they_write_leave_nothing_running() -> None:
 
 @pytest.mark.redis
 @pytest.mark.parametrize("kind", KINDS)
-def test_without_a_word_a_server_saves_in_its_working_directory(kind: Kind, tmp_path: Path) -> None:
-    with server(kind, tmp_path) as one:
-        one.start()
-        assert one.text("CONFIG", "GET", "save") == ""  # an array reply has no text
-        assert one.info("rdb_changes_since_last_save") == "0"
-        one.call("SET", "a", "1")
-        assert one.stop(signal.SIGTERM) == 0
+def test_server_saves_to_its_working_directory_by_default(kind: Kind, tmp_path: Path) -> None:
+    with server(kind, tmp_path) as instance:
+        instance.start()
+        assert instance.text("CONFIG", "GET", "save") == ""  # an array reply has no text
+        assert instance.info("rdb_changes_since_last_save") == "0"
+        instance.call("SET", "a", "1")
+        assert instance.stop(signal.SIGTERM) == 0
         assert (tmp_path / "dump.rdb").exists()
         assert not (tmp_path / "appendonlydir").exists()
-        one.start()
-        assert one.text("GET", "a") == "1"
-        one.call("SET", "a", "2")
+        instance.start()
+        assert instance.text("GET", "a") == "1"
+        instance.call("SET", "a", "2")
         with pytest.raises(ConnectionError):
-            one.call("SHUTDOWN", "NOSAVE")
-        assert one.process is not None
-        assert one.process.wait() == 0
-        one.start()
-        assert one.text("GET", "a") == "1"
+            instance.call("SHUTDOWN", "NOSAVE")
+        assert instance.process is not None
+        assert instance.process.wait() == 0
+        instance.start()
+        assert instance.text("GET", "a") == "1"
 
 
-def test_clients_are_told_loading_while_a_node_loads() -> None:
+def test_clients_get_loading_error_during_load() -> None:
     with SingleLab("sim", config={"save": "3600 1", "key-load-delay": "20000"}) as lab:
         client = lab.client(decode_responses=True)
         for number in range(100):
@@ -169,14 +169,14 @@ def test_clients_are_told_loading_while_a_node_loads() -> None:
         client.save()
         seen: list[tuple[int, bool]] = []
 
-        def look() -> None:
+        def check_loading() -> None:
             other = lab.client(decode_responses=True)
             with pytest.raises(redis.BusyLoadingError, match="Redis is loading the dataset in mem"):
                 other.get("key1")
             info = other.info("persistence")
             seen.append((info["loading"], info["loading_loaded_perc"] > 0))
 
-        lab.after(0.7, look)
+        lab.after(0.7, check_loading)
         lab.restart()
         assert seen == [(1, True)]
         assert client.dbsize() == 100

@@ -21,7 +21,7 @@ from tests.wire.rdb.handmade import file_of, key_of
 NAMES = ("redis-6.2", "redis-8.2", "valkey-8.1", "valkey-9.1")
 
 
-def loaded(data: bytes) -> tuple[TestCaller, RdbLoader]:
+def load_rdb(data: bytes) -> tuple[TestCaller, RdbLoader]:
     """Load an RDB file into a new engine; return its caller and the loader."""
     caller = TestCaller()
     loader = RdbLoader(caller.engine, keep_expired=True)
@@ -30,7 +30,7 @@ def loaded(data: bytes) -> tuple[TestCaller, RdbLoader]:
     return caller, loader
 
 
-def ask(caller: TestCaller, words: tuple[object, ...]) -> Any:
+def call(caller: TestCaller, words: tuple[object, ...]) -> Any:
     """Run a command and return its reply as a plain value."""
     if words[0] == "SELECT":
         caller.db = caller.engine.databases[int(str(words[1]))]
@@ -45,16 +45,16 @@ def ask(caller: TestCaller, words: tuple[object, ...]) -> Any:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_all_data_are_read(name: str) -> None:
+def test_rdb_files_of_other_versions_are_loaded(name: str) -> None:
     data = (FILES / f"{name}.rdb").read_bytes()
-    caller, loader = loaded(data)
-    assert [(words, ask(caller, words)) for words, _ in READS] == list(READS)
+    caller, loader = load_rdb(data)
+    assert [(words, call(caller, words)) for words, _ in READS] == list(READS)
     assert loader.libraries == ([] if name == "redis-6.2" else [LIBRARY.encode()])
     # Saving the data again produces the Redis 7.0 format.
     written = b"".join(rdb_chunks(caller.engine, {}))
     assert written.startswith(b"REDIS0010")
-    again, _ = loaded(written)
-    assert [(words, ask(again, words)) for words, _ in READS] == list(READS)
+    again, _ = load_rdb(written)
+    assert [(words, call(again, words)) for words, _ in READS] == list(READS)
 
 
 # DUMP payloads of the set {a, b, c}, from Redis 8.2.3 and Valkey 9.1.2.
@@ -87,54 +87,54 @@ EXPIRING = (
 @pytest.mark.parametrize("payload", SETS)
 def test_payloads_of_later_servers_are_restored(payload: bytes) -> None:
     caller = TestCaller()
-    assert ask(caller, ("RESTORE", "s", 0, payload)) == b"OK"
-    assert ask(caller, ("SORT", "s", "ALPHA")) == [b"a", b"b", b"c"]
+    assert call(caller, ("RESTORE", "s", 0, payload)) == b"OK"
+    assert call(caller, ("SORT", "s", "ALPHA")) == [b"a", b"b", b"c"]
     # A version that no server has written yet, with the right checksum.
     body = payload[:-10] + pack("<H", 18)
     sealed = body + pack("<Q", crc64(body))
-    assert ask(caller, ("RESTORE", "t", 0, sealed)) == (
+    assert call(caller, ("RESTORE", "t", 0, sealed)) == (
         "ERR DUMP payload version or checksum are wrong"
     )
 
 
 @pytest.mark.parametrize("payload", HASHES)
-def test_a_hash_with_fields_that_expire_is_refused_by_name(payload: bytes) -> None:
+def test_hash_with_expiring_fields_is_rejected_with_its_key(payload: bytes) -> None:
     caller = TestCaller()
-    assert ask(caller, ("RESTORE", "h", 0, payload)) == f"ERR {EXPIRING}"
-    assert ask(caller, ("EXISTS", "h")) == 0
+    assert call(caller, ("RESTORE", "h", 0, payload)) == f"ERR {EXPIRING}"
+    assert call(caller, ("EXISTS", "h")) == 0
     data = file_of(payload[:1] + string(b"h") + payload[1:-10], version=12)
     with pytest.raises(UnsupportedError) as caught:
-        loaded(data)
+        load_rdb(data)
     assert caught.value.reason == EXPIRING
 
 
-def test_what_only_clusters_write_is_passed_over() -> None:
+def test_cluster_slot_info_is_skipped() -> None:
     slot = b"\xf4" + length(449) + length(1) + length(0)
-    caller, _ = loaded(file_of(b"\xfe\0", slot, key_of(0, string(b"v")), version=12))
+    caller, _ = load_rdb(file_of(b"\xfe\0", slot, key_of(0, string(b"v")), version=12))
     assert caller.db.values == {b"k": b"v"}
     with pytest.raises(RdbError, match="Unknown RDB encoding type 244"):  # invalid in 7.0
-        loaded(file_of(b"\xfe\0", slot, key_of(0, string(b"v"))))
+        load_rdb(file_of(b"\xfe\0", slot, key_of(0, string(b"v"))))
 
 
-def test_a_type_that_is_not_known_yet_is_refused_by_name() -> None:
+def test_unknown_newer_type_is_rejected_with_its_key() -> None:
     with pytest.raises(RdbError, match="'k': its type, 28, is newer than this server"):
-        loaded(file_of(key_of(28, b"whatever"), version=14))
+        load_rdb(file_of(key_of(28, b"whatever"), version=14))
 
 
-def _stream(kind: int, handed_back: int = 0) -> bytes:
+def _stream(kind: int, unowned: int = 0) -> bytes:
     """A stream with one consumer, as Redis 8.6 (type 26) and 8.8 (type 27) write it."""
     entry = pack(">QQ", 5, 1)
     node = STREAM_NODE
     pending = length(1) + entry + pack("<q", 1000) + length(1)
-    owned = b"" if handed_back else entry
+    owned = b"" if unowned else entry
     consumer = string(b"al") + pack("<qq", 1000, 1000) + length(len(owned) // 16) + owned
     group = string(b"g") + length(5) + length(1) + length(1) + pending + length(1) + consumer
     if kind == 27:
-        group += length(handed_back) + entry * handed_back
-    facts = b"".join(map(length, (1, 5, 1, 5, 1, 0, 0, 1)))
+        group += length(unowned) + entry * unowned
+    metadata = b"".join(map(length, (1, 5, 1, 5, 1, 0, 0, 1)))
     producer = string(b"producer") + length(1) + string(b"message") + length(5) + length(1)
     remembered = length(100) + length(100) + length(1) + producer + length(1) + length(0)
-    return node + facts + length(1) + group + remembered
+    return node + metadata + length(1) + group + remembered
 
 
 # One node with the entry 5-1, as Redis 8.2.3 writes it.
@@ -146,17 +146,19 @@ STREAM_NODE = (
 
 @pytest.mark.parametrize("kind", [26, 27])
 def test_streams_of_redis_8_6_and_later(kind: int) -> None:
-    caller, _ = loaded(file_of(key_of(kind, _stream(kind)), key_of(0, b"\1v", b"next"), version=14))
-    assert ask(caller, ("XRANGE", "k", "-", "+")) == [[b"5-1", [b"a", b"b"]]]
-    assert ask(caller, ("XPENDING", "k", "g")) == [1, b"5-1", b"5-1", [[b"al", b"1"]]]
-    assert ask(caller, ("GET", "next")) == b"v"
+    caller, _ = load_rdb(
+        file_of(key_of(kind, _stream(kind)), key_of(0, b"\1v", b"next"), version=14)
+    )
+    assert call(caller, ("XRANGE", "k", "-", "+")) == [[b"5-1", [b"a", b"b"]]]
+    assert call(caller, ("XPENDING", "k", "g")) == [1, b"5-1", b"5-1", [[b"al", b"1"]]]
+    assert call(caller, ("GET", "next")) == b"v"
 
 
 def test_entries_that_no_consumer_owns_are_refused() -> None:
     with pytest.raises(UnsupportedError, match=r"key 'k': it is a stream .* no consumer owns"):
-        loaded(file_of(key_of(27, _stream(27, handed_back=1)), version=14))
+        load_rdb(file_of(key_of(27, _stream(27, unowned=1)), version=14))
 
 
-def test_versions_of_valkey_are_its_own() -> None:
+def test_unknown_valkey_rdb_version_is_rejected() -> None:
     with pytest.raises(RdbError, match="Can't handle RDB format version 79"):
-        loaded(b"VALKEY079")
+        load_rdb(b"VALKEY079")

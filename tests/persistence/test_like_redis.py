@@ -62,7 +62,7 @@ def save_points(s: Server) -> Iterator[object]:
     yield s.stop(), tree(s.folder)
 
 
-def disk_refuses(s: Server) -> Iterator[object]:
+def save_fails(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
     (s.folder / "dump.rdb").mkdir()
@@ -89,7 +89,7 @@ def disk_refuses(s: Server) -> Iterator[object]:
     yield s.stop(signal.SIGINT), tree(s.folder)
 
 
-def switched_on_and_off(s: Server) -> Iterator[object]:
+def aof_enabled_and_disabled(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
     yield s.info("aof_enabled"), s.call("CONFIG", "SET", "appendonly", "yes")
@@ -144,7 +144,7 @@ def rewrite_fails(s: Server) -> Iterator[object]:
     yield s.start().text("DBSIZE"), tree(s.folder), manifest(s)
 
 
-def killed_while_it_saves(s: Server) -> Iterator[object]:
+def shutdown_during_bgsave(s: Server) -> Iterator[object]:
     s.start()
     for number in range(5):
         s.call("SET", f"k{number}", "v")
@@ -155,7 +155,7 @@ def killed_while_it_saves(s: Server) -> Iterator[object]:
     yield s.stop(), tree(s.folder)
 
 
-def first_rewrite_under_way(s: Server) -> Iterator[object]:
+def shutdown_during_initial_rewrite(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
     s.call("CONFIG", "SET", "rdb-key-save-delay", SLOW)
@@ -173,17 +173,17 @@ NO_SAVE = ("--save", "")
 SCENARIOS: dict[str, tuple[Scenario, tuple[str, ...]]] = {
     "saves": (saves, NO_SAVE),
     "save points": (save_points, NO_SAVE),
-    "disk refuses": (disk_refuses, ("--save", "900 1")),
-    "switched on and off": (switched_on_and_off, NO_SAVE),
+    "disk refuses": (save_fails, ("--save", "900 1")),
+    "switched on and off": (aof_enabled_and_disabled, NO_SAVE),
     "rewrite fails": (rewrite_fails, (*NO_SAVE, "--appendonly", "yes")),
-    "killed while it saves": (killed_while_it_saves, NO_SAVE),
-    "first rewrite under way": (first_rewrite_under_way, NO_SAVE),
+    "killed while it saves": (shutdown_during_bgsave, NO_SAVE),
+    "first rewrite under way": (shutdown_during_initial_rewrite, NO_SAVE),
 }
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_the_same_comes_of_it(name: str, tmp_path: Path) -> None:
+def test_persistence_scenario_matches_redis(name: str, tmp_path: Path) -> None:
     scenario, options = SCENARIOS[name]
     real, real_log = run("real", tmp_path / "real", scenario, *options)
     ours, our_log = run("ours", tmp_path / "ours", scenario, *options)

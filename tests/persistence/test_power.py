@@ -25,7 +25,9 @@ POLICIES = ("always", "everysec", "no")
 EVERYSEC_S = 1.0 + 0.1 + 0.1
 
 
-def live(crash: CrashLab, random: Random, seconds: float, *, rewrites: bool = True) -> None:
+def write_randomly(
+    crash: CrashLab, random: Random, seconds: float, *, rewrites: bool = True
+) -> None:
     """Send single writes and transactions until the node dies or the time is up."""
     ends = crash.lab.now + seconds
     while crash.lab.now < ends:
@@ -44,11 +46,13 @@ def live(crash: CrashLab, random: Random, seconds: float, *, rewrites: bool = Tr
             return
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 @pytest.mark.parametrize("policy", POLICIES)
-def test_no_more_is_lost_than_may_be(policy: str, preamble: str, seed: int) -> None:
+def test_data_loss_stays_within_the_appendfsync_guarantee(
+    policy: str, preamble: str, seed: int
+) -> None:
     random = Random(f"{policy}/{preamble}/{seed}")
     config = AOF | {"appendfsync": policy, "aof-use-rdb-preamble": preamble}
     with crash_lab(config, seed) as crash:
@@ -58,7 +62,7 @@ def test_no_more_is_lost_than_may_be(policy: str, preamble: str, seed: int) -> N
             act = crash.lab.kill if is_kill else crash.lab.power_off
             crash.lab.after(crashes_in, act)
             crashes_at = crash.lab.now + crashes_in
-            live(crash, random, crashes_in + 1.0)
+            write_randomly(crash, random, crashes_in + 1.0)
             if crash.lab.now < crashes_at:
                 crash.lab.run_for(crashes_at - crash.lab.now + 0.01)
             promised = crash.acked_before(crashes_at)
@@ -71,7 +75,7 @@ def test_no_more_is_lost_than_may_be(policy: str, preamble: str, seed: int) -> N
             found = crash.restart()
             assert found is not None, crash.lab.log()[-2000:]
             crash.check(found, promised)
-            crash.forget_what_is_lost(found)
+            crash.reset_history(found)
 
 
 FAULTS = {
@@ -90,33 +94,33 @@ FAULTS = {
 }
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("policy", POLICIES)
-def test_faults_of_the_disk(policy: str, fault: str, seed: int) -> None:
+def test_recovery_after_disk_faults(policy: str, fault: str, seed: int) -> None:
     random = Random(f"{policy}/{fault}/{seed}")
     config = AOF | {"appendfsync": policy, "repl-diskless-sync": "yes"}
     with crash_lab(config, seed) as crash:
-        live(crash, random, 2.0)
+        write_randomly(crash, random, 2.0)
         skip = random.randrange(4)
         crash.lab.disk().inject(**({"skip": skip} | FAULTS[fault]))  # type: ignore[arg-type]
-        live(crash, random, 4.0)
+        write_randomly(crash, random, 4.0)
         crash.lab.kill()
-        struck = [event.time for event in crash.lab.events if event.kind == "disk"]
+        fault_times = [event.time for event in crash.lab.events if event.kind == "disk"]
         # Writes acknowledged after a failed write may be lost, and a slow fsync postpones writes
         # for up to two seconds.
-        sure = crash.lab.now
-        if policy != "always" and struck and FAULTS[fault]["operation"] in {"write", "sync"}:
-            sure = struck[0] - 0.001
+        durable_until = crash.lab.now
+        if policy != "always" and fault_times and FAULTS[fault]["operation"] in {"write", "sync"}:
+            durable_until = fault_times[0] - 0.001
         found = crash.restart()
         assert found is not None, crash.lab.log()[-2000:]
-        crash.check(found, crash.acked_before(sure))
+        crash.check(found, crash.acked_before(durable_until))
         # With a healthy disk again, the normal guarantees apply.
-        crash.forget_what_is_lost(found)
+        crash.reset_history(found)
         assert crash.push("good", "again")
         crash.lab.run_for(3)
-        crash.lab.power_off(kept=0.0)
+        crash.lab.power_off(unsynced_fraction=0.0)
         after = crash.restart()
         if fault == "failed fsync" and after is None:
             # Pages that the kernel dropped never reached the disk, despite later fsyncs.
@@ -127,10 +131,10 @@ def test_faults_of_the_disk(policy: str, fault: str, seed: int) -> None:
 
 
 @pytest.mark.parametrize("policy", POLICIES)
-def test_a_full_disk(policy: str) -> None:
+def test_full_disk_stops_writes(policy: str) -> None:
     random = Random(policy)
     with crash_lab(AOF | {"appendfsync": policy}, 5) as crash:
-        live(crash, random, 1.0, rewrites=False)
+        write_randomly(crash, random, 1.0, rewrites=False)
         disk = crash.lab.disk()
         disk.capacity_bytes = sum(map(len, disk.files().values())) + 300
         full = crash.acked_before(crash.lab.now)
@@ -158,7 +162,7 @@ def test_a_full_disk(policy: str) -> None:
         assert len(found) > full
 
 
-def test_a_failed_fsync_stops_writes_until_the_next_one_goes_well() -> None:
+def test_failed_fsync_rejects_writes_until_an_fsync_succeeds() -> None:
     with crash_lab(AOF, 5) as crash:
         crash.lab.disk().inject("sync", "*.incr.aof", error=errno.EIO, times=2)
         crash.lab.run_for(1)
@@ -171,7 +175,7 @@ def test_a_failed_fsync_stops_writes_until_the_next_one_goes_well() -> None:
         assert crash.lab.log().count("Fail to fsync the AOF file: Input/output error") == 1
 
 
-def test_a_failed_fsync_ends_the_node_that_promised_always() -> None:
+def test_failed_fsync_is_fatal_with_appendfsync_always() -> None:
     with crash_lab(AOF | {"appendfsync": "always"}, 5) as crash:
         assert crash.push("a")
         crash.lab.disk().inject("sync", "*.incr.aof", error=errno.EIO)
@@ -181,7 +185,7 @@ def test_a_failed_fsync_ends_the_node_that_promised_always() -> None:
         assert crash.restart() in (["a"], ["a", "b"])
 
 
-def test_a_slow_fsync_is_waited_for_two_seconds() -> None:
+def test_slow_fsync_postpones_writes_for_two_seconds() -> None:
     with crash_lab(AOF, 5) as crash:
         crash.lab.run_for(2)
         crash.lab.disk().inject("sync", "*.incr.aof", seconds=10.0)
@@ -205,7 +209,7 @@ def test_a_slow_fsync_is_waited_for_two_seconds() -> None:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_rdb_files_are_whole_or_as_before(seed: int) -> None:
+def test_rdb_file_is_replaced_atomically(seed: int) -> None:
     random = Random(seed)
     with crash_lab({"save": "1 5"}, seed) as crash:
         saved = 0
@@ -218,13 +222,13 @@ def test_rdb_files_are_whole_or_as_before(seed: int) -> None:
             info = crash.client.info("persistence")
             if not info["rdb_bgsave_in_progress"]:
                 saved = max(saved, len(crash.acked) - info["rdb_changes_since_last_save"])
-        crash.lab.power_off(kept=0.0 if seed % 2 else None)
+        crash.lab.power_off(unsynced_fraction=0.0 if seed % 2 else None)
         found = crash.restart()
         assert found is not None
         crash.check(found, saved)
 
 
-def test_a_save_that_fails_leaves_the_last_one() -> None:
+def test_failed_save_keeps_the_previous_rdb_file() -> None:
     faults = (
         ("open", "temp-*.rdb", "Failed opening the temp RDB file temp-"),
         ("write", "temp-*.rdb", "Write error saving DB on disk(fsync): No space left on device"),
@@ -253,7 +257,7 @@ def test_a_save_that_fails_leaves_the_last_one() -> None:
             assert crash.restart() == ["a", "b", "c"]
 
 
-def test_a_rewrite_whose_disk_goes_away_ends_without_an_error_of_ours(
+def test_disk_detached_during_rewrite_causes_no_unhandled_exception(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     logged = ""

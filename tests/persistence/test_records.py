@@ -8,16 +8,16 @@ from random import Random
 import pytest
 
 from redislab.server.persistence.records import (
-    EndedEarlyError,
+    AofParser,
     MalformedError,
-    Records,
+    TruncatedError,
     UnreadableError,
     timestamp,
 )
 from redislab.wire.resp import request
 from tests.persistence.programs import server
 
-FAULTS = (EndedEarlyError, MalformedError, UnreadableError)
+FAULTS = (TruncatedError, MalformedError, UnreadableError)
 COMMANDS = [
     [b"SELECT", b"0"],
     [b"SET", b"key", b"value"],
@@ -36,7 +36,7 @@ FILE = b"".join(
 
 def read(data: bytes, piece: int) -> tuple[list[list[bytes]], int, type | None]:
     """Parse a file in chunks; return its commands, the final offset and the error type."""
-    records = Records()
+    records = AofParser()
     found: list[list[bytes]] = []
     at, ended = 0, False
     try:
@@ -55,11 +55,11 @@ def read(data: bytes, piece: int) -> tuple[list[list[bytes]], int, type | None]:
 
 
 @pytest.mark.parametrize("piece", [1, 2, 7, 100, 1 << 20])
-def test_a_file_is_read_in_any_pieces(piece: int) -> None:
+def test_parsing_is_independent_of_chunk_size(piece: int) -> None:
     assert read(FILE, piece) == (COMMANDS, len(FILE), None)
 
 
-def test_every_cut_is_the_end_of_a_command_or_ends_early() -> None:
+def test_truncation_is_detected_unless_at_a_command_boundary() -> None:
     ends = {0}
     for words in COMMANDS:
         begin = FILE.index(request(words), max(ends))
@@ -73,27 +73,27 @@ def test_every_cut_is_the_end_of_a_command_or_ends_early() -> None:
             # A truncated annotation is still an annotation.
             assert not rest or (rest.startswith(b"#") and b"\r\n*" not in rest)
         else:
-            assert fault is EndedEarlyError
+            assert fault is TruncatedError
 
 
-def test_damaged_files_are_read_the_same_in_any_pieces() -> None:
+def test_corrupt_files_parse_the_same_with_any_chunk_size() -> None:
     random = Random(1)
     faults: dict[type | None, int] = {}
     for _ in range(400):
         data = bytearray(FILE[: random.randrange(300, 1200)])
         for _ in range(random.randint(1, 3)):
-            place = random.randrange(len(data))
+            offset = random.randrange(len(data))
             match random.randrange(3):
                 case 0:
-                    data[place] = random.choice(b"*$#\r\n\0019-x")
+                    data[offset] = random.choice(b"*$#\r\n\0019-x")
                 case 1:
-                    del data[place]
+                    del data[offset]
                 case _:
-                    data.insert(place, random.choice(b"*$#\r\n\0019-x"))
+                    data.insert(offset, random.choice(b"*$#\r\n\0019-x"))
         whole = read(bytes(data), 1 << 20)
         assert read(bytes(data), 5) == whole
         faults[whole[2]] = faults.get(whole[2], 0) + 1
-    assert faults.keys() >= {EndedEarlyError, MalformedError}
+    assert faults.keys() >= {TruncatedError, MalformedError}
 
 
 @pytest.mark.redis
@@ -115,7 +115,7 @@ def test_a_real_server_finds_the_same_commands_in_damaged_files(tmp_path: Path) 
                 b"file appendonly.aof.1.incr.aof seq 1 type i\n"
             )
             if refused:
-                assert real.refusal() == 1, bytes(data)
+                assert real.run_until_exit() == 1, bytes(data)
                 continue
             real.start()
             length = sum(len(words) - 2 for words in found if words[1] == b"log")

@@ -11,18 +11,18 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.tcl.suite import (
     OUR_PROGRAM,
     REAL_PROGRAM,
-    need_source,
+    require_source,
     run_unit_with_program,
 )
 
-TIMEOUT_S = 300.0 * PATIENCE
+TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 pytestmark = [
-    *(pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(5)),
+    *(pytest.mark.redis, pytest.mark.slow, pytest.mark.tick_order(5)),
     pytest.mark.timeout(360),
 ]
 
@@ -55,7 +55,7 @@ UNITS: dict[str, tuple[str, ...]] = {
 
 @pytest.mark.parametrize("unit", UNITS)
 def test_ours_passes_what_redis_passes(unit: str) -> None:
-    source = need_source()
+    source = require_source()
     with ThreadPoolExecutor(2) as pool:
         started = [
             pool.submit(

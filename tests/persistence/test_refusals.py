@@ -20,7 +20,7 @@ RDB = ("--save", "900 1")
 AOF = ("--save", "", "--appendonly", "yes")
 STRICT = (*AOF, "--aof-load-truncated", "no")
 DIRECTORY = "appendonlydir/appendonly.aof"
-LIST = b"file appendonly.aof.1.incr.aof seq 1 type i\n"
+MANIFEST_LINE = b"file appendonly.aof.1.incr.aof seq 1 type i\n"
 SETS = b"".join(request((b"SET", b"key%d" % n, b"value")) for n in range(5))
 
 
@@ -45,7 +45,7 @@ def increments(*contents: bytes) -> dict[str, bytes]:
 
 def with_base(base: bytes, increment: bytes = SETS, suffix: str = "rdb") -> dict[str, bytes]:
     line = f"file appendonly.aof.1.base.{suffix} seq 1 type b\n".encode()
-    files = {f"{DIRECTORY}.manifest": line + LIST, f"{DIRECTORY}.1.incr.aof": increment}
+    files = {f"{DIRECTORY}.manifest": line + MANIFEST_LINE, f"{DIRECTORY}.1.incr.aof": increment}
     return files | {f"{DIRECTORY}.1.base.{suffix}": base}
 
 
@@ -71,38 +71,38 @@ REFUSED: dict[str, tuple[dict[str, bytes], tuple[str, ...]]] = {
     "a base with a wrong checksum": (with_base(GOOD_RDB[:-8] + b"foobar00"), AOF),
     "a base of a later version": (with_base(b"REDIS0099" + GOOD_RDB[9:]), AOF),
     "half a base of commands": (with_base(SETS[:-3], suffix="aof"), AOF),
-    "no increment": ({f"{DIRECTORY}.manifest": LIST}, AOF),
+    "no increment": ({f"{DIRECTORY}.manifest": MANIFEST_LINE}, AOF),
     "no base": (dict(list(with_base(b"").items())[:2]), AOF),
 }
 # Redis truncates these files, and logs that, before noticing that others follow; redislab does not.
 TRUNCATED = {"half a command in the middle", "half a transaction in the middle"} | {
     "half a base of commands"
 }
-CUTS = re.compile("Truncating the AOF|loaded anyway")
+TRUNCATION_LOG = re.compile("Truncating the AOF|loaded anyway")
 
 
-def refusal(
+def failed_start(
     kind: Kind, folder: Path, files: dict[str, bytes], options: tuple[str, ...]
 ) -> tuple[int, list[str], dict[str, bytes]]:
     """Start a server on files it must reject; return its exit code, log and files."""
-    with server(kind, folder, *options) as one:
+    with server(kind, folder, *options) as instance:
         for name, data in files.items():
             path = folder / name
             path.parent.mkdir(exist_ok=True)
             path.write_bytes(data)
-        code = one.refusal()
+        code = instance.run_until_exit()
         left = {name: (folder / name).read_bytes() for name in files}
-        return code, log_lines(one), left
+        return code, log_lines(instance), left
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize("name", REFUSED)
-def test_damaged_data_are_refused(name: str, tmp_path: Path) -> None:
+def test_corrupt_files_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
     files, options = REFUSED[name]
-    real = refusal("real", tmp_path / "real", files, options)
-    ours = refusal("ours", tmp_path / "ours", files, options)
+    real = failed_start("real", tmp_path / "real", files, options)
+    ours = failed_start("ours", tmp_path / "ours", files, options)
     if name in TRUNCATED:
-        assert ours[1] == [line for line in real[1] if not CUTS.search(line)]
+        assert ours[1] == [line for line in real[1] if not TRUNCATION_LOG.search(line)]
     elif "base" in name:
         # Redis runs its checker on a path in the wrong directory.
         assert ours[1][: len(real[1])] == real[1]
@@ -113,20 +113,20 @@ def test_damaged_data_are_refused(name: str, tmp_path: Path) -> None:
     assert (real[2] == files) == (name not in TRUNCATED)
 
 
-def test_a_key_that_stands_in_the_file_twice(tmp_path: Path) -> None:
+def test_duplicate_key_in_rdb_file_aborts_startup(tmp_path: Path) -> None:
     files = {"dump.rdb": rdb(b"same", b"same")}
-    code, log, left = refusal("ours", tmp_path, files, RDB)
+    code, log, left = failed_start("ours", tmp_path, files, RDB)
     assert (code, left) == (1, files)
     assert log[-1] == "M # RDB has duplicated key 'same' in DB N"  # Redis panics after this
 
 
 MANIFESTS = {
     "empty": b"",
-    "without end": LIST[:-1],
-    "an empty line": LIST + b"\n",
-    "a blank line": b"  \n" + LIST,
+    "without end": MANIFEST_LINE[:-1],
+    "an empty line": MANIFEST_LINE + b"\n",
+    "a blank line": b"  \n" + MANIFEST_LINE,
     "four words": b"file appendonly.aof.1.incr.aof seq 1\n",
-    "seven words": LIST[:-1] + b" more\n",
+    "seven words": MANIFEST_LINE[:-1] + b" more\n",
     "no number": b"file appendonly.aof.1.incr.aof seq x type i\n",
     "a path": b"file ../appendonly.aof.1.incr.aof seq 1 type i\n",
     "an unknown type": b"file appendonly.aof.1.incr.aof seq 1 type x\n",
@@ -138,19 +138,19 @@ MANIFESTS = {
     "a null": b"file a\0 seq 1 type i\n",
 }
 GOOD_MANIFESTS = {
-    "a comment": b"# comment\n" + LIST,
-    "upper case": LIST.replace(b"file", b"FILE").replace(b"seq", b"SEQ"),
+    "a comment": b"# comment\n" + MANIFEST_LINE,
+    "upper case": MANIFEST_LINE.replace(b"file", b"FILE").replace(b"seq", b"SEQ"),
     "quotes": b'file "appendonly.aof.1.incr.aof" seq 1 type i\n',
-    "more words": LIST[:-1] + b" later version\n",
-    "tabs and returns": LIST.replace(b" ", b"\t").replace(b"\n", b"\r\n"),
-    "history": b"file gone seq 1 type h\n" + LIST,
+    "more words": MANIFEST_LINE[:-1] + b" later version\n",
+    "tabs and returns": MANIFEST_LINE.replace(b" ", b"\t").replace(b"\n", b"\r\n"),
+    "history": b"file gone seq 1 type h\n" + MANIFEST_LINE,
 }
 
 
 @pytest.mark.parametrize("name", MANIFESTS)
-def test_damaged_manifests_are_refused(name: str, tmp_path: Path) -> None:
+def test_invalid_manifests_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
     files = increments(SETS) | {f"{DIRECTORY}.manifest": MANIFESTS[name]}
-    real = refusal("real", tmp_path / "real", files, AOF)
+    real = failed_start("real", tmp_path / "real", files, AOF)
     with pytest.raises(ManifestError) as bad:
         parse(MANIFESTS[name])
     assert any(str(bad.value) in line for line in real[1]), (str(bad.value), real[1])
@@ -159,26 +159,26 @@ def test_damaged_manifests_are_refused(name: str, tmp_path: Path) -> None:
     assert real[0] == 1
 
 
-def test_a_damaged_manifest_ends_a_server(tmp_path: Path) -> None:
+def test_invalid_manifest_aborts_startup(tmp_path: Path) -> None:
     files = increments(SETS) | {f"{DIRECTORY}.manifest": MANIFESTS["falling numbers"]}
-    real = refusal("real", tmp_path / "real", files, AOF)
-    assert refusal("ours", tmp_path / "ours", files, AOF) == real
+    real = failed_start("real", tmp_path / "real", files, AOF)
+    assert failed_start("ours", tmp_path / "ours", files, AOF) == real
 
 
 @pytest.mark.parametrize("name", GOOD_MANIFESTS)
-def test_good_manifests_are_read(name: str, tmp_path: Path) -> None:
+def test_valid_manifests_are_parsed(name: str, tmp_path: Path) -> None:
     manifest = parse(GOOD_MANIFESTS[name])
     assert [file.name for file in manifest.increments] == ["appendonly.aof.1.incr.aof"]
-    with server("real", tmp_path, *AOF) as one:
+    with server("real", tmp_path, *AOF) as instance:
         for path, data in increments(SETS).items():
             (tmp_path / path).parent.mkdir(exist_ok=True)
             (tmp_path / path).write_bytes(data)
         (tmp_path / f"{DIRECTORY}.manifest").write_bytes(GOOD_MANIFESTS[name])
-        assert one.start().text("DBSIZE") == "5"
+        assert instance.start().text("DBSIZE") == "5"
 
 
-def test_names_with_blanks_are_written_in_quotes() -> None:
-    manifest = parse(LIST).with_base('na"me of it', "rdb").with_increment("x\ty")
+def test_file_names_with_special_characters_are_quoted() -> None:
+    manifest = parse(MANIFEST_LINE).with_base('na"me of it', "rdb").with_increment("x\ty")
     assert manifest.text() == (
         'file "na\\"me of it.1.base.rdb" seq 1 type b\n'
         "file appendonly.aof.1.incr.aof seq 1 type i\n"

@@ -22,7 +22,7 @@ def syncs(lab: SingleLab) -> int:
     return sum(event.kind == "disk" and "sync" in event.detail for event in lab.events)
 
 
-def test_under_always_a_reply_leaves_after_the_fsync() -> None:
+def test_reply_waits_for_fsync_with_appendfsync_always() -> None:
     with SingleLab("sim", config=ALWAYS) as lab:
         client = lab.client()
         client.set("a", 1)
@@ -35,8 +35,8 @@ def test_under_always_a_reply_leaves_after_the_fsync() -> None:
         assert lab.now - began < 0.1
 
 
-def test_whoever_may_have_seen_a_change_waits_for_it_too() -> None:
-    async def ask(lab: SingleLab) -> dict[str, float]:
+def test_reader_of_an_unsynced_write_waits_for_the_fsync() -> None:
+    async def measure(lab: SingleLab) -> dict[str, float]:
         writer, reader, other = (lab.async_client() for _ in range(3))
         await asyncio.gather(writer.ping(), reader.ping(), other.ping())
         lab.disk().inject("sync", INCREMENT, seconds=1.0)
@@ -60,7 +60,7 @@ def test_whoever_may_have_seen_a_change_waits_for_it_too() -> None:
         return took
 
     with SingleLab("sim", config=ALWAYS) as lab:
-        took = lab.run(ask(lab))
+        took = lab.run(measure(lab))
     assert 1.0 <= took["set"] < 1.1
     assert 1.0 <= took["get"] < 1.1
     assert took["incr"] > took["set"]  # it waited for the next fsync
@@ -78,26 +78,28 @@ def test_many_clients_share_an_fsync() -> None:
         lab.run(load(lab))
         assert lab.client().get("n") == b"200"
         assert 5 <= syncs(lab) <= 40
-        lab.power_off(kept=0.0)
+        lab.power_off(unsynced_fraction=0.0)
         lab.restart()
         assert lab.client().get("n") == b"200"
 
 
 @pytest.mark.parametrize("config", [ALWAYS, EVERYSEC], ids=["always", "everysec"])
-def test_replies_come_in_their_order(config: dict[str, str]) -> None:
+def test_replies_keep_their_order(config: dict[str, str]) -> None:
     with SingleLab("sim", config=config) as lab:
         raw = b"".join(b"SET k%d v\r\nGET k%d\r\nPING\r\n" % (n, n) for n in range(50))
         assert lab.exchange(raw) == b"+OK\r\n$1\r\nv\r\n+PONG\r\n" * 50
         subscriber = lab.client().pubsub()
         subscriber.subscribe("channel")
         assert subscriber.get_message(timeout=1)["type"] == "subscribe"
-        said = lab.exchange(b"SET a 1\r\nPUBLISH channel one\r\nSET a 2\r\nPUBLISH channel two\r\n")
-        assert said == b"+OK\r\n:1\r\n+OK\r\n:1\r\n"
+        received = lab.exchange(
+            b"SET a 1\r\nPUBLISH channel one\r\nSET a 2\r\nPUBLISH channel two\r\n"
+        )
+        assert received == b"+OK\r\n:1\r\n+OK\r\n:1\r\n"
         assert [subscriber.get_message(timeout=1)["data"] for _ in range(2)] == [b"one", b"two"]
 
 
 @pytest.mark.parametrize("config", [ALWAYS, EVERYSEC], ids=["always", "everysec"])
-def test_a_connection_that_ends_has_had_its_replies(config: dict[str, str]) -> None:
+def test_held_replies_are_sent_before_the_connection_closes(config: dict[str, str]) -> None:
     with SingleLab("sim", config=config) as lab:
         assert lab.exchange(b"SET a 1\r\nQUIT\r\nSET a 2\r\n") == b"+OK\r\n+OK\r\n"
         assert lab.exchange(b"SET a 3\r\n*x\r\n").startswith(b"+OK\r\n-ERR Protocol error")
@@ -106,25 +108,25 @@ def test_a_connection_that_ends_has_had_its_replies(config: dict[str, str]) -> N
 
 
 @pytest.mark.parametrize("policy", ["always", "everysec", "no"])
-def test_who_hangs_up_after_asking_is_answered(policy: str, tmp_path: Path) -> None:
+def test_half_closed_connection_gets_its_replies(policy: str, tmp_path: Path) -> None:
     options = ("--save", "", "--appendonly", "yes", "--appendfsync", policy)
-    with server("ours", tmp_path, *options) as one:
-        one.start()
+    with server("ours", tmp_path, *options) as instance:
+        instance.start()
         for number in range(20):
-            with socket.create_connection(("127.0.0.1", one.port), 5) as connection:
+            with socket.create_connection(("127.0.0.1", instance.port), 5) as connection:
                 connection.sendall(b"INCR n\r\nPING\r\n")
                 connection.shutdown(socket.SHUT_WR)
-                said = b""
+                received = b""
                 while piece := connection.recv(100):
-                    said += piece
-                assert said == b":%d\r\n+PONG\r\n" % (number + 1)
-        one.kill()
-        assert "Traceback" not in one.log()
-        one.start()
-        assert one.text("GET", "n") == "20"
+                    received += piece
+                assert received == b":%d\r\n+PONG\r\n" % (number + 1)
+        instance.kill()
+        assert "Traceback" not in instance.log()
+        instance.start()
+        assert instance.text("GET", "n") == "20"
 
 
-def test_flushall_waits_until_the_file_is_empty_too() -> None:
+def test_flushall_waits_for_the_empty_rdb_file() -> None:
     with SingleLab("sim", config={"save": "3600 1"}) as lab:
         client = lab.client()
         client.set("a", 1)
@@ -133,12 +135,12 @@ def test_flushall_waits_until_the_file_is_empty_too() -> None:
         began = lab.now
         client.flushall()
         assert 1.0 <= lab.now - began < 1.2
-        lab.power_off(kept=0.0)
+        lab.power_off(unsynced_fraction=0.0)
         lab.restart()
         assert lab.client().dbsize() == 0
 
 
-def test_debug_sleep_and_a_save_go_on_side_by_side() -> None:
+def test_bgsave_continues_during_debug_sleep() -> None:
     config = {"save": "", "rdb-key-save-delay": "100000", "enable-debug-command": "yes"}
     with SingleLab("sim", config=config) as lab:
         client = lab.client(socket_timeout=None)

@@ -11,7 +11,7 @@ import pytest
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
 
-FORKS = """
+FORKING_PROGRAM = """
 import multiprocessing, os, sys
 from redislab import ReplicationLab
 
@@ -53,13 +53,13 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 
 @pytest.mark.parametrize("world", ["sim", "live", "plain", "redis"])
-def test_a_child_ends_and_the_lab_goes_on(world: str):
+def test_forked_child_exits_and_the_parents_lab_keeps_working(world: str):
     if world == "redis" and shutil.which("redis-server") is None:
         pytest.skip("redis-server is not installed")
     # "plain" is the live world on the standard asyncio loop, as when uvloop is not installed.
     code = "import sys; sys.modules['uvloop'] = None\n" if world == "plain" else ""
     done = subprocess.run(
-        [sys.executable, "-c", code + FORKS, "live" if world == "plain" else world],
+        [sys.executable, "-c", code + FORKING_PROGRAM, "live" if world == "plain" else world],
         capture_output=True,
         text=True,
         timeout=110,

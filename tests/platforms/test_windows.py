@@ -24,47 +24,49 @@ LIMIT_SECONDS = 240
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the emulation requires Linux")
 
 
-def surroundings(**more: str) -> dict[str, str]:
+def windows_environment(**extra: str) -> dict[str, str]:
     """Return the environment variables that emulate Windows with a Western European code page."""
     path = os.pathsep.join([str(HERE / "windows"), str(ROOT)])
-    return {**os.environ, "PYTHONPATH": path, "PYTHONIOENCODING": "cp1252", **more}
+    return {**os.environ, "PYTHONPATH": path, "PYTHONIOENCODING": "cp1252", **extra}
 
 
-def run(*words: str, text: str = "") -> subprocess.CompletedProcess[str]:
+def run(*arguments: str, text: str = "") -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [sys.executable, *words],
+        [sys.executable, *arguments],
         input=text,
         capture_output=True,
         encoding="cp1252",
-        env=surroundings(),
+        env=windows_environment(),
         timeout=LIMIT_SECONDS,
         check=False,
     )
 
 
-def program(*words: str) -> subprocess.Popen[str]:
+def start_redislab(*arguments: str) -> subprocess.Popen[str]:
     return subprocess.Popen(
-        [sys.executable, "-m", "redislab", *words],
+        [sys.executable, "-m", "redislab", *arguments],
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         encoding="cp1252",
-        env=surroundings(),
+        env=windows_environment(),
     )
 
 
-def end(process: subprocess.Popen[str], number: signal.Signals, sign: str) -> str:
+def signal_after_log_line(
+    process: subprocess.Popen[str], signal_number: signal.Signals, marker: str
+) -> str:
     """Wait for a log line that contains `marker`, send a signal, and return the remaining log."""
     assert process.stdout is not None
     try:
-        while sign not in (line := process.stdout.readline()):
+        while marker not in (line := process.stdout.readline()):
             assert line, "the process exited early"
-        process.send_signal(number)
+        process.send_signal(signal_number)
         return process.communicate(timeout=LIMIT_SECONDS)[0]
     finally:
         process.kill()
 
 
-def test_the_helper_takes_away_what_windows_lacks():
+def test_emulation_hides_features_that_windows_lacks():
     code = """
 import os, signal, sys, asyncio
 print(sys.platform, hasattr(os, "fork"), hasattr(signal, "SIGHUP"))
@@ -83,7 +85,7 @@ except NotImplementedError:
     assert done.stdout.split("\n")[:3] == ["win32 False False", "no resource", "no handlers"]
 
 
-LABS = """
+LABS_PROGRAM = """
 import json, sys
 from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
 
@@ -117,8 +119,8 @@ print(json.dumps(found))
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_labs(world: str):
-    done = run("-c", LABS, world)
+def test_labs_work_on_windows(world: str):
+    done = run("-c", LABS_PROGRAM, world)
     assert done.returncode == 0, done.stderr
     assert done.stderr == ""
     found = json.loads(done.stdout)
@@ -130,9 +132,9 @@ def test_labs(world: str):
     assert found["ring"] is True
 
 
-def test_server_and_benchmark(tmp_path: Path):
+def test_server_and_benchmark_work_on_windows(tmp_path: Path):
     port = str(free_port())
-    server = program("server", "--port", port, "--dir", str(tmp_path), "--save", "3600 1")
+    server = start_redislab("server", "--port", port, "--dir", str(tmp_path), "--save", "3600 1")
     try:
         assert server.stdout is not None
         log = ""
@@ -163,18 +165,20 @@ def test_server_and_benchmark(tmp_path: Path):
     assert (tmp_path / "dump.rdb").read_bytes().startswith(b"REDIS")
 
 
-def test_sentinel_and_proxy(tmp_path: Path):
+def test_sentinel_and_proxy_work_on_windows(tmp_path: Path):
     port = free_port()
     conf = tmp_path / "sentinel.conf"
     conf.write_text(f"port {port}\nsentinel monitor m 127.0.0.1 1 1\n", encoding="utf-8")
-    assert "bye bye" in end(program("sentinel", str(conf)), signal.SIGINT, "+monitor")
+    assert "bye bye" in signal_after_log_line(
+        start_redislab("sentinel", str(conf)), signal.SIGINT, "+monitor"
+    )
     conf = tmp_path / "nutcracker.yml"
     conf.write_text(
         f"a:\n  listen: 127.0.0.1:{port}\n  redis: true\n  servers:\n   - 127.0.0.1:1:1\n",
         encoding="utf-8",
     )
     pid = tmp_path / "proxy.pid"
-    proxy = program("proxy", "-d", "-c", str(conf), "-s", str(free_port()), "-p", str(pid))
+    proxy = start_redislab("proxy", "-d", "-c", str(conf), "-s", str(free_port()), "-p", str(pid))
     try:
         while not pid.exists():  # it is written once the proxy listens
             assert proxy.poll() is None
@@ -188,7 +192,7 @@ def test_sentinel_and_proxy(tmp_path: Path):
         proxy.kill()
 
 
-def test_unix_sockets_are_refused_in_words(tmp_path: Path):
+def test_unix_sockets_are_rejected_without_a_traceback(tmp_path: Path):
     path = str(tmp_path / "socket")
     done = run("-m", "redislab", "server", "--port", "0", "--unixsocket", path)
     assert "Failed opening Unix socket" in done.stdout
@@ -198,7 +202,7 @@ def test_unix_sockets_are_refused_in_words(tmp_path: Path):
     assert "Traceback" not in done.stderr
 
 
-def test_chaos():
+def test_chaos_command_works_on_windows():
     done = run("-m", "redislab", "chaos", "--seeds", "1..2", "--minutes", "0.05", "--jobs", "2")
     assert done.returncode == 0, done.stderr
     assert "2 schedules, 0 failed" in done.stdout
@@ -206,7 +210,7 @@ def test_chaos():
 
 @pytest.mark.slow
 @pytest.mark.timeout(LIMIT_SECONDS)
-def test_the_build_of_the_book(tmp_path: Path):
+def test_book_builds_on_windows(tmp_path: Path):
     lesson = notebook(
         "import sys\nfrom redislab import SingleLab",
         "with SingleLab(world=world) as lab:\n    print(lab.client().ping(), sys.platform)",

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab.wire import bus
-from redislab.wire.bus import Gossip, Header, Kind, Mark, Message, Update
+from redislab.wire.bus import Gossip, Header, Kind, Message, MessageFlag, Update
 from tests.properties.strategies import damaged
 
 
@@ -24,7 +24,7 @@ headers = st.builds(
     *(names, unsigned(16), st.just("") | names, slot_maps),
     *(unsigned(64), unsigned(64), unsigned(64), hosts),
     *(unsigned(16), unsigned(16), unsigned(16), st.booleans()),
-    st.sampled_from([0, Mark.PAUSED, Mark.FORCE_ACK]),
+    st.sampled_from([0, MessageFlag.PAUSED, MessageFlag.FORCE_ACK]),
 )
 PING = {"gossip": st.lists(gossip, max_size=3).map(tuple), "hostname": hosts}
 PUBLISH = {"channel": st.binary(), "payload": st.binary()}
@@ -42,7 +42,7 @@ def messages(draw):
     body = draw(st.fixed_dictionaries(BODIES.get(kind, {})))
     header = draw(headers)
     if body.get("hostname"):
-        header = header._replace(marks=header.marks | Mark.EXTENSIONS)
+        header = header._replace(marks=header.marks | MessageFlag.EXTENSIONS)
     return Message(kind, header, **body)
 
 
@@ -69,8 +69,8 @@ def test_messages_survive_a_stream_that_is_split_anywhere(sent, data):
 
 
 @given(framed_garbage() | damaged(messages().map(bus.encode)) | st.binary())
-def test_any_bytes_give_messages_or_an_error_of_the_bus(stream):
-    with contextlib.suppress(bus.BusError, bus.InvalidError):
+def test_any_bytes_give_messages_or_a_bus_error(stream):
+    with contextlib.suppress(bus.BusError, bus.InvalidMessageError):
         for frame in bus.BusReader().feed(stream):
             message = bus.decode(frame)
             assert bus.decode(bus.encode(message)) == message

@@ -18,7 +18,7 @@ prefixes = st.sampled_from([b"", b" ", b"\t\n", b"+", b"-", b"0" * 30])
 @given(st.tuples(prefixes, numbers | words, words).map(b"".join))
 @example(b"9" * 5000)
 @example(b"-%d" % (2**64 - 1))
-def test_any_text_is_read_as_in_c(text):
+def test_integer_parsing_matches_libc(text):
     libc = ctypes.CDLL(None)
     libc.strtoll.restype, libc.strtoull.restype = ctypes.c_longlong, ctypes.c_ulonglong
     assert strtoll(text) == libc.strtoll(text, None, 10)

@@ -86,7 +86,7 @@ def test_any_redis_conf_is_refused_or_survives_a_rewrite(folder, text):
     check_redis_conf(text, folder)
 
 
-def test_every_directive_takes_or_refuses_every_awkward_word(folder):
+def test_every_directive_accepts_or_rejects_every_awkward_word(folder):
     names = [
         *(directive.name for directive in ALL),
         "include",
@@ -116,12 +116,12 @@ def test_any_sentinel_conf_is_refused_or_survives_a_rewrite(folder, text):
     except ConfigError as error:
         assert error.stderr or error.log  # noqa: PT017 - only if it is refused
         return
-    state = config.first_state(0)
+    state = config.initial_state(0)
     state.my_id = state.my_id or "c" * 40  # a Sentinel draws one before it writes its file
     again = SentinelConfig.from_text(
         configrewrite.rewritten(config, [], state, b""), directory=folder
     )
-    assert list(configrewrite.lines(again.first_state(0))) == list(configrewrite.lines(state))
+    assert list(configrewrite.lines(again.initial_state(0))) == list(configrewrite.lines(state))
 
 
 pools = st.fixed_dictionaries(
@@ -147,7 +147,7 @@ def nutcracker_yml(pool, weights):
 
 
 @given(pools, weights)
-def test_a_pool_is_read_as_it_was_written(pool, weights):
+def test_nutcracker_pool_round_trips(pool, weights):
     [read] = read_conf(nutcracker_yml(pool, weights), "nutcracker.yml").pools
     assert {name: getattr(read, name) for name in pool} == pool
     assert [server.weight for server in read.servers] == weights
@@ -162,22 +162,22 @@ def test_any_nutcracker_yml_gives_pools_or_a_conf_error(text):
 @st.composite
 def manifests(draw):
     name = draw(st.text(st.characters(codec="utf-8", exclude_characters="/\\\0"), max_size=20))
-    made = manifest.Manifest().with_base(name, "rdb")
+    original = manifest.Manifest().with_base(name, "rdb")
     for _ in range(draw(st.integers(0, 3))):
-        made = made.with_increment(name)
-    return made
+        original = original.with_increment(name)
+    return original
 
 
-def manifest_bytes(made):
-    return made.text().encode("utf-8", "surrogateescape")
+def manifest_bytes(original):
+    return original.text().encode("utf-8", "surrogateescape")
 
 
 @given(manifests())
-def test_an_aof_manifest_is_read_as_it_was_written(made):
-    assert manifest.parse(manifest_bytes(made)) == made
+def test_aof_manifest_round_trips(original):
+    assert manifest.parse(manifest_bytes(original)) == original
 
 
 @given(any_input(manifests().map(manifest_bytes)))
 def test_any_aof_manifest_gives_files_or_a_manifest_error(text):
     with contextlib.suppress(manifest.ManifestError):
-        assert all(file.name for file in manifest.parse(text).loaded)
+        assert all(file.name for file in manifest.parse(text).data_files)

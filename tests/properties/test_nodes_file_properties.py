@@ -24,8 +24,8 @@ def files(draw):
     for pair in (ends[at : at + 2] for at in range(0, len(ends), 2)):
         slots_of[draw(st.sampled_from(masters))].append("-".join(map(str, pair)))
     for slot in sorted(draw(st.sets(st.integers(0, SLOTS - 1), max_size=2))):
-        way, other = draw(st.sampled_from("<>")), draw(st.sampled_from(masters))
-        slots_of[myself].append(f"[{slot}-{way}-{other}]")
+        direction, other = draw(st.sampled_from("<>")), draw(st.sampled_from(masters))
+        slots_of[myself].append(f"[{slot}-{direction}-{other}]")
     lines = []
     for name in names:
         master = "-" if name in masters else draw(st.sampled_from(masters))
@@ -44,7 +44,7 @@ def files(draw):
 
 
 @given(files(), st.sampled_from([b"", b"\n\n", b"\0", b"\0" * 4096, b"\0\0rest of a block\n"]))
-def test_a_file_is_written_as_it_was_read_without_its_padding(text, padding):
+def test_nodes_file_round_trips_without_its_padding(text, padding):
     assert nodesfile.write(nodesfile.read(text + padding, now=1)) == text
 
 

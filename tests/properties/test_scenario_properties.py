@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from redislab.chaos.schedule import ClusterSetup, Schedule, Setup
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.kinds import KINDS, OBJECTS, OPTIONS
+from redislab.labs.scenarios.kinds import DATACLASS_ARGUMENTS, KINDS, WORLD_OPTION_TYPES
 from redislab.labs.scenarios.scenario import Scenario
 from tests.properties.strategies import any_input
 
@@ -30,7 +30,7 @@ times = st.floats(0, 1000)
 @st.composite
 def faults(draw, nodes):
     node, at = st.sampled_from(nodes), times
-    one = (
+    action = (
         st.builds(Action, at, st.sampled_from(["kill", "pause", "resume"]), node)
         | st.builds(Action, at, st.just("restart"), node, wipe=st.booleans())
         | st.builds(Action, at, st.just("power_off"), node, kept=st.none() | st.floats(0, 1))
@@ -38,7 +38,7 @@ def faults(draw, nodes):
         | st.builds(Action, at, st.just("jump"), node, seconds=st.floats(-100, 100))
         | st.builds(Action, at, st.just("heal"))
     )
-    return tuple(sorted(draw(st.lists(one, min_size=1, max_size=4)), key=lambda each: each.at))
+    return tuple(sorted(draw(st.lists(action, min_size=1, max_size=4)), key=lambda each: each.at))
 
 
 @st.composite
@@ -46,7 +46,7 @@ def scenarios(draw):
     kind = KINDS[draw(st.sampled_from(sorted(KINDS)))]
     config = st.dictionaries(st.sampled_from(["masterauth", "save"]), st.text(max_size=8))
     setup = draw(st.fixed_dictionaries({}, optional={"config": config}))
-    actions = draw(faults(kind.nodes(kind.usual())))
+    actions = draw(faults(kind.nodes(kind.default_arguments())))
     seed = draw(st.integers(-(2**63), 2**63))
     return Scenario(seed, actions[-1].at + draw(times), setup, actions, kind.name)
 
@@ -61,10 +61,10 @@ def schedules(draw):
 def setup_names(original):
     if isinstance(original, Schedule):
         return [each.name for each in fields(original.setup)]
-    return [*KINDS[original.lab].usual(), *OBJECTS, *OPTIONS]
+    return [*KINDS[original.lab].default_arguments(), *DATACLASS_ARGUMENTS, *WORLD_OPTION_TYPES]
 
 
-def check(reader, text):
+def check_rejected_or_round_trips(reader, text):
     """Check that the text is rejected with a short error, or round-trips and renders as code."""
     try:
         read = reader.from_json(text)
@@ -77,7 +77,7 @@ def check(reader, text):
 
 
 @given(scenarios() | schedules())
-def test_json_is_read_as_it_was_written(original):
+def test_json_round_trips(original):
     assert type(original).from_json(original.to_json()) == original
 
 
@@ -85,8 +85,12 @@ def test_json_is_read_as_it_was_written(original):
 def test_any_value_in_any_field_is_read_or_refused(original, data):
     document = json.loads(original.to_json())
     action = document["actions"][0]
-    can = original.setup.can if isinstance(original, Schedule) else KINDS[original.lab].can
-    action["do"] = data.draw(st.sampled_from([action["do"], *can]))
+    allowed = (
+        original.setup.allowed_actions
+        if isinstance(original, Schedule)
+        else KINDS[original.lab].supported_actions
+    )
+    action["do"] = data.draw(st.sampled_from([action["do"], *allowed]))
     places = [
         *((document, name) for name in document),
         *((document["setup"], name) for name in setup_names(original)),
@@ -94,7 +98,7 @@ def test_any_value_in_any_field_is_read_or_refused(original, data):
     ]
     holder, name = places[data.draw(st.integers(0, len(places) - 1))]
     holder[name] = data.draw(json_values)
-    check(type(original), json.dumps(document))
+    check_rejected_or_round_trips(type(original), json.dumps(document))
 
 
 @pytest.mark.parametrize(
@@ -109,9 +113,9 @@ def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
     document = json.loads(original.to_json())
     for value in AWKWARD_VALUES:
         for name in document:
-            check(type(original), json.dumps(document | {name: value}))
+            check_rejected_or_round_trips(type(original), json.dumps(document | {name: value}))
         for name in setup_names(original):
-            check(
+            check_rejected_or_round_trips(
                 type(original), json.dumps(document | {"setup": document["setup"] | {name: value}})
             )
 
@@ -119,4 +123,6 @@ def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
 @given(st.data())
 def test_any_bytes_are_read_or_refused(data):
     original = data.draw(scenarios() | schedules())
-    check(type(original), data.draw(any_input(st.just(original.to_json().encode()))))
+    check_rejected_or_round_trips(
+        type(original), data.draw(any_input(st.just(original.to_json().encode())))
+    )

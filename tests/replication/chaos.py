@@ -26,7 +26,7 @@ import redis
 from redislab.labs.replication import ReplicationLab
 from redislab.worlds.base import WorldError
 from tests.differential.fuzz_generator import FAMILIES
-from tests.differential.fuzz_words import Drawing
+from tests.differential.fuzz_words import ArgumentSource
 
 SETTLE_S = 60.0
 CONFIG = {
@@ -36,14 +36,21 @@ CONFIG = {
     "enable-debug-command": "yes",
 }
 # The fuzzer's command families to draw writes from; none of them blocks for long.
-WRITERS = (
+WRITE_FAMILIES = (
     *("strings", "lists", "sets", "hashes", "sorted_sets", "geo", "streams", "groups", "bitmaps"),
     *("hyperloglog", "keys", "expiry", "sort", "transactions", "scripts"),
 )
 # Blocking commands are skipped, and so is BITFIELD ... OVERFLOW FAIL, which can grow a string
 # without propagating the change, in real Redis too.
 _BLOCKING = frozenset((b"blpop", b"brpop", b"blmove", b"brpoplpush", b"bzpopmin", b"bzpopmax"))
-_WAITING = _BLOCKING | {b"blmpop", b"bzmpop", b"xread", b"xreadgroup", b"wait", b"subscribe"}
+_SKIPPED_COMMANDS = _BLOCKING | {
+    b"blmpop",
+    b"bzmpop",
+    b"xread",
+    b"xreadgroup",
+    b"wait",
+    b"subscribe",
+}
 FUNCTION = (
     "#!lua name=chaos{0}\n"
     "redis.register_function('count{0}', function(keys) return redis.call('incr', keys[1]) end)"
@@ -75,10 +82,10 @@ class Report:
         return len(set(self.digests.values())) == 1
 
     def __str__(self) -> str:
-        how = "agree" if self.agrees else f"DIFFER: {self.digests}"
+        outcome = "agree" if self.agrees else f"DIFFER: {self.digests}"
         return (
             f"seed {self.seed}: {len(self.steps)} steps, resynchronizations: {self.full} full, "
-            f"{self.partial} partial; {how} after {self.settled_s:.1f} s"
+            f"{self.partial} partial; {outcome} after {self.settled_s:.1f} s"
         )
 
 
@@ -98,7 +105,7 @@ class Chaos:
         self.report = Report(seed)
         self._steps = steps
         self._writes = writes
-        self._drawing = Drawing(self.random)
+        self._drawing = ArgumentSource(self.random)
         self._names = list(lab.nodes)
         self._root = self._names[0]
         self._down: set[str] = set()
@@ -107,13 +114,13 @@ class Chaos:
 
     def run(self) -> Report:
         """Build the tree, inject faults under writes, recover, and wait for convergence."""
-        self._plant()
+        self._build_tree()
         for _ in range(self._steps):
             for _ in range(self._writes):
                 self._write()
-            self._step()
-        self._calm()
-        self._settle()
+            self._inject_fault()
+        self._recover()
+        self._wait_for_convergence()
         return self.report
 
     # -- writing ---------------------------------------------------------------------------------
@@ -143,8 +150,12 @@ class Chaos:
         if number < 40:
             self._call(name, ("SELECT", random.choice((0, 0, 3, 9))))
             return
-        for step in random.choice(FAMILIES[random.choice(WRITERS)]).draw(self._drawing, 0):
-            if step.words and step.words[0].lower() not in _WAITING and b"FAIL" not in step.words:
+        for step in random.choice(FAMILIES[random.choice(WRITE_FAMILIES)]).draw(self._drawing, 0):
+            if (
+                step.words
+                and step.words[0].lower() not in _SKIPPED_COMMANDS
+                and b"FAIL" not in step.words
+            ):
                 self._call(name, step.words)
 
     def _call(self, name: str, words: Sequence[Any]) -> None:
@@ -157,9 +168,9 @@ class Chaos:
 
     # -- faults ----------------------------------------------------------------------------------
 
-    def _step(self) -> None:
+    def _inject_fault(self) -> None:
         random, lab = self.random, self.lab
-        what = random.choices(
+        action = random.choices(
             (
                 "cut",
                 "heal",
@@ -174,35 +185,35 @@ class Chaos:
             ),
             (6, 3, 1, 2, 4, 1, 3, 1, 2, 4),
         )[0]
-        one, other = random.sample(self._names, 2)
-        match what:
+        node, other = random.sample(self._names, 2)
+        match action:
             case "cut":
-                direction = random.choice(("both", "both", f"{one}->{other}"))
-                self._do(f"cut {one} {other} {direction}", lambda: lab.cut(one, other, direction))
+                direction = random.choice(("both", "both", f"{node}->{other}"))
+                self._do(f"cut {node} {other} {direction}", lambda: lab.cut(node, other, direction))
             case "heal":
                 self._do("heal", lab.heal)
             case "delay":
                 seconds = random.random() / 4
-                self._do(f"delay {one} {other}", lambda: lab.delay(one, other, seconds))
-            case "kill" if one not in self._down and len(self._down) < 2 and one != self._root:
-                self._down.add(one)
-                self._paused.discard(one)
-                self._do(f"kill {one}", lambda: lab.kill(one))
+                self._do(f"delay {node} {other}", lambda: lab.delay(node, other, seconds))
+            case "kill" if node not in self._down and len(self._down) < 2 and node != self._root:
+                self._down.add(node)
+                self._paused.discard(node)
+                self._do(f"kill {node}", lambda: lab.kill(node))
             case "restart" if self._down:
                 up = random.choice(sorted(self._down))
                 self._down.discard(up)
                 self._do(f"restart {up}", lambda: lab.restart(up))
-            case "pause" if one not in self._down and len(self._paused) < 1:
-                self._paused.add(one)
-                self._do(f"pause {one}", lambda: lab.pause(one))
+            case "pause" if node not in self._down and len(self._paused) < 1:
+                self._paused.add(node)
+                self._do(f"pause {node}", lambda: lab.pause(node))
             case "resume" if self._paused:
                 up = self._paused.pop()
                 self._do(f"resume {up}", lambda: lab.resume(up))
-            case "promote" if self._is_up(one):
-                self._root = one
-                self._do(f"promote {one}", lambda: self._tell(one, "NO", "ONE"))
-            case "follow" if self._is_up(one) and one != self._root:
-                self._do(f"follow {one} {other}", lambda: self._follow(one, other))
+            case "promote" if self._is_up(node):
+                self._root = node
+                self._do(f"promote {node}", lambda: self._replicaof(node, "NO", "ONE"))
+            case "follow" if self._is_up(node) and node != self._root:
+                self._do(f"follow {node} {other}", lambda: self._follow(node, other))
         lab.run_for(random.choice((0.01, 0.05, 0.2, 0.5, 2.0)))
 
     def _is_up(self, name: str) -> bool:
@@ -213,19 +224,19 @@ class Chaos:
         with contextlib.suppress(redis.RedisError, WorldError):
             act()
 
-    def _tell(self, name: str, *words: str) -> None:
+    def _replicaof(self, name: str, *words: str) -> None:
         self._client(name).execute_command("REPLICAOF", *words)
 
     def _follow(self, name: str, master: str) -> None:
-        where = self.lab.find(master)
-        self._tell(name, where.host, str(where.port))
+        address = self.lab.find(master)
+        self._replicaof(name, address.host, str(address.port))
 
-    def _insist(self, name: str, master: str | None) -> None:
+    def _set_master(self, name: str, master: str | None) -> None:
         """Set a node's master (None to promote it), retrying while the node is loading."""
         for _ in range(200):
             try:
                 if master is None:
-                    self._tell(name, "NO", "ONE")
+                    self._replicaof(name, "NO", "ONE")
                 else:
                     self._follow(name, master)
             except redis.BusyLoadingError:
@@ -235,12 +246,12 @@ class Chaos:
 
     # -- trees -----------------------------------------------------------------------------------
 
-    def _plant(self) -> None:
+    def _build_tree(self) -> None:
         """Make every node a replica of a random earlier node."""
-        for place, name in enumerate(self._names[1:], 1):
-            self._insist(name, self.random.choice(self._names[:place]))
+        for index, name in enumerate(self._names[1:], 1):
+            self._set_master(name, self.random.choice(self._names[:index]))
 
-    def _calm(self) -> None:
+    def _recover(self) -> None:
         """Undo all faults and rebuild a random tree under the current root."""
         for name in sorted(self._paused):
             self.lab.resume(name)
@@ -253,15 +264,15 @@ class Chaos:
         for client in self._clients.values():
             client.close()
         self._clients.clear()
-        self._insist(self._root, None)
+        self._set_master(self._root, None)
         rest = [name for name in self._names if name != self._root]
         self.random.shuffle(rest)
-        planted = [self._root]
+        attached = [self._root]
         for name in rest:
-            self._insist(name, self.random.choice(planted))
-            planted.append(name)
+            self._set_master(name, self.random.choice(attached))
+            attached.append(name)
 
-    def _settle(self) -> None:
+    def _wait_for_convergence(self) -> None:
         """Wait until all nodes have the same data, and record their digests."""
         lab, report = self.lab, self.report
         began = lab.now
@@ -343,17 +354,17 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=10**9, help="number of runs")
     parser.add_argument("--seconds", type=float, default=60, help="time limit in seconds")
     parser.add_argument("--steps", type=int, default=25, help="faults per run")
-    chosen = parser.parse_args()
-    ends, ran, bad = time.monotonic() + chosen.seconds, 0, 0
-    for seed in range(chosen.seed, chosen.seed + chosen.count):
-        if time.monotonic() > ends:
+    args = parser.parse_args()
+    deadline, ran, bad = time.monotonic() + args.seconds, 0, 0
+    for seed in range(args.seed, args.seed + args.count):
+        if time.monotonic() > deadline:
             break
-        report = run(chosen.world, seed, steps=chosen.steps)
+        report = run(args.world, seed, steps=args.steps)
         ran += 1
-        if not report.agrees or chosen.world != "sim" or chosen.count == 1:
+        if not report.agrees or args.world != "sim" or args.count == 1:
             bad += not report.agrees
             print(report, flush=True)  # noqa: T201 - a command-line tool
-        if chosen.count == 1:
+        if args.count == 1:
             print("\n".join(report.steps))  # noqa: T201
     print(f"{ran} runs, {bad} of them did not converge")  # noqa: T201
 

@@ -25,7 +25,7 @@ MARK = b"f" * 40
 MASTER, REPLICA = "master", "replica"
 
 
-class Talk:
+class ReplicaConnection:
     """One connection from the replica to the fake master.
 
     Attributes:
@@ -36,55 +36,55 @@ class Talk:
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
         self._parser = RequestParser()
-        self.said: list[list[bytes]] = []
-        self.at = asyncio.get_running_loop().time()
+        self.received: list[list[bytes]] = []
+        self.connected_at = asyncio.get_running_loop().time()
 
-    async def hear(self, name: bytes) -> list[bytes]:
+    async def expect(self, name: bytes) -> list[bytes]:
         """Return the replica's next command with this name, answering any before it."""
         while True:
             data = await self._reader.read(1 << 16)
             if not data:
                 raise ConnectionError("the replica has hung up")
             for command in self._parser.feed(data):
-                self.said.append(command)
+                self.received.append(command)
                 if command[0].upper() == name:
                     return command
-                self.say(b"+PONG\r\n" if command[0].upper() == b"PING" else b"+OK\r\n")
+                self.write(b"+PONG\r\n" if command[0].upper() == b"PING" else b"+OK\r\n")
 
-    def say(self, data: bytes) -> None:
+    def write(self, data: bytes) -> None:
         """Send bytes."""
         self._writer.write(data)
 
-    async def say_for_ever(self, data: bytes) -> None:
+    async def write_forever(self, data: bytes) -> None:
         """Send the bytes repeatedly until the replica disconnects."""
         while True:
-            self.say(data)
+            self.write(data)
             await self._writer.drain()
             await asyncio.sleep(0.001)
 
-    def offer(self, payload: bytes, offset: int = 100) -> None:
+    def send_full_sync(self, payload: bytes, offset: int = 100) -> None:
         """Answer PSYNC with +FULLRESYNC and a length-prefixed payload."""
-        self.say(b"+FULLRESYNC %b %d\r\n$%d\r\n" % (ID.encode(), offset, len(payload)))
-        self.say(payload)
+        self.write(b"+FULLRESYNC %b %d\r\n$%d\r\n" % (ID.encode(), offset, len(payload)))
+        self.write(payload)
 
     def send(self, *words: bytes) -> None:
         """Add a command to the stream."""
-        self.say(bulks(words))
+        self.write(bulks(words))
 
-    async def until_it_hangs_up(self) -> None:
+    async def wait_closed(self) -> None:
         """Wait until the replica closes the connection."""
         while data := await self._reader.read(1 << 16):
-            self.said += self._parser.feed(data)
+            self.received += self._parser.feed(data)
 
-    def hang_up(self) -> None:
+    def close(self) -> None:
         """Close the connection."""
         self._writer.close()
 
 
-Script = Callable[[Talk], Coroutine[Any, Any, None]]
+Script = Callable[[ReplicaConnection], Coroutine[Any, Any, None]]
 
 
-class Player:
+class FakeMaster:
     """A fake master that runs one script per connection, repeating the last script."""
 
     def __init__(self, scripts: list[Script], config: Config) -> None:
@@ -92,19 +92,21 @@ class Player:
         self._config = config
         self._tasks: list[asyncio.Task[None]] = []
         self._server: asyncio.Server | None = None
-        self.talks: list[Talk] = []
+        self.connections: list[ReplicaConnection] = []
 
     async def start(self) -> None:
         host = self._config.listen_addresses[0].host
-        self._server = await asyncio.start_server(self._meet, host, self._config.port)
+        self._server = await asyncio.start_server(self._handle_connection, host, self._config.port)
 
-    async def _meet(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        talk = Talk(reader, writer)
-        script = self._scripts[min(len(self.talks), len(self._scripts) - 1)]
-        self.talks.append(talk)
+    async def _handle_connection(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
+        connection = ReplicaConnection(reader, writer)
+        script = self._scripts[min(len(self.connections), len(self._scripts) - 1)]
+        self.connections.append(connection)
         try:
-            await script(talk)
-            await talk.until_it_hangs_up()
+            await script(connection)
+            await connection.wait_closed()
         except OSError:
             pass  # the replica disconnected, as it should from a misbehaving master
         finally:
@@ -118,7 +120,7 @@ class Player:
             self._server.close()
 
 
-class LiarLab(Lab):
+class FakeMasterLab(Lab):
     """A lab with a scripted fake master and one replica.
 
     Args:
@@ -132,35 +134,35 @@ class LiarLab(Lab):
     def __init__(
         self, *scripts: Script, config: Mapping[str, str] | None = None, follows: bool = True
     ) -> None:
-        self.player: Player | None = None
+        self.fake_master: FakeMaster | None = None
 
         def make_node(file: str, environment: Environment) -> Runnable:
             if environment.name == MASTER:
                 config = Config.from_text(environment.disk.read(file))
-                self.player = Player(list(scripts), config)
-                return self.player
+                self.fake_master = FakeMaster(list(scripts), config)
+                return self.fake_master
             return redis_node(file, environment)
 
         super().__init__("sim", 3, make_node=make_node)
         self._start(NodeSpec(MASTER, {}))
-        where = self.find(MASTER)
+        address = self.find(MASTER)
         directives = {"repl-timeout": "10", "enable-debug-command": "yes"} | dict(config or {})
         self._start(NodeSpec(REPLICA, directives))
         self.replica: redis.Redis = self.client(REPLICA)
         self.replica.set("mine", "old")  # data from before the first sync
         if follows:
-            self.replica.execute_command("REPLICAOF", where.host, where.port)
+            self.replica.execute_command("REPLICAOF", address.host, address.port)
 
     @property
-    def talks(self) -> list[Talk]:
+    def master_connections(self) -> list[ReplicaConnection]:
         """The replica's connections to the fake master so far."""
-        assert self.player is not None
-        return self.player.talks
+        assert self.fake_master is not None
+        return self.fake_master.connections
 
     @property
-    def pauses(self) -> list[float]:
+    def retry_delays(self) -> list[float]:
         """The seconds between the replica's consecutive connection attempts."""
-        times = [talk.at for talk in self.talks]
+        times = [connection.connected_at for connection in self.master_connections]
         return [after - before for before, after in itertools.pairwise(times)]
 
     @property

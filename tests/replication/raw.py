@@ -17,10 +17,10 @@ from typing import Self
 
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import bulks
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, Address
 
-TIMEOUT_S = 15.0 * PATIENCE
+TIMEOUT_S = 15.0 * TIMEOUT_SCALE
 _ACKNOWLEDGE_S = 0.2
 REPLICATION_ID = "a" * 40
 # An empty RDB file with its checksum field, in the format of redis-server 7.0.
@@ -53,7 +53,7 @@ class RawReplica:
         self._commands: list[Command] = []
         self._streams = False
         if start:
-            self.introduce()
+            self.handshake()
             self.synchronize()
 
     def __enter__(self) -> Self:
@@ -68,15 +68,15 @@ class RawReplica:
 
     # -- the handshake ---------------------------------------------------------------------------
 
-    def introduce(self, *options: bytes) -> None:
+    def handshake(self, *options: bytes) -> None:
         """Send PING and REPLCONF, with the Redis 7.0 capabilities and any extra options."""
-        assert self.ask(b"PING") == b"+PONG"
-        assert self.ask(b"REPLCONF", b"listening-port", b"1") == b"+OK"
-        assert self.ask(b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", *options) == b"+OK"
+        assert self.call(b"PING") == b"+PONG"
+        assert self.call(b"REPLCONF", b"listening-port", b"1") == b"+OK"
+        assert self.call(b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", *options) == b"+OK"
 
     def synchronize(self, replication_id: str = "?", offset: int = -1) -> None:
         """Send PSYNC, and read the RDB payload if the master starts a full sync."""
-        self.say(b"PSYNC", replication_id.encode(), b"%d" % offset)
+        self.send(b"PSYNC", replication_id.encode(), b"%d" % offset)
         self.answer = self.line()
         if self.answer.startswith(b"+FULLRESYNC"):
             self.offset = int(self.answer.split()[2])
@@ -113,18 +113,18 @@ class RawReplica:
 
     # -- the stream ------------------------------------------------------------------------------
 
-    def say(self, *words: bytes) -> None:
+    def send(self, *words: bytes) -> None:
         """Send a command."""
         self.socket.sendall(bulks(words))
 
-    def ask(self, *words: bytes) -> bytes:
+    def call(self, *words: bytes) -> bytes:
         """Send a command and return its one-line reply."""
-        self.say(*words)
+        self.send(*words)
         return self.line()
 
     def acknowledge(self, offset: int | None = None) -> None:
         """Send REPLCONF ACK, by default with the current offset."""
-        self.say(b"REPLCONF", b"ACK", b"%d" % (self.offset if offset is None else offset))
+        self.send(b"REPLCONF", b"ACK", b"%d" % (self.offset if offset is None else offset))
 
     def next(self) -> Command:
         """Read the next command of the stream."""
@@ -137,7 +137,7 @@ class RawReplica:
         self.offset += len(bulks(command))
         return command
 
-    def until(self, last: Command) -> list[Command]:
+    def read_until(self, last: Command) -> list[Command]:
         """Read and acknowledge the commands before `last`, omitting PING and REPLCONF."""
         commands: list[Command] = []
         while (command := self.next()) != last:
@@ -173,7 +173,7 @@ class Session:
     requests: list[Command] = field(default_factory=list)
     _parser: RequestParser = field(default_factory=RequestParser)
 
-    def hear(self, name: bytes) -> Command:
+    def expect(self, name: bytes) -> Command:
         """Return the replica's next command with this name, answering any before it."""
         while True:
             data = self.socket.recv(1 << 16)
@@ -183,21 +183,23 @@ class Session:
                 self.requests.append(command)
                 if command[0].upper() == name:
                     return command
-                self.say(b"+PONG\r\n" if command[0] == b"PING" else b"+OK\r\n")
+                self.write(b"+PONG\r\n" if command[0] == b"PING" else b"+OK\r\n")
 
-    def hears_nothing_more(self) -> None:
+    def wait_closed(self) -> None:
         """Wait until the replica closes the connection."""
         while data := self.socket.recv(1 << 16):
             self.requests += self._parser.feed(data)
 
-    def say(self, data: bytes) -> None:
+    def write(self, data: bytes) -> None:
         """Send bytes."""
         self.socket.sendall(data)
 
-    def full(self, offset: int, payload: bytes, replication_id: str = REPLICATION_ID) -> None:
+    def send_full_sync(
+        self, offset: int, payload: bytes, replication_id: str = REPLICATION_ID
+    ) -> None:
         """Answer PSYNC with +FULLRESYNC and a length-prefixed payload."""
-        self.say(b"+FULLRESYNC %b %d\r\n" % (replication_id.encode(), offset))
-        self.say(b"$%d\r\n%b" % (len(payload), payload))
+        self.write(b"+FULLRESYNC %b %d\r\n" % (replication_id.encode(), offset))
+        self.write(b"$%d\r\n%b" % (len(payload), payload))
 
 
 Script = Callable[[Session], None]

@@ -25,10 +25,10 @@ from tests.servers import HOST, Address, Wire, our_server, real_server
 
 WAIT_S = 20.0
 # No periodic PINGs, so that only the scenario adds to the stream.
-QUIET = ("--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600")
+QUIET_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600")
 _ID = re.compile(r"\b(?!0{39})[0-9a-fA-F]{39,40}\b")
 _CLIENT = re.compile(r"id=\d+ addr=\S+ .* resp=\d")
-_VARYING = (
+_NORMALIZATIONS = (
     (re.compile(r"lag=[0-2]\b"), "lag=soon"),
     (re.compile(r"(master_last_io_seconds_ago|master_sync_last_io_seconds_ago):[0-4]\b"), r"\1:s"),
     (re.compile(r"(master_link_down_since_seconds):[0-4]\b"), r"\1:soon"),
@@ -41,12 +41,12 @@ _VARYING = (
 _LOG_LINE = re.compile(r"^\d+:(\w) \d+ \w+ \d+ [\d:.]+ ([.\-*#]) (.*)$")
 # Log lines to ignore: those of forked children and of startup, and those that redislab logs at a
 # different point because it keeps the old data until the new data is loaded (see `payload.py`).
-_ONLY_REAL = re.compile(
+_IGNORED_LOG_LINES = re.compile(
     r"^C .*|.*(Flushing old data|Discarding previously|overcommit|WARNING|Server initialized).*"
 )
 
 
-class Stage:
+class ServerGroup:
     """A group of servers of one implementation, with the observations recorded about them.
 
     Attributes:
@@ -70,8 +70,10 @@ class Stage:
         """Start a server."""
         folder = self._folder / name
         folder.mkdir()
-        where = ("--dir", str(folder), "--logfile", str(folder / "log"))
-        self.servers[name] = self._stack.enter_context(self._make(*QUIET, *where, *options))
+        path_options = ("--dir", str(folder), "--logfile", str(folder / "log"))
+        self.servers[name] = self._stack.enter_context(
+            self._make(*QUIET_OPTIONS, *path_options, *options)
+        )
         self._logs[name] = 0
 
     def start_replica(self, name: str, of: str, *options: str) -> None:
@@ -87,7 +89,7 @@ class Stage:
         """Open a new connection to a server."""
         return self._stack.enter_context(Wire(self.servers[name], protocol))
 
-    def ask(self, name: str, line: str) -> Reply:
+    def query(self, name: str, line: str) -> Reply:
         """Send a command over a cached connection, without recording the reply."""
         wire = self._wires.get(name)
         if wire is None:
@@ -96,7 +98,7 @@ class Stage:
 
     def call(self, name: str, line: str) -> Reply:
         """Send a command and record its reply."""
-        reply = self.ask(name, line)
+        reply = self.query(name, line)
         self.note(f"{name}> {line}: {show(reply)}")
         return reply
 
@@ -110,9 +112,9 @@ class Stage:
 
     # -- waiting ---------------------------------------------------------------------------------
 
-    def until(self, holds: Callable[[], Any], what: str) -> None:
+    def until(self, condition: Callable[[], Any], message: str) -> None:
         """Wait until a condition is true."""
-        until(holds, lambda: "\n".join([what, *self.notes]), WAIT_S)
+        until(condition, lambda: "\n".join([message, *self.notes]), WAIT_S)
 
     def until_linked(self, *names: str) -> None:
         """Wait until the master links of these replicas are up."""
@@ -122,9 +124,9 @@ class Stage:
                 f"{name} has no link",
             )
 
-    def until_online(self, master: str, place: int = 0) -> None:
+    def until_online(self, master: str, index: int = 0) -> None:
         """Wait until a master reports a replica as online."""
-        slave = f"slave{place}"
+        slave = f"slave{index}"
         self.until(lambda: "state=online" in self.field(master, slave), f"{slave} is not online")
 
     def until_same(self, field: str, *names: str) -> None:
@@ -134,13 +136,13 @@ class Stage:
             f"{names} differ in {field}",
         )
 
-    def until_even(self, *names: str) -> None:
+    def until_same_offset(self, *names: str) -> None:
         """Wait until the servers have the same replication offset."""
         self.until_same("master_repl_offset", *names)
 
     def field(self, name: str, field: str) -> str:
         """Return a field of a server's INFO, or an empty string if it is missing."""
-        text = (self.ask(name, "INFO everything").text or b"").decode()
+        text = (self.query(name, "INFO everything").text or b"").decode()
         found = re.search(rf"^{field}:(.*?)\r$", text, re.MULTILINE)
         return "" if found is None else found[1]
 
@@ -148,10 +150,10 @@ class Stage:
         """Wait until all replicas of a server are online and have acknowledged its offset."""
 
         def holds() -> bool:
-            text = (self.ask(name, "INFO replication").text or b"").decode()
+            text = (self.query(name, "INFO replication").text or b"").decode()
             end = re.search(r"(?m)^master_repl_offset:(\d+)", text)
-            told = re.findall(r"(?m)^slave\d+:.*,state=(\w+),offset=(\d+),", text)
-            return end is not None and all(each == ("online", end[1]) for each in told)
+            replicas = re.findall(r"(?m)^slave\d+:.*,state=(\w+),offset=(\d+),", text)
+            return end is not None and all(each == ("online", end[1]) for each in replicas)
 
         self.until(holds, f"a replica of {name} does not acknowledge")
 
@@ -159,7 +161,7 @@ class Stage:
 
     def note(self, text: str) -> None:
         """Record an observation in normalized form."""
-        self.notes.append(self._named(text))
+        self.notes.append(self._normalize(text))
 
     def note_info(self, *names: str, acknowledged: bool = True) -> None:
         """Record the servers' INFO replication and ROLE.
@@ -170,7 +172,7 @@ class Stage:
         for name in names:
             if acknowledged:
                 self.until_acknowledged(name)
-            text = (self.ask(name, "INFO replication").text or b"").decode()
+            text = (self.query(name, "INFO replication").text or b"").decode()
             self.note(f"{name}: {text}")
             self.call(name, "ROLE")
 
@@ -180,7 +182,7 @@ class Stage:
             lines = (self.folder(name) / "log").read_text().splitlines()
             for line in lines[self._logs[name] :]:
                 found = _LOG_LINE.match(line)
-                if found is None or _ONLY_REAL.match(f"{found[1]} {found[3]}"):
+                if found is None or _IGNORED_LOG_LINES.match(f"{found[1]} {found[3]}"):
                     continue
                 if re.search(only, found[3]):
                     self.note(f"{name} log {found[2]} {found[3]}")
@@ -191,7 +193,7 @@ class Stage:
         for name in names:
             self._logs[name] = len((self.folder(name) / "log").read_text().splitlines())
 
-    def _named(self, text: str) -> str:
+    def _normalize(self, text: str) -> str:
         text = _CLIENT.sub("<client>", text)
         for name, address in self.servers.items():
             text = re.sub(rf"\b{address.port}\b", f"@{name}", text)
@@ -199,25 +201,25 @@ class Stage:
         for found in _ID.findall(text):
             self._ids.setdefault(found, f"id-{len(self._ids) + 1}")
         text = _ID.sub(lambda found: self._ids[found[0]], text)
-        for pattern, replacement in _VARYING:
+        for pattern, replacement in _NORMALIZATIONS:
             text = pattern.sub(replacement, text)
         return text
 
 
 @contextmanager
-def stage(kind: str) -> Iterator[Stage]:
+def server_group(kind: str) -> Iterator[ServerGroup]:
     """Provide a `ServerGroup` of one kind, "real" or "ours", for the duration of the block."""
     with ExitStack() as stack:
-        yield Stage(kind, stack)
+        yield ServerGroup(kind, stack)
 
 
-def compare_both(scene: Callable[[Stage], None]) -> None:
+def compare_both(scenario: Callable[[ServerGroup], None]) -> None:
     """Run a scenario concurrently on real Redis and on redislab, and compare the notes."""
 
     def play(kind: str) -> list[str]:
-        with stage(kind) as played:
-            scene(played)
-            return [line for note in played.notes for line in note.splitlines()]
+        with server_group(kind) as group:
+            scenario(group)
+            return [line for note in group.notes for line in note.splitlines()]
 
     with ThreadPoolExecutor(2) as pool:
         real, ours = pool.map(play, ("real", "ours"))

@@ -20,23 +20,23 @@ from tests.differential.fuzz_generator import FAMILIES, Atom, Plan, plan
 from tests.differential.fuzz_runner import (
     Runner,
     Side,
-    _name,
+    _command_name,
     _Run,
-    draws_clock_id,
-    shown,
+    format_step,
+    uses_auto_id,
 )
-from tests.differential.fuzz_words import Drawing
+from tests.differential.fuzz_words import ArgumentSource
 from tests.replication.raw import Command, RawReplica
 from tests.servers import Address, our_server, real_server
 
 # A millisecond timestamp, alone or as the first part of a stream ID. It differs between the two
 # servers by the time between their calls.
-_MOMENT = re.compile(rb"(\d{13})(-\d+)?")
+_TIMESTAMP = re.compile(rb"(\d{13})(-\d+)?")
 _TOLERANCE_MS = 3000
 _MARKER = b"redislab:marker"
 OPTIONS = (*fuzz.OPTIONS, "--repl-diskless-sync-delay", "0")
 # The fuzzer's command families to draw writes from.
-WRITERS = (
+WRITE_FAMILIES = (
     *("strings", "lists", "blocking", "sets", "hashes", "sorted_sets", "geo", "streams", "groups"),
     *("bitmaps", "hyperloglog", "keys", "expiry", "sort", "transactions", "scripts"),
 )
@@ -65,8 +65,8 @@ class StreamRunner(Runner):
         self.markers += 1
         name = b"%d" % self.markers
         for side in sides:
-            side.ask(b"PUBLISH", _MARKER, name)
-        return [each.until([b"PUBLISH", _MARKER, name]) for each in self.replicas]
+            side.query(b"PUBLISH", _MARKER, name)
+        return [each.read_until([b"PUBLISH", _MARKER, name]) for each in self.replicas]
 
 
 class _StreamRun(_Run):
@@ -85,40 +85,40 @@ class _StreamRun(_Run):
             for step in atom:
                 if step.client in self.waiting:
                     continue
-                self.has_float |= _name(step) == "INCRBYFLOAT"
-                self.where = f"call {number}, {shown(step)}"
+                self.has_float |= _command_name(step) == "INCRBYFLOAT"
+                self.where = f"call {number}, {format_step(step)}"
                 runner.calls += 1
                 self.call(step)
                 if self.waiting:
-                    self.look_for_served()
+                    self.check_unblocked()
             self.compare_streams(atom, runner.streams(self.sides))
         self.where = "at the end"
         self.compare_data()
 
     def compare_streams(self, atom: Atom, streams: list[list[Command]]) -> None:
         """Compare what the two masters propagated for a group of commands."""
-        by_chance = any(step.mark == "?" and not draws_clock_id(step) for step in atom)
+        is_random = any(step.mark == "?" and not uses_auto_id(step) for step in atom)
         # An auto-generated stream ID must match the one that was returned to the client.
         streams = [
             [[ids.get(word, word) for word in command] for command in stream]
             for ids, stream in zip(self.clock_ids, streams, strict=True)
         ]
-        if not same_streams(*streams, by_chance=by_chance):
-            self.differ(f"stream {_name(atom[0])}", *map(_lines, streams))
+        if not same_streams(*streams, is_random=is_random):
+            self.report_difference(f"stream {_command_name(atom[0])}", *map(_lines, streams))
 
 
-def same_streams(one: list[Command], other: list[Command], *, by_chance: bool = False) -> bool:
+def same_streams(one: list[Command], other: list[Command], *, is_random: bool = False) -> bool:
     """Return whether two streams match, allowing for timestamps; only names if `is_random`."""
     return len(one) == len(other) and all(
-        _same(*pair, by_chance=by_chance) for pair in zip(one, other, strict=True)
+        _same(*pair, is_random=is_random) for pair in zip(one, other, strict=True)
     )
 
 
-def _same(one: Command, other: Command, *, by_chance: bool) -> bool:
+def _same(one: Command, other: Command, *, is_random: bool) -> bool:
     """Return whether two commands match, allowing for timestamps and random results."""
     if len(one) != len(other):
         return False
-    if by_chance:
+    if is_random:
         return one[0] == other[0]
     return all(map(_same_word, one, other))
 
@@ -126,10 +126,10 @@ def _same(one: Command, other: Command, *, by_chance: bool) -> bool:
 def _same_word(one: bytes, other: bytes) -> bool:
     if one == other:
         return True
-    moments = _MOMENT.fullmatch(one), _MOMENT.fullmatch(other)
-    if moments[0] is None or moments[1] is None or moments[0][2] != moments[1][2]:
+    timestamps = _TIMESTAMP.fullmatch(one), _TIMESTAMP.fullmatch(other)
+    if timestamps[0] is None or timestamps[1] is None or timestamps[0][2] != timestamps[1][2]:
         return False
-    return abs(int(moments[0][1]) - int(moments[1][1])) < _TOLERANCE_MS
+    return abs(int(timestamps[0][1]) - int(timestamps[1][1])) < _TOLERANCE_MS
 
 
 def _lines(commands: list[Command]) -> str:
@@ -138,14 +138,14 @@ def _lines(commands: list[Command]) -> str:
 
 def writing_plan(seed: int) -> Plan:
     """Return a long, write-heavy command sequence for a seed."""
-    whole = plan(seed, WRITERS)
+    base = plan(seed, WRITE_FAMILIES)
     random = Random(f"more {seed}")
-    drawing = Drawing(random)
+    drawing = ArgumentSource(random)
     more = [
-        random.choice(FAMILIES[random.choice(WRITERS)]).draw(drawing, random.randrange(3))
+        random.choice(FAMILIES[random.choice(WRITE_FAMILIES)]).draw(drawing, random.randrange(3))
         for _ in range(100)
     ]
-    return Plan(seed, whole.settings, whole.protocols, (*whole.atoms, *more))
+    return Plan(seed, base.settings, base.protocols, (*base.atoms, *more))
 
 
 def main() -> None:

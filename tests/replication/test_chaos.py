@@ -13,9 +13,9 @@ SEEDS = 60
 PARTS = 4
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.parametrize("part", range(PARTS))
-def test_nodes_agree_once_the_faults_stop(part: int) -> None:
+def test_nodes_converge_after_faults_stop(part: int) -> None:
     reports = [run("sim", seed) for seed in range(part, SEEDS, PARTS)]
     assert not [str(report) for report in reports if not report.agrees]
     assert max(report.settled_s for report in reports) <= SETTLE_S
@@ -25,7 +25,7 @@ def test_nodes_agree_once_the_faults_stop(part: int) -> None:
 
 
 @pytest.mark.parametrize("seed", [3, 8])
-def test_a_seed_gives_the_same_history_again(seed: int) -> None:
+def test_same_seed_reproduces_the_run(seed: int) -> None:
     histories = []
     for _ in range(2):
         with ReplicationLab(
@@ -40,7 +40,7 @@ def test_a_seed_gives_the_same_history_again(seed: int) -> None:
 @pytest.mark.redis
 @pytest.mark.slow
 @pytest.mark.parametrize("real", [1, 2])
-def test_nodes_of_ours_and_real_ones_agree_once_the_faults_stop(real: int) -> None:
+def test_mixed_real_and_redislab_nodes_converge_after_faults_stop(real: int) -> None:
     report = run("live", 100 + real, nodes=4, steps=10, writes=12, real=real)
     assert report.agrees, str(report)
     assert report.settled_s <= SETTLE_S

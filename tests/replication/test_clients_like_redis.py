@@ -6,20 +6,20 @@ import time
 
 import pytest
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.replication.raw import RawReplica
-from tests.replication.stage import Stage, compare_both
+from tests.replication.stage import ServerGroup, compare_both
 from tests.servers import HOST
 
 pytestmark = pytest.mark.redis
 
 
-def test_who_may_write() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.call("a", "SET k 1")
-        on.until_even("a", "b")
+def test_read_only_replica_and_min_replicas_reject_writes() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.call("a", "SET k 1")
+        group.until_same_offset("a", "b")
         writes = (
             *("SET k 2", "GET k", "DEL k", "EVAL \"return redis.call('set', 'k', 3)\" 0"),
             *(
@@ -39,28 +39,28 @@ def test_who_may_write() -> None:
             *("GEORADIUS g 1 1 1 m", "GEORADIUS_RO g 1 1 1 m", "MIGRATE h 1 k 0 1", "SWAPDB 0 1"),
         )
         for line in writes:
-            on.call("b", line)
-        on.call("b", "CONFIG SET replica-read-only no")
+            group.call("b", line)
+        group.call("b", "CONFIG SET replica-read-only no")
         for line in writes[:4]:
-            on.call("b", line)
-        on.call("a", "GET k")
-        on.call("a", "CONFIG SET min-replicas-to-write 1")
-        on.until(lambda: on.field("a", "min_slaves_good_slaves") == "1", "")
-        on.call("a", "SET k 5")
-        on.call("a", "CONFIG SET min-replicas-to-write 2")
+            group.call("b", line)
+        group.call("a", "GET k")
+        group.call("a", "CONFIG SET min-replicas-to-write 1")
+        group.until(lambda: group.field("a", "min_slaves_good_slaves") == "1", "")
+        group.call("a", "SET k 5")
+        group.call("a", "CONFIG SET min-replicas-to-write 2")
         for line in writes:
-            on.call("a", line)
-        on.note_info("a")
-        on.call("a", "CONFIG SET min-replicas-max-lag 0")
-        on.call("a", "SET k 6")
-        on.note(on.field("a", "min_slaves_good_slaves"))
+            group.call("a", line)
+        group.note_info("a")
+        group.call("a", "CONFIG SET min-replicas-max-lag 0")
+        group.call("a", "SET k 6")
+        group.note(group.field("a", "min_slaves_good_slaves"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_who_may_read() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--replicaof", f"{HOST} 1", "--replica-serve-stale-data", "no")
+def test_stale_replica_rejects_commands_with_masterdown() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--replicaof", f"{HOST} 1", "--replica-serve-stale-data", "no")
         for line in (
             *("GET k", "SET k 1", "PING", "INFO nosuch", "CONFIG GET maxclients", "MULTI", "GET k"),
             *(
@@ -86,24 +86,24 @@ def test_who_may_read() -> None:
             ),
             *("CONFIG SET replica-serve-stale-data yes", "GET k", "SET k 1"),
         ):
-            on.call("a", line)
+            group.call("a", line)
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_keys_whose_time_has_come() -> None:
+def test_expired_keys_on_a_replica() -> None:
     """A replica hides expired keys but does not delete them."""
 
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.call("a", "DEBUG SET-ACTIVE-EXPIRE 0")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.call("a", "DEBUG SET-ACTIVE-EXPIRE 0")
         for line in (
             *("SET s x PX 30", "RPUSH l x", "PEXPIRE l 30", "HSET h f v", "PEXPIRE h 30"),
             *("SADD set x", "PEXPIRE set 30", "SET other 1", "SET gone x PX 30"),
         ):
-            on.call("a", line)
-        on.until_even("a", "b")
+            group.call("a", line)
+        group.until_same_offset("a", "b")
         time.sleep(0.1)
         reads = (
             *("GET s", "EXISTS s l h", "TTL s", "PTTL l", "TYPE h", "DBSIZE", "STRLEN s", "LLEN l"),
@@ -132,8 +132,8 @@ def test_keys_whose_time_has_come() -> None:
             ),
         )
         for line in reads:
-            on.call("b", line)
-        on.call("b", "CONFIG SET replica-read-only no")
+            group.call("b", line)
+        group.call("b", "CONFIG SET replica-read-only no")
         for line in (
             *("GET s", "DBSIZE", "APPEND s y", "GET s", "TTL s", "RPUSH l y", "LRANGE l 0 -1"),
             *("HSETNX h f w", "HGETALL h", "SETNX gone y", "SADD set y", "SMEMBERS set", "DBSIZE"),
@@ -145,56 +145,58 @@ def test_keys_whose_time_has_come() -> None:
                 "TTL mine2",
             ),
         ):
-            on.call("b", line)
-        on.until(
-            lambda: on.field("b", "slave_expires_tracked_keys") == "0",
+            group.call("b", line)
+        group.until(
+            lambda: group.field("b", "slave_expires_tracked_keys") == "0",
             "the replica's own keys did not expire",
         )
-        on.call("b", "DBSIZE")
-        on.call("a", "GET s")
-        on.call("a", "EXISTS l h set")
-        on.until_even("a", "b")
-        on.call("b", "EXISTS s l h set gone")
-        on.note(on.field("a", "expired_keys"))
+        group.call("b", "DBSIZE")
+        group.call("a", "GET s")
+        group.call("a", "EXISTS l h set")
+        group.until_same_offset("a", "b")
+        group.call("b", "EXISTS s l h set gone")
+        group.note(group.field("a", "expired_keys"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 @pytest.mark.parametrize("line", ["REPLICAOF 127.0.0.1 1", "REPLICAOF NO ONE"])
 @pytest.mark.parametrize("role", ["master", "replica"])
-def test_clients_that_wait_through_a_change_of_roles(role: str, line: str) -> None:
-    def scene(on: Stage) -> None:
+def test_blocked_clients_on_role_change(role: str, line: str) -> None:
+    def scenario(group: ServerGroup) -> None:
         options = ("--replicaof", f"{HOST} 2") if role == "replica" else ()
-        on.start("a", "--replica-read-only", "no", *options)
+        group.start("a", "--replica-read-only", "no", *options)
         calls = ("BLPOP l 0", "BZPOPMIN z 0", "XREAD BLOCK 0 STREAMS s $", "BLMOVE l m LEFT LEFT 0")
         if role == "master":
             calls = (*calls, "WAIT 1 0")
-        waiting = {call: on.wire("a") for call in calls}
+        waiting = {call: group.wire("a") for call in calls}
         for number, (call, wire) in enumerate(waiting.items(), 1):
             # One at a time, so that they are served in a known order
             wire.send(*call.encode().split())
-            on.until(lambda n=number: on.field("a", "blocked_clients") == str(n), f"no {call}")
-        on.call("a", line)
-        on.note(on.field("a", "blocked_clients"))
-        on.ask("a", "RPUSH l x y")
+            group.until(
+                lambda n=number: group.field("a", "blocked_clients") == str(n), f"no {call}"
+            )
+        group.call("a", line)
+        group.note(group.field("a", "blocked_clients"))
+        group.query("a", "RPUSH l x y")
         for call, wire in waiting.items():
             wire.socket.settimeout(0.3)
             try:
-                on.note(f"{call}: {wire.read()}")
-                on.note(f"and then {wire.read()}")
+                group.note(f"{call}: {wire.read()}")
+                group.note(f"and then {wire.read()}")
             except OSError as end:
-                on.note(f"{call}: {type(end).__name__}")
+                group.note(f"{call}: {type(end).__name__}")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_what_a_replica_hears_and_shows() -> None:
+def test_replica_feeds_monitor_pubsub_and_keyspace_events() -> None:
     """Replicated commands reach MONITOR, subscribers and keyspace notifications on a replica."""
 
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a", "--notify-keyspace-events", "KEA")
-        subscriber, monitor = on.wire("b"), on.wire("b")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a", "--notify-keyspace-events", "KEA")
+        subscriber, monitor = group.wire("b"), group.wire("b")
         subscriber.send(b"PSUBSCRIBE", b"*")
         subscriber.read()
         monitor.call(b"MONITOR")
@@ -203,183 +205,183 @@ def test_what_a_replica_hears_and_shows() -> None:
             *("MULTI", "INCR k", "PUBLISH ch in", "EXEC", "EVAL \"redis.call('set', 'e', 1)\" 0"),
             *("SPUBLISH ch shard", "DEL k", "FLUSHALL", "PUBLISH ch end"),
         ):
-            on.call("a", line)
+            group.call("a", line)
         while True:
             message = subscriber.read()
-            on.note(str(message.items))
+            group.note(str(message.items))
             if message.items is not None and message.items[-1].text == b"end":
                 break
         while True:
             text = (monitor.read().text or b"").decode()
             if '"INFO"' in text:
                 continue
-            on.note(text.split(" ", 1)[1])
+            group.note(text.split(" ", 1)[1])
             if '"end"' in text:
                 break
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_how_much_goes_over_the_link() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
+def test_replication_traffic_statistics() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
         rates = [("a", "instantaneous_output_repl_kbps"), ("b", "instantaneous_input_repl_kbps")]
         for name, rate in rates:
-            on.until(lambda name=name, rate=rate: on.field(name, rate) == "0.00", "not idle")
+            group.until(lambda name=name, rate=rate: group.field(name, rate) == "0.00", "not idle")
         for _ in range(20):
-            on.ask("a", f"SET k {'x' * 100_000}")
+            group.query("a", f"SET k {'x' * 100_000}")
         for name, rate in rates:
-            on.until(lambda name=name, rate=rate: float(on.field(name, rate)) > 1, rate)
+            group.until(lambda name=name, rate=rate: float(group.field(name, rate)) > 1, rate)
         totals = [("a", "total_net_repl_output_bytes"), ("b", "total_net_repl_input_bytes")]
         for name, total in totals:
-            on.note(f"{total} {int(on.field(name, total)) // 100_000}")
+            group.note(f"{total} {int(group.field(name, total)) // 100_000}")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 def test_wait() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.until_online("a")
-        on.call("a", "WAIT 0 0")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.until_online("a")
+        group.call("a", "WAIT 0 0")
         for number in range(5):
-            on.call("a", f"SET k {number}")
-            on.call("a", "WAIT 1 5000")
-        on.call("a", "WAIT 2 100")
+            group.call("a", f"SET k {number}")
+            group.call("a", "WAIT 1 5000")
+        group.call("a", "WAIT 2 100")
         for line in ("MULTI", "SET k 9", "WAIT 1 0", "EXEC"):
-            on.call("a", line)
-        on.call("a", "WAIT 1 5000")
-        waiting = on.wire("a")
+            group.call("a", line)
+        group.call("a", "WAIT 1 5000")
+        waiting = group.wire("a")
         number = (waiting.call(b"CLIENT", b"ID").text or b"").decode()
-        for way in ("TIMEOUT", "ERROR"):
+        for mode in ("TIMEOUT", "ERROR"):
             waiting.call(b"SET", b"k", b"x")
             waiting.send(b"WAIT", b"3", b"0")
-            on.until(lambda: on.field("a", "blocked_clients") == "1", "no blocked client")
-            on.until_acknowledged("a")
-            on.ask("a", f"CLIENT UNBLOCK {number} {way}")
-            on.note(str(waiting.read()))
+            group.until(lambda: group.field("a", "blocked_clients") == "1", "no blocked client")
+            group.until_acknowledged("a")
+            group.query("a", f"CLIENT UNBLOCK {number} {mode}")
+            group.note(str(waiting.read()))
         waiting.send(b"WAIT", b"3", b"0")
-        on.until(lambda: on.field("a", "blocked_clients") == "1", "no blocked client")
-        on.call("b", "CLIENT KILL TYPE master")
-        on.until_linked("b")
-        on.note(on.field("a", "blocked_clients"))
+        group.until(lambda: group.field("a", "blocked_clients") == "1", "no blocked client")
+        group.call("b", "CLIENT KILL TYPE master")
+        group.until_linked("b")
+        group.note(group.field("a", "blocked_clients"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 def test_failover() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.start_replica("c", "a")
-        on.until_online("a", 1)
-        on.call("a", "SET k 1")
-        on.until_even("a", "b", "c")
-        on.call("a", "FAILOVER TO 127.0.0.1 @b TIMEOUT 10000")
-        on.until(lambda: on.field("b", "role") == "master", "no change of roles")
-        on.until_linked("a")
-        on.until_online("a")  # c reconnects after a disconnected it
-        on.note_info("a")
-        on.call("a", "SET k 2")
-        on.call("b", "SET k 3")
-        on.until_even("a", "b")
-        on.call("a", "GET k")
-        on.call("b", "FAILOVER ABORT")
-        on.call("c", f"REPLICAOF {HOST} @b")
-        on.until_linked("c")
-        on.note(on.field("b", "sync_full"))
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.start_replica("c", "a")
+        group.until_online("a", 1)
+        group.call("a", "SET k 1")
+        group.until_same_offset("a", "b", "c")
+        group.call("a", "FAILOVER TO 127.0.0.1 @b TIMEOUT 10000")
+        group.until(lambda: group.field("b", "role") == "master", "no change of roles")
+        group.until_linked("a")
+        group.until_online("a")  # c reconnects after a disconnected it
+        group.note_info("a")
+        group.call("a", "SET k 2")
+        group.call("b", "SET k 3")
+        group.until_same_offset("a", "b")
+        group.call("a", "GET k")
+        group.call("b", "FAILOVER ABORT")
+        group.call("c", f"REPLICAOF {HOST} @b")
+        group.until_linked("c")
+        group.note(group.field("b", "sync_full"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_a_failover_that_does_not_come_about() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        with RawReplica(on.servers["a"]) as replica:
-            on.until_online("a")
-            on.call("a", "SET k 1")
-            on.call("a", "FAILOVER TIMEOUT 1000")
-            on.note(on.field("a", "master_failover_state"))
+def test_failover_timeout_abort_and_force() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        with RawReplica(group.servers["a"]) as replica:
+            group.until_online("a")
+            group.call("a", "SET k 1")
+            group.call("a", "FAILOVER TIMEOUT 1000")
+            group.note(group.field("a", "master_failover_state"))
             for line in ("FAILOVER", f"REPLICAOF {HOST} 1", "GET k"):
-                on.call("a", line)
-            writer = on.wire("a")
+                group.call("a", line)
+            writer = group.wire("a")
             writer.send(b"SET", b"k", b"2")
-            with RawReplica(on.servers["a"], start=False) as other:
-                other.introduce()
-                on.note(repr(other.ask(b"PSYNC", b"?", b"-1")))
-            on.note(str(writer.read()))
-            on.note(on.field("a", "master_failover_state"))
-            on.call("a", "FAILOVER")
-            on.call("a", "FAILOVER ABORT")
-            on.call("a", "SET k 3")
-            on.call("a", f"FAILOVER TO {HOST} 1 TIMEOUT 200 FORCE")
-            on.until(lambda: on.field("a", "role") == "slave", "a was not demoted")
-            on.note(on.field("a", "master_failover_state"))
-            on.call("a", "FAILOVER ABORT")
-            on.call("a", "SET k 4")
-            on.note(on.field("a", "role"))
+            with RawReplica(group.servers["a"], start=False) as other:
+                other.handshake()
+                group.note(repr(other.call(b"PSYNC", b"?", b"-1")))
+            group.note(str(writer.read()))
+            group.note(group.field("a", "master_failover_state"))
+            group.call("a", "FAILOVER")
+            group.call("a", "FAILOVER ABORT")
+            group.call("a", "SET k 3")
+            group.call("a", f"FAILOVER TO {HOST} 1 TIMEOUT 200 FORCE")
+            group.until(lambda: group.field("a", "role") == "slave", "a was not demoted")
+            group.note(group.field("a", "master_failover_state"))
+            group.call("a", "FAILOVER ABORT")
+            group.call("a", "SET k 4")
+            group.note(group.field("a", "role"))
             replica.socket.close()
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_pauses() -> None:
+def test_client_pause_on_master_and_replica() -> None:
     """A paused replica does not apply the stream, and a paused master does not expire keys."""
 
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.call("a", "DEBUG SET-ACTIVE-EXPIRE 0")
-        on.call("a", f"SET k 1 PX {200 * PATIENCE:.0f}")
-        on.call("a", "CLIENT PAUSE 100000 WRITE")
-        time.sleep(0.4 * PATIENCE)
-        on.call("a", "GET k")
-        on.call("a", "DBSIZE")
-        on.call("a", "CLIENT UNPAUSE")
-        on.call("a", "GET k")
-        on.call("a", "DBSIZE")
-        on.call("b", "CLIENT PAUSE 100000 WRITE")
-        on.call("a", "SET k 2")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.call("a", "DEBUG SET-ACTIVE-EXPIRE 0")
+        group.call("a", f"SET k 1 PX {200 * TIMEOUT_SCALE:.0f}")
+        group.call("a", "CLIENT PAUSE 100000 WRITE")
+        time.sleep(0.4 * TIMEOUT_SCALE)
+        group.call("a", "GET k")
+        group.call("a", "DBSIZE")
+        group.call("a", "CLIENT UNPAUSE")
+        group.call("a", "GET k")
+        group.call("a", "DBSIZE")
+        group.call("b", "CLIENT PAUSE 100000 WRITE")
+        group.call("a", "SET k 2")
         time.sleep(0.2)
-        on.call("b", "GET k")
-        on.call("b", "CLIENT UNPAUSE")
-        on.until_even("a", "b")
-        on.call("b", "GET k")
+        group.call("b", "GET k")
+        group.call("b", "CLIENT UNPAUSE")
+        group.until_same_offset("a", "b")
+        group.call("b", "GET k")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_a_replica_keeps_what_its_master_keeps_though_memory_is_short() -> None:
-    def scene(on: Stage) -> None:
-        short = ("--maxmemory", "1", "--maxmemory-policy", "allkeys-random")
-        on.start("a")
+def test_replica_ignores_maxmemory_by_default() -> None:
+    def scenario(group: ServerGroup) -> None:
+        low_memory = ("--maxmemory", "1", "--maxmemory-policy", "allkeys-random")
+        group.start("a")
         for name in "bc":
-            on.start_replica(name, "a", *short)
-        on.start_replica("d", "c")
+            group.start_replica(name, "a", *low_memory)
+        group.start_replica("d", "c")
         for number in range(20):
-            on.ask("a", f"SET before:{number} x")
-        on.until_even("a", "b", "c", "d")
-        on.call("b", "DBSIZE")
-        on.call("c", "CONFIG SET replica-ignore-maxmemory no")
+            group.query("a", f"SET before:{number} x")
+        group.until_same_offset("a", "b", "c", "d")
+        group.call("b", "DBSIZE")
+        group.call("c", "CONFIG SET replica-ignore-maxmemory no")
         for number in range(20):
-            on.ask("a", f"LPUSH after:{number} x")
-        on.call("a", "SET last x")
-        on.until_even("a", "b", "c", "d")
+            group.query("a", f"LPUSH after:{number} x")
+        group.call("a", "SET last x")
+        group.until_same_offset("a", "b", "c", "d")
         for name in "abcd":
-            on.call(name, "DBSIZE")
-        on.note(on.field("b", "evicted_keys"))
-        on.call("b", "REPLICAOF NO ONE")
-        on.call("b", "SET k x")
-        on.call("b", "DBSIZE")
-        on.call("b", "CONFIG SET maxmemory 0")
-        on.call("b", "SET k x")
-        on.call("b", "CLIENT PAUSE 600000 WRITE")
-        on.call("b", "CONFIG SET maxmemory 1")
-        on.call("b", "DBSIZE")
-        on.call("b", "CLIENT UNPAUSE")
-        on.call("b", "GET k")
-        on.call("b", "DBSIZE")
+            group.call(name, "DBSIZE")
+        group.note(group.field("b", "evicted_keys"))
+        group.call("b", "REPLICAOF NO ONE")
+        group.call("b", "SET k x")
+        group.call("b", "DBSIZE")
+        group.call("b", "CONFIG SET maxmemory 0")
+        group.call("b", "SET k x")
+        group.call("b", "CLIENT PAUSE 600000 WRITE")
+        group.call("b", "CONFIG SET maxmemory 1")
+        group.call("b", "DBSIZE")
+        group.call("b", "CLIENT UNPAUSE")
+        group.call("b", "GET k")
+        group.call("b", "DBSIZE")
 
-    compare_both(scene)
+    compare_both(scenario)

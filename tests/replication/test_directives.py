@@ -12,234 +12,240 @@ import pytest
 from redislab.server import Node
 from redislab.server.configuration.config import Config
 from redislab.server.main import environment
-from tests.replication.stage import Stage, compare_both
-from tests.replication.test_transfers import LINK, fill
+from tests.replication.stage import ServerGroup, compare_both
+from tests.replication.test_transfers import SYNC_LOG_PATTERN, fill
 from tests.servers import HOST, free_port
 
 pytestmark = pytest.mark.redis
 
-ENDED = f"{LINK}|terminated|lost|pipe"
+ABORT_LOG_PATTERN = f"{SYNC_LOG_PATTERN}|terminated|lost|pipe"
 # On a panic, log only the reason, without a crash report.
-BRIEF = ("--crash-log-enabled", "no", "--crash-memcheck-enabled", "no")
+NO_CRASH_REPORT = ("--crash-log-enabled", "no", "--crash-memcheck-enabled", "no")
 SLOW_SAVE = ("--rdb-key-save-delay", "10000")
 
 
-def begin_transfer(on: Stage, *options: str) -> None:
+def begin_transfer(group: ServerGroup, *options: str) -> None:
     """Start a full sync from `a` to `b`, with a snapshot that takes two seconds."""
-    on.start("a", *SLOW_SAVE, *options)
-    fill(on, "a", 200)
-    on.skip_log("a")
-    on.start("b", "--replicaof", f"{HOST} {on.servers['a'].port}", "--save", "")
-    on.until(lambda: on.field("a", "rdb_bgsave_in_progress") == "1", "no BGSAVE started")
+    group.start("a", *SLOW_SAVE, *options)
+    fill(group, "a", 200)
+    group.skip_log("a")
+    group.start("b", "--replicaof", f"{HOST} {group.servers['a'].port}", "--save", "")
+    group.until(lambda: group.field("a", "rdb_bgsave_in_progress") == "1", "no BGSAVE started")
 
 
 # -- aborted transfers -----------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(("diskless", "save"), [("yes", ""), ("no", "3600 1")])
-def test_flushall_ends_a_transfer(diskless: str, save: str) -> None:
-    def scene(on: Stage) -> None:
-        begin_transfer(on, "--repl-diskless-sync", diskless, "--save", save)
+def test_flushall_aborts_a_full_sync(diskless: str, save: str) -> None:
+    def scenario(group: ServerGroup) -> None:
+        begin_transfer(group, "--repl-diskless-sync", diskless, "--save", save)
         began = time.monotonic()
-        on.call("a", "FLUSHALL")
-        on.until_linked("b")
-        on.until_online("a")
-        on.note(f"soon: {time.monotonic() - began < 1.8}")
+        group.call("a", "FLUSHALL")
+        group.until_linked("b")
+        group.until_online("a")
+        group.note(f"soon: {time.monotonic() - began < 1.8}")
         for field in ("sync_full", "rdb_last_bgsave_status", "rdb_changes_since_last_save"):
-            on.note(f"{field} {on.field('a', field)}")
-        on.note_log("a", only=ENDED)
+            group.note(f"{field} {group.field('a', field)}")
+        group.note_log("a", only=ABORT_LOG_PATTERN)
         # Only now: earlier, timing would decide whether the write is in the snapshot.
-        on.call("a", "SET after 1")
-        on.until_even("a", "b")
+        group.call("a", "SET after 1")
+        group.until_same_offset("a", "b")
         for name in "ab":
-            on.call(name, "DEBUG DIGEST")
+            group.call(name, "DEBUG DIGEST")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 @pytest.mark.parametrize("save", ["", "3600 1"], ids=["no save points", "save points"])
-def test_a_file_that_no_replica_waits_for(save: str) -> None:
+def test_disk_snapshot_after_its_last_replica_leaves(save: str) -> None:
     """The snapshot is aborted unless the server has save points."""
 
-    def scene(on: Stage) -> None:
-        begin_transfer(on, "--repl-diskless-sync", "no", "--save", save)
-        on.ask("b", "REPLICAOF NO ONE")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
+    def scenario(group: ServerGroup) -> None:
+        begin_transfer(group, "--repl-diskless-sync", "no", "--save", save)
+        group.query("b", "REPLICAOF NO ONE")
+        group.until(lambda: group.field("a", "connected_slaves") == "0", "replica still connected")
         time.sleep(0.3)
-        on.note(on.field("a", "rdb_bgsave_in_progress"))
-        on.note(on.field("a", "rdb_last_bgsave_status"))
-        on.note_log("a", only=ENDED)
+        group.note(group.field("a", "rdb_bgsave_in_progress"))
+        group.note(group.field("a", "rdb_last_bgsave_status"))
+        group.note_log("a", only=ABORT_LOG_PATTERN)
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- while loading ---------------------------------------------------------------------------------
 
 
-def test_what_may_not_be_set_while_a_data_set_is_loaded() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", *SLOW_SAVE)
-        fill(on, "a", 200, 50_000)
-        on.ask("a", "CONFIG SET rdbcompression no")
+def test_config_set_restrictions_while_loading() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", *SLOW_SAVE)
+        fill(group, "a", 200, 50_000)
+        group.query("a", "CONFIG SET rdbcompression no")
         often = ("--loading-process-events-interval-bytes", "1024")
         options = ("--repl-diskless-load", "swapdb", "--enable-protected-configs", "yes")
-        on.start("b", *options, *often)
-        on.ask("b", f"REPLICAOF {HOST} @a")
-        on.until(lambda: on.field("b", "loading") == "1", "b is not loading")
+        group.start("b", *options, *often)
+        group.query("b", f"REPLICAOF {HOST} @a")
+        group.until(lambda: group.field("b", "loading") == "1", "b is not loading")
         for words in (
             *("appendonly yes", "appendonly no", "dir /tmp", "repl-diskless-load disabled"),
             *("repl-diskless-load nosuch", "maxmemory x appendonly yes", "appendonly yes port x"),
             *("nosuch 1 appendonly yes", "appendonly yes nosuch 1", "databases 1 dir /tmp"),
             *("dir /tmp dir /tmp", "maxmemory 0 maxmemory 0 dir /tmp", "replica-priority 3"),
         ):
-            on.call("b", f"CONFIG SET {words}")
-        on.ask("a", "CONFIG SET rdb-key-save-delay 0")
-        on.until_linked("b")
-        on.call("b", "CONFIG SET repl-diskless-load disabled dir /tmp")
+            group.call("b", f"CONFIG SET {words}")
+        group.query("a", "CONFIG SET rdb-key-save-delay 0")
+        group.until_linked("b")
+        group.call("b", "CONFIG SET repl-diskless-load disabled dir /tmp")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- the old data set ------------------------------------------------------------------------------
 
 
-def test_what_is_freed_beside_the_commands() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
+def test_old_data_is_lazily_freed_after_a_full_sync() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
         for lazily, load in (("yes", "disabled"), ("no", "disabled"), ("no", "swapdb")):
             name = f"{lazily}-{load}"
-            on.start(name, "--replica-lazy-flush", lazily, "--repl-diskless-load", load)
-            fill(on, name, 1234, 1)
-            on.call(name, "CONFIG GET slave-lazy-flush")
-            on.ask(name, f"REPLICAOF {HOST} @a")
-            on.until_linked(name)
-            on.until(lambda n=name: on.field(n, "lazyfree_pending_objects") == "0", "not all freed")
-            on.note(on.field(name, "lazyfreed_objects"))
-            on.call(name, "DBSIZE")
-            on.call(name, "CONFIG RESETSTAT")
-            on.note(on.field(name, "lazyfreed_objects"))
+            group.start(name, "--replica-lazy-flush", lazily, "--repl-diskless-load", load)
+            fill(group, name, 1234, 1)
+            group.call(name, "CONFIG GET slave-lazy-flush")
+            group.query(name, f"REPLICAOF {HOST} @a")
+            group.until_linked(name)
+            group.until(
+                lambda n=name: group.field(n, "lazyfree_pending_objects") == "0", "not all freed"
+            )
+            group.note(group.field(name, "lazyfreed_objects"))
+            group.call(name, "DBSIZE")
+            group.call(name, "CONFIG RESETSTAT")
+            group.note(group.field(name, "lazyfreed_objects"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- a stream that cannot be applied ---------------------------------------------------------------
 
 
-def note_end(on: Stage, *names: str) -> None:
+def note_survivors(group: ServerGroup, *names: str) -> None:
     """Record which servers are still running, and their error log lines."""
-    told = ("CRITICAL", "Software Failure", "Guru", "even though")
+    markers = ("CRITICAL", "Software Failure", "Guru", "even though")
     time.sleep(0.5)
     for name in names:
         try:
-            on.call(name, "PING")
-            on.note(f"errors: {on.field(name, 'unexpected_error_replies')}")
+            group.call(name, "PING")
+            group.note(f"errors: {group.field(name, 'unexpected_error_replies')}")
         except ConnectionError:
-            on.note(f"{name} is gone")
-        for line in (on.folder(name) / "log").read_text().splitlines():
-            if any(words in line for words in told):
+            group.note(f"{name} is gone")
+        for line in (group.folder(name) / "log").read_text().splitlines():
+            if any(words in line for words in markers):
                 # Redis ends the line with a source location, which is dropped here.
-                on.note(line.partition(" # ")[2].partition(" #")[0])
+                group.note(line.partition(" # ")[2].partition(" #")[0])
 
 
-def test_an_error_that_was_none_at_the_master() -> None:
-    def scene(on: Stage) -> None:
+def test_propagation_error_behavior() -> None:
+    def scenario(group: ServerGroup) -> None:
         replicas = {
             "b": ("ignore", "yes"),
             "c": ("panic", "yes"),
             "d": ("panic-on-replicas", "yes"),
             "e": ("panic", "no"),
         }
-        on.start("a")
+        group.start("a")
         for name, (behavior, read_only) in replicas.items():
             options = ("--propagation-error-behavior", behavior, "--replica-read-only", read_only)
-            on.start_replica(name, "a", *options, *BRIEF)
-        on.ask("a", "SET s x")
-        on.until_even("a", *replicas)
-        on.call("a", "DEBUG REPLICATE LPUSH s y")
+            group.start_replica(name, "a", *options, *NO_CRASH_REPORT)
+        group.query("a", "SET s x")
+        group.until_same_offset("a", *replicas)
+        group.call("a", "DEBUG REPLICATE LPUSH s y")
         for line in (
             *("MULTI", "SET t 1", "NOSUCH t", "SET u 1", "EXEC"),
             *("SET v 1", "MULTI", "LPUSH v 1", "SET w 1", "EXEC"),
         ):
-            on.ask("a", f"DEBUG REPLICATE {line}")
-        note_end(on, *replicas)
-        on.call("b", "MGET s t u v w")
-        on.call("b", "INFO errorstats")
+            group.query("a", f"DEBUG REPLICATE {line}")
+        note_survivors(group, *replicas)
+        group.call("b", "MGET s t u v w")
+        group.call("b", "INFO errorstats")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_a_replica_whose_disk_takes_nothing() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
+def test_replica_with_disk_write_errors() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
         options = ("--save", "3600 1", "--enable-protected-configs", "yes")
         for name, ignores in (("b", "yes"), ("c", "no")):
-            on.start_replica(
-                name, "a", "--replica-ignore-disk-write-errors", ignores, *options, *BRIEF
+            group.start_replica(
+                name, "a", "--replica-ignore-disk-write-errors", ignores, *options, *NO_CRASH_REPORT
             )
-            folder = on.folder(name) / "gone"
+            folder = group.folder(name) / "gone"
             folder.mkdir()
-            on.ask(name, f"CONFIG SET dir {folder}")
+            group.query(name, f"CONFIG SET dir {folder}")
             folder.rmdir()
-            on.call(name, "BGSAVE")
-            on.until(lambda n=name: on.field(n, "rdb_last_bgsave_status") == "err", "no error")
-        on.ask("a", "PUBLISH channel message")
-        on.until_even("a", "b", "c")
-        on.call("c", "GET s")
+            group.call(name, "BGSAVE")
+            group.until(
+                lambda n=name: group.field(n, "rdb_last_bgsave_status") == "err", "no error"
+            )
+        group.query("a", "PUBLISH channel message")
+        group.until_same_offset("a", "b", "c")
+        group.call("c", "GET s")
         for line in ("MULTI", "SET s 1", "SET s 2", "EXEC", "SET s 3"):
-            on.ask("a", line)
-        note_end(on, "b", "c")
-        on.call("b", "GET s")
+            group.query("a", line)
+        note_survivors(group, "b", "c")
+        group.call("b", "GET s")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_evictions_are_sent_on_one_by_one_though_they_do_not_make_enough_room() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--maxmemory-policy", "allkeys-random", "--repl-ping-replica-period", "3600")
-        on.start_replica("b", "a")
-        on.ask("a", "MSET x 1 y 2 z 3")
-        before = int(on.field("a", "master_repl_offset"))
-        on.ask("a", "CONFIG SET maxmemory 1")
-        on.call("a", "DBSIZE")
-        sent = int(on.field("a", "master_repl_offset")) - before
+def test_evictions_propagate_without_multi_even_if_memory_stays_full() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start(
+            "a", "--maxmemory-policy", "allkeys-random", "--repl-ping-replica-period", "3600"
+        )
+        group.start_replica("b", "a")
+        group.query("a", "MSET x 1 y 2 z 3")
+        before = int(group.field("a", "master_repl_offset"))
+        group.query("a", "CONFIG SET maxmemory 1")
+        group.call("a", "DBSIZE")
+        sent = int(group.field("a", "master_repl_offset")) - before
         assert sent == 3 * len(b"*2\r\n$3\r\nDEL\r\n$1\r\nx\r\n")  # and no MULTI
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_a_replica_without_memory() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
+def test_replica_over_maxmemory_with_noeviction() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
         for name, ignores in (("b", "yes"), ("c", "no")):
-            on.start_replica(name, "a", "--replica-ignore-maxmemory", ignores)
-        on.ask("a", "SET s x")
-        on.until_even("a", "b", "c")
+            group.start_replica(name, "a", "--replica-ignore-maxmemory", ignores)
+        group.query("a", "SET s x")
+        group.until_same_offset("a", "b", "c")
         for name in "bc":
-            on.call(name, "CONFIG SET maxmemory 1")
-            on.call(name, "CONFIG SET maxmemory-policy noeviction")
+            group.call(name, "CONFIG SET maxmemory 1")
+            group.call(name, "CONFIG SET maxmemory-policy noeviction")
         for line in (
             *("SET s y", "LPUSH l 1", "DEL l"),
             *("MULTI", "DEL s", "EXEC"),
             *("MULTI", "PERSIST s", "SET t 1", "DEL nosuch", "EXEC"),
             *("SELECT 3", "SET t 1", "SELECT 0", "FLUSHDB"),
         ):
-            on.call("a", line)
-        on.until_even("a", "b", "c")
+            group.call("a", line)
+        group.until_same_offset("a", "b", "c")
         for name in "bc":
-            on.call(name, "CONFIG SET maxmemory 0")
-            on.call(name, "DEBUG DIGEST")
-        on.call("a", "SET u 1")
-        on.until_even("a", "b", "c")
-        note_end(on, "b", "c")
+            group.call(name, "CONFIG SET maxmemory 0")
+            group.call(name, "DEBUG DIGEST")
+        group.call("a", "SET u 1")
+        group.until_same_offset("a", "b", "c")
+        note_survivors(group, "b", "c")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- the connection --------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("disabled", [True, False])
-def test_packets_of_a_full_resynchronization(disabled: bool, tmp_path: Path) -> None:
+def test_repl_disable_tcp_nodelay(disabled: bool, tmp_path: Path) -> None:
     async def synchronize() -> int:
         config = Config.from_mapping(
             {
@@ -258,8 +264,8 @@ def test_packets_of_a_full_resynchronization(disabled: bool, tmp_path: Path) -> 
             (client,) = node.replication.masterside.replicas
             assert client.session is not None
             connection = client.session.transport.get_extra_info("socket")
-            delays: int = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
-            return delays
+            nodelay: int = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
+            return nodelay
         finally:
             writer.close()
             node.abort()
@@ -267,8 +273,8 @@ def test_packets_of_a_full_resynchronization(disabled: bool, tmp_path: Path) -> 
     assert bool(asyncio.run(synchronize())) is not disabled
 
 
-def test_what_is_kept_of_the_stream_counts_what_was_not_handed_on_yet(tmp_path: Path) -> None:
-    async def keep() -> tuple[int, int]:
+def test_buffer_bytes_include_the_unflushed_stream(tmp_path: Path) -> None:
+    async def measure() -> tuple[int, int]:
         config = Config.from_mapping(
             {
                 "port": free_port(),
@@ -300,5 +306,5 @@ def test_what_is_kept_of_the_stream_counts_what_was_not_handed_on_yet(tmp_path: 
             writer.close()
             node.abort()
 
-    before, after = asyncio.run(keep())
+    before, after = asyncio.run(measure())
     assert before == after >= 1_000_000

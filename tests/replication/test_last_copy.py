@@ -17,14 +17,14 @@ CONFIG = {
 KEYS = {f"key:{number}": "x" * 30 for number in range(500)}
 
 
-def has(lab, replica, keys):
+def has_key_count(lab, replica, keys):
     try:
         return lab.client(replica).dbsize() == keys
     except (redis.BusyLoadingError, redis.TimeoutError):
         return False
 
 
-def test_a_data_set_is_loaded_to_its_end(world):
+def test_replica_finishes_loading_after_its_master_dies(world):
     with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
         master, (replica,) = lab.master, lab.replicas
 
@@ -42,23 +42,23 @@ def test_a_data_set_is_loaded_to_its_end(world):
         while loads() == before:
             lab.run_for(0.02)
         lab.kill(master)
-        lab.wait_until(lambda _: has(lab, replica, len(KEYS)), 30)
+        lab.wait_until(lambda _: has_key_count(lab, replica, len(KEYS)), 30)
         lab.wait_until(lambda _: "Connection with master lost" in since_the_load(), 30)
         assert "I/O error" not in since_the_load()
         assert lab.client(replica).get("key:499") == b"x" * 30
 
 
-def test_a_replica_that_slept_applies_what_came_meanwhile(world):
+def test_sleeping_replica_applies_buffered_stream_after_its_master_dies(world):
     with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
         master, (replica,) = lab.master, lab.replicas
         writer = lab.client(master)
         writer.set("first", 1)
-        lab.wait_until(lambda _: has(lab, replica, 1), 30)
+        lab.wait_until(lambda _: has_key_count(lab, replica, 1), 30)
         sleeper = lab.client(replica).connection_pool.get_connection()
         sleeper.send_command("DEBUG", "SLEEP", 2)
         lab.run_for(0.1)
         writer.set("second", 2)
         writer.wait(1, 100)
         lab.kill(master)
-        lab.wait_until(lambda _: has(lab, replica, 2), 30)
+        lab.wait_until(lambda _: has_key_count(lab, replica, 2), 30)
         assert lab.client(replica).get("second") == b"2"

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from redislab.worlds.base import ProgramMissingError
-from redislab.worlds.programs import CHOICE, PACKAGED, real_server
-from tests.persistence.later import READS, ask, fill
+from redislab.worlds.programs import PACKAGED, SERVER_ENV_VAR, real_server
+from tests.persistence.later import READS, call, fill
 from tests.servers import HOST, Address, Wire, free_port, our_server, started
-from tests.versions.packages import program
+from tests.versions.packages import server_path
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
@@ -22,7 +22,12 @@ LINK_TIMEOUT_S = 60.0
 
 def other_server() -> str:
     """Return the path of the server named by REDISLAB_SERVER, or else of a Valkey server."""
-    for choice in (os.environ.get(CHOICE), "valkey-server", PACKAGED, program("valkey-9.1")):
+    for choice in (
+        os.environ.get(SERVER_ENV_VAR),
+        "valkey-server",
+        PACKAGED,
+        server_path("valkey-9.1"),
+    ):
         if choice:
             with suppress(ProgramMissingError):
                 return real_server(str(choice)).path
@@ -31,17 +36,17 @@ def other_server() -> str:
 
 def wait_for_link(replica: Wire) -> None:
     deadline = time.monotonic() + LINK_TIMEOUT_S
-    while b"master_link_status:up" not in ask(replica, ("INFO", "replication")):
-        assert time.monotonic() < deadline, ask(replica, ("INFO", "replication")).decode()
+    while b"master_link_status:up" not in call(replica, ("INFO", "replication")):
+        assert time.monotonic() < deadline, call(replica, ("INFO", "replication")).decode()
         time.sleep(0.05)
 
 
-def test_data_of_another_master_arrive(tmp_path: Path) -> None:
+def test_replicates_from_another_server_version(tmp_path: Path) -> None:
     port = free_port()
     options = ("--save", "", "--dir", str(tmp_path), "--repl-diskless-sync-delay", "0")
     with started([other_server(), "--port", str(port), *options], port) as master:
         with Wire(master) as wire:
-            fill(wire, functions=b"redis_version:6" not in ask(wire, ("INFO", "server")))
+            fill(wire, functions=b"redis_version:6" not in call(wire, ("INFO", "server")))
         check_replica(master, tmp_path)
 
 
@@ -50,11 +55,11 @@ def check_replica(master: Address, folder: Path) -> None:
     link = ("--replicaof", f"{HOST} {master.port}")
     with our_server(*options, *link) as replica, Wire(replica) as wire, Wire(master) as writer:
         wait_for_link(wire)
-        assert [(words, ask(wire, words)) for words, _ in READS] == list(READS)
-        ask(writer, ("SPOP", "words", 2))
-        ask(writer, ("SETRANGE", "text", 1, "a"))
-        ask(writer, ("XREADGROUP", "GROUP", "group", "bob", "COUNT", 1, "STREAMS", "stream", ">"))
-        assert ask(writer, ("WAIT", 1, 30_000)) == 1
-        assert ask(wire, ("GET", "text")) == b"hallo"
+        assert [(words, call(wire, words)) for words, _ in READS] == list(READS)
+        call(writer, ("SPOP", "words", 2))
+        call(writer, ("SETRANGE", "text", 1, "a"))
+        call(writer, ("XREADGROUP", "GROUP", "group", "bob", "COUNT", 1, "STREAMS", "stream", ">"))
+        assert call(writer, ("WAIT", 1, 30_000)) == 1
+        assert call(wire, ("GET", "text")) == b"hallo"
         for words in (("SORT", "words", "ALPHA"), ("XPENDING", "stream", "group")):
-            assert ask(wire, words) == ask(writer, words)
+            assert call(wire, words) == call(writer, words)

@@ -7,65 +7,65 @@ import time
 import pytest
 
 from tests.replication.raw import RawReplica
-from tests.replication.stage import Stage, compare_both
+from tests.replication.stage import ServerGroup, compare_both
 from tests.servers import HOST
 
 pytestmark = pytest.mark.redis
 
 
-def test_in_every_state() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start("b")
-        on.note_info("a")
-        on.call("a", "SET k 1")
-        on.call("b", f"REPLICAOF {HOST} @a")
-        on.until_linked("b")
-        on.call("a", "SET k 2")
-        on.until_even("a", "b")
-        on.note_info("a", "b")
-        on.start_replica("c", "b")
-        on.call("a", "SET k 3")
-        on.until_even("a", "b", "c")
-        on.note_info("b", "c")
-        on.call("b", "REPLICAOF NO ONE")
-        on.until_same("master_replid", "b", "c")
-        on.until_linked("c")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
-        on.note_info("a", "b", "c")
-        on.call("b", "SET k 4")
-        on.until_even("b", "c")
-        on.note_info("b", "c")
-        on.call("a", f"REPLICAOF {HOST} @c")
-        on.until_linked("a")
-        on.until_even("a", "b", "c")
-        on.note_info("a", "c")
-        on.call("c", f"REPLICAOF {HOST} 1")
+def test_info_and_role_in_every_state() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start("b")
+        group.note_info("a")
+        group.call("a", "SET k 1")
+        group.call("b", f"REPLICAOF {HOST} @a")
+        group.until_linked("b")
+        group.call("a", "SET k 2")
+        group.until_same_offset("a", "b")
+        group.note_info("a", "b")
+        group.start_replica("c", "b")
+        group.call("a", "SET k 3")
+        group.until_same_offset("a", "b", "c")
+        group.note_info("b", "c")
+        group.call("b", "REPLICAOF NO ONE")
+        group.until_same("master_replid", "b", "c")
+        group.until_linked("c")
+        group.until(lambda: group.field("a", "connected_slaves") == "0", "replica still connected")
+        group.note_info("a", "b", "c")
+        group.call("b", "SET k 4")
+        group.until_same_offset("b", "c")
+        group.note_info("b", "c")
+        group.call("a", f"REPLICAOF {HOST} @c")
+        group.until_linked("a")
+        group.until_same_offset("a", "b", "c")
+        group.note_info("a", "c")
+        group.call("c", f"REPLICAOF {HOST} 1")
         time.sleep(1.5)
-        on.note_info("c", "a")
+        group.note_info("c", "a")
         for name in "abc":
-            on.note(f"{on.field(name, 'sync_full')} {on.field(name, 'sync_partial_ok')}")
-            on.note(on.field(name, "sync_partial_err"))
+            group.note(f"{group.field(name, 'sync_full')} {group.field(name, 'sync_partial_ok')}")
+            group.note(group.field(name, "sync_partial_err"))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_the_log_of_a_change_of_roles() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start("b")
-        on.call("a", "SET k 1")
-        on.call("b", "PING")  # after a reply, the startup lines are in the log
-        on.skip_log("a", "b")
+def test_role_change_log_lines() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start("b")
+        group.call("a", "SET k 1")
+        group.call("b", "PING")  # after a reply, the startup lines are in the log
+        group.skip_log("a", "b")
 
         def after(line: str, name: str = "b", *, links: bool = True) -> None:
-            on.call(name, line)
+            group.call(name, line)
             time.sleep(0.2)
             if links:
-                on.until_linked("b")
-                on.until_online("a")
+                group.until_linked("b")
+                group.until_online("a")
             time.sleep(0.2)
-            on.note_log("a", "b")
+            group.note_log("a", "b")
 
         after(f"REPLICAOF {HOST} @a")
         after(f"REPLICAOF {HOST} @a")
@@ -77,15 +77,15 @@ def test_the_log_of_a_change_of_roles() -> None:
         after(f"REPLICAOF {HOST} @a")
         after(f"REPLICAOF {HOST} 1", links=False)
         after("REPLICAOF NO ONE", links=False)
-        on.call("a", f"REPLICAOF {HOST} @b")
-        on.until_linked("a")
+        group.call("a", f"REPLICAOF {HOST} @b")
+        group.until_linked("a")
         time.sleep(0.2)
-        on.note_log("a", "b")
+        group.note_log("a", "b")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-ODD_CALLS = (
+EDGE_CASE_COMMANDS = (
     *("REPLICAOF", "REPLICAOF x", "REPLICAOF x y", "REPLICAOF x 65536", "REPLICAOF x -1"),
     *("REPLICAOF NO NO", "SLAVEOF x 1.5", "SLAVEOF NO ONE", "ROLE x"),
     *("REPLCONF", "REPLCONF x", "REPLCONF x y", "REPLCONF 'x\r\n' y", "REPLCONF listening-port x"),
@@ -125,26 +125,26 @@ ODD_CALLS = (
 
 
 @pytest.mark.parametrize("role", ["master", "replica", "replica without master"])
-def test_odd_calls(role: str) -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
+def test_invalid_and_edge_case_arguments(role: str) -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
         if role == "replica":
-            on.start_replica("b", "a")
+            group.start_replica("b", "a")
         elif role == "replica without master":
-            on.start("b", "--replicaof", f"{HOST} 1")
+            group.start("b", "--replicaof", f"{HOST} 1")
         else:
-            on.start("b")
-        for line in ODD_CALLS:
-            on.call("b", line)
+            group.start("b")
+        for line in EDGE_CASE_COMMANDS:
+            group.call("b", line)
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_what_a_replica_makes_of_a_command_that_fails() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.call("a", "SET k 1")
+def test_replica_logs_failing_commands_from_its_master() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.call("a", "SET k 1")
         for line in (
             "NOSUCH x",
             "SET k",
@@ -154,82 +154,82 @@ def test_what_a_replica_makes_of_a_command_that_fails() -> None:
             "EXEC",
             "SETRANGE k x y",
         ):
-            on.call("a", f"DEBUG REPLICATE {line}")
-        on.call("a", "SET k 2")
-        on.until_even("a", "b")
-        on.call("b", "GET k")
-        on.note(on.field("b", "unexpected_error_replies"))
-        on.note_log("b", only="CRITICAL")
+            group.call("a", f"DEBUG REPLICATE {line}")
+        group.call("a", "SET k 2")
+        group.until_same_offset("a", "b")
+        group.call("b", "GET k")
+        group.note(group.field("b", "unexpected_error_replies"))
+        group.note_log("b", only="CRITICAL")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_calls_of_a_replica() -> None:
+def test_commands_sent_by_a_replica() -> None:
     """A replication connection cannot carry replies, so a replica that causes one is dropped."""
 
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.skip_log("a")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.skip_log("a")
         for line in (
             *(b"GET k", b"SET k 1", b"PING", b"REPLICAOF NO ONE", b"REPLICAOF x 1", b"SYNC"),
             *(b"PSYNC ? -1", b"REPLCONF GETACK *", b"REPLCONF ACK x", b"REPLCONF ACK 1 2"),
             *(b"REPLCONF ACK 99999999999999999999", b"REPLCONF ACK -5", b"REPLCONF nosuch x"),
             *(b"TIME x", b"NOSUCH", b"REPLCONF capa eof", b"SUBSCRIBE ch", b"MULTI", b"QUIT"),
         ):
-            with RawReplica(on.servers["a"]) as replica:
-                replica.say(*line.split())
-                replica.say(b"REPLCONF", b"ACK", b"12345678")
-                on.until(
+            with RawReplica(group.servers["a"]) as replica:
+                replica.send(*line.split())
+                replica.send(b"REPLCONF", b"ACK", b"12345678")
+                group.until(
                     lambda: (
-                        "offset=12345678" in on.field("a", "slave0")
-                        or on.field("a", "connected_slaves") == "0"
+                        "offset=12345678" in group.field("a", "slave0")
+                        or group.field("a", "connected_slaves") == "0"
                     ),
                     "the replica was neither acknowledged nor disconnected",
                 )
-                on.note(f"{line.decode()}: {on.field('a', 'connected_slaves')}")
-            on.until(lambda: on.field("a", "connected_slaves") == "0", "")
-            on.note_log("a", only="Replica generated|CRITICAL.*(?<!syntax error)' after")
+                group.note(f"{line.decode()}: {group.field('a', 'connected_slaves')}")
+            group.until(lambda: group.field("a", "connected_slaves") == "0", "")
+            group.note_log("a", only="Replica generated|CRITICAL.*(?<!syntax error)' after")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_who_is_connected() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.until_online("a")
-        on.note(on.field("a", "connected_clients"))
-        on.note(on.field("b", "connected_clients"))
+def test_client_list_and_kill_for_replication_links() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.until_online("a")
+        group.note(group.field("a", "connected_clients"))
+        group.note(group.field("b", "connected_clients"))
         for name, kind in (("a", "replica"), ("a", "normal"), ("b", "master"), ("b", "normal")):
-            text = (on.ask(name, f"CLIENT LIST TYPE {kind}").text or b"").decode()
+            text = (group.query(name, f"CLIENT LIST TYPE {kind}").text or b"").decode()
             for line in text.splitlines():
                 fields = dict(word.split("=", 1) for word in line.split())
-                kept = ("flags", "db", "sub", "multi", "cmd", "user", "resp", "name")
-                on.note(f"{name} {kind} " + " ".join(f"{key}={fields[key]}" for key in kept))
+                compared = ("flags", "db", "sub", "multi", "cmd", "user", "resp", "name")
+                group.note(f"{name} {kind} " + " ".join(f"{key}={fields[key]}" for key in compared))
                 if kind == "master":
-                    on.note(fields["addr"])
-        on.call("a", "CLIENT KILL TYPE replica")
-        on.until(lambda: on.field("a", "sync_partial_ok") == "1", "")
-        on.until_linked("b")
-        on.call("b", "CLIENT KILL TYPE master")
-        on.until(lambda: on.field("a", "sync_partial_ok") == "2", "")
-        on.until_linked("b")
+                    group.note(fields["addr"])
+        group.call("a", "CLIENT KILL TYPE replica")
+        group.until(lambda: group.field("a", "sync_partial_ok") == "1", "")
+        group.until_linked("b")
+        group.call("b", "CLIENT KILL TYPE master")
+        group.until(lambda: group.field("a", "sync_partial_ok") == "2", "")
+        group.until_linked("b")
         # Killed inside a transaction, the replica drops at once and gets all of it on reconnect.
         for line in ("MULTI", "SET k 1", "CLIENT KILL TYPE replica", "SET k 2", "ROLE", "EXEC"):
-            on.call("a", line)
-        on.until(lambda: on.field("a", "sync_partial_ok") == "3", "")
-        on.until_linked("b")
-        on.call("b", "GET k")
-        on.call("b", f"CLIENT KILL {HOST}:@a")
-        on.call("b", "CLIENT KILL USER default SKIPME yes")
+            group.call("a", line)
+        group.until(lambda: group.field("a", "sync_partial_ok") == "3", "")
+        group.until_linked("b")
+        group.call("b", "GET k")
+        group.call("b", f"CLIENT KILL {HOST}:@a")
+        group.call("b", "CLIENT KILL USER default SKIPME yes")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_what_is_kept_in_the_configuration() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("c", "a")
+def test_replication_config_get_and_set() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("c", "a")
         for line in (
             *("CONFIG GET replicaof", "CONFIG SET masterauth secret", "CONFIG SET masteruser me"),
             *("CONFIG GET masteruser", "CONFIG SET masterauth ''", "CONFIG GET masterauth"),
@@ -237,80 +237,87 @@ def test_what_is_kept_in_the_configuration() -> None:
             *("CONFIG GET replicaof", "CONFIG SET repl-diskless-load nosuch"),
             *("CONFIG SET replica-priority 7", "INFO nosuch", "CONFIG SET replica-announced no"),
         ):
-            on.call("c", line)
-        on.call("c", f"REPLICAOF {HOST} 7")
-        on.note_info("c")
+            group.call("c", line)
+        group.call("c", f"REPLICAOF {HOST} 7")
+        group.note_info("c")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_what_replicas_announce() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--requirepass", "secret")
-        on.start("b", "--masterauth", "wrong", "--replica-announce-ip", "10.1.2.3")
-        on.call("b", f"REPLICAOF {HOST} @a")
+def test_replica_auth_and_announced_address() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--requirepass", "secret")
+        group.start("b", "--masterauth", "wrong", "--replica-announce-ip", "10.1.2.3")
+        group.call("b", f"REPLICAOF {HOST} @a")
         time.sleep(1.5)
-        on.call("b", "CONFIG SET masterauth secret")
-        on.call("b", "CONFIG SET replica-announce-port 77")
-        on.until_linked("b")
-        on.ask("a", "AUTH secret")
-        on.until_online("a")
-        on.note_info("a")
-        on.call("a", "FAILOVER TO 10.1.2.3 78")
-        on.call("a", "ACL SETUSER copier on >pass +psync +replconf +ping")
-        on.call("b", "CONFIG SET masteruser copier")
-        on.call("b", "CONFIG SET masterauth pass")
-        on.call("a", "CLIENT KILL TYPE replica")
-        on.until(lambda: on.field("a", "connected_slaves") == "1", "")
-        on.until_linked("b")
-        clients = (on.ask("a", "CLIENT LIST TYPE replica").text or b"").decode()
-        on.note(str("user=copier" in clients))
+        group.call("b", "CONFIG SET masterauth secret")
+        group.call("b", "CONFIG SET replica-announce-port 77")
+        group.until_linked("b")
+        group.query("a", "AUTH secret")
+        group.until_online("a")
+        group.note_info("a")
+        group.call("a", "FAILOVER TO 10.1.2.3 78")
+        group.call("a", "ACL SETUSER copier on >pass +psync +replconf +ping")
+        group.call("b", "CONFIG SET masteruser copier")
+        group.call("b", "CONFIG SET masterauth pass")
+        group.call("a", "CLIENT KILL TYPE replica")
+        group.until(lambda: group.field("a", "connected_slaves") == "1", "")
+        group.until_linked("b")
+        clients = (group.query("a", "CLIENT LIST TYPE replica").text or b"").decode()
+        group.note(str("user=copier" in clients))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_requests_for_synchronization_that_make_no_sense() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a")
-        on.start_replica("b", "a")
-        on.call("a", "SET k 1")
-        on.until_even("a", "b")
-        name, offset = on.field("a", "master_replid"), int(on.field("a", "master_repl_offset"))
-        on.skip_log("a")
-        for asked_id, asked in (
+def test_psync_with_invalid_id_or_offset() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        group.start_replica("b", "a")
+        group.call("a", "SET k 1")
+        group.until_same_offset("a", "b")
+        name, offset = (
+            group.field("a", "master_replid"),
+            int(group.field("a", "master_repl_offset")),
+        )
+        group.skip_log("a")
+        for requested_id, requested_offset in (
             *((name, offset + 1), (name.upper(), offset + 1), (name, 1), (name, 0), (name, -1)),
             *((name, offset + 2), (name, 2**62), (name, -(2**63)), ("?", offset), ("??", 1)),
             *(("x" * 40, 1), ("0" * 40, -1), ("0" * 40, 1), ("", 1), ("x", 1), (name[:39], 1)),
         ):
-            with RawReplica(on.servers["a"], start=False) as replica:
-                replica.introduce()
-                replica.synchronize(asked_id, asked)
-                on.note(f"{asked_id} {asked}: {replica.answer.decode()}")
-            on.until(lambda: on.field("a", "connected_slaves") == "1", "replica still connected")
-            on.note_log("a", only="resync|PSYNC")
+            with RawReplica(group.servers["a"], start=False) as replica:
+                replica.handshake()
+                replica.synchronize(requested_id, requested_offset)
+                group.note(f"{requested_id} {requested_offset}: {replica.answer.decode()}")
+            group.until(
+                lambda: group.field("a", "connected_slaves") == "1", "replica still connected"
+            )
+            group.note_log("a", only="resync|PSYNC")
         for field in ("sync_full", "sync_partial_ok", "sync_partial_err"):
-            on.note(on.field("a", field))
+            group.note(group.field("a", field))
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_acknowledgments_that_make_no_sense() -> None:
+def test_invalid_ack_offsets() -> None:
     """Any numeric offset is accepted, and the acknowledged offset never decreases."""
 
-    def scene(on: Stage) -> None:
-        on.start("a")
-        with RawReplica(on.servers["a"]) as replica:
-            on.until_online("a")
-            on.call("a", "SET k 1")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a")
+        with RawReplica(group.servers["a"]) as replica:
+            group.until_online("a")
+            group.call("a", "SET k 1")
             for offset in (b"5", b"-5", b"x", b"", b"4", b"99999999999999999999", b"1000000"):
-                replica.say(b"REPLCONF", b"ACK", offset)
-            on.until(lambda: "offset=1000000," in on.field("a", "slave0"), "ACK not recorded")
-            on.call("a", "WAIT 1 100")
-            on.call("a", "FAILOVER TIMEOUT 300")
-            on.until(lambda: on.field("a", "master_failover_state") == "no-failover", "timeout")
-            on.note_info("a", acknowledged=False)
-            replica.say(b"REPLCONF", b"ACK", b"9223372036854775807")
-            on.until(lambda: "offset=9223372036854775807," in on.field("a", "slave0"), "")
-            on.call("a", "SET k 2")
+                replica.send(b"REPLCONF", b"ACK", offset)
+            group.until(lambda: "offset=1000000," in group.field("a", "slave0"), "ACK not recorded")
+            group.call("a", "WAIT 1 100")
+            group.call("a", "FAILOVER TIMEOUT 300")
+            group.until(
+                lambda: group.field("a", "master_failover_state") == "no-failover", "timeout"
+            )
+            group.note_info("a", acknowledged=False)
+            replica.send(b"REPLCONF", b"ACK", b"9223372036854775807")
+            group.until(lambda: "offset=9223372036854775807," in group.field("a", "slave0"), "")
+            group.call("a", "SET k 2")
 
-    compare_both(scene)
+    compare_both(scenario)

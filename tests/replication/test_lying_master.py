@@ -8,41 +8,41 @@ import pytest
 import redis
 
 from redislab.wire.resp import bulks
-from tests.replication.liars import ID, MARK, REPLICA, LiarLab, Script, Talk, rdb
+from tests.replication.liars import ID, MARK, REPLICA, FakeMasterLab, ReplicaConnection, Script, rdb
 
-GOOD = rdb(theirs="new")
-FULL = b"+FULLRESYNC %b 100\r\n" % ID.encode()
-FLIPPED = GOOD[:20] + bytes([GOOD[20] ^ 0xFF]) + GOOD[21:]
-CHANGED = GOOD.replace(b"theirs", b"theirz")
-LOADS = ("disabled", "swapdb")
+VALID_RDB = rdb(theirs="new")
+FULLRESYNC = b"+FULLRESYNC %b 100\r\n" % ID.encode()
+CORRUPT_RDB = VALID_RDB[:20] + bytes([VALID_RDB[20] ^ 0xFF]) + VALID_RDB[21:]
+BAD_CHECKSUM_RDB = VALID_RDB.replace(b"theirs", b"theirz")
+LOAD_MODES = ("disabled", "swapdb")
 
 
-def answers(data: bytes, *, hangs_up: bool = False, for_ever: bytes = b"") -> Script:
+def reply_to_psync(data: bytes, *, hangs_up: bool = False, repeat_forever: bytes = b"") -> Script:
     """Return a master script that answers PSYNC with these bytes."""
 
-    async def script(talk: Talk) -> None:
-        await talk.hear(b"PSYNC")
-        talk.say(data)
-        if for_ever:
-            await talk.say_for_ever(for_ever)
+    async def script(connection: ReplicaConnection) -> None:
+        await connection.expect(b"PSYNC")
+        connection.write(data)
+        if repeat_forever:
+            await connection.write_forever(repeat_forever)
         if hangs_up:
-            talk.hang_up()
+            connection.close()
 
     return script
 
 
-async def honest(talk: Talk) -> None:
+async def well_behaved_master(connection: ReplicaConnection) -> None:
     """A master script that follows the protocol."""
-    await talk.hear(b"PSYNC")
-    talk.offer(GOOD)
-    talk.send(b"SELECT", b"0")
-    talk.send(b"SET", b"more", b"x")
+    await connection.expect(b"PSYNC")
+    connection.send_full_sync(VALID_RDB)
+    connection.send(b"SELECT", b"0")
+    connection.send(b"SET", b"more", b"x")
     while True:
-        await talk.hear(b"REPLCONF")
+        await connection.expect(b"REPLCONF")
 
 
 # Invalid replies to PSYNC, each with the text that the replica should log.
-LIES = {
+BAD_REPLIES = {
     "no offset": (b"+FULLRESYNC %b\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
     "a short id": (b"+FULLRESYNC abc 100\r\n", "wrong +FULLRESYNC syntax"),
     "an offset in words": (b"+FULLRESYNC %b many\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
@@ -51,74 +51,90 @@ LIES = {
         b"+FULLRESYNC %b %b\r\n" % (ID.encode(), b"9" * 30),
         "wrong +FULLRESYNC syntax",
     ),
-    "no data set": (FULL + b"garbage\r\n", "the first byte is not '$' (we received 'garbage')"),
-    "a negative length": (FULL + b"$-1\r\n", "announces a data set of '-1' bytes"),
-    "a length in words": (FULL + b"$ten\r\n", "announces a data set of 'ten' bytes"),
-    "a length beyond any limit": (FULL + b"$9223372036854775807\r\n", "announces a data set of"),
-    "a length of many digits": (FULL + b"$" + b"9" * 50 + b"\r\n", "announces a data set of"),
-    "garbage": (FULL + b"$10\r\n0123456789", "Wrong signature trying to load DB from file"),
+    "no data set": (
+        FULLRESYNC + b"garbage\r\n",
+        "the first byte is not '$' (we received 'garbage')",
+    ),
+    "a negative length": (FULLRESYNC + b"$-1\r\n", "announces a data set of '-1' bytes"),
+    "a length in words": (FULLRESYNC + b"$ten\r\n", "announces a data set of 'ten' bytes"),
+    "a length beyond any limit": (
+        FULLRESYNC + b"$9223372036854775807\r\n",
+        "announces a data set of",
+    ),
+    "a length of many digits": (FULLRESYNC + b"$" + b"9" * 50 + b"\r\n", "announces a data set of"),
+    "garbage": (FULLRESYNC + b"$10\r\n0123456789", "Wrong signature trying to load DB from file"),
     "another version": (
-        FULL + b"$%d\r\n%b" % (len(GOOD), GOOD.replace(b"0010", b"0099")),
+        FULLRESYNC + b"$%d\r\n%b" % (len(VALID_RDB), VALID_RDB.replace(b"0010", b"0099")),
         "Can't handle RDB format version 99",
     ),
-    "damage": (FULL + b"$%d\r\n%b" % (len(FLIPPED), FLIPPED), "Failed trying to load the MASTER"),
-    "a wrong checksum": (FULL + b"$%d\r\n%b" % (len(CHANGED), CHANGED), "RDB CRC error"),
+    "damage": (
+        FULLRESYNC + b"$%d\r\n%b" % (len(CORRUPT_RDB), CORRUPT_RDB),
+        "Failed trying to load the MASTER",
+    ),
+    "a wrong checksum": (
+        FULLRESYNC + b"$%d\r\n%b" % (len(BAD_CHECKSUM_RDB), BAD_CHECKSUM_RDB),
+        "RDB CRC error",
+    ),
     "too short a data set": (
-        FULL + b"$%d\r\n%b" % (len(GOOD) - 9, GOOD[:-9]),
+        FULLRESYNC + b"$%d\r\n%b" % (len(VALID_RDB) - 9, VALID_RDB[:-9]),
         "Failed trying to load the MASTER",
     ),
     "more than a data set": (
-        FULL + b"$%d\r\n%bmore" % (len(GOOD) + 4, GOOD),
+        FULLRESYNC + b"$%d\r\n%bmore" % (len(VALID_RDB) + 4, VALID_RDB),
         "there is more than the data set",
     ),
     "a line without end": (b"x" * 100_000, "line too long"),
 }
 
 
-@pytest.mark.parametrize("load", LOADS)
-@pytest.mark.parametrize("lie", LIES)
-def test_what_is_no_data_set_is_refused(lie: str, load: str) -> None:
-    said, logged = LIES[lie]
-    with LiarLab(answers(said), config={"repl-diskless-load": load}) as lab:
+@pytest.mark.parametrize("load", LOAD_MODES)
+@pytest.mark.parametrize("lie", BAD_REPLIES)
+def test_invalid_full_sync_is_rejected(lie: str, load: str) -> None:
+    reply, logged = BAD_REPLIES[lie]
+    with FakeMasterLab(reply_to_psync(reply), config={"repl-diskless-load": load}) as lab:
         lab.run_for(40)
         assert logged in lab.log(REPLICA)
         assert not lab.is_linked
         assert lab.replica.get("mine") == b"old"
         assert lab.replica.dbsize() == 1
         # Exponential backoff.
-        assert [round(pause) for pause in lab.pauses[:4]] == [1, 2, 4, 8]
+        assert [round(pause) for pause in lab.retry_delays[:4]] == [1, 2, 4, 8]
         assert "temp-" not in " ".join(lab.files(REPLICA))
 
 
-@pytest.mark.parametrize("load", LOADS)
-def test_the_link_is_made_once_the_master_is_honest(load: str) -> None:
-    lie = answers(LIES["damage"][0])
-    with LiarLab(lie, lie, honest, config={"repl-diskless-load": load}) as lab:
+@pytest.mark.parametrize("load", LOAD_MODES)
+def test_sync_succeeds_once_the_master_behaves(load: str) -> None:
+    bad_master = reply_to_psync(BAD_REPLIES["damage"][0])
+    with FakeMasterLab(
+        bad_master, bad_master, well_behaved_master, config={"repl-diskless-load": load}
+    ) as lab:
         lab.run_for(10)
         assert lab.is_linked
         assert lab.replica.mget("mine", "theirs", "more") == [None, b"new", b"x"]
 
 
-@pytest.mark.parametrize("load", LOADS)
-@pytest.mark.parametrize("size", [0, 1, 30, len(GOOD) - 1])
-def test_a_data_set_that_breaks_off_is_asked_for_again(load: str, size: int) -> None:
-    cut = answers(FULL + b"$%d\r\n%b" % (len(GOOD), GOOD[:size]), hangs_up=True)
-    with LiarLab(cut, config={"repl-diskless-load": load}) as lab:
+@pytest.mark.parametrize("load", LOAD_MODES)
+@pytest.mark.parametrize("size", [0, 1, 30, len(VALID_RDB) - 1])
+def test_truncated_payload_is_requested_again(load: str, size: int) -> None:
+    cut = reply_to_psync(
+        FULLRESYNC + b"$%d\r\n%b" % (len(VALID_RDB), VALID_RDB[:size]), hangs_up=True
+    )
+    with FakeMasterLab(cut, config={"repl-diskless-load": load}) as lab:
         lab.run_for(40)
         log = lab.log(REPLICA)
         assert "I/O error trying to sync with MASTER: connection lost" in log
         assert "Reconnecting to MASTER" in log
         assert lab.replica.get("mine") == b"old"
-        assert [round(pause) for pause in lab.pauses[:5]] == [0, 1, 2, 4, 8]
+        assert [round(pause) for pause in lab.retry_delays[:5]] == [0, 1, 2, 4, 8]
 
 
-@pytest.mark.parametrize("load", LOADS)
-def test_a_data_set_that_stands_still_is_given_up(load: str) -> None:
-    stuck = answers(FULL + b"$%d\r\n%b" % (2**47, GOOD[:30]))
-    with LiarLab(stuck, config={"repl-diskless-load": load}) as lab:
+@pytest.mark.parametrize("load", LOAD_MODES)
+def test_stalled_payload_times_out(load: str) -> None:
+    stuck = reply_to_psync(FULLRESYNC + b"$%d\r\n%b" % (2**47, VALID_RDB[:30]))
+    with FakeMasterLab(stuck, config={"repl-diskless-load": load}) as lab:
         lab.run_for(15)
         assert "Timeout receiving bulk data from MASTER" in lab.log(REPLICA)
-        assert len(lab.talks) == 2
+        assert len(lab.master_connections) == 2
         if load == "disabled":
             assert lab.replica.get("mine") == b"old"
         else:  # a diskless load is in the loading state even while no data arrives
@@ -126,11 +142,11 @@ def test_a_data_set_that_stands_still_is_given_up(load: str) -> None:
                 lab.replica.get("mine")
 
 
-@pytest.mark.parametrize("load", LOADS)
+@pytest.mark.parametrize("load", LOAD_MODES)
 @pytest.mark.parametrize("mark", [b"e" * 40, b"f" * 39 + b"e", b"SET x y\r\n" * 5])
-def test_a_wrong_mark_is_no_end(load: str, mark: bytes) -> None:
-    said = FULL + b"$EOF:" + MARK + b"\r\n" + GOOD + mark
-    with LiarLab(answers(said), config={"repl-diskless-load": load}) as lab:
+def test_wrong_eof_mark_does_not_end_the_payload(load: str, mark: bytes) -> None:
+    reply = FULLRESYNC + b"$EOF:" + MARK + b"\r\n" + VALID_RDB + mark
+    with FakeMasterLab(reply_to_psync(reply), config={"repl-diskless-load": load}) as lab:
         lab.run_for(30)
         assert not lab.is_linked
         log = lab.log(REPLICA)
@@ -142,14 +158,16 @@ def test_a_wrong_mark_is_no_end(load: str, mark: bytes) -> None:
         assert lab.replica.get("mine") == b"old"
 
 
-def test_what_never_ends_fills_no_memory() -> None:
+def test_endless_payload_does_not_exhaust_memory() -> None:
     """A diskless load detects garbage immediately; a load via disk stops when the disk is full."""
-    garbage = answers(FULL + b"$EOF:" + MARK + b"\r\n" + GOOD[:9], for_ever=b"\x00" * 60_000)
-    with LiarLab(garbage, config={"repl-diskless-load": "swapdb"}) as lab:
+    garbage = reply_to_psync(
+        FULLRESYNC + b"$EOF:" + MARK + b"\r\n" + VALID_RDB[:9], repeat_forever=b"\x00" * 60_000
+    )
+    with FakeMasterLab(garbage, config={"repl-diskless-load": "swapdb"}) as lab:
         lab.run_for(10)
         assert "Failed trying to load the MASTER synchronization DB from socket" in lab.log(REPLICA)
         assert lab.replica.get("mine") == b"old"
-    with LiarLab(garbage, follows=False) as lab:
+    with FakeMasterLab(garbage, follows=False) as lab:
         lab.disk(REPLICA).capacity_bytes = 1_000_000
         lab.replica.execute_command("REPLICAOF", "127.0.0.1", lab.find("master").port)
         lab.run_for(10)
@@ -157,13 +175,13 @@ def test_what_never_ends_fills_no_memory() -> None:
         assert lab.replica.get("mine") == b"old"
         lab.replica.execute_command("REPLICAOF", "NO", "ONE")
         assert "temp-" not in " ".join(lab.files(REPLICA))
-        assert len(lab.talks) > 2
+        assert len(lab.master_connections) > 2
 
 
-def test_a_name_without_a_file_is_no_data_set() -> None:
+def test_payload_without_rdb_signature_is_rejected_early() -> None:
     """The replica does not wait for the end of a payload that is not an RDB file."""
-    endless = answers(FULL + b"$EOF:" + MARK + b"\r\n", for_ever=b"x" * 60_000)
-    with LiarLab(endless) as lab:
+    endless = reply_to_psync(FULLRESYNC + b"$EOF:" + MARK + b"\r\n", repeat_forever=b"x" * 60_000)
+    with FakeMasterLab(endless) as lab:
         lab.run_for(3)
         assert "Wrong signature trying to load DB from file" in lab.log(REPLICA)
         assert lab.replica.get("mine") == b"old"
@@ -173,22 +191,23 @@ REFUSALS = {
     "-NOMASTERLINK Can't SYNC": "Master is currently unable to PSYNC but should be in the future",
     "-LOADING Redis is loading": "Master is currently unable to PSYNC but should be in the future",
     "-ERR unknown command": "Retrying with SYNC...",
-    FULL.decode() + "-ERR BGSAVE failed": "MASTER aborted replication with an error: ERR BGSAVE",
+    FULLRESYNC.decode()
+    + "-ERR BGSAVE failed": "MASTER aborted replication with an error: ERR BGSAVE",
     "+WHAT": "Unexpected reply to PSYNC from master: +WHAT",
     f"+CONTINUE {'b' * 40}": "Master replication ID changed to",
 }
 
 
 @pytest.mark.parametrize("answer", REFUSALS)
-def test_other_answers_than_a_data_set(answer: str) -> None:
-    with LiarLab(answers(answer.encode() + b"\r\n", hangs_up=True)) as lab:
+def test_psync_replies_without_a_payload(answer: str) -> None:
+    with FakeMasterLab(reply_to_psync(answer.encode() + b"\r\n", hangs_up=True)) as lab:
         lab.run_for(5)
         assert REFUSALS[answer] in lab.log(REPLICA)
         assert lab.replica.get("mine") == b"old"
-        assert len(lab.talks) > 2
+        assert len(lab.master_connections) > 2
 
 
-STREAM_LIES = {
+BAD_STREAMS = {
     b"*1\r\n$-5\r\nPING\r\n": "Protocol error (invalid bulk length)",
     b"*x\r\n": "Protocol error (invalid multibulk length)",
     b"*3\r\n+SET\r\n": "Protocol error (expected '$', got '+')",
@@ -198,25 +217,25 @@ STREAM_LIES = {
 }
 
 
-@pytest.mark.parametrize("lie", STREAM_LIES)
-def test_a_stream_that_breaks_the_protocol_is_left(lie: bytes) -> None:
+@pytest.mark.parametrize("lie", BAD_STREAMS)
+def test_protocol_error_in_the_stream_drops_the_link(lie: bytes) -> None:
     """Complete commands before the error are applied, and the replica then asks for a full sync."""
 
-    async def script(talk: Talk) -> None:
-        await talk.hear(b"PSYNC")
-        talk.offer(GOOD)
-        talk.send(b"SET", b"good", b"1")
-        talk.say(lie)
-        talk.send(b"SET", b"bad", b"1")
+    async def script(connection: ReplicaConnection) -> None:
+        await connection.expect(b"PSYNC")
+        connection.send_full_sync(VALID_RDB)
+        connection.send(b"SET", b"good", b"1")
+        connection.write(lie)
+        connection.send(b"SET", b"bad", b"1")
 
-    with LiarLab(script) as lab:
+    with FakeMasterLab(script) as lab:
         lab.run_for(0.5)
-        assert STREAM_LIES[lie] in lab.log(REPLICA)
+        assert BAD_STREAMS[lie] in lab.log(REPLICA)
         assert not lab.is_linked
         assert lab.replica.mget("theirs", "good", "bad") == [b"new", b"1", None]
         lab.run_for(20)
-        assert lab.talks[1].said[-1] == [b"PSYNC", b"?", b"-1"]
-        assert [round(pause) for pause in lab.pauses[:4]] == [1, 2, 4, 8]
+        assert lab.master_connections[1].received[-1] == [b"PSYNC", b"?", b"-1"]
+        assert [round(pause) for pause in lab.retry_delays[:4]] == [1, 2, 4, 8]
 
 
 @pytest.mark.parametrize(
@@ -247,89 +266,91 @@ def test_a_stream_that_breaks_the_protocol_is_left(lie: bytes) -> None:
         b"WATCH a",
     ],
 )
-def test_a_command_that_no_master_sends_harms_nobody(command: bytes) -> None:
-    async def script(talk: Talk) -> None:
-        await talk.hear(b"PSYNC")
-        talk.offer(GOOD)
-        talk.send(b"SELECT", b"0")
-        talk.send(*command.split())
-        talk.send(b"SET", b"after", b"1")
-        talk.send(b"REPLCONF", b"GETACK", b"*")
+def test_unexpected_command_in_the_stream_is_harmless(command: bytes) -> None:
+    async def script(connection: ReplicaConnection) -> None:
+        await connection.expect(b"PSYNC")
+        connection.send_full_sync(VALID_RDB)
+        connection.send(b"SELECT", b"0")
+        connection.send(*command.split())
+        connection.send(b"SET", b"after", b"1")
+        connection.send(b"REPLCONF", b"GETACK", b"*")
         while True:
-            await talk.hear(b"REPLCONF")
+            await connection.expect(b"REPLCONF")
 
-    with LiarLab(script) as lab:
+    with FakeMasterLab(script) as lab:
         lab.run_for(2)
         assert lab.is_linked
         assert lab.replica.get("after") == b"1"
         sent = bulks((b"SELECT", b"0")) + bulks(command.split()) + bulks((b"SET", b"after", b"1"))
-        acknowledged = [words[2] for words in lab.talks[0].said if words[1:2] == [b"ACK"]]
+        acknowledged = [
+            words[2] for words in lab.master_connections[0].received if words[1:2] == [b"ACK"]
+        ]
         assert b"%d" % (100 + len(sent)) in acknowledged
-        assert len(lab.talks) == 1
+        assert len(lab.master_connections) == 1
 
 
-def test_a_transaction_that_does_not_end_is_not_applied() -> None:
-    async def script(talk: Talk) -> None:
-        await talk.hear(b"PSYNC")
-        talk.offer(GOOD)
-        talk.send(b"SET", b"a", b"1")
-        talk.send(b"MULTI")
-        talk.send(b"SET", b"b", b"1")
-        await talk.hear(b"REPLCONF")
-        talk.hang_up()
+def test_incomplete_transaction_is_not_applied() -> None:
+    async def script(connection: ReplicaConnection) -> None:
+        await connection.expect(b"PSYNC")
+        connection.send_full_sync(VALID_RDB)
+        connection.send(b"SET", b"a", b"1")
+        connection.send(b"MULTI")
+        connection.send(b"SET", b"b", b"1")
+        await connection.expect(b"REPLCONF")
+        connection.close()
 
-    async def goes_on(talk: Talk) -> None:
-        _, _, offset = await talk.hear(b"PSYNC")
+    async def resumes(connection: ReplicaConnection) -> None:
+        _, _, offset = await connection.expect(b"PSYNC")
         assert int(offset) == 101 + len(bulks((b"SET", b"a", b"1")))
-        talk.say(b"+CONTINUE\r\n")
+        connection.write(b"+CONTINUE\r\n")
         for words in (b"MULTI", b"SET b 2", b"MULTI", b"NOSUCH", b"SET c 2", b"EXEC", b"SET d 1"):
-            talk.send(*words.split())
+            connection.send(*words.split())
         while True:
-            await talk.hear(b"REPLCONF")
+            await connection.expect(b"REPLCONF")
 
-    with LiarLab(script, goes_on) as lab:
+    with FakeMasterLab(script, resumes) as lab:
         lab.run_for(5)
         assert lab.is_linked
         # A transaction with an unknown command is not applied either.
         assert lab.replica.mget("a", "b", "c", "d") == [b"1", None, None, b"1"]
 
 
-def test_a_master_that_is_silent_is_left() -> None:
-    async def silent(talk: Talk) -> None:
-        await talk.until_it_hangs_up()
+def test_silent_master_times_out() -> None:
+    async def silent(connection: ReplicaConnection) -> None:
+        await connection.wait_closed()
 
-    with LiarLab(silent) as lab:
+    with FakeMasterLab(silent) as lab:
         lab.run_for(30)
         assert "Timeout connecting to the MASTER..." in lab.log(REPLICA)
-        assert len(lab.talks) >= 2
+        assert len(lab.master_connections) >= 2
 
-    async def falls_silent(talk: Talk) -> None:
-        await talk.hear(b"PSYNC")
-        talk.offer(GOOD)
-        await talk.until_it_hangs_up()
+    async def falls_silent(connection: ReplicaConnection) -> None:
+        await connection.expect(b"PSYNC")
+        connection.send_full_sync(VALID_RDB)
+        await connection.wait_closed()
 
-    with LiarLab(falls_silent) as lab:
+    with FakeMasterLab(falls_silent) as lab:
         lab.run_for(15)
         assert "MASTER timeout: no data nor PING received..." in lab.log(REPLICA)
         assert lab.replica.get("theirs") == b"new"
 
 
-def test_passwords_that_the_master_does_not_take() -> None:
-    async def script(talk: Talk) -> None:
-        await talk.hear(b"AUTH")
-        talk.say(b"-WRONGPASS invalid username-password pair or user is disabled.\r\n")
+def test_rejected_masterauth_is_logged_and_retried() -> None:
+    async def script(connection: ReplicaConnection) -> None:
+        await connection.expect(b"AUTH")
+        connection.write(b"-WRONGPASS invalid username-password pair or user is disabled.\r\n")
 
     config = {"masterauth": "secret", "masteruser": "somebody"}
-    with LiarLab(script, config=config) as lab:
+    with FakeMasterLab(script, config=config) as lab:
         lab.run_for(3)
         assert "Unable to AUTH to MASTER: -WRONGPASS" in lab.log(REPLICA)
-        assert lab.talks[0].said[1] == [b"AUTH", b"somebody", b"secret"]
-        assert len(lab.talks) >= 2
+        assert lab.master_connections[0].received[1] == [b"AUTH", b"somebody", b"secret"]
+        assert len(lab.master_connections) >= 2
 
 
-def test_stale_data_are_served_only_where_that_is_wanted() -> None:
+def test_replica_serve_stale_data() -> None:
     config = {"replica-serve-stale-data": "no"}
-    with LiarLab(answers(LIES["damage"][0]), config=config) as lab:
+    with FakeMasterLab(reply_to_psync(BAD_REPLIES["damage"][0]), config=config) as lab:
         lab.run_for(5)
         with pytest.raises(redis.RedisError, match="Link with MASTER is down"):
             lab.replica.get("mine")

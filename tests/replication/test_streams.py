@@ -9,7 +9,7 @@ import pytest
 from redislab.wire.requests import split_words
 from tests.differential import fuzz
 from tests.differential.fuzz_generator import Plan, Step
-from tests.differential.fuzz_runner import DiffersError
+from tests.differential.fuzz_runner import MismatchError
 from tests.replication.raw import Command, RawReplica
 from tests.replication.streams import OPTIONS, StreamRunner, same_streams, writing_plan
 from tests.servers import Wire, our_server, real_server
@@ -257,13 +257,13 @@ def runner() -> Iterator[StreamRunner]:
 
 
 @pytest.mark.parametrize("part", range(PARTS))
-def test_random_calls_are_sent_on_alike(part: int, runner: StreamRunner) -> None:
+def test_random_commands_propagate_like_redis(part: int, runner: StreamRunner) -> None:
     found = [fuzz.search(runner, writing_plan(seed)) for seed in range(part, SEEDS, PARTS)]
     assert not [str(finding) for finding in found if finding is not None]
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_calls_are_sent_on_alike(name: str, runner: StreamRunner) -> None:
+def test_commands_propagate_like_redis(name: str, runner: StreamRunner) -> None:
     streams: list[list[tuple[str, list[Command]]]] = []
     for address, control, replica in zip(
         runner.addresses, runner.controls, runner.replicas, strict=True
@@ -275,14 +275,14 @@ def test_calls_are_sent_on_alike(name: str, runner: StreamRunner) -> None:
                 words = split_words(line.encode("latin-1"))
                 assert words is not None, line
                 client.call(*words)
-                sent.append((line, _since(runner, control, replica)))
+                sent.append((line, _read_new_commands(runner, control, replica)))
         streams.append(sent)
     for (line, real), (_, ours) in zip(*streams, strict=True):
         assert same_streams(real, ours), f"{line}:\n real {real}\n ours {ours}"
     assert sum(len(sent) for _, sent in streams[0]) > 1, "nothing was propagated"
 
 
-def test_ids_that_are_made_of_the_clock_are_the_ones_that_were_told(runner: StreamRunner) -> None:
+def test_auto_generated_stream_ids_match_the_replies(runner: StreamRunner) -> None:
     """The IDs differ between servers, but blocked clients and replicas must get the same one."""
     add = Step(0, (b"XADD", b"s", b"*", b"f", b"v"), "?")
     group = (b"XREADGROUP", b"GROUP", b"g", b"me", b"BLOCK", b"0", b"STREAMS", b"s", b">")
@@ -294,15 +294,15 @@ def test_ids_that_are_made_of_the_clock_are_the_ones_that_were_told(runner: Stre
     )
     plan = Plan(0, {}, (2, 3, 2), (prepare, *(atom for _ in range(15) for atom in rounds)))
     assert fuzz.search(runner, plan) is None
-    told, sent = b"1700000000000-0", b"1700000000001-0"
-    streams = [[[b"XADD", b"s", each, b"f", b"v"]] for each in (told, sent)]
+    replied, sent = b"1700000000000-0", b"1700000000001-0"
+    streams = [[[b"XADD", b"s", each, b"f", b"v"]] for each in (replied, sent)]
     run = runner.begin([])
-    run.note_clock_ids([told, told])
-    with pytest.raises(DiffersError):
+    run.note_clock_ids([replied, replied])
+    with pytest.raises(MismatchError):
         run.compare_streams((add,), streams)
 
 
-def test_what_a_client_waited_for_is_sent_on_alike(runner: StreamRunner) -> None:
+def test_served_blocking_commands_propagate_like_redis(runner: StreamRunner) -> None:
     """Blocked clients are served by a push, a script and SORT ... STORE."""
     waits = (
         b"BLPOP k 0",
@@ -327,18 +327,18 @@ def test_what_a_client_waited_for_is_sent_on_alike(runner: StreamRunner) -> None
             _until_blocked(control, wire)
         for line in pushes:
             control.call(*(split_words(line) or ()))
-        streams.append(_since(runner, control, replica))
+        streams.append(_read_new_commands(runner, control, replica))
         for wire in waiting:
             wire.close()
     assert same_streams(*streams), f"real {streams[0]}\nours {streams[1]}"
 
 
-def test_restored_values_are_sent_on_alike(runner: StreamRunner) -> None:
+def test_restore_propagates_like_redis(runner: StreamRunner) -> None:
     real = runner.controls[0]
     real.call(b"RPUSH", b"source", b"1", b"2")
     dump = real.call(b"DUMP", b"source").text
     assert dump is not None
-    _since(runner, real, runner.replicas[0])
+    _read_new_commands(runner, real, runner.replicas[0])
     streams = []
     for control, replica in zip(runner.controls, runner.replicas, strict=True):
         control.call(b"FLUSHALL")
@@ -352,7 +352,7 @@ def test_restored_values_are_sent_on_alike(runner: StreamRunner) -> None:
             (b"d", b"1", dump, b"ABSTTL"),
         ):
             control.call(b"RESTORE", *words)
-        streams.append(_since(runner, control, replica))
+        streams.append(_read_new_commands(runner, control, replica))
     assert same_streams(*streams), f"real {streams[0]}\nours {streams[1]}"
     assert len(streams[0]) > 4
 
@@ -366,8 +366,8 @@ def _until_blocked(control: Wire, wire: Wire) -> None:
     pytest.fail("the client did not block")
 
 
-def _since(runner: StreamRunner, control: Wire, replica: RawReplica) -> list[Command]:
+def _read_new_commands(runner: StreamRunner, control: Wire, replica: RawReplica) -> list[Command]:
     runner.markers += 1
     name = b"%d" % runner.markers
     control.call(b"PUBLISH", b"marker", name)
-    return replica.until([b"PUBLISH", b"marker", name])
+    return replica.read_until([b"PUBLISH", b"marker", name])

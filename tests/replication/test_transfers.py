@@ -12,202 +12,214 @@ import pytest
 
 from tests.patience import until
 from tests.replication.raw import RawReplica
-from tests.replication.stage import QUIET, Stage, compare_both
+from tests.replication.stage import QUIET_OPTIONS, ServerGroup, compare_both
 from tests.servers import HOST, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
-FILL = "for i = 1, {} do redis.call('rpush', 'list:' .. i, i, ('x'):rep({})) end"
-LINK = "MASTER|SYNC|Synchron|BGSAVE|RDB"
-START = {"ours": our_server, "real": real_server}
+FILL_SCRIPT = "for i = 1, {} do redis.call('rpush', 'list:' .. i, i, ('x'):rep({})) end"
+SYNC_LOG_PATTERN = "MASTER|SYNC|Synchron|BGSAVE|RDB"
+SERVER_FACTORIES = {"ours": our_server, "real": real_server}
 
 
-def fill(on: Stage, name: str, keys: int = 100, length: int = 100) -> None:
-    on.ask(name, f'EVAL "{FILL.format(keys, length)}" 0')
+def fill(group: ServerGroup, name: str, keys: int = 100, length: int = 100) -> None:
+    group.query(name, f'EVAL "{FILL_SCRIPT.format(keys, length)}" 0')
 
 
 # -- SYNC ------------------------------------------------------------------------------------------
 
 
-def test_a_master_of_old_knows_only_sync() -> None:
+def test_replica_falls_back_to_sync_without_psync() -> None:
     """Uses a disk sync: with real servers, a diskless one sometimes never starts streaming."""
 
-    def scene(on: Stage) -> None:
-        on.start("a", "--rename-command", "PSYNC", "", "--repl-diskless-sync", "no")
-        on.ask("a", "SET k 1")
-        on.start_replica("b", "a")
-        on.call("a", "SET l 2")
-        on.until(lambda: on.ask("b", "EXISTS l").text == b"1", "the write was not replicated")
-        on.note_info("a", acknowledged=False)  # replicas send no ACKs after SYNC
-        on.note_log("b", only=LINK)
-        on.ask("a", "CLIENT KILL TYPE replica")
-        on.call("a", "SET m 3")
-        on.until(lambda: on.ask("b", "EXISTS m").text == b"1", "the replica did not reconnect")
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--rename-command", "PSYNC", "", "--repl-diskless-sync", "no")
+        group.query("a", "SET k 1")
+        group.start_replica("b", "a")
+        group.call("a", "SET l 2")
+        group.until(
+            lambda: group.query("b", "EXISTS l").text == b"1", "the write was not replicated"
+        )
+        group.note_info("a", acknowledged=False)  # replicas send no ACKs after SYNC
+        group.note_log("b", only=SYNC_LOG_PATTERN)
+        group.query("a", "CLIENT KILL TYPE replica")
+        group.call("a", "SET m 3")
+        group.until(
+            lambda: group.query("b", "EXISTS m").text == b"1", "the replica did not reconnect"
+        )
         for name in "ab":
-            on.call(name, "DEBUG DIGEST")
+            group.call(name, "DEBUG DIGEST")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 @pytest.mark.parametrize("diskless", ["yes", "no"])
 @pytest.mark.parametrize(("master", "replica"), [("ours", "real"), ("real", "ours")])
-def test_sync_between_ours_and_real_ones(master: str, replica: str, diskless: str) -> None:
+def test_sync_between_redislab_and_real_redis(master: str, replica: str, diskless: str) -> None:
     old = ("--rename-command", "PSYNC", "", "--repl-diskless-sync", diskless)
     with ExitStack() as stack:
-        top = stack.enter_context(START[master](*QUIET, *old))
-        above = stack.enter_context(Wire(top))
-        above.call(b"SET", b"k", b"1")
-        where = ("--replicaof", f"{HOST} {top.port}")
-        below = stack.enter_context(Wire(stack.enter_context(START[replica](*QUIET, *where))))
-        until(lambda: below.call(b"EXISTS", b"k").text == b"1")
-        above.call(b"SET", b"l", b"2")
-        until(lambda: below.call(b"EXISTS", b"l").text == b"1")
-        assert above.call(b"DEBUG", b"DIGEST") == below.call(b"DEBUG", b"DIGEST")
+        master_address = stack.enter_context(SERVER_FACTORIES[master](*QUIET_OPTIONS, *old))
+        master_wire = stack.enter_context(Wire(master_address))
+        master_wire.call(b"SET", b"k", b"1")
+        replicaof = ("--replicaof", f"{HOST} {master_address.port}")
+        replica_wire = stack.enter_context(
+            Wire(stack.enter_context(SERVER_FACTORIES[replica](*QUIET_OPTIONS, *replicaof)))
+        )
+        until(lambda: replica_wire.call(b"EXISTS", b"k").text == b"1")
+        master_wire.call(b"SET", b"l", b"2")
+        until(lambda: replica_wire.call(b"EXISTS", b"l").text == b"1")
+        assert master_wire.call(b"DEBUG", b"DIGEST") == replica_wire.call(b"DEBUG", b"DIGEST")
 
 
-def test_a_replica_of_old_has_replicas_of_its_own() -> None:
+def test_replica_of_a_sync_only_master_serves_sub_replicas() -> None:
     """The replica generates the replication ID for them, because its master provides none."""
     with ExitStack() as stack:
-        old = stack.enter_context(real_server(*QUIET, "--rename-command", "PSYNC", ""))
-        middle = stack.enter_context(our_server(*QUIET, "--replicaof", f"{HOST} {old.port}"))
-        last = stack.enter_context(our_server(*QUIET, "--replicaof", f"{HOST} {middle.port}"))
-        above, below = stack.enter_context(Wire(old)), stack.enter_context(Wire(last))
-        until(lambda: b"master_link_status:up" in (below.call(b"INFO").text or b""))
-        above.call(b"SET", b"k", b"1")
-        until(lambda: below.call(b"EXISTS", b"k").text == b"1")
-        assert above.call(b"DEBUG", b"DIGEST") == below.call(b"DEBUG", b"DIGEST")
+        old = stack.enter_context(real_server(*QUIET_OPTIONS, "--rename-command", "PSYNC", ""))
+        middle = stack.enter_context(
+            our_server(*QUIET_OPTIONS, "--replicaof", f"{HOST} {old.port}")
+        )
+        last = stack.enter_context(
+            our_server(*QUIET_OPTIONS, "--replicaof", f"{HOST} {middle.port}")
+        )
+        master_wire, replica_wire = stack.enter_context(Wire(old)), stack.enter_context(Wire(last))
+        until(lambda: b"master_link_status:up" in (replica_wire.call(b"INFO").text or b""))
+        master_wire.call(b"SET", b"k", b"1")
+        until(lambda: replica_wire.call(b"EXISTS", b"k").text == b"1")
+        assert master_wire.call(b"DEBUG", b"DIGEST") == replica_wire.call(b"DEBUG", b"DIGEST")
 
 
-def test_a_replica_of_old_says_only_sync() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--repl-timeout", "3", "--repl-ping-replica-period", "1")
-        on.ask("a", "SET k 1")
-        on.skip_log("a")
-        with RawReplica(on.servers["a"], start=False) as replica:
-            replica.say(b"SYNC")
-            on.note(f"{len(replica.read_payload()) > 100}")
-            on.call("a", "SET k 2")
-            on.note(f"{replica.until([b'SET', b'k', b'2'])}")
-            on.note_log("a")
+def test_master_serves_a_sync_only_replica() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--repl-timeout", "3", "--repl-ping-replica-period", "1")
+        group.query("a", "SET k 1")
+        group.skip_log("a")
+        with RawReplica(group.servers["a"], start=False) as replica:
+            replica.send(b"SYNC")
+            group.note(f"{len(replica.read_payload()) > 100}")
+            group.call("a", "SET k 2")
+            group.note(f"{replica.read_until([b'SET', b'k', b'2'])}")
+            group.note_log("a")
             time.sleep(3.5)  # it never sends an ACK, but is not timed out
-            on.note(on.field("a", "slave0").partition(",lag=")[0])
-            replica.say(b"SYNC")
-            on.call("a", "SET k 3")
-            on.note(f"{replica.until([b'SET', b'k', b'3'])}")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
-        on.note_log("a")
+            group.note(group.field("a", "slave0").partition(",lag=")[0])
+            replica.send(b"SYNC")
+            group.call("a", "SET k 3")
+            group.note(f"{replica.read_until([b'SET', b'k', b'3'])}")
+        group.until(lambda: group.field("a", "connected_slaves") == "0", "replica still connected")
+        group.note_log("a")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- to and from disk ------------------------------------------------------------------------------
 
 
-def test_replicas_that_come_while_a_data_set_is_saved() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
-        fill(on, "a")
-        on.skip_log("a")
+def test_second_replica_attaches_to_a_running_disk_snapshot() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
+        fill(group, "a")
+        group.skip_log("a")
         for name in "bc":  # start them first, since the save can be shorter than a startup
-            on.start(name)
+            group.start(name)
         for name in "bc":
-            on.call(name, f"REPLICAOF {HOST} @a")
-            on.until(lambda name=name: on.field(name, "master_sync_in_progress") == "1", name)
-            on.note(on.field("a", "slave0"))
-            on.call("a", f"SET {name} 1")
-        on.note(on.field("a", "slave1"))
-        on.note(on.field("a", "rdb_bgsave_in_progress"))
-        on.until_linked("b", "c")
-        on.until_even("a", "b", "c")
-        for place in range(2):
-            on.until_online("a", place)
+            group.call(name, f"REPLICAOF {HOST} @a")
+            group.until(lambda name=name: group.field(name, "master_sync_in_progress") == "1", name)
+            group.note(group.field("a", "slave0"))
+            group.call("a", f"SET {name} 1")
+        group.note(group.field("a", "slave1"))
+        group.note(group.field("a", "rdb_bgsave_in_progress"))
+        group.until_linked("b", "c")
+        group.until_same_offset("a", "b", "c")
+        for index in range(2):
+            group.until_online("a", index)
         for name in "abc":
-            on.call(name, "DEBUG DIGEST")
+            group.call(name, "DEBUG DIGEST")
         for field in ("sync_full", "rdb_saves", "rdb_changes_since_last_save"):
-            on.note(on.field("a", field))
-        on.note_log("a", only=LINK)
+            group.note(group.field("a", field))
+        group.note_log("a", only=SYNC_LOG_PATTERN)
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
-def test_a_replica_that_comes_while_a_client_saves() -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
-        fill(on, "a")
-        on.skip_log("a")
-        on.start("b")
-        on.call("a", "BGSAVE")
-        on.call("b", f"REPLICAOF {HOST} @a")
-        on.until_linked("b")
-        on.until_even("a", "b")
-        on.until_online("a")
+def test_replica_waits_for_a_running_bgsave() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
+        fill(group, "a")
+        group.skip_log("a")
+        group.start("b")
+        group.call("a", "BGSAVE")
+        group.call("b", f"REPLICAOF {HOST} @a")
+        group.until_linked("b")
+        group.until_same_offset("a", "b")
+        group.until_online("a")
         for name in "ab":
-            on.call(name, "DEBUG DIGEST")
-        on.note_log("a", only=LINK)
+            group.call(name, "DEBUG DIGEST")
+        group.note_log("a", only=SYNC_LOG_PATTERN)
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 @pytest.mark.parametrize("load", ["disabled", "on-empty-db", "swapdb"])
 @pytest.mark.parametrize("diskless", ["yes", "no"])
-def test_ways_to_save_and_to_load(diskless: str, load: str) -> None:
-    def scene(on: Stage) -> None:
-        on.start("a", "--repl-diskless-sync", diskless)
-        fill(on, "a", 300)
-        on.start("b", "--repl-diskless-load", load)
-        on.ask("b", "SET own 1")
-        on.skip_log("b")
-        on.call("b", f"REPLICAOF {HOST} @a")
-        on.until_linked("b")
-        on.note_log("b", only=LINK)
-        on.call("b", "FLUSHALL")
-        on.ask("b", "REPLICAOF NO ONE")
-        on.ask("b", "FLUSHALL")
-        on.skip_log("b")
-        on.ask("b", "DEBUG CHANGE-REPL-ID")
-        on.call("b", f"REPLICAOF {HOST} @a")
-        on.until_linked("b")
-        on.note_log("b", only=LINK)
+def test_all_diskless_sync_and_load_modes(diskless: str, load: str) -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--repl-diskless-sync", diskless)
+        fill(group, "a", 300)
+        group.start("b", "--repl-diskless-load", load)
+        group.query("b", "SET own 1")
+        group.skip_log("b")
+        group.call("b", f"REPLICAOF {HOST} @a")
+        group.until_linked("b")
+        group.note_log("b", only=SYNC_LOG_PATTERN)
+        group.call("b", "FLUSHALL")
+        group.query("b", "REPLICAOF NO ONE")
+        group.query("b", "FLUSHALL")
+        group.skip_log("b")
+        group.query("b", "DEBUG CHANGE-REPL-ID")
+        group.call("b", f"REPLICAOF {HOST} @a")
+        group.until_linked("b")
+        group.note_log("b", only=SYNC_LOG_PATTERN)
         for name in "ab":
-            on.call(name, "DEBUG DIGEST")
+            group.call(name, "DEBUG DIGEST")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- buffers ---------------------------------------------------------------------------------------
 
 
-def test_a_replica_that_takes_nothing_is_closed_once_it_has_too_much() -> None:
-    def scene(on: Stage) -> None:
+def test_slow_replica_is_closed_at_the_output_buffer_limit() -> None:
+    def scenario(group: ServerGroup) -> None:
         limit = "replica 2mb 0 0"
-        on.start("a", "--client-output-buffer-limit", limit, "--repl-backlog-size", "16kb")
-        with RawReplica(on.servers["a"]):
-            on.until_online("a")
-            on.skip_log("a")
-            with on.wire("a") as wire:
+        group.start("a", "--client-output-buffer-limit", limit, "--repl-backlog-size", "16kb")
+        with RawReplica(group.servers["a"]):
+            group.until_online("a")
+            group.skip_log("a")
+            with group.wire("a") as wire:
                 for _ in range(200):
                     wire.call(b"SET", b"k", bytes(100_000))
-            on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
-            on.note_log("a", only="overcoming")
-        on.note(on.field("a", "client_output_buffer_limit_disconnections"))
-        with RawReplica(on.servers["a"]) as replica:
-            on.call("a", "SET l 1")
-            on.note(f"{len(replica.until([b'SET', b'l', b'1']))}")
+            group.until(
+                lambda: group.field("a", "connected_slaves") == "0", "replica still connected"
+            )
+            group.note_log("a", only="overcoming")
+        group.note(group.field("a", "client_output_buffer_limit_disconnections"))
+        with RawReplica(group.servers["a"]) as replica:
+            group.call("a", "SET l 1")
+            group.note(f"{len(replica.read_until([b'SET', b'l', b'1']))}")
 
-    compare_both(scene)
+    compare_both(scenario)
 
 
 # -- redis-cli -------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("option", ["--rdb", "--functions-rdb"])
-def test_redis_cli_fetches_a_data_set(option: str, tmp_path: Path) -> None:
+def test_redis_cli_downloads_an_rdb_file(option: str, tmp_path: Path) -> None:
     program = shutil.which("redis-cli")
     assert program is not None, "redis-cli should be installed with redis-server"
     library = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
     found = {}
-    for kind, start in START.items():
-        with start(*QUIET) as address, Wire(address) as wire:
+    for kind, start in SERVER_FACTORIES.items():
+        with start(*QUIET_OPTIONS) as address, Wire(address) as wire:
             wire.call(b"SET", b"k", b"1")
             wire.call(b"FUNCTION", b"LOAD", library)
             file = tmp_path / f"{kind}.rdb"

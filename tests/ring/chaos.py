@@ -33,13 +33,13 @@ from random import Random
 from typing import Any
 
 from redislab import RingLab
-from redislab.labs.ringpool import PoolSetup
+from redislab.labs.ringpool import PoolConfig
 from redislab.ring.placement import Placement
 from redislab.wire.replies import Reply
 from redislab.worlds.base import LogLine
 from redislab.worlds.sim.faults import Faults
-from redislab.worlds.tasks import end_task
-from tests.ring.chaosclient import BURSTS, WAITING_MAX, Asked, Client, is_right
+from redislab.worlds.tasks import cancel_task
+from tests.ring.chaosclient import BURSTS, WAITING_MAX, Client, TrackedRequest, matches_expected
 
 TIMEOUT_S = 0.4
 # The allowance for network latency on top of the timeout, excluding deliberately slowed links.
@@ -51,7 +51,7 @@ SETTLE_S = 8.0
 CLIENTS_PER_PROXY = 3
 SHARDS_MAX = 6
 # The errors that a proxy may return: its own, or those caused by a server that is starting.
-ERRORS = {
+ALLOWED_ERRORS = {
     b"ERR Connection refused",
     b"ERR Connection reset by peer",
     b"ERR Connection timed out",
@@ -79,19 +79,21 @@ class Report:
 
     seed: int
     steps: list[str] = field(default_factory=list)
-    wrong: list[str] = field(default_factory=list)
+    violations: list[str] = field(default_factory=list)
     requests: int = 0
     errors: Counter[bytes] = field(default_factory=Counter)
     lost: int = 0
     checked: int = 0
-    held: int = 0
+    max_in_flight: int = 0
 
     def __str__(self) -> str:
-        said = f"{len(self.wrong)} WRONG: {self.wrong[:3]}" if self.wrong else "ok"
+        verdict = (
+            f"{len(self.violations)} WRONG: {self.violations[:3]}" if self.violations else "ok"
+        )
         return (
             f"seed {self.seed}: {len(self.steps)} steps, {self.requests} requests,"
             f" {sum(self.errors.values())} errors, {self.lost} lost, {self.checked} writes"
-            f" checked, at most {self.held} in flight; {said}"
+            f" checked, at most {self.max_in_flight} in flight; {verdict}"
         )
 
 
@@ -99,13 +101,13 @@ class WatchedLab(RingLab):
     """A lab that exposes the pool configuration being loaded into its proxies."""
 
     @property
-    def latest(self) -> PoolSetup:
+    def latest(self) -> PoolConfig:
         """The pool configuration in the proxies' files."""
         return getattr(self, "_latest", self.pool)
 
-    def _reload(self, pool: PoolSetup, said: str) -> None:
+    def _reload(self, pool: PoolConfig, description: str) -> None:
         self._latest = pool
-        super()._reload(pool, said)
+        super()._reload(pool, description)
 
 
 class Chaos:
@@ -128,49 +130,49 @@ class Chaos:
             for number in range(CLIENTS_PER_PROXY)
         ]
         self._seconds = seconds
-        self._gone: list[str] = []
+        self._removed_shards: list[str] = []
         # Per proxy: the periods of faults that its clients notice, and the times their connections
         # broke.
-        self._troubles: dict[str, list[list[float]]] = {each.name: [] for each in lab.proxies}
+        self._outages: dict[str, list[list[float]]] = {each.name: [] for each in lab.proxies}
         self._breaks: dict[str, list[float]] = {each.name: [] for each in lab.proxies}
-        self._history = {each.name: History(lab.pool) for each in lab.proxies}
-        lab.place.log_watchers.append(self._logged)  # type: ignore[attr-defined]
+        self._history = {each.name: PlacementHistory(lab.pool) for each in lab.proxies}
+        lab.backend.log_watchers.append(self._on_log_line)  # type: ignore[attr-defined]
 
     def run(self) -> Report:
         """Inject faults, heal them, check the invariants and return the report."""
         lab, random = self.lab, self.random
-        tasks = lab.run(self._begin())
+        tasks = lab.run(self._start_clients())
         while lab.now < self._seconds:
             lab.run_for(random.choice((0.02, 0.1, 0.3, 0.7, 2.0, 3.0)))
             self._step()
             self._check_bounds()
-        self._calm()
-        troubles = [each for found in self._troubles.values() for each in found]
-        lab.run_until(max([lab.now + RECOVERY_S, *(end for _, end in troubles)]))
+        self._recover_all()
+        outages = [each for found in self._outages.values() for each in found]
+        lab.run_until(max([lab.now + RECOVERY_S, *(end for _, end in outages)]))
         for client in self.clients:
             client.is_quiet = True
         lab.run_for(SETTLE_S)
         for client in self.clients:
             if client.waiting:
-                self.is_wrong(f"{client.name} waits for {client.waiting[0]}")
-        lab.run(self._end(tasks))
+                self.record_violation(f"{client.name} waits for {client.waiting[0]}")
+        lab.run(self._stop_clients(tasks))
         lab.run_for(1)
-        self._check_nothing_left()
-        self._check_places()
-        self.report.requests = sum(len(client.asked) for client in self.clients)
+        self._check_no_leaks()
+        self._check_key_locations()
+        self.report.requests = sum(len(client.requests) for client in self.clients)
         return self.report
 
-    def is_wrong(self, what: str) -> None:
+    def record_violation(self, message: str) -> None:
         """Record an invariant violation."""
-        self.report.wrong.append(f"{self.lab.now:.3f}: {what[:400]}")
+        self.report.violations.append(f"{self.lab.now:.3f}: {message[:400]}")
 
-    async def _begin(self) -> list[asyncio.Task[None]]:
+    async def _start_clients(self) -> list[asyncio.Task[None]]:
         loop = asyncio.get_running_loop()
         return [loop.create_task(client.run(), name=client.name) for client in self.clients]
 
-    async def _end(self, tasks: list[asyncio.Task[None]]) -> None:
+    async def _stop_clients(self, tasks: list[asyncio.Task[None]]) -> None:
         for task in tasks:
-            await end_task(task)
+            await cancel_task(task)
         for proxy in self._breaks.values():
             proxy.append(self.lab.now)
         for client in self.clients:
@@ -178,50 +180,50 @@ class Chaos:
 
     # -- client callbacks ------------------------------------------------------------------------
 
-    def answered(self, client: Client, asked: Asked, reply: Reply) -> None:
+    def check_reply(self, client: Client, request: TrackedRequest, reply: Reply) -> None:
         """Check a reply's latency and content."""
-        assert asked.ended is not None
-        took = asked.ended - asked.sent
-        if took > TIMEOUT_S + MARGIN_S and not self._was_in_trouble(client.proxy, asked):
-            self.is_wrong(f"{client.name} waited {took:.3f} s for {asked}")
+        assert request.ended is not None
+        took = request.ended - request.sent
+        if took > TIMEOUT_S + MARGIN_S and not self._overlaps_outage(client.proxy, request):
+            self.record_violation(f"{client.name} waited {took:.3f} s for {request}")
         if reply.is_error:
             self.report.errors[reply.text or b""] += 1
-            if reply.text not in ERRORS:
-                self.is_wrong(f"{client.name} gets {reply} for {asked}")
+            if reply.text not in ALLOWED_ERRORS:
+                self.record_violation(f"{client.name} gets {reply} for {request}")
             return
-        asked.acknowledged = True
-        if not is_right(asked.expected, reply):
-            self.is_wrong(f"{client.name} gets {reply} for {asked}")
+        request.acknowledged = True
+        if not matches_expected(request.expected, reply):
+            self.record_violation(f"{client.name} gets {reply} for {request}")
 
-    def lost(self, client: Client, exc: Exception | None) -> None:
+    def check_disconnect(self, client: Client, exc: Exception | None) -> None:
         """Check that a closed connection was caused by an injected fault."""
         self.report.lost += len(client.waiting)
         # If a connection broke while being established, the client sees it start after the break.
         if not any(at + MARGIN_S >= client.since for at in self._breaks[client.proxy]):
-            self.is_wrong(f"{client.name} was disconnected: {exc!r}")
+            self.record_violation(f"{client.name} was disconnected: {exc!r}")
 
-    def _was_in_trouble(self, proxy: str, asked: Asked) -> bool:
+    def _overlaps_outage(self, proxy: str, request: TrackedRequest) -> bool:
         return any(
-            begin <= (asked.ended or self.lab.now) and asked.sent <= end
-            for begin, end in self._troubles[proxy]
+            begin <= (request.ended or self.lab.now) and request.sent <= end
+            for begin, end in self._outages[proxy]
         )
 
     @contextmanager
-    def _breaking(self, proxy: str) -> Iterator[None]:
+    def _expect_disconnects(self, proxy: str) -> Iterator[None]:
         """Allow the proxy's client connections to break during the block."""
         self._breaks[proxy].append(float("inf"))
         yield
         self._breaks[proxy][-1] = self.lab.now
 
-    def _trouble(self, proxy: str, *, begins: bool) -> None:
-        troubles = self._troubles[proxy]
+    def _mark_outage(self, proxy: str, *, begins: bool) -> None:
+        outages = self._outages[proxy]
         if begins:
             # If TCP has not retransmitted since the last outage, its backoff keeps doubling.
-            is_same = bool(troubles) and troubles[-1][1] > self.lab.now
-            begin = troubles[-1][0] if is_same else self.lab.now
-            troubles.append([begin, float("inf")])
+            is_same = bool(outages) and outages[-1][1] > self.lab.now
+            begin = outages[-1][0] if is_same else self.lab.now
+            outages.append([begin, float("inf")])
             return
-        for each in troubles:
+        for each in outages:
             if each[1] == float("inf"):
                 each[1] = self.lab.now + max(RECOVERY_S, 1.2 * (self.lab.now - each[0]))
 
@@ -231,54 +233,56 @@ class Chaos:
         random, lab = self.random, self.lab
         shard = random.choice(lab.shards).name
         proxy = random.choice(lab.proxies).name
-        states = {name: lab.place.state(name) for name in lab.nodes}
+        states = {name: lab.backend.state(name) for name in lab.nodes}
         match random.choices(list(_STEPS), list(_STEPS.values()))[0]:
             case "kill shard" if states[shard] != "killed":
-                self._do(f"kill {shard}", lambda: lab.kill(shard))
+                self._run_step(f"kill {shard}", lambda: lab.kill(shard))
             case "restart shard":
-                self._do(f"restart {shard}", lambda: lab.restart(shard))
+                self._run_step(f"restart {shard}", lambda: lab.restart(shard))
             case "pause shard" if states[shard] == "running":
-                self._do(f"pause {shard}", lambda: lab.pause(shard))
+                self._run_step(f"pause {shard}", lambda: lab.pause(shard))
             case "mend shards":
-                self._do("mend shards", self._mend_shards)
+                self._run_step("mend shards", self._recover_shards)
             case "kill proxy" if states[proxy] != "killed":
-                self._trouble(proxy, begins=True)
-                with self._breaking(proxy):
-                    self._do(f"kill {proxy}", lambda: lab.kill(proxy))
+                self._mark_outage(proxy, begins=True)
+                with self._expect_disconnects(proxy):
+                    self._run_step(f"kill {proxy}", lambda: lab.kill(proxy))
             case "pause proxy" if states[proxy] == "running":
-                self._trouble(proxy, begins=True)
-                self._do(f"pause {proxy}", lambda: lab.pause(proxy))
+                self._mark_outage(proxy, begins=True)
+                self._run_step(f"pause {proxy}", lambda: lab.pause(proxy))
             case "mend proxies":
-                self._do("mend proxies", self._mend_proxies)
+                self._run_step("mend proxies", self._recover_proxies)
             case "cut":
-                way = random.choice(("both", f"{proxy}->{shard}", f"{shard}->{proxy}"))
-                self._do(f"cut {proxy} {shard} {way}", lambda: lab.cut(proxy, shard, way))
+                direction = random.choice(("both", f"{proxy}->{shard}", f"{shard}->{proxy}"))
+                self._run_step(
+                    f"cut {proxy} {shard} {direction}", lambda: lab.cut(proxy, shard, direction)
+                )
             case "cut client":
-                self._trouble(proxy, begins=True)
-                self._do(f"cut client {proxy}", lambda: lab.cut("client", proxy))
+                self._mark_outage(proxy, begins=True)
+                self._run_step(f"cut client {proxy}", lambda: lab.cut("client", proxy))
             case "slow":
                 seconds = random.choice((0.01, 0.1, 0.19, 0.21, 0.5))
-                self._do(
+                self._run_step(
                     f"slow {proxy} {shard} {seconds}", lambda: lab.delay(proxy, shard, seconds)
                 )
             case "drop":
-                self._do(f"drop {proxy} {shard}", lambda: lab.drop(proxy, shard))
+                self._run_step(f"drop {proxy} {shard}", lambda: lab.drop(proxy, shard))
             case "drop client":
-                with self._breaking(proxy):
-                    self._do(f"drop client {proxy}", lambda: lab.drop("client", proxy))
+                with self._expect_disconnects(proxy):
+                    self._run_step(f"drop client {proxy}", lambda: lab.drop("client", proxy))
                     lab.run_for(0.01)
             case "heal":
-                self._do("heal", self._heal)
+                self._run_step("heal", self._heal)
             case "add" if len(lab.shards) < SHARDS_MAX:
-                self._do("add", lambda: lab.add_shard(random.randint(1, 3)))
+                self._run_step("add", lambda: lab.add_shard(random.randint(1, 3)))
             case "remove" if len(lab.shards) > 1:
-                self._gone.append(shard)
-                self._do(f"remove {shard}", lambda: lab.remove_shard(shard))
+                self._removed_shards.append(shard)
+                self._run_step(f"remove {shard}", lambda: lab.remove_shard(shard))
             case "reload":
-                changes = self._changes(shard)
-                self._do(f"reload {changes}", lambda: lab.reload(**changes))
+                changes = self._random_config_change(shard)
+                self._run_step(f"reload {changes}", lambda: lab.reload(**changes))
 
-    def _changes(self, shard: str) -> Any:
+    def _random_config_change(self, shard: str) -> Any:
         random = self.random
         return random.choice(
             (
@@ -296,43 +300,43 @@ class Chaos:
             )
         )
 
-    def _do(self, step: str, act: Any) -> None:
+    def _run_step(self, step: str, act: Any) -> None:
         self.report.steps.append(f"{self.lab.now:.3f} {step}")
         act()
 
-    def _mend_shards(self) -> None:
+    def _recover_shards(self) -> None:
         for shard in self.lab.shards:
-            state = self.lab.place.state(shard.name)
+            state = self.lab.backend.state(shard.name)
             if state == "paused":
                 self.lab.resume(shard)
             elif state != "running":
                 self.lab.restart(shard)
 
-    def _mend_proxies(self) -> None:
+    def _recover_proxies(self) -> None:
         for proxy in self.lab.proxies:
-            state = self.lab.place.state(proxy.name)
+            state = self.lab.backend.state(proxy.name)
             if state == "paused":
                 self.lab.resume(proxy)
             elif state != "running":
                 self.lab.restart(proxy)
                 self._history[proxy.name].use(self.lab.now, self.lab.pool)
             if state != "running" and ("client", proxy.name) not in self.lab.cuts:
-                self._trouble(proxy.name, begins=False)
+                self._mark_outage(proxy.name, begins=False)
 
     def _heal(self) -> None:
         cut = {proxy for client, proxy in self.lab.cuts if client == "client"}
         self.lab.heal()
         for proxy in cut:
-            if self.lab.place.state(proxy) == "running":
-                self._trouble(proxy, begins=False)
+            if self.lab.backend.state(proxy) == "running":
+                self._mark_outage(proxy, begins=False)
 
-    def _calm(self) -> None:
-        for act in (self._heal, self._mend_shards, self._mend_proxies, self._heal):
-            self._do(act.__name__, act)
+    def _recover_all(self) -> None:
+        for act in (self._heal, self._recover_shards, self._recover_proxies, self._heal):
+            self._run_step(act.__name__, act)
 
     # -- key placement ---------------------------------------------------------------------------
 
-    def _logged(self, name: str, line: LogLine) -> None:
+    def _on_log_line(self, name: str, line: LogLine) -> None:
         history = self._history.get(name)
         if history is None:
             return
@@ -342,79 +346,83 @@ class Chaos:
         elif line.text.endswith("is in force"):
             history.use(line.time, self.lab.latest)
 
-    def _check_places(self) -> None:
+    def _check_key_locations(self) -> None:
         """Check that every acknowledged write is on its owner and on no other shard."""
         lab = self.lab
-        places: dict[bytes, list[str]] = {}
-        for name in dict.fromkeys([*(shard.name for shard in lab.shards), *self._gone]):
-            if lab.place.state(name) != "running":
+        locations: dict[bytes, list[str]] = {}
+        for name in dict.fromkeys([*(shard.name for shard in lab.shards), *self._removed_shards]):
+            if lab.backend.state(name) != "running":
                 lab.restart(name)
                 lab.run_for(0.5)
             for key in lab.shard_client(name, at="observer").keys("*"):
-                places.setdefault(key, []).append(name)
-        for key, found in places.items():
+                locations.setdefault(key, []).append(name)
+        for key, found in locations.items():
             if len(found) > 1:
-                self.is_wrong(f"{key!r} is on {found}")
+                self.record_violation(f"{key!r} is on {found}")
         for client in self.clients:
             history = self._history[client.proxy]
-            for asked in client.asked:
-                if not asked.acknowledged or asked.ended is None:
+            for request in client.requests:
+                if not request.acknowledged or request.ended is None:
                     continue
-                for key in asked.written:
+                for key in request.written:
                     self.report.checked += 1
-                    owners = history.owners(key, asked.sent, asked.ended)
-                    found = places.get(key, [])
+                    owners = history.owners(key, request.sent, request.ended)
+                    found = locations.get(key, [])
                     if len(found) != 1 or found[0] not in owners:
-                        self.is_wrong(f"{key!r} of {asked} is on {found}, not on {owners}")
+                        self.record_violation(
+                            f"{key!r} of {request} is on {found}, not on {owners}"
+                        )
 
     # -- proxy resources -------------------------------------------------------------------------
 
     def _check_bounds(self) -> None:
         """Check that no proxy holds more requests or sessions than its clients account for."""
         for proxy in self.lab.proxies:
-            node = self.lab.place.running(proxy.name)  # type: ignore[attr-defined]
+            node = self.lab.backend.running(proxy.name)  # type: ignore[attr-defined]
             if node is None:
                 continue
             pool = node.pools["alpha"]
-            mine = [client for client in self.clients if client.proxy == proxy.name]
-            waiting = sum(len(one.waiting) for each in pool.shards for one in each.connections)
-            self.report.held = max(self.report.held, waiting)
+            clients = [client for client in self.clients if client.proxy == proxy.name]
+            waiting = sum(
+                len(connection.waiting) for each in pool.shards for connection in each.connections
+            )
+            self.report.max_in_flight = max(self.report.max_in_flight, waiting)
             # A split request counts once per shard.
-            if waiting > len(mine) * (WAITING_MAX + max(BURSTS)) * SHARDS_MAX:
-                self.is_wrong(f"{proxy} has {waiting} requests in flight")
+            if waiting > len(clients) * (WAITING_MAX + max(BURSTS)) * SHARDS_MAX:
+                self.record_violation(f"{proxy} has {waiting} requests in flight")
             # After a pause, the proxy accepts all queued connections before it notices the closed
             # ones.
-            stood = any(end > self.lab.now for _, end in self._troubles[proxy.name])
-            if len(pool.sessions) > 2 * len(mine) and not stood:
-                self.is_wrong(f"{proxy} has {len(pool.sessions)} clients")
+            is_recovering = any(end > self.lab.now for _, end in self._outages[proxy.name])
+            if len(pool.sessions) > 2 * len(clients) and not is_recovering:
+                self.record_violation(f"{proxy} has {len(pool.sessions)} clients")
 
-    def _check_nothing_left(self) -> None:
+    def _check_no_leaks(self) -> None:
         """Check that only server connections remain once all clients have disconnected."""
-        network = self.lab.place.network  # type: ignore[attr-defined]
+        network = self.lab.backend.network  # type: ignore[attr-defined]
         for proxy in self.lab.proxies:
-            pool = self.lab.place.running(proxy.name).pools["alpha"]  # type: ignore[attr-defined]
-            connections = [one for each in pool.shards for one in each.connections]
+            pool = self.lab.backend.running(proxy.name).pools["alpha"]  # type: ignore[attr-defined]
+            connections = [connection for each in pool.shards for connection in each.connections]
             left = {
                 "clients": len(pool.sessions),
-                "waiting": sum(len(one.waiting) for one in connections),
-                "unsent": sum(len(one.unsent) for one in connections),
-                "tasks": sum(one._attempt is not None for one in connections),
+                "waiting": sum(len(connection.waiting) for connection in connections),
+                "unsent": sum(len(connection.unsent) for connection in connections),
+                "tasks": sum(connection._connect_task is not None for connection in connections),
                 "connections": len(network.process(proxy.name).transports)
-                - sum(one.is_open for one in connections),
+                - sum(connection.is_open for connection in connections),
             }
             if any(left.values()):
-                self.is_wrong(f"{proxy} has leaked: {left}")
+                self.record_violation(f"{proxy} has leaked: {left}")
 
 
-class History:
+class PlacementHistory:
     """The placements that a proxy has used over time, given its pool and live shards."""
 
-    def __init__(self, pool: PoolSetup) -> None:
+    def __init__(self, pool: PoolConfig) -> None:
         self._ejected: set[str] = set()
         self._entries: list[tuple[float, Placement]] = []
         self.use(0.0, pool)
 
-    def use(self, now: float, pool: PoolSetup) -> None:
+    def use(self, now: float, pool: PoolConfig) -> None:
         """Record a switch to a new pool configuration, with no shard ejected."""
         self._ejected = set()
         self._pool = pool
@@ -431,8 +439,8 @@ class History:
     def owners(self, key: bytes, sent: float, ended: float) -> set[str]:
         """Return the shards that a key may have been sent to between two times."""
         found = set()
-        for place, (since, placement) in enumerate(self._entries):
-            until = self._entries[place + 1][0] if place + 1 < len(self._entries) else ended
+        for index, (since, placement) in enumerate(self._entries):
+            until = self._entries[index + 1][0] if index + 1 < len(self._entries) else ended
             if since <= ended and until >= sent and placement.live:
                 found.add(placement.owner(key).name)
         return found
@@ -500,8 +508,8 @@ def main() -> None:
     bad = 0
     for seed in range(arguments.seed, arguments.seed + arguments.count):
         report = run(seed, arguments.seconds)
-        bad += bool(report.wrong)
-        if report.wrong or arguments.count == 1:
+        bad += bool(report.violations)
+        if report.violations or arguments.count == 1:
             sys.stdout.write(f"{report}\n")
     took = time.perf_counter() - began
     sys.stdout.write(f"{arguments.count} runs, {bad} failed, {took:.1f} s\n")

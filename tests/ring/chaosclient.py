@@ -26,7 +26,7 @@ KINDS = {"incr": 30, "mset": 8, "big": 2, "get": 20, "mget": 12, "touch": 4, "pi
 
 
 @dataclass
-class Asked:
+class TrackedRequest:
     """A request with its expected reply and timing.
 
     Attributes:
@@ -59,12 +59,12 @@ class Client(asyncio.Protocol):
         self.chaos = chaos
         self.name = name
         self.proxy = proxy
-        self.asked: list[Asked] = []
-        self.waiting: deque[Asked] = deque()
+        self.requests: list[TrackedRequest] = []
+        self.waiting: deque[TrackedRequest] = deque()
         self.since = 0.0
         self.is_quiet = False
         self._random = Random(f"{name} {chaos.seed}")
-        self._numbers = 0
+        self._key_count = 0
         self._known: list[tuple[bytes, bytes]] = []
         self._parser = ReplyParser()
         self._transport: asyncio.Transport | None = None
@@ -83,9 +83,9 @@ class Client(asyncio.Protocol):
                         await loop.create_connection(lambda: self, handle.host, handle.port)
                 except (OSError, TimeoutError):
                     continue
-            batch = [self._draw() for _ in range(random.choice(BURSTS))]
+            batch = [self._random_request() for _ in range(random.choice(BURSTS))]
             data = b"".join(bulks(each.words) for each in batch)
-            self.asked += batch
+            self.requests += batch
             self.waiting += batch
             cut = random.randrange(len(data)) if random.random() < 0.3 else len(data)
             for part in (data[:cut], data[cut:]):
@@ -99,35 +99,37 @@ class Client(asyncio.Protocol):
         if self._transport is not None:
             self._transport.abort()
 
-    def _draw(self) -> Asked:
+    def _random_request(self) -> TrackedRequest:
         random, now = self._random, self.chaos.lab.now
         known = random.choices(self._known, k=random.randint(1, 8)) if self._known else []
         match random.choices(list(KINDS), list(KINDS.values()))[0]:
             case "get" if known:
                 key, value = known[0]
-                return Asked([b"GET", key], ("value", value), now)
+                return TrackedRequest([b"GET", key], ("value", value), now)
             case "mget" if known:
                 keys = [key for key, _ in known]
-                return Asked([b"MGET", *keys], ("values", [value for _, value in known]), now)
+                return TrackedRequest(
+                    [b"MGET", *keys], ("values", [value for _, value in known]), now
+                )
             case "touch" if known:
                 keys = [key for key, _ in known]
-                return Asked([b"TOUCH", *keys], ("at most", len(keys)), now)
+                return TrackedRequest([b"TOUCH", *keys], ("at most", len(keys)), now)
             case "ping":
-                return Asked([b"PING"], ("status", b"PONG"), now)
+                return TrackedRequest([b"PING"], ("status", b"PONG"), now)
             case "mset":
-                pairs = [self._new() for _ in range(random.randint(1, 5))]
+                pairs = [self._new_pair() for _ in range(random.randint(1, 5))]
                 words = [word for pair in pairs for word in pair]
-                return Asked([b"MSET", *words], ("status", b"OK"), now)
+                return TrackedRequest([b"MSET", *words], ("status", b"OK"), now)
             case "big":
-                key, value = self._new(BIG)
-                return Asked([b"SET", key, value], ("status", b"OK"), now)
-        key, value = self._new()
-        return Asked([b"INCRBY", key, value], ("number", value), now)
+                key, value = self._new_pair(BIG)
+                return TrackedRequest([b"SET", key, value], ("status", b"OK"), now)
+        key, value = self._new_pair()
+        return TrackedRequest([b"INCRBY", key, value], ("number", value), now)
 
-    def _new(self, more: bytes = b"") -> tuple[bytes, bytes]:
+    def _new_pair(self, padding: bytes = b"") -> tuple[bytes, bytes]:
         """Return an unused key and its value."""
-        self._numbers += 1
-        pair = b"%b:%d" % (self.name.encode(), self._numbers), b"%d" % self._numbers + more
+        self._key_count += 1
+        pair = b"%b:%d" % (self.name.encode(), self._key_count), b"%d" % self._key_count + padding
         self._known.append(pair)
         del self._known[:-200]
         return pair
@@ -142,19 +144,19 @@ class Client(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         for reply in self._parser.feed(data):
             if not self.waiting:
-                self.chaos.is_wrong(f"{self.name} gets {reply} without a request")
+                self.chaos.record_violation(f"{self.name} gets {reply} without a request")
                 continue
-            asked = self.waiting.popleft()
-            asked.ended = self.chaos.lab.now
-            self.chaos.answered(self, asked, reply)
+            request = self.waiting.popleft()
+            request.ended = self.chaos.lab.now
+            self.chaos.check_reply(self, request, reply)
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None
-        self.chaos.lost(self, exc)
+        self.chaos.check_disconnect(self, exc)
         self.waiting.clear()
 
 
-def is_right(expected: tuple[str, Any], reply: Reply) -> bool:
+def matches_expected(expected: tuple[str, Any], reply: Reply) -> bool:
     """Return whether a reply is a possible answer to its request."""
     match expected:
         case ("number", value):

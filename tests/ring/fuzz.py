@@ -26,10 +26,10 @@ from random import Random
 
 from redislab.ring.distributions import POINTS_PER_HASH, POINTS_PER_SERVER
 from redislab.ring.hashes import HASHES
-from redislab.ring.servers import UNSAID_PORT, Server
+from redislab.ring.servers import MEMCACHED_PORT, Server
 from redislab.worlds.ports import free_port
-from tests.ring.nutcracker import Backends, Pool, answers, ejected, running
-from tests.ring.placements import Difference, compared
+from tests.ring.nutcracker import Backends, Pool, query_owners, run_nutcracker, wait_for_ejections
+from tests.ring.placements import Difference, compare_owners
 
 SERVERS_MAX = 100
 WEIGHT_MAX = 2**20
@@ -40,82 +40,86 @@ KEY_MAX = 5000
 # arbitrary memory.)
 LETTERS = string.ascii_letters + string.digits + string.punctuation + "äß鍵ю🙂\u00a0\x01\n\t\x7f"
 TAGS = ("", "{}", "[]", "ab", "$$", "}{", "é", "::", "\x01\x02", '"\\')
-EJECTING = """\
+EJECTION_DIRECTIVES = """\
 preconnect: true
 auto_eject_hosts: true
 server_failure_limit: 1
 server_retry_timeout: 600000"""
 
 
-def placed(seed: int, folder: Path, keys_each: int) -> tuple[int, list[Difference]]:
+def fuzz_placements(seed: int, folder: Path, keys_each: int) -> tuple[int, list[Difference]]:
     """Compare a seed's placements with nutcracker; return the key count and the differences."""
     random = Random(seed)
-    servers = some_servers(random, folder)
+    servers = random_servers(random, folder)
     pools = []
     for hash_name in HASHES:
         for distribution in ("ketama", "modula"):
-            mine = lighter(servers) if distribution == "modula" else servers
-            pools.append(Pool(mine, hash_name, distribution, random.choice(TAGS), EJECTING))
-    return asyncio.run(_placed(random, servers, pools, keys_each))
+            pool_servers = scale_down_weights(servers) if distribution == "modula" else servers
+            pools.append(
+                Pool(
+                    pool_servers, hash_name, distribution, random.choice(TAGS), EJECTION_DIRECTIVES
+                )
+            )
+    return asyncio.run(_compare_pools(random, servers, pools, keys_each))
 
 
-async def _placed(
+async def _compare_pools(
     random: Random, servers: Sequence[Server], pools: Sequence[Pool], keys_each: int
 ) -> tuple[int, list[Difference]]:
     backends = Backends()
     await backends.listen(servers)
     stats_port = free_port()
-    asked = 0
+    key_count = 0
     found: list[Difference] = []
     try:
-        async with running(pools, stats_port) as sockets:
+        async with run_nutcracker(pools, stats_port) as sockets:
             dead: set[int] = set()
             while True:
                 for pool, socket in zip(pools, sockets, strict=True):
-                    keys = some_keys(random, pool.hash_tag, keys_each)
-                    numbers = await answers(socket, keys)
-                    found += compared(pool, keys, numbers, dead)
-                    asked += len(keys)
+                    keys = random_keys(random, pool.hash_tag, keys_each)
+                    numbers = await query_owners(socket, keys)
+                    found += compare_owners(pool, keys, numbers, dead)
+                    key_count += len(keys)
                 if dead or len(servers) == 1:
-                    return asked, found
+                    return key_count, found
                 dead = set(random.sample(range(len(servers)), random.randrange(1, len(servers))))
                 for number in dead:
                     backends.stop(servers[number])
-                await ejected(stats_port, len(dead) * len(pools))
+                await wait_for_ejections(stats_port, len(dead) * len(pools))
     finally:
         backends.close()
 
 
-def some_servers(random: Random, folder: Path) -> list[Server]:
+def random_servers(random: Random, folder: Path) -> list[Server]:
     """Return 1 to 100 servers with distinct labels."""
     count = random.choice((1, 2, 3, 25, 50, SERVERS_MAX, random.randint(1, SERVERS_MAX)))
     kinds = ("port", "port 11211", "IPv6", "socket")
     kind = random.choice((*kinds, ""))
     network = random.randrange(1, 250)
     found: dict[bytes, Server] = {}
-    for number, weight in enumerate(some_weights(random, count)):
+    for number, weight in enumerate(random_weights(random, count)):
         match kind or random.choice(kinds):
             case "port":
                 server = Server("127.0.0.1", free_port(), weight)
             case "port 11211":
-                server = Server(f"127.{network}.{number}.11", UNSAID_PORT, weight)
+                server = Server(f"127.{network}.{number}.11", MEMCACHED_PORT, weight)
             case "IPv6":
                 server = Server("::1", free_port(), weight)
             case _:
                 server = Server(f"{folder}/{number}-é", 0, weight)
         while random.random() < 0.4 or server.label in found:
-            server = replace(server, name=a_name(random))
+            server = replace(server, name=random_name(random))
         found[server.label] = server
     return list(found.values())
 
 
-def a_name(random: Random) -> str:
+def random_name(random: Random) -> str:
     # nutcracker truncates names at about 270 bytes.
     longest = random.choice((2, 40, 40, 300, 2000))
     return "".join(random.choices(LETTERS, k=random.randint(1, longest)))
 
 
-def some_weights(random: Random, count: int) -> list[int]:
+def random_weights(random: Random, count: int) -> list[int]:
     match random.randrange(5):
         case 0:
             return [1] * count
@@ -133,25 +137,25 @@ def some_weights(random: Random, count: int) -> list[int]:
             return [factor * (end - begin) for begin, end in pairwise((0, *cuts, total))]
 
 
-def lighter(servers: Sequence[Server]) -> list[Server]:
+def scale_down_weights(servers: Sequence[Server]) -> list[Server]:
     """Return the servers with weights scaled down to keep the modula table small enough."""
     factor = sum(server.weight for server in servers) // SLOTS_MAX + 1
     return [replace(server, weight=max(1, server.weight // factor)) for server in servers]
 
 
-def some_keys(random: Random, tag: str, count: int) -> list[bytes]:
-    signs = tag.encode()
-    found = [b"", signs, signs[:1], signs[1:], signs * 2]
+def random_keys(random: Random, tag: str, count: int) -> list[bytes]:
+    delimiters = tag.encode()
+    found = [b"", delimiters, delimiters[:1], delimiters[1:], delimiters * 2]
     while len(found) < count:
         longest = random.choice((16, 16, 40, 130, 130, 130, 600, KEY_MAX))
         key = random.randbytes(random.randint(0, longest))
         if random.random() < 0.5:
             key = key.hex().encode()[:longest]
-        if signs and random.random() < 0.8:
+        if delimiters and random.random() < 0.8:
             parts = []
             for _ in range(random.randint(1, 6)):
                 parts.append(random.choice((b"", b"%d" % random.randrange(100), b"\xe9\x00")))
-                parts.append(random.choice((signs[:1], signs[1:])))
+                parts.append(random.choice((delimiters[:1], delimiters[1:])))
             at = random.randint(0, len(key))
             key = key[:at] + b"".join(parts) + key[at:]
         found.append(key[:KEY_MAX])
@@ -167,11 +171,11 @@ def main() -> None:
     total = different = 0
     for seed in range(int(first), int(last or first) + 1):
         with tempfile.TemporaryDirectory(prefix="redislab-ring-") as folder:
-            asked, found = placed(seed, Path(folder), arguments.keys)
-        total += asked
+            key_count, found = fuzz_placements(seed, Path(folder), arguments.keys)
+        total += key_count
         different += len(found)
-        for one in found[:3]:
-            sys.stdout.write(f"seed {seed}: {one}\n")
+        for difference in found[:3]:
+            sys.stdout.write(f"seed {seed}: {difference}\n")
     sys.stdout.write(f"{total} placements, {different} of them different\n")
 
 

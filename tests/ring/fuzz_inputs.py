@@ -12,7 +12,7 @@ from itertools import pairwise
 from random import Random
 from typing import TypeVar
 
-from redislab.ring.proxy.commands import ANY, COMMANDS, Command
+from redislab.ring.proxy.commands import COMMANDS, UNLIMITED, Command
 from redislab.server.facts import COMMANDS as FACTS
 from tests.ring.proxy.proxies import request
 
@@ -26,10 +26,20 @@ NAMES = sorted(COMMANDS)
 SPLIT = [name for name in NAMES if COMMANDS[name].step]
 REFUSED = sorted(name for name in FACTS if b"|" not in name and name not in COMMANDS)
 # The data size of nutcracker's input buffers (mbufs). It rejects a key that fills one.
-MEMORY = 16336
-SIZES = (100, 512, 4096, MEMORY - 2, MEMORY - 1, MEMORY, MEMORY + 1, 40000, 70000)
+MBUF_DATA_SIZE = 16336
+SIZES = (
+    100,
+    512,
+    4096,
+    MBUF_DATA_SIZE - 2,
+    MBUF_DATA_SIZE - 1,
+    MBUF_DATA_SIZE,
+    MBUF_DATA_SIZE + 1,
+    40000,
+    70000,
+)
 # Arguments that look like protocol syntax or hash tag delimiters.
-ODD = (
+TRICKY_WORDS = (
     *(b"", b"*", b"*1", b"$", b"$3", b"=", b"\r\n", b"\r", b"\n", b"\0"),
     *(b"*1\r\n$4\r\nPING\r\n", b"{a}b", b"{}b", b"{b", b"}{a}"),
 )
@@ -54,7 +64,7 @@ REPLIES = {
     b"say loading": b"-LOADING it\r\n",
 }
 # This prefix plus a number makes the fake server pad its reply by that many bytes.
-LONG = b"long "
+PADDING_PREFIX = b"long "
 
 
 @dataclass(frozen=True)
@@ -89,7 +99,7 @@ class Input:
 
     pool: str
     parts: tuple[Part, ...]
-    has_ended: bool = False
+    sends_eof: bool = False
 
     @property
     def data(self) -> bytes:
@@ -111,43 +121,43 @@ class Input:
 # -- generating ------------------------------------------------------------------------------------
 
 
-def some_input(seed: int) -> Input:
+def random_input(seed: int) -> Input:
     """Generate the input for a seed."""
     random = Random(seed)
     pool = random.choice(list(POOLS))
-    parts = [_part(random) for _ in range(random.choice((1, 2, 3, 5, 8, 13)))]
+    parts = [_random_part(random) for _ in range(random.choice((1, 2, 3, 5, 8, 13)))]
     if pool == "with a password" and random.random() < 0.8:
         parts.insert(0, Part((b"AUTH", b"secret")))
     match random.randrange(4):
         case 0:
-            parts = [_cut(random, part) for part in parts]
+            parts = [_add_cuts(random, part) for part in parts]
         case 1:
             at = random.randrange(len(parts))
-            parts[at] = _cut(random, parts[at])
+            parts[at] = _add_cuts(random, parts[at])
     return Input(pool, tuple(parts), random.random() < 0.2)
 
 
-def _part(random: Random) -> Part:
+def _random_part(random: Random) -> Part:
     chance = random.random()
     if chance < 0.03:
         return Part(raw=random.choice(GARBAGE))
     if chance < 0.06:
         name = random.choice(REFUSED)
-        return Part((name, *(some_word(random) for _ in range(random.randrange(4)))))
-    words = _words(random, COMMANDS[random.choice(SPLIT if chance < 0.35 else NAMES)])
-    return Part(raw=spoiled(random, request(*words))) if chance > 0.95 else Part(words)
+        return Part((name, *(random_word(random) for _ in range(random.randrange(4)))))
+    words = _random_request(random, COMMANDS[random.choice(SPLIT if chance < 0.35 else NAMES)])
+    return Part(raw=corrupt(random, request(*words))) if chance > 0.95 else Part(words)
 
 
-def _words(random: Random, command: Command) -> tuple[bytes, ...]:
+def _random_request(random: Random, command: Command) -> tuple[bytes, ...]:
     """Generate a call of a command, usually with a valid argument count."""
-    least, most = command.least, command.most
-    count = least + random.choice((0, 0, 0, 1, 1, 2, 2, 5, 20, 200)) * (command.step or 1)
+    min_arity, max_arity = command.min_arity, command.max_arity
+    count = min_arity + random.choice((0, 0, 0, 1, 1, 2, 2, 5, 20, 200)) * (command.step or 1)
     if random.random() < 0.03:
-        count = random.randrange(1, least + 3)
-    elif most != ANY:
-        count = min(count, most)
+        count = random.randrange(1, min_arity + 3)
+    elif max_arity != UNLIMITED:
+        count = min(count, max_arity)
     name = random.choice((bytes.lower, bytes.upper, bytes.title))(command.name)
-    word = some_word if count < 50 else _short_word
+    word = random_word if count < 50 else _short_word
     words = [name, *(word(random) for _ in range(1, count))]
     if command.key == 3 and count > 2:
         if random.random() < 0.2:
@@ -158,20 +168,20 @@ def _words(random: Random, command: Command) -> tuple[bytes, ...]:
     return tuple(words)
 
 
-def some_word(random: Random) -> bytes:
+def random_word(random: Random) -> bytes:
     """Generate a key or other argument, usually from a small set."""
     match random.randrange(40):
         case 0:
             size = _size(random)
             return (_short_word(random) + random.choice((b"x", b"\r\n", b"$")) * size)[:size]
         case 1 | 2 | 3:
-            return random.choice(ODD)
+            return random.choice(TRICKY_WORDS)
         case 4 | 5:
             return random.randbytes(random.randrange(30))
         case 6:
             return random.choice(list(REPLIES))
         case 7:
-            return LONG + b"%d" % _size(random)
+            return PADDING_PREFIX + b"%d" % _size(random)
         case 8 | 9:
             return b"%d{%d}" % (random.randrange(99), random.randrange(5))
         case _:
@@ -183,10 +193,10 @@ def _short_word(random: Random) -> bytes:
 
 
 def _size(random: Random) -> int:
-    return random.choice((*SIZES, MEMORY - random.randrange(100)))
+    return random.choice((*SIZES, MBUF_DATA_SIZE - random.randrange(100)))
 
 
-def spoiled(random: Random, data: bytes) -> bytes:
+def corrupt(random: Random, data: bytes) -> bytes:
     """Return the data with one or two random changes, deletions or insertions."""
     changed = bytearray(data)
     for _ in range(random.choice((1, 1, 2))):
@@ -205,7 +215,7 @@ def spoiled(random: Random, data: bytes) -> bytes:
     return bytes(changed)
 
 
-def _cut(random: Random, part: Part) -> Part:
+def _add_cuts(random: Random, part: Part) -> Part:
     size = len(part.data)
     count = random.choice((1, 1, 2, 5, size if size < 60 else 3))
     return replace(part, cuts=tuple(sorted({random.randint(0, size) for _ in range(count)})))
@@ -213,35 +223,35 @@ def _cut(random: Random, part: Part) -> Part:
 
 # -- shrinking -------------------------------------------------------------------------------------
 
-Whole = TypeVar("Whole", bytes, tuple[Part, ...], tuple[bytes, ...], tuple[int, ...])
+Shrinkable = TypeVar("Shrinkable", bytes, tuple[Part, ...], tuple[bytes, ...], tuple[int, ...])
 
 
-def smaller(whole: Input) -> Iterator[Input]:
+def shrink_candidates(whole: Input) -> Iterator[Input]:
     """Yield variants of an input with something removed, largest removals first."""
-    if whole.has_ended:
-        yield replace(whole, has_ended=False)
+    if whole.sends_eof:
+        yield replace(whole, sends_eof=False)
     parts = whole.parts
-    for fewer in _without(parts):
+    for fewer in _without_slices(parts):
         if fewer:
             yield replace(whole, parts=fewer)
-    for place, part in enumerate(parts):
-        for less in _less(part):
-            yield replace(whole, parts=(*parts[:place], less, *parts[place + 1 :]))
+    for index, part in enumerate(parts):
+        for less in _shrink_part(part):
+            yield replace(whole, parts=(*parts[:index], less, *parts[index + 1 :]))
 
 
-def _less(part: Part) -> Iterator[Part]:
-    for cuts in _without(part.cuts):
+def _shrink_part(part: Part) -> Iterator[Part]:
+    for cuts in _without_slices(part.cuts):
         yield replace(part, cuts=cuts)
-    for raw in _without(part.raw):
+    for raw in _without_slices(part.raw):
         yield replace(part, raw=raw)
-    for words in _without(part.words[1:]):
+    for words in _without_slices(part.words[1:]):
         yield replace(part, words=(part.words[0], *words))
-    for place, word in enumerate(part.words[1:], 1):
-        for shorter in _shorter(word):
-            yield replace(part, words=(*part.words[:place], shorter, *part.words[place + 1 :]))
+    for index, word in enumerate(part.words[1:], 1):
+        for shorter in _shrink_word(word):
+            yield replace(part, words=(*part.words[:index], shorter, *part.words[index + 1 :]))
 
 
-def _without(whole: Whole) -> Iterator[Whole]:
+def _without_slices(whole: Shrinkable) -> Iterator[Shrinkable]:
     """Yield the sequence without each half, quarter and so on, down to single items if short."""
     size = len(whole)
     while size > len(whole) // 100:
@@ -250,7 +260,7 @@ def _without(whole: Whole) -> Iterator[Whole]:
         size //= 2
 
 
-def _shorter(word: bytes) -> Iterator[bytes]:
+def _shrink_word(word: bytes) -> Iterator[bytes]:
     """Yield prefixes of a word, and finally a run of "x" of the same length."""
     size = len(word)
     while size:

@@ -32,26 +32,26 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 
-from redislab.ring.proxy.commands import goes
-from redislab.ring.proxy.requests import BrokenError, RequestReader
+from redislab.ring.proxy.commands import is_supported
+from redislab.ring.proxy.requests import InvalidRequestError, RequestReader
 from tests.ring.fuzz_inputs import (
-    LONG,
-    MEMORY,
+    MBUF_DATA_SIZE,
     NULL,
+    PADDING_PREFIX,
     POOLS,
     REPLIES,
     SPLIT,
     Input,
-    smaller,
-    some_input,
+    random_input,
+    shrink_candidates,
 )
-from tests.ring.proxy.proxies import HOST, Proxy, both, request
-from tests.ring.proxy.shards import Manner, Visit, shard
+from tests.ring.proxy.proxies import HOST, Proxy, both_proxies, request
+from tests.ring.proxy.shards import Behavior, FakeConnection, fake_shard
 
 SERVERS = 3
 TRIES_MAX = 2000
 # A request that is unanswered for this long counts as lost.
-DEAF_S = 30.0
+REPLY_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True)
@@ -63,13 +63,13 @@ class Outcome:
         is_closed: Whether the proxy closed the connection after the last of them.
     """
 
-    heard: tuple[bytes, ...]
+    received: tuple[bytes, ...]
     is_closed: bool
 
     @property
     def data(self) -> bytes:
         """All bytes received."""
-        return b"".join(self.heard)
+        return b"".join(self.received)
 
 
 @dataclass(frozen=True)
@@ -82,15 +82,15 @@ class Finding:
 
     def __str__(self) -> str:
         lines = [f"a pool {self.input.pool}"]
-        lines += [f"  sends      {_shown(piece)}" for piece in self.input.pieces]
-        lines += ["  sends EOF"] if self.input.has_ended else []
+        lines += [f"  sends      {_abbreviate(piece)}" for piece in self.input.pieces]
+        lines += ["  sends EOF"] if self.input.sends_eof else []
         for name, outcome in (("nutcracker", self.theirs), ("ours", self.ours)):
-            lines += [f"  {name:10} {_shown(piece)}" for piece in outcome.heard]
+            lines += [f"  {name:10} {_abbreviate(piece)}" for piece in outcome.received]
             lines += [f"  {name:10} closes"] if outcome.is_closed else []
         return "\n".join(lines)
 
 
-def _shown(data: bytes) -> str:
+def _abbreviate(data: bytes) -> str:
     """Return the repr of bytes, with long runs abbreviated to a character and a count."""
 
     def short(run: re.Match[str]) -> str:
@@ -102,13 +102,13 @@ def _shown(data: bytes) -> str:
 # -- known differences -----------------------------------------------------------------------------
 
 
-def _read(found: Finding) -> tuple[list[list[bytes]], bytes]:
+def _parse_input(found: Finding) -> tuple[list[list[bytes]], bytes]:
     """Return an input's requests up to the first malformed one, and any incomplete remainder."""
     reader = RequestReader()
     data = found.input.data
     try:
         requests = reader.feed(data)
-    except BrokenError as broken:
+    except InvalidRequestError as broken:
         return [words for words, _ in broken.before], b""
     return [words for words, _ in requests], data[sum(len(raw) for _, raw in requests) :]
 
@@ -116,11 +116,11 @@ def _read(found: Finding) -> tuple[list[list[bytes]], bytes]:
 def _refused_sooner(found: Finding) -> bool:
     """Both proxies close, one a few bytes earlier, which loses the replies not yet written."""
     theirs, ours = found.theirs, found.ours
-    last = min(len(theirs.heard), len(ours.heard)) - 1
+    last = min(len(theirs.received), len(ours.received)) - 1
     return (
         theirs.is_closed
         and ours.is_closed
-        and theirs.heard[:last] == ours.heard[:last]
+        and theirs.received[:last] == ours.received[:last]
         and (theirs.data.startswith(ours.data) or ours.data.startswith(theirs.data))
     )
 
@@ -133,16 +133,18 @@ def _refused_unfinished(found: Finding) -> bool:
     """
     if found.theirs.is_closed == found.ours.is_closed:
         return False
-    _, begun = _read(found)
-    head = _HEAD(begun)
+    _, incomplete = _parse_input(found)
+    head = _HEAD(incomplete)
     if found.ours.is_closed:
-        return head is not None and not goes(head[2], int(head[1]))
-    return begun.endswith(b"\r") or (head is not None and head[2].lower() in (b"eval", b"evalsha"))
+        return head is not None and not is_supported(head[2], int(head[1]))
+    return incomplete.endswith(b"\r") or (
+        head is not None and head[2].lower() in (b"eval", b"evalsha")
+    )
 
 
-def _failed_in_part(found: Finding) -> bool:
+def _partial_mget_failure(found: Finding) -> bool:
     """nutcracker closes the connection after the error for a partly failed multi-key MGET."""
-    requests, _ = _read(found)
+    requests, _ = _parse_input(found)
     return (
         found.theirs.is_closed
         and b"-ERR Invalid argument\r\n" in found.theirs.data
@@ -152,26 +154,26 @@ def _failed_in_part(found: Finding) -> bool:
     )
 
 
-def _odd_length(found: Finding) -> bool:
+def _noncanonical_length(found: Finding) -> bool:
     """nutcracker accepts a length with a leading zero, and a key length without digits."""
     return found.ours.is_closed and re.search(rb"[*$]0\d|\$\r", found.input.data) is not None
 
 
-def _torn_number(found: Finding) -> bool:
+def _split_numkeys(found: Finding) -> bool:
     """nutcracker closes the connection if EVAL's key count spans two mbufs."""
     if not found.theirs.is_closed or not found.ours.data.startswith(found.theirs.data):
         return False
-    for words in _read(found)[0]:
+    for words in _parse_input(found)[0]:
         if words[0].lower() in (b"eval", b"evalsha"):
             end = len(request(*words[:3])) - len(b"\r\n") + len(b"%d" % len(words)) - 1
-            if end % MEMORY < len(words[2]):
+            if end % MBUF_DATA_SIZE < len(words[2]):
                 return True
     return False
 
 
-def _move(found: Finding) -> bool:
+def _unauthenticated_move(found: Finding) -> bool:
     """nutcracker refuses MOVE only for authenticated clients."""
-    requests, _ = _read(found)
+    requests, _ = _parse_input(found)
     return (
         found.ours.is_closed
         and b"-NOAUTH" in found.theirs.data
@@ -181,20 +183,20 @@ def _move(found: Finding) -> bool:
 
 
 _HEAD = re.compile(rb"\*(\d+)\r\n\$\d+\r\n(\w+)\r\n").match
-KNOWN = (
+KNOWN_DIFFERENCES = (
     _refused_sooner,
     _refused_unfinished,
-    _failed_in_part,
-    _odd_length,
-    _torn_number,
-    _move,
+    _partial_mget_failure,
+    _noncanonical_length,
+    _split_numkeys,
+    _unauthenticated_move,
 )
 
 
 # -- querying the proxies --------------------------------------------------------------------------
 
 
-class LostError(Exception):
+class OutOfSyncError(Exception):
     """A proxy has stopped answering, or has sent another client's reply."""
 
 
@@ -205,7 +207,7 @@ class Client(asyncio.Protocol):
     """A client connection that records the bytes it receives."""
 
     def __init__(self) -> None:
-        self.heard = b""
+        self.received = b""
         self.is_closed = False
         self._lines = 0
         self._answered: asyncio.Future[None] | None = None
@@ -215,9 +217,9 @@ class Client(asyncio.Protocol):
         self.transport = transport
 
     def data_received(self, data: bytes) -> None:
-        self.heard += data
+        self.received += data
         waiting = self._answered
-        if waiting and not waiting.done() and self.heard.count(b"\r\n") >= self._lines:
+        if waiting and not waiting.done() and self.received.count(b"\r\n") >= self._lines:
             waiting.set_result(None)
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -229,25 +231,25 @@ class Client(asyncio.Protocol):
         Raises:
             OutOfSyncError: The replies are missing or unexpected.
         """
-        self.heard = b""
+        self.received = b""
         self._lines = lines
         self._answered = asyncio.get_running_loop().create_future()
         self.transport.write(data)
         try:
-            async with asyncio.timeout(DEAF_S):
+            async with asyncio.timeout(REPLY_TIMEOUT_S):
                 await self._answered
         except TimeoutError:
-            raise LostError(self.heard) from None
-        if not _LINES(self.heard):
-            raise LostError(self.heard)
+            raise OutOfSyncError(self.received) from None
+        if not _LINES(self.received):
+            raise OutOfSyncError(self.received)
 
 
-async def _connected(proxy: Proxy) -> Client:
+async def _connect(proxy: Proxy) -> Client:
     _, client = await asyncio.get_running_loop().create_connection(Client, HOST, proxy.port)
     return client
 
 
-class Side:
+class ProxyDriver:
     """A driver that runs inputs against one of the two proxies.
 
     Args:
@@ -259,26 +261,28 @@ class Side:
     def __init__(self, proxy: Proxy, watcher: Client, keys: list[bytes]) -> None:
         self._proxy = proxy
         self._watcher = watcher
-        self._round = b"".join(request(b"GET", key) for key in keys)
+        self._probe_requests = b"".join(request(b"GET", key) for key in keys)
 
-    async def answers(self, tried: Input) -> Outcome:
+    async def run_input(self, client_input: Input) -> Outcome:
         """Send an input on a new connection and return the outcome."""
-        client = await _connected(self._proxy)
-        heard = []
+        client = await _connect(self._proxy)
+        received = []
         try:
-            for piece in (*tried.pieces, None) if tried.has_ended else tried.pieces:
+            for piece in (
+                (*client_input.pieces, None) if client_input.sends_eof else client_input.pieces
+            ):
                 if piece is None:
                     client.transport.write_eof()
                 else:
                     client.transport.write(piece)
                 await self._settle(client)
-                heard.append(client.heard)
-                client.heard = b""
+                received.append(client.received)
+                client.received = b""
                 if client.is_closed:
                     break
-            return Outcome(tuple(heard), client.is_closed)
-        except LostError as lost:
-            lost.add_note(f"{self._proxy.name}, {tried}")
+            return Outcome(tuple(received), client.is_closed)
+        except OutOfSyncError as lost:
+            lost.add_note(f"{self._proxy.name}, {client_input}")
             raise
         finally:
             client.transport.abort()
@@ -287,30 +291,32 @@ class Side:
         """Wait until the proxy has read all of a client's input and the servers have replied."""
         before = -1
         # A large input takes several rounds.
-        while len(client.heard) > before or client.transport.get_write_buffer_size():
-            before = len(client.heard)
-            await self._watcher.ask(self._round, SERVERS)
+        while len(client.received) > before or client.transport.get_write_buffer_size():
+            before = len(client.received)
+            await self._watcher.ask(self._probe_requests, SERVERS)
             await self._watcher.ask(request(b"PING"), 1)
 
 
-class Judge:
+class ProxyComparator:
     """A comparison of both proxies, for each pool variant.
 
     Attributes:
         known: The number of known differences seen, by the name of the function that matched.
     """
 
-    def __init__(self, sides: dict[str, list[Side]]) -> None:
-        self._sides = sides
+    def __init__(self, drivers: dict[str, list[ProxyDriver]]) -> None:
+        self._drivers = drivers
         self.known = Counter[str]()
 
-    async def differs(self, tried: Input) -> Finding | None:
+    async def compare(self, client_input: Input) -> Finding | None:
         """Return both outcomes for an input if they differ in an unknown way."""
-        theirs, ours = [await side.answers(tried) for side in self._sides[tried.pool]]
+        theirs, ours = [
+            await driver.run_input(client_input) for driver in self._drivers[client_input.pool]
+        ]
         if theirs == ours:
             return None
-        found = Finding(tried, theirs, ours)
-        known = next((is_known.__name__ for is_known in KNOWN if is_known(found)), None)
+        found = Finding(client_input, theirs, ours)
+        known = next((is_known.__name__ for is_known in KNOWN_DIFFERENCES if is_known(found)), None)
         if known is None:
             return found
         self.known[known] += 1
@@ -318,24 +324,26 @@ class Judge:
 
 
 @asynccontextmanager
-async def judging() -> AsyncIterator[Judge]:
+async def run_comparator() -> AsyncIterator[ProxyComparator]:
     """Run nutcracker and our proxy in front of the same servers."""
     async with AsyncExitStack() as stack:
-        manners = [_manner(number) for number in range(SERVERS)]
-        servers = [await stack.enter_async_context(shard(manner)) for manner in manners]
-        sides: dict[str, list[Side]] = {}
-        for name, more in POOLS.items():
-            proxies = await stack.enter_async_context(both([each.port for each in servers], more))
-            keys = _one_of_each(proxies[1])
-            sides[name] = []
+        behaviors = [_echo_behavior(number) for number in range(SERVERS)]
+        servers = [await stack.enter_async_context(fake_shard(behavior)) for behavior in behaviors]
+        drivers: dict[str, list[ProxyDriver]] = {}
+        for name, directives in POOLS.items():
+            proxies = await stack.enter_async_context(
+                both_proxies([each.port for each in servers], directives)
+            )
+            keys = _one_key_per_server(proxies[1])
+            drivers[name] = []
             for proxy in proxies:
-                watcher = await _connected(proxy)
+                watcher = await _connect(proxy)
                 await watcher.ask(request(b"AUTH", b"secret"), 1)
-                sides[name].append(Side(proxy, watcher, keys))
-        yield Judge(sides)
+                drivers[name].append(ProxyDriver(proxy, watcher, keys))
+        yield ProxyComparator(drivers)
 
 
-def _one_of_each(ours: Proxy) -> list[bytes]:
+def _one_key_per_server(ours: Proxy) -> list[bytes]:
     """Return one key for each server."""
     assert ours.node is not None
     (pool,) = ours.node.pools.values()
@@ -347,13 +355,13 @@ def _one_of_each(ours: Proxy) -> list[bytes]:
 # -- the servers -----------------------------------------------------------------------------------
 
 
-def _manner(number: int) -> Manner:
+def _echo_behavior(number: int) -> Behavior:
     """Return a server behavior whose replies contain the server's number and the request."""
 
-    def manner(visit: Visit, words: list[bytes]) -> None:
-        visit.say(_reply(number, words))
+    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+        connection.send(_reply(number, words))
 
-    return manner
+    return behavior
 
 
 def _reply(number: int, words: list[bytes]) -> bytes:
@@ -361,10 +369,10 @@ def _reply(number: int, words: list[bytes]) -> bytes:
     name = name.lower()
     if name == b"auth" or (len(keys) == 1 and keys[0].startswith(b"end ")):
         return b"+OK\r\n"
-    told = next((REPLIES[word] for word in words if word in REPLIES), None)
+    canned = next((REPLIES[word] for word in words if word in REPLIES), None)
     # A split request can only get a canned error, because other replies must be mergeable.
-    if told is not None and (name not in SPLIT or told[:1] == b"-"):
-        return told
+    if canned is not None and (name not in SPLIT or canned[:1] == b"-"):
+        return canned
     if name == b"mset":
         return b"+OK\r\n"
     if name == b"mget":
@@ -377,25 +385,29 @@ def _reply(number: int, words: list[bytes]) -> bytes:
 
 def _echo(number: int, words: list[bytes]) -> bytes:
     short = [word if len(word) < 40 else b"%x" % zlib.crc32(word) for word in words]
-    more = [word.removeprefix(LONG) for word in words if word.startswith(LONG)]
-    value = b" ".join((b"%d" % number, *short)) + b"." * sum(map(int, filter(bytes.isdigit, more)))
+    paddings = [
+        word.removeprefix(PADDING_PREFIX) for word in words if word.startswith(PADDING_PREFIX)
+    ]
+    value = b" ".join((b"%d" % number, *short)) + b"." * sum(
+        map(int, filter(bytes.isdigit, paddings))
+    )
     return b"$%d\r\n%b\r\n" % (len(value), value)
 
 
 # -- the search ------------------------------------------------------------------------------------
 
 
-async def shrink(judge: Judge, found: Finding) -> Finding:
+async def shrink(comparator: ProxyComparator, found: Finding) -> Finding:
     """Return the smallest input found that still shows a difference."""
     tries = 0
-    is_less = True
-    while is_less and tries < TRIES_MAX:
-        is_less = False
-        for tried in smaller(found.input):
+    has_shrunk = True
+    while has_shrunk and tries < TRIES_MAX:
+        has_shrunk = False
+        for client_input in shrink_candidates(found.input):
             tries += 1
-            again = await judge.differs(tried)
+            again = await comparator.compare(client_input)
             if again is not None:
-                found, is_less = again, True
+                found, has_shrunk = again, True
                 break
     return found
 
@@ -408,21 +420,21 @@ async def search(seed: int, calls: int, findings_max: int = 1) -> tuple[list[Fin
     """
     began = time.monotonic()
     found: list[Finding] = []
-    inputs = asked = 0
-    async with judging() as judge:
-        while asked < calls and len(found) < findings_max:
-            tried = some_input(seed + inputs)
-            finding = await judge.differs(tried)
+    inputs = request_count = 0
+    async with run_comparator() as comparator:
+        while request_count < calls and len(found) < findings_max:
+            client_input = random_input(seed + inputs)
+            finding = await comparator.compare(client_input)
             if finding is not None:
-                found.append(await shrink(judge, finding))
+                found.append(await shrink(comparator, finding))
                 sys.stdout.write(f"seed {seed + inputs}: {found[-1]}\n\n")
                 sys.stdout.flush()
-            asked += len(tried.parts)
+            request_count += len(client_input.parts)
             inputs += 1
-    known = ", ".join(f"{count} {name.strip('_')}" for name, count in judge.known.items())
+    known = ", ".join(f"{count} {name.strip('_')}" for name, count in comparator.known.items())
     took = time.monotonic() - began
-    told = f"{inputs} inputs, {asked} requests, {len(found)} differences in {took:.0f} s"
-    return found, f"{told}; known: {known or 'none'}"
+    summary = f"{inputs} inputs, {request_count} requests, {len(found)} differences in {took:.0f} s"
+    return found, f"{summary}; known: {known or 'none'}"
 
 
 def main() -> None:
@@ -431,8 +443,8 @@ def main() -> None:
     parser.add_argument("--calls", type=int, default=100_000, help="the number of requests")
     parser.add_argument("--findings", type=int, default=10, help="stop after this many findings")
     options = parser.parse_args()
-    _, told = asyncio.run(search(options.seed, options.calls, options.findings))
-    sys.stdout.write(f"{told}\n")
+    _, summary = asyncio.run(search(options.seed, options.calls, options.findings))
+    sys.stdout.write(f"{summary}\n")
 
 
 if __name__ == "__main__":

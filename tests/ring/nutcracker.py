@@ -22,14 +22,14 @@ from pathlib import Path
 
 import pytest
 
-from redislab.ring.servers import UNSAID_PORT, Server
+from redislab.ring.servers import MEMCACHED_PORT, Server
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import request
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
-START_TIMEOUT_S = 30.0 * PATIENCE
-EJECT_TIMEOUT_S = 60.0 * PATIENCE
+START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
+EJECT_TIMEOUT_S = 60.0 * TIMEOUT_SCALE
 # With longer pipelines, nutcracker takes much longer per request.
 PIPELINE = 100
 ANSWER = b"$2\r\n%02d\r\n"
@@ -51,12 +51,12 @@ class Pool:
     hash: str
     distribution: str
     hash_tag: str = ""
-    more: str = ""  # extra lines for the file
+    directives: str = ""  # extra lines for the file
 
     def text(self, name: str, path: Path) -> str:
         lines = [f"listen: {path}", f"hash: {self.hash}", f"distribution: {self.distribution}"]
         lines += [f"hash_tag: {quoted(self.hash_tag)}"] if self.hash_tag else []
-        lines += ["redis: true", *self.more.splitlines(), "servers:"]
+        lines += ["redis: true", *self.directives.splitlines(), "servers:"]
         lines += [f"- {quoted(str(server))}" for server in self.servers]
         return f"{name}:\n" + "".join(f"  {line}\n" for line in lines)
 
@@ -116,7 +116,7 @@ class Backends:
 
 
 @contextlib.asynccontextmanager
-async def running(
+async def run_nutcracker(
     pools: Sequence[Pool], stats_port: int | None = None
 ) -> AsyncIterator[list[Path]]:
     """Run nutcracker with these pools and yield their socket paths, in the same order."""
@@ -132,7 +132,7 @@ async def running(
         )
         try:
             async with asyncio.timeout(START_TIMEOUT_S):
-                while not all(accepts(path) for path in paths):
+                while not all(is_listening(path) for path in paths):
                     assert process.returncode is None, log_text(folder)
                     await asyncio.sleep(0.005)
             yield paths
@@ -142,7 +142,7 @@ async def running(
             await process.wait()
 
 
-async def ejected(stats_port: int, count: int) -> None:
+async def wait_for_ejections(stats_port: int, count: int) -> None:
     """Wait until nutcracker has ejected `count` servers, summed over all pools."""
     ejects = 0
     async with asyncio.timeout(EJECT_TIMEOUT_S):
@@ -151,12 +151,12 @@ async def ejected(stats_port: int, count: int) -> None:
             reader, writer = await asyncio.open_connection("127.0.0.1", stats_port)
             with contextlib.closing(writer):
                 # The stats are not valid JSON if a server name contains a quotation mark.
-                told = re.findall(rb'"server_ejects":(\d+)', await reader.read())
-            ejects = sum(map(int, told))
+                counts = re.findall(rb'"server_ejects":(\d+)', await reader.read())
+            ejects = sum(map(int, counts))
     assert ejects == count
 
 
-def accepts(path: Path) -> bool:
+def is_listening(path: Path) -> bool:
     """Return whether a Unix socket accepts connections."""
     with socket.socket(socket.AF_UNIX) as probe:
         return probe.connect_ex(str(path)) == 0
@@ -166,15 +166,15 @@ def log_text(folder: str) -> str:
     return Path(folder, "log").read_text(encoding="utf-8")
 
 
-async def answers(path: Path, keys: Sequence[bytes]) -> list[int]:
+async def query_owners(path: Path, keys: Sequence[bytes]) -> list[int]:
     """Return the numbers of the servers that a pool sends these keys to."""
     reader, writer = await asyncio.open_unix_connection(str(path))
     data = b""
     try:
         for begin in range(0, len(keys), PIPELINE):
-            asked = keys[begin : begin + PIPELINE]
-            writer.write(b"".join(request([b"GET", key]) for key in asked))
-            data += await reader.readexactly(ANSWER_BYTES * len(asked))
+            pipeline = keys[begin : begin + PIPELINE]
+            writer.write(b"".join(request([b"GET", key]) for key in pipeline))
+            data += await reader.readexactly(ANSWER_BYTES * len(pipeline))
     finally:
         writer.close()
         await writer.wait_closed()
@@ -190,7 +190,7 @@ def free_servers(count: int, weights: Sequence[int] = (1,)) -> list[Server]:
     ]
 
 
-def servers_without_ports(count: int) -> list[Server]:
+def servers_on_memcached_port(count: int) -> list[Server]:
     """Return servers on port 11211, which labels omit, each on its own loopback address."""
     first = os.getpid() % 250
-    return [Server(f"127.{first}.{number + 1}.11", UNSAID_PORT) for number in range(count)]
+    return [Server(f"127.{first}.{number + 1}.11", MEMCACHED_PORT) for number in range(count)]

@@ -19,15 +19,15 @@ from redislab.ring.servers import Server
 from tests.ring.nutcracker import (
     Backends,
     Pool,
-    answers,
     free_servers,
-    running,
-    servers_without_ports,
+    query_owners,
+    run_nutcracker,
+    servers_on_memcached_port,
 )
 
 KEY_COUNT = 2000
-UNEVEN = (4, 6, 10, 4, 11, 17, 14, 17, 7, 10)
-SETS = (
+UNEVEN_WEIGHTS = (4, 6, 10, 4, 11, 17, 14, 17, 7, 10)
+SERVER_SETS = (
     *("three", "uneven weights", "names", "port 11211", "one", "forty", "sockets"),
     *("light and heavy", "names that are cut", "equals that have fewer points"),
 )
@@ -49,11 +49,13 @@ def set_of_servers(name: str, folder: Path) -> list[Server]:
         case "three":
             return free_servers(3)
         case "uneven weights":
-            return free_servers(10, weights=UNEVEN)
+            return free_servers(10, weights=UNEVEN_WEIGHTS)
         case "names":
-            return named("m", "größer", "zz", "aa", "鍵", "server-with-a-long-name", "b", "a-0")
+            return named_servers(
+                "m", "größer", "zz", "aa", "鍵", "server-with-a-long-name", "b", "a-0"
+            )
         case "port 11211":
-            return servers_without_ports(5)
+            return servers_on_memcached_port(5)
         case "one":
             return free_servers(1)
         case "forty":
@@ -63,13 +65,13 @@ def set_of_servers(name: str, folder: Path) -> list[Server]:
         case "light and heavy":
             return free_servers(5, weights=(1, 70, 9000, 3, 211))
         case "names that are cut":
-            return named("x" * 269, "x" * 270, "y" * 271, "z" * 400)
+            return named_servers("x" * 269, "x" * 270, "y" * 271, "z" * 400)
         case "equals that have fewer points":
             return free_servers(25)
     raise AssertionError(name)
 
 
-def named(*names: str) -> list[Server]:
+def named_servers(*names: str) -> list[Server]:
     servers = free_servers(len(names), weights=(1, 2, 3))
     return [
         Server(server.host, server.port, server.weight, name)
@@ -77,7 +79,7 @@ def named(*names: str) -> list[Server]:
     ]
 
 
-def keys(seed: str) -> list[bytes]:
+def sample_keys(seed: str) -> list[bytes]:
     random = Random(seed)
     found = [b"", b"{}", b"{", b"}{", b"a{}b{c}", b"{{}}", b"$$", b"$", b"a$b$c$d$", b"{x}{y}"]
     found += [b"key:%d" % number for number in range(600)]
@@ -91,7 +93,7 @@ def keys(seed: str) -> list[bytes]:
     return found
 
 
-def differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
+def find_differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
     """Compare our placement with nutcracker's for a server set, using every hash function.
 
     Returns:
@@ -104,15 +106,17 @@ def differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
         for hash_name in HASHES
         for distribution in ("ketama", "modula")
     ]
-    asked = keys(name)
+    queried_keys = sample_keys(name)
     found: list[Difference] = []
-    for pool, numbers in zip(pools, asyncio.run(_ask(servers, pools, asked)), strict=True):
-        found += compared(pool, asked, numbers)
-    return len(pools) * len(asked), found
+    for pool, numbers in zip(
+        pools, asyncio.run(_query_nutcracker(servers, pools, queried_keys)), strict=True
+    ):
+        found += compare_owners(pool, queried_keys, numbers)
+    return len(pools) * len(queried_keys), found
 
 
-def compared(
-    pool: Pool, asked: Sequence[bytes], numbers: Sequence[int], dead: Collection[int] = ()
+def compare_owners(
+    pool: Pool, queried_keys: Sequence[bytes], numbers: Sequence[int], dead: Collection[int] = ()
 ) -> list[Difference]:
     """Return the keys that nutcracker placed differently from our placement.
 
@@ -128,22 +132,22 @@ def compared(
     )
     gone = [servers[number] for number in dead]
     placement.rebuild([at for at, server in enumerate(placement.servers) if server not in gone])
-    in_bulk = placement.indexes_of(asked)
+    in_bulk = placement.indexes_of(queried_keys)
     return [
         Difference(key, pool.hash, pool.distribution, ours, servers[number])
-        for key, number, index in zip(asked, numbers, in_bulk, strict=True)
+        for key, number, index in zip(queried_keys, numbers, in_bulk, strict=True)
         for ours in {placement.owner(key), placement.servers[index]}
         if ours != servers[number]
     ]
 
 
-async def _ask(
-    servers: Sequence[Server], pools: Sequence[Pool], asked: Sequence[bytes]
+async def _query_nutcracker(
+    servers: Sequence[Server], pools: Sequence[Pool], queried_keys: Sequence[bytes]
 ) -> list[list[int]]:
     backends = Backends()
     await backends.listen(servers)
     try:
-        async with running(pools) as sockets:
-            return await asyncio.gather(*(answers(socket, asked) for socket in sockets))
+        async with run_nutcracker(pools) as sockets:
+            return await asyncio.gather(*(query_owners(socket, queried_keys) for socket in sockets))
     finally:
         backends.close()

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from redislab.ring import vectors
-from redislab.ring.hashes import BY_CHARACTERS, BY_WORDS, HASHES, hash_named
+from redislab.ring.hashes import CHARACTER_HASHES, HASHES, WORD_HASHES, get_hash_function
 
 PUBLISHED = {
     # RFC 1321; the first word, little-endian.
@@ -28,15 +28,15 @@ def lengths():
     return [*range(1, 41), 254, 255, 256, 257, 258, 1000]
 
 
-def some_keys(seed=5, each=40):
+def random_keys(seed=5, per_length=40):
     random = Random(seed)
-    keys = [random.randbytes(length) for length in lengths() for _ in range(each)]
+    keys = [random.randbytes(length) for length in lengths() for _ in range(per_length)]
     keys += [b"", b"\0", b"\0\0", b"a\0", b"a\0\0"] * 30
     random.shuffle(keys)
     return keys
 
 
-def test_there_are_twelve_in_the_order_of_nutcracker():
+def test_hashes_are_listed_in_nutcracker_order():
     assert list(HASHES) == [
         *("one_at_a_time", "md5", "crc16", "crc32", "crc32a", "fnv1_64", "fnv1a_64", "fnv1_32"),
         *("fnv1a_32", "hsieh", "murmur", "jenkins"),
@@ -44,36 +44,36 @@ def test_there_are_twelve_in_the_order_of_nutcracker():
 
 
 @pytest.mark.parametrize(("name", "key"), PUBLISHED)
-def test_values_that_others_publish(name, key):
+def test_hashes_match_published_vectors(name, key):
     assert HASHES[name](key) == PUBLISHED[name, key]
 
 
-def test_the_low_half_of_crc16_is_the_crc_of_xmodem_and_the_rest_is_kept():
+def test_crc16_has_xmodem_crc_in_low_half_and_keeps_high_half():
     value = HASHES["crc16"](b"123456789")
     assert value & 0xFFFF == 0x31C3
     assert value >> 16
 
 
-def test_crc32_is_fifteen_bits_of_it():
+def test_crc32_is_fifteen_bits_of_zlib_crc32():
     assert HASHES["crc32"](b"key") == zlib.crc32(b"key") >> 16 & 0x7FFF
 
 
 @pytest.mark.parametrize("name", ["one_at_a_time", "fnv1_64", "fnv1a_64", "fnv1_32", "fnv1a_32"])
-def test_a_byte_of_128_or_more_is_a_negative_number(name):
-    kernel = BY_CHARACTERS[name]
+def test_bytes_of_128_or_more_are_signed(name):
+    kernel = CHARACTER_HASHES[name]
     assert HASHES[name](b"\x80a\xff") == kernel([-128, 97, -1]) & 0xFFFFFFFF
     assert HASHES[name](b"\x80a\xff") != kernel([128, 97, 255]) & 0xFFFFFFFF
 
 
 def test_every_hash_fits_32_bits():
-    keys = some_keys(each=3)
+    keys = random_keys(per_length=3)
     assert all(0 <= function(key) < 2**32 for function in HASHES.values() for key in keys)
 
 
 @pytest.mark.parametrize("name", HASHES)
-def test_many_at_once_are_as_one_by_one(name):
+def test_vectorized_hashes_match_scalar_hashes(name):
     pytest.importorskip("numpy")
-    keys = some_keys()
+    keys = random_keys()
     one_by_one = [HASHES[name](key) if key else 0 for key in keys]
     assert vectors.as_list(vectors.hashes_of(name, keys)) == one_by_one
     # Joined with NUL separators, these two keys look like two other keys of three bytes.
@@ -87,8 +87,8 @@ def test_many_at_once_are_as_one_by_one(name):
 
 
 @pytest.mark.parametrize("name", HASHES)
-def test_without_numpy_it_is_a_list_of_the_same(name, monkeypatch):
-    keys = some_keys(each=2)
+def test_hashes_without_numpy_are_an_equal_list(name, monkeypatch):
+    keys = random_keys(per_length=2)
     quick = vectors.as_list(vectors.hashes_of(name, keys))
     monkeypatch.setattr(vectors, "has_numpy", lambda: False)
     slow = vectors.hashes_of(name, keys)
@@ -96,20 +96,20 @@ def test_without_numpy_it_is_a_list_of_the_same(name, monkeypatch):
     assert slow == quick
 
 
-def test_more_keys_than_a_block_keep_their_order():
+def test_key_order_is_kept_across_blocks():
     keys = [b"key:%d" % number for number in range(vectors.BLOCK_KEYS * 2 + 7)]
     assert vectors.as_list(vectors.hashes_of("fnv1a_64", keys)) == [
         HASHES["fnv1a_64"](key) for key in keys
     ]
 
 
-def test_only_what_can_be_done_by_columns_has_arithmetic_for_it():
-    assert not BY_CHARACTERS.keys() & BY_WORDS.keys()
-    assert HASHES.keys() >= BY_CHARACTERS.keys() | BY_WORDS.keys()
+def test_vectorized_hash_tables_are_disjoint_subsets_of_hashes():
+    assert not CHARACTER_HASHES.keys() & WORD_HASHES.keys()
+    assert HASHES.keys() >= CHARACTER_HASHES.keys() | WORD_HASHES.keys()
 
 
-def test_an_unknown_hash_is_refused_by_name():
+def test_unknown_hash_is_rejected_with_valid_names():
     with pytest.raises(
         ValueError, match=r"'sha1' is not a valid hash; choose from one_at_a_time, "
     ):
-        hash_named("sha1")
+        get_hash_function("sha1")

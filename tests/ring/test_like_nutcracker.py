@@ -8,35 +8,42 @@ import pytest
 
 from redislab.ring.placement import Placement
 from redislab.ring.servers import Server
-from tests.ring.fuzz import placed
-from tests.ring.nutcracker import Backends, Pool, answers, free_servers, nutcracker, running
-from tests.ring.placements import KEY_COUNT, SETS, differences, keys
+from tests.ring.fuzz import fuzz_placements
+from tests.ring.nutcracker import (
+    Backends,
+    Pool,
+    free_servers,
+    nutcracker,
+    query_owners,
+    run_nutcracker,
+)
+from tests.ring.placements import KEY_COUNT, SERVER_SETS, find_differences, sample_keys
 
 pytestmark = pytest.mark.nutcracker
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _there():
+def _require_nutcracker():
     nutcracker()
 
 
-@pytest.mark.turns(4)
-@pytest.mark.parametrize("name", SETS)
-def test_keys_are_where_nutcracker_puts_them(name, tmp_path):
-    count, found = differences(name, tmp_path)
+@pytest.mark.tick_order(4)
+@pytest.mark.parametrize("name", SERVER_SETS)
+def test_placement_matches_nutcracker(name, tmp_path):
+    count, found = find_differences(name, tmp_path)
     assert count == 12 * 2 * KEY_COUNT
     assert found == []
 
 
-@pytest.mark.turns(2)
+@pytest.mark.tick_order(2)
 @pytest.mark.parametrize("seed", [1, 6])
-def test_keys_of_random_pools_are_where_nutcracker_puts_them(seed, tmp_path):
-    count, found = placed(seed, tmp_path, keys_each=100)
+def test_placement_in_random_pools_matches_nutcracker(seed, tmp_path):
+    count, found = fuzz_placements(seed, tmp_path, keys_each=100)
     assert count == 12 * 2 * 100 * 2
     assert found == []
 
 
-def test_random_takes_every_server_alike_there_and_here_whatever_its_weight():
+def test_random_distribution_ignores_weights_like_nutcracker():
     servers = free_servers(5, weights=(1, 10, 1000))
     placement = Placement(servers, distribution="random", random=Random(5))
     ours = [servers.index(placement.owner(b"key")) for _ in range(5000)]
@@ -45,8 +52,8 @@ def test_random_takes_every_server_alike_there_and_here_whatever_its_weight():
         backends = Backends()
         await backends.listen(servers)
         try:
-            async with running([Pool(servers, "fnv1a_64", "random")]) as (socket,):
-                return await answers(socket, [b"key"] * 5000)
+            async with run_nutcracker([Pool(servers, "fnv1a_64", "random")]) as (socket,):
+                return await query_owners(socket, [b"key"] * 5000)
         finally:
             backends.close()
 
@@ -56,34 +63,34 @@ def test_random_takes_every_server_alike_there_and_here_whatever_its_weight():
 
 
 @pytest.mark.parametrize("distribution", ["ketama", "modula"])
-def test_keys_of_an_ejected_server_go_where_nutcracker_sends_them(distribution):
+def test_placement_after_ejection_matches_nutcracker(distribution):
     servers = free_servers(6, weights=(3, 1, 2))
     placement = Placement(servers, distribution=distribution)
     gone = placement.servers[2]
-    asked = keys("ejection")
-    lost = next(key for key in asked if placement.owner(key) == gone)
+    queried_keys = sample_keys("ejection")
+    lost = next(key for key in queried_keys if placement.owner(key) == gone)
     pool = Pool(
         servers,
         "fnv1a_64",
         distribution,
-        more="auto_eject_hosts: true\nserver_failure_limit: 1\nserver_retry_timeout: 600000",
+        directives="auto_eject_hosts: true\nserver_failure_limit: 1\nserver_retry_timeout: 600000",
     )
 
     async def eject():
         backends = Backends()
         await backends.listen(servers)
         try:
-            async with running([pool]) as (socket,):
+            async with run_nutcracker([pool]) as (socket,):
                 backends.stop(gone)
                 with pytest.raises((asyncio.IncompleteReadError, AssertionError)):
-                    await answers(socket, [lost])
-                return await answers(socket, asked)
+                    await query_owners(socket, [lost])
+                return await query_owners(socket, queried_keys)
         finally:
             backends.close()
 
-    told = asyncio.run(eject())
+    numbers = asyncio.run(eject())
     placement.rebuild([index for index, server in enumerate(placement.servers) if server != gone])
-    assert [placement.owner(key) for key in asked] == [servers[number] for number in told]
+    assert [placement.owner(key) for key in queried_keys] == [servers[number] for number in numbers]
 
 
 @pytest.mark.parametrize(
@@ -112,17 +119,17 @@ def test_keys_of_an_ejected_server_go_where_nutcracker_sends_them(distribution):
         "/tmp/redis:7601:1",
     ],
 )
-def test_a_server_is_read_or_refused_as_nutcracker_does(text, tmp_path):
+def test_server_syntax_is_accepted_or_rejected_like_nutcracker(text, tmp_path):
     file = tmp_path / "nutcracker.yml"
     file.write_text(f'p:\n  listen: 127.0.0.1:22121\n  redis: true\n  servers:\n  - "{text}"\n')
     program = [nutcracker(), "-c", str(file)]
-    tried = subprocess.run([*program, "-t"], capture_output=True, check=False)
+    result = subprocess.run([*program, "-t"], capture_output=True, check=False)
     try:
         Server.parse(text)
         refusal = None
     except ValueError as error:
         refusal = str(error)
-    assert (refusal is None) == (tried.returncode == 0)
+    assert (refusal is None) == (result.returncode == 0)
     if refusal is not None:
         # nutcracker fails to start and logs the reason.
         log = tmp_path / "log"

@@ -9,12 +9,12 @@ from redislab.ring import vectors
 from redislab.ring.distributions import Continuum, Slots, ketama_counts, points_of
 from redislab.ring.hashes import HASHES
 from redislab.ring.placement import Placement
-from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, Remembered, RememberedLists
-from redislab.ring.servers import Server, in_order
+from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, KeyCache, KeyListCache
+from redislab.ring.servers import Server, sort_servers
 
-THREE = [Server("127.0.0.1", port) for port in (7601, 7602, 7603)]
+THREE_SERVERS = [Server("127.0.0.1", port) for port in (7601, 7602, 7603)]
 KEYS = [b"key:%d" % number for number in range(3000)]
-UNEVEN = (4, 6, 10, 4, 11, 17, 14, 17, 7, 10)
+UNEVEN_WEIGHTS = (4, 6, 10, 4, 11, 17, 14, 17, 7, 10)
 
 
 @pytest.mark.parametrize(
@@ -30,36 +30,36 @@ UNEVEN = (4, 6, 10, 4, 11, 17, 14, 17, 7, 10)
         ("/run/redis.sock:1 größer", "größer".encode()),
     ],
 )
-def test_what_is_hashed_of_a_server(text, label):
+def test_server_label(text, label):
     assert Server.parse(text).label == label
 
 
 @pytest.mark.parametrize("text", ["127.0.0.1:7601:3", "::1:7601:1 six", "/run/redis.sock:2 a"])
-def test_a_server_is_written_as_it_was_read(text):
+def test_server_text_round_trips(text):
     assert str(Server.parse(text)) == text
 
 
-def test_a_weight_that_fits_no_int_is_refused():
+def test_weight_overflowing_c_int_is_rejected():
     with pytest.raises(ValueError, match="has an invalid weight"):
         Server.parse("127.0.0.1:7601:99999999999")
 
 
-def test_servers_are_numbered_by_length_of_the_label_and_then_its_bytes():
+def test_servers_are_sorted_by_label_length_then_bytes():
     names = ["b", "aa", "Z", "ä", "a"]
-    servers = in_order([Server("h", 1, 1, name) for name in names])
+    servers = sort_servers([Server("h", 1, 1, name) for name in names])
     assert [server.name for server in servers] == ["Z", "a", "b", "aa", "ä"]
 
 
-def test_points_are_counted_in_floats_of_32_bits():
-    exact = [weight * 400 // sum(UNEVEN) * 4 for weight in UNEVEN]
-    counted = ketama_counts(UNEVEN)
+def test_ketama_point_counts_use_float32_rounding():
+    exact = [weight * 400 // sum(UNEVEN_WEIGHTS) * 4 for weight in UNEVEN_WEIGHTS]
+    counted = ketama_counts(UNEVEN_WEIGHTS)
     assert exact == [64, 96, 160, 64, 176, 272, 224, 272, 112, 160]
     assert counted == [60, 92, 160, 60, 176, 272, 224, 272, 112, 160]
     assert ketama_counts([1] * 24) == [160] * 24
     assert ketama_counts([1] * 25) == [156] * 25
 
 
-def test_a_hash_goes_to_the_first_point_that_is_not_before_it():
+def test_hash_belongs_to_first_point_at_or_after_it():
     continuum = Continuum([(7, [10, 30]), (3, [20])])
     owners = {0: 7, 10: 7, 11: 3, 20: 3, 21: 7, 30: 7, 31: 7, 2**32 - 1: 7}
     assert {value: continuum.owner(value) for value in owners} == owners
@@ -67,12 +67,12 @@ def test_a_hash_goes_to_the_first_point_that_is_not_before_it():
     assert list(continuum.owners_of(list(owners))) == list(owners.values())
 
 
-def test_of_points_at_one_place_the_first_owner_has_it():
+def test_first_owner_wins_when_points_collide():
     continuum = Continuum([(1, [5]), (0, [9]), (2, [5])])
     assert [continuum.owner(value) for value in (0, 5, 6, 10)] == [1, 1, 0, 1]
 
 
-def test_a_continuum_whose_points_lie_close_is_searched_all_the_same():
+def test_bulk_lookup_handles_densely_clustered_points():
     random = Random(3)
     places = random.sample(range(5000), 1000)
     continuum = Continuum([(0, places[:500]), (1, places[500:])])
@@ -80,7 +80,7 @@ def test_a_continuum_whose_points_lie_close_is_searched_all_the_same():
     assert list(continuum.owners_of(values)) == [continuum.owner(value) for value in values]
 
 
-def test_slots_are_as_many_as_the_weights():
+def test_modula_has_one_slot_per_unit_of_weight():
     slots = Slots([(4, 1), (9, 3)])
     assert [slots.owner(value) for value in range(8)] == [4, 9, 9, 9] * 2
     assert list(slots.owners_of(list(range(8)))) == [4, 9, 9, 9] * 2
@@ -97,8 +97,8 @@ def test_a_table_without_points_has_no_owner(table):
 
 @pytest.mark.parametrize("hash_name", HASHES)
 @pytest.mark.parametrize("distribution", ["ketama", "modula"])
-def test_many_keys_are_placed_as_one_by_one(hash_name, distribution, monkeypatch):
-    servers = [Server("10.0.0.1", 7000 + n, weight) for n, weight in enumerate(UNEVEN)]
+def test_bulk_placement_matches_single_key_placement(hash_name, distribution, monkeypatch):
+    servers = [Server("10.0.0.1", 7000 + n, weight) for n, weight in enumerate(UNEVEN_WEIGHTS)]
     placement = Placement(servers, hash=hash_name, distribution=distribution, hash_tag="{}")
     placement.rebuild([0, 2, 3, 7])
     keys = [*KEYS[:400], b"", b"{}", b"a{b}c", b"\xff{\x80}" * 40]
@@ -120,16 +120,16 @@ def test_many_keys_are_placed_as_one_by_one(hash_name, distribution, monkeypatch
         (b"a{b", b"a{b"),
     ],
 )
-def test_what_is_hashed_of_a_key(key, part):
-    placement = Placement(THREE, hash_tag="{}")
+def test_hash_tag_selects_the_hashed_part(key, part):
+    placement = Placement(THREE_SERVERS, hash_tag="{}")
     assert placement.hashed_part(key) == part
-    assert placement.owner(key) == Placement(THREE).owner(part)
+    assert placement.owner(key) == Placement(THREE_SERVERS).owner(part)
     assert placement.explain(key).hashed == part
 
 
 @pytest.mark.parametrize("distribution", ["ketama", "modula"])
-def test_ejection_moves_the_keys_of_who_went_and_return_brings_them_back(distribution):
-    placement = Placement(THREE, distribution=distribution)
+def test_ejection_moves_keys_and_return_restores_them(distribution):
+    placement = Placement(THREE_SERVERS, distribution=distribution)
     index_of = placement.index_of
     before = [index_of(key) for key in KEYS]
     placement.rebuild([0, 2])
@@ -145,25 +145,30 @@ def test_ejection_moves_the_keys_of_who_went_and_return_brings_them_back(distrib
 
 @pytest.mark.parametrize("distribution", ["ketama", "modula", "random"])
 @pytest.mark.parametrize("count", [1, 3])
-def test_without_a_live_server_nobody_has_a_key(distribution, count):
-    placement = Placement(THREE[:count], distribution=distribution, random=Random(1))
+def test_lookup_fails_without_a_live_server(distribution, count):
+    placement = Placement(THREE_SERVERS[:count], distribution=distribution, random=Random(1))
     placement.index_of(b"remembered")
     placement.rebuild([])
-    for ask in (placement.index_of, placement.owner, placement.explain):
+    for lookup in (placement.index_of, placement.owner, placement.explain):
         with pytest.raises(LookupError, match="no server of the pool is live"):
-            ask(b"remembered")
+            lookup(b"remembered")
     with pytest.raises(LookupError, match="no server of the pool is live"):
         placement.indexes_of([b"remembered"])
 
 
-def test_one_server_has_everything_and_nothing_is_hashed():
-    placement = Placement(THREE[:1])
-    told = placement.explain(b"key")
-    assert (told.index, told.value, told.point, told.server) == (0, None, None, THREE[0])
+def test_single_server_owns_all_keys_without_hashing():
+    placement = Placement(THREE_SERVERS[:1])
+    explanation = placement.explain(b"key")
+    assert (explanation.index, explanation.value, explanation.point, explanation.server) == (
+        0,
+        None,
+        None,
+        THREE_SERVERS[0],
+    )
     assert list(placement.indexes_of([b"a", b""])) == [0, 0]
 
 
-def test_random_takes_every_live_server_alike_whatever_its_weight():
+def test_random_distribution_ignores_weights_and_ejected_servers():
     servers = [Server("10.0.0.1", 7000 + number, 1 + 9 * number) for number in range(4)]
     placement = Placement(servers, distribution="random", random=Random(7))
     placement.rebuild([0, 1, 3])
@@ -176,21 +181,23 @@ def test_random_takes_every_live_server_alike_whatever_its_weight():
     assert list(again.indexes_of(KEYS)) == list(placement.indexes_of(KEYS))
 
 
-def test_it_is_printed_with_what_is_live():
-    placement = Placement(THREE, hash="md5", distribution="modula")
+def test_placement_repr_shows_live_server_count():
+    placement = Placement(THREE_SERVERS, hash="md5", distribution="modula")
     placement.rebuild([0, 2])
     assert repr(placement) == "<Placement of 2 of 3 servers, modula, md5>"
 
 
-def test_an_explanation_says_hash_point_and_server():
-    placement = Placement(THREE)
+def test_explanation_has_hash_point_and_server():
+    placement = Placement(THREE_SERVERS)
     for key in KEYS[:200]:
-        told = placement.explain(key)
-        assert told.value == HASHES["fnv1a_64"](key)
-        assert told.point in [place for server in THREE for place in points_of(server.label, 160)]
-        assert told.point in points_of(told.server.label, 160)
-        assert told.server == placement.servers[told.index] == placement.owner(key)
-    slot = Placement(THREE, distribution="modula").explain(b"key")
+        explanation = placement.explain(key)
+        assert explanation.value == HASHES["fnv1a_64"](key)
+        assert explanation.point in [
+            place for server in THREE_SERVERS for place in points_of(server.label, 160)
+        ]
+        assert explanation.point in points_of(explanation.server.label, 160)
+        assert explanation.server == placement.servers[explanation.index] == placement.owner(key)
+    slot = Placement(THREE_SERVERS, distribution="modula").explain(b"key")
     assert slot.point == HASHES["fnv1a_64"](b"key") % 3 == slot.index
 
 
@@ -205,46 +212,46 @@ def test_an_explanation_says_hash_point_and_server():
         ({"distribution": "random"}, "needs a random number generator"),
     ],
 )
-def test_what_makes_no_pool_is_refused(settings, message):
+def test_invalid_pool_settings_are_rejected(settings, message):
     with pytest.raises(ValueError, match=message):
-        Placement(**{"servers": THREE, **settings})
+        Placement(**{"servers": THREE_SERVERS, **settings})
 
 
-def test_what_was_found_is_remembered_within_a_bound():
-    asked = []
+def test_key_cache_memoizes_within_its_limits():
+    calls = []
 
     def find(key):
-        asked.append(key)
+        calls.append(key)
         return len(key)
 
-    remembered = Remembered(find)
-    assert [remembered[b"ab"], remembered[b"ab"]] == [2, 2]
-    assert asked == [b"ab"]
+    cache = KeyCache(find)
+    assert [cache[b"ab"], cache[b"ab"]] == [2, 2]
+    assert calls == [b"ab"]
     for number in range(KEYS_MAX * 2):
-        assert remembered[b"%d" % number] == len(str(number))
-        assert len(remembered) <= KEYS_MAX
+        assert cache[b"%d" % number] == len(str(number))
+        assert len(cache) <= KEYS_MAX
     long = b"x" * (KEY_LENGTH_MAX + 1)
-    assert remembered[long] == remembered[long] == len(long)
-    assert asked.count(long) == 2
+    assert cache[long] == cache[long] == len(long)
+    assert calls.count(long) == 2
 
 
-def test_the_last_lists_are_remembered_and_no_long_ones():
-    asked = []
+def test_key_list_cache_keeps_recent_lists_but_not_long_ones():
+    calls = []
 
     def find(name, keys):
-        asked.append(name + "".join(keys[:3]))
+        calls.append(name + "".join(keys[:3]))
         return [len(key) for key in keys]
 
-    remembered = RememberedLists(find)
-    assert remembered("x", ["a", "bc"]) == remembered("x", ["a", "bc"]) == [1, 2]
-    assert remembered("y", ["a", "bc"]) == [1, 2]
-    assert remembered("x", ["a", "bcd"]) == [1, 3]
-    assert asked == ["xabc", "yabc", "xabcd"]
+    cache = KeyListCache(find)
+    assert cache("x", ["a", "bc"]) == cache("x", ["a", "bc"]) == [1, 2]
+    assert cache("y", ["a", "bc"]) == [1, 2]
+    assert cache("x", ["a", "bcd"]) == [1, 3]
+    assert calls == ["xabc", "yabc", "xabcd"]
     for number in range(3):
-        remembered("z", [str(number)])
-    assert remembered("x", ["a", "bcd"]) == [1, 3]
-    assert remembered("x", ["a", "bc"]) == [1, 2]
-    assert asked == ["xabc", "yabc", "xabcd", "z0", "z1", "z2", "xabc"]
+        cache("z", [str(number)])
+    assert cache("x", ["a", "bcd"]) == [1, 3]
+    assert cache("x", ["a", "bc"]) == [1, 2]
+    assert calls == ["xabc", "yabc", "xabcd", "z0", "z1", "z2", "xabc"]
     long = ["k"] * (KEYS_MAX + 1)
-    assert remembered("x", long) == remembered("x", long)
-    assert asked[-2:] == ["xkkk", "xkkk"]
+    assert cache("x", long) == cache("x", long)
+    assert calls[-2:] == ["xkkk", "xkkk"]

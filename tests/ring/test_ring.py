@@ -22,21 +22,21 @@ from redislab.ring import (
 from redislab.ring.distributions import CIRCLE
 from redislab.ring.hashes import HASHES
 from redislab.ring.others import jump
-from redislab.ring.sharding import Moved, hashes_remembered
+from redislab.ring.sharding import Moved, cached_hashes
 
 KINDS = [Ring, Modulo, Rendezvous, Jump]
-WEIGHED = [Ring, Modulo, Rendezvous]
+WEIGHTED_KINDS = [Ring, Modulo, Rendezvous]
 KEYS = [f"user:{number * 7919}" for number in range(6000)]
 
 
 def drop_numpy(patch):
     """Disable numpy, and clear the hashes that were cached with it."""
     patch.setattr(vectors, "has_numpy", lambda: False)
-    hashes_remembered.clear()
+    cached_hashes.clear()
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_many_keys_have_the_owners_that_each_has(kind, monkeypatch):
+def test_bulk_owners_match_single_key_owners(kind, monkeypatch):
     sharding = kind(["a", "b", "c", "d"])
     keys = [*KEYS[:800], "", b"", b"\xff\x80", "größer"]
     one_by_one = [sharding.owner(key) for key in keys]
@@ -47,8 +47,8 @@ def test_many_keys_have_the_owners_that_each_has(kind, monkeypatch):
     assert kind(["a", "b", "c", "d"]).owners(keys) == one_by_one
 
 
-@pytest.mark.parametrize("kind", WEIGHED)
-def test_weights_are_shares(kind, monkeypatch):
+@pytest.mark.parametrize("kind", WEIGHTED_KINDS)
+def test_key_counts_are_proportional_to_weights(kind, monkeypatch):
     sharding = kind({"a": 1, "b": 2, "c": 5}, hash="md5")
     counts = sharding.counts(KEYS)
     for node, weight in sharding.weights.items():
@@ -70,7 +70,7 @@ def test_a_sharding_does_not_change_when_a_node_is_added(kind):
 
 
 @pytest.mark.parametrize("kind", [Ring, Rendezvous])
-def test_any_node_may_leave_and_only_its_keys_move(kind):
+def test_removing_a_node_moves_only_its_keys(kind):
     sharding = kind(["a", "b", "c", "d", "e"], hash="md5")
     moved = sharding.moved(sharding.remove("b"), KEYS)
     assert {old for old, _ in moved.flows} == {"b"}
@@ -83,14 +83,14 @@ def test_with_modulo_nearly_all_keys_move():
     assert four.moved(four.add("e"), KEYS).share == pytest.approx(0.8, abs=0.03)
 
 
-def test_jump_moves_as_few_as_possible_at_the_end_and_many_from_the_middle():
+def test_jump_is_monotone_only_when_the_last_node_changes():
     five = Jump(["a", "b", "c", "d", "e"])
     assert monotonicity(five.remove("e"), five, KEYS).is_monotone
     assert five.moved(five.remove("e"), KEYS).share == pytest.approx(0.2, abs=0.03)
     assert not monotonicity(five.remove("a"), five, KEYS).is_monotone
 
 
-def test_jump_is_what_the_package_computes():
+def test_jump_matches_the_compiled_package():
     compiled = pytest.importorskip("jump").hash
     for value in (0, 1, 2**31, 2**32 - 1, *range(1000, 90_000, 991)):
         for count in (1, 2, 3, 10, 1000):
@@ -124,12 +124,12 @@ def test_a_key_belongs_to_the_next_point():
         assert sorted(ring.successors(key, 3)) == ["a", "b", "c"]
 
 
-def test_the_first_points_stay_when_there_are_more():
+def test_adding_points_keeps_the_existing_ones():
     few, many = (Ring(["a"], points_per_weight=count).points for count in (3, 10))
     assert set(few) < set(many)
 
 
-def test_shares_of_the_circle_are_what_counts_tend_to():
+def test_circle_shares_approximate_key_counts():
     ring = Ring(["a", "b", "c"], hash="md5", points_per_weight=3)
     assert sum(ring.shares().values()) == pytest.approx(1)
     for node, count in ring.counts(KEYS).items():
@@ -137,23 +137,23 @@ def test_shares_of_the_circle_are_what_counts_tend_to():
     assert Ring(["a"], points_per_weight=1).shares() == {"a": 1.0}
 
 
-def test_four_nodes_of_which_two_are_lost_one_after_the_other():
+def test_removed_nodes_pass_their_shares_to_the_successor():
     four = Ring.placed({"A": 0.0, "B": 0.25, "C": 0.5, "D": 0.75})
     assert set(four.shares().values()) == {0.25}
     assert four.remove("B").remove("C").shares() == {"A": 0.25, "D": 0.75}
     assert four.add("E").shares()["A"] <= 0.25
 
 
-def test_points_put_by_hand_are_put_there():
+def test_placed_ring_uses_the_given_positions():
     ring = Ring.placed({"A": [0.5, 0.9], "B": 0.25})
     assert [point.place for point in ring.points] == [
         CIRCLE // 4,
         CIRCLE // 2,
         int(CIRCLE * 0.9),
     ]
-    for wrong in ({"A": 1.0}, {"A": -0.1}, {"A": []}):
+    for invalid in ({"A": 1.0}, {"A": -0.1}, {"A": []}):
         with pytest.raises(ValueError, match="'A' needs places from 0 up to 1"):
-            Ring.placed(wrong)
+            Ring.placed(invalid)
 
 
 @pytest.mark.parametrize(
@@ -166,12 +166,12 @@ def test_points_put_by_hand_are_put_there():
         ({"a": 1, "b": 2**16}, "10485920 points are too many; a ring has at most 10000000"),
     ],
 )
-def test_what_makes_no_sharding_is_refused(nodes, message):
+def test_invalid_nodes_are_rejected(nodes, message):
     with pytest.raises(ValueError, match=message):
         Ring(nodes)
 
 
-def test_what_cannot_be_added_or_removed_is_named():
+def test_invalid_operations_raise_descriptive_errors():
     ring = Ring(["a", "b"])
     with pytest.raises(ValueError, match="'a' is there already"):
         ring.add("a")
@@ -206,28 +206,28 @@ def test_what_cannot_be_added_or_removed_is_named():
         (lambda ring: load(ring, ["abc"]), "views must be a list of shardings"),
     ],
 )
-def test_what_is_of_the_wrong_kind_is_named(wrong, message):
+def test_wrong_argument_types_raise_descriptive_errors(wrong, message):
     with pytest.raises(TypeError, match=message):
         wrong(Ring(["a", "b"]))
 
 
-def test_whole_numbers_of_other_libraries_are_weights_too():
+def test_numpy_integers_are_accepted_as_weights():
     numpy = pytest.importorskip("numpy")
     ring = Ring({"a": numpy.int64(2), "b": True}, points_per_weight=numpy.uint8(4))
     assert repr(ring) == "Ring({'a': 2, 'b': 1}, hash='fnv1a_64', points_per_weight=4)"
 
 
-def some_nodes(random, kind):
+def random_nodes(random, kind):
     names = random.sample([f"node-{number}" for number in range(40)], random.randint(2, 12))
     heaviest = 1 if kind is Jump else random.choice((1, 3, 50))
     return {name: random.randint(1, heaviest) for name in names}
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_what_holds_for_any_nodes_hash_and_keys(kind, monkeypatch):
+def test_sharding_invariants_hold_for_random_nodes_hashes_and_keys(kind, monkeypatch):
     random = Random(f"any {kind.__name__}")
     for _ in range(12):
-        sharding = kind(some_nodes(random, kind), hash=random.choice(list(HASHES)))
+        sharding = kind(random_nodes(random, kind), hash=random.choice(list(HASHES)))
         keys = [random.randbytes(random.randint(0, 30)) for _ in range(300)]
         owners = [sharding.owner(key) for key in keys]
         # The result does not depend on key order, on single or bulk lookup, or on numpy.
@@ -239,23 +239,23 @@ def test_what_holds_for_any_nodes_hash_and_keys(kind, monkeypatch):
             assert again.owners(keys) == owners
             assert sharding.counts(keys) == {node: owners.count(node) for node in sharding.nodes}
         larger = sharding.add("new", 1 if kind is Jump else 2)
-        there = sharding.moved(larger, keys)
+        forward = sharding.moved(larger, keys)
         back = larger.moved(sharding, keys)
-        assert {(to, of): count for (of, to), count in there.flows.items()} == back.flows
+        assert {(to, of): count for (of, to), count in forward.flows.items()} == back.flows
         if kind is not Modulo:
-            assert {to for _, to in there.flows} <= {"new"}
+            assert {to for _, to in forward.flows} <= {"new"}
             assert monotonicity(sharding, larger, keys).is_monotone
         assert larger.remove("new").owners(keys) == owners
 
 
-def test_what_holds_for_any_ring():
+def test_ring_invariants_hold_for_random_rings():
     random = Random("rings")
     for _ in range(12):
-        weights = some_nodes(random, Ring)
-        each = random.choice((1, 7, 40))
-        ring = Ring(weights, hash=random.choice(list(HASHES)), points_per_weight=each)
+        weights = random_nodes(random, Ring)
+        points_per_weight = random.choice((1, 7, 40))
+        ring = Ring(weights, hash=random.choice(list(HASHES)), points_per_weight=points_per_weight)
         counts = Counter(point.node for point in ring.points)
-        assert counts == {node: weight * each for node, weight in weights.items()}
+        assert counts == {node: weight * points_per_weight for node, weight in weights.items()}
         assert ring.points == sorted(ring.points, key=lambda point: point.place)
         assert sum(ring.shares().values()) == pytest.approx(1)
         without = {node: ring.remove(node) for node in weights}
@@ -278,19 +278,19 @@ def test_what_holds_for_any_ring():
         Ring.placed({"a": [0.5], "b": [0.0, 0.25]}),
     ],
 )
-def test_it_is_printed_as_it_is_made(sharding):
+def test_repr_round_trips_through_eval(sharding):
     again = eval(repr(sharding))
     assert again.owners(KEYS[:200]) == sharding.owners(KEYS[:200])
     assert again.weights == sharding.weights
     assert repr(again) == repr(sharding)
 
 
-def test_many_nodes_are_not_all_printed():
+def test_repr_abbreviates_many_nodes():
     text = repr(Modulo([f"n{number}" for number in range(30)]))
     assert text.endswith("'n7', ...], hash='fnv1a_64') with 30 nodes>")
 
 
-def test_a_notebook_shows_a_table_and_names_do_no_harm():
+def test_html_repr_is_a_table_with_escaped_names():
     page = Ring({"<b>a": 2, "c": 1}, points_per_weight=2)._repr_html_()
     assert "<td>&lt;b&gt;a</td><td>2</td><td>4</td>" in page
     assert "points_per_weight 2" in page
@@ -298,14 +298,14 @@ def test_a_notebook_shows_a_table_and_names_do_no_harm():
     assert "<th scope='col'>weight</th>" in Jump(["a"])._repr_html_()
 
 
-def test_moved_says_from_where_to_where():
+def test_moved_reports_count_and_share():
     moved = Moved(200, {("a", "c"): 30, ("b", "c"): 20})
     assert (moved.moved, moved.share) == (50, 0.25)
     assert str(moved) == "50 of 200 keys moved, 25.0%"
     assert Moved(0, {}).share == 0
 
 
-def test_balance_is_counted_against_what_is_due_by_weight():
+def test_balance_is_relative_to_weighted_fair_share():
     # Modula with weights 1 and 3 gives the nodes a quarter and three quarters of the hashes.
     found = balance(Modulo({"a": 1, "b": 3}, hash="md5"), KEYS)
     assert found.fair == {"a": 1500.0, "b": 4500.0}
@@ -327,7 +327,7 @@ def test_more_points_make_a_ring_more_even():
     assert deviations[2] < 0.1
 
 
-def test_monotonicity_counts_what_moved_for_nothing():
+def test_monotonicity_counts_moves_between_old_nodes():
     ring = Ring(["a", "b", "c"])
     found = monotonicity(ring, ring.add("d"), KEYS)
     assert (found.is_monotone, found.between_old, found.keys) == (True, 0, len(KEYS))

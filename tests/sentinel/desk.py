@@ -13,7 +13,7 @@ OWN_ID = "a" * 40
 MASTER = Address("10.0.0.1", 6379)
 
 
-class Desk:
+class FakeHost:
     """A `SentinelHost` that records all calls.
 
     Attributes:
@@ -29,8 +29,8 @@ class Desk:
 
     def __init__(self, now=NOW, **state):
         self.now = now
-        self.lines, self.published, self.ran = [], [], []
-        self.saved = self.ended = 0
+        self.lines, self.published, self.started_scripts = [], [], []
+        self.saved = self.exit_code = 0
         self.random = random.Random(1)
         environment = Environment(
             name="desk",
@@ -60,14 +60,14 @@ class Desk:
         return True
 
     def run_script(self, arguments, ended):
-        self.ran.append((arguments, ended))
-        return len(self.ran)
+        self.started_scripts.append((arguments, ended))
+        return len(self.started_scripts)
 
     def kill_script(self, process_id):
-        self.ran[process_id - 1][1](process_id, 0, 9)
+        self.started_scripts[process_id - 1][1](process_id, 0, 9)
 
     def die(self, code):
-        self.ended = code
+        self.exit_code = code
 
     @property
     def events(self):
@@ -82,10 +82,10 @@ class Desk:
             replica.info_time, replica.run_id = self.now, f"{number:040x}"
             replica.link.is_disconnected = False
         for number in range(peers):
-            where = Address("10.0.2.1", 26380 + number)
-            add_peer(self.state, master, where, f"{number:x}" * 40, self.now)
+            peer_address = Address("10.0.2.1", 26380 + number)
+            add_peer(self.state, master, peer_address, f"{number:x}" * 40, self.now)
         for each in (master, *master.replicas.values(), *master.peers.values()):
-            each.link.asked = 0
+            each.link.pending_ping_since = 0
         for field, value in fields.items():
             setattr(master, field, value)
         return master

@@ -7,12 +7,12 @@ from redislab.worlds.nodes import redis_node, sentinel_node
 from redislab.worlds.sim.world import SimWorld
 
 
-class Liar:
+class FakeServer:
     """A server that answers each command with the result of a function; None disconnects."""
 
     def __init__(self, answer, port):
         self.answer, self.port = answer, port
-        self.heard = []
+        self.received = []
 
     async def start(self):
         loop = asyncio.get_running_loop()
@@ -26,35 +26,35 @@ class Liar:
 
 
 class _Session(asyncio.Protocol):
-    def __init__(self, liar):
-        self.liar, self.parser = liar, RequestParser()
+    def __init__(self, server):
+        self.server, self.parser = server, RequestParser()
 
     def connection_made(self, transport):
         self.transport = transport
 
     def data_received(self, data):
         for words in self.parser.feed(data):
-            self.liar.heard.append(words)
-            answer = self.liar.answer(words)
+            self.server.received.append(words)
+            answer = self.server.answer(words)
             if answer is None:
                 self.transport.abort()
                 return
             self.transport.write(answer)
 
 
-def world_with(liars, seed=1):
+def world_with(fake_servers, seed=1):
     """Return a simulation in which the named nodes are fake servers: {name: FakeServer}."""
 
     def make(file, environment):
-        if environment.name in liars:
-            return liars[environment.name]
+        if environment.name in fake_servers:
+            return fake_servers[environment.name]
         is_sentinel = file.endswith("sentinel.conf")
         return (sentinel_node if is_sentinel else redis_node)(file, environment)
 
     return SimWorld(seed=seed, make_node=make)
 
 
-def honest(words):
+def healthy_master_reply(words):
     """Return the reply of a healthy master without replicas to a Sentinel's command."""
     name = words[0].upper()
     if name == b"PING":

@@ -8,19 +8,19 @@ from dataclasses import replace
 import pytest
 
 from redislab import SentinelLab
-from redislab.chaos.checks import Checks, Failure, unfitness
-from redislab.chaos.command import carry_out, main, seeds
+from redislab.chaos.checks import Failure, SentinelChecks, ineligibility_reason
+from redislab.chaos.command import main, parse_seeds, run_schedule
 from redislab.chaos.compare import Comparison, summary
-from redislab.chaos.draw import draw
+from redislab.chaos.draw import generate_schedule
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
 from redislab.chaos.shrink import shrink
-from redislab.chaos.sights import Sight
-from redislab.labs.writer import Lost, Reign
+from redislab.chaos.sights import SentinelObservation
+from redislab.labs.writer import LostWrite, MasterTerm
 from redislab.sentinel import choosing
 from redislab.sentinel.node import SentinelNode
 from redislab.worlds.base import LogLine
-from tests.sentinel.desk import Desk
+from tests.sentinel.desk import FakeHost
 
 needs_redis = pytest.mark.skipif(
     not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
@@ -33,12 +33,14 @@ A, B = "a" * 40, "b" * 40
 # -- schedules as data -----------------------------------------------------------------------------
 
 
-def test_a_schedule_survives_json_and_is_the_same_for_the_same_seed():
-    schedule = draw(7, 300.0)
-    assert schedule == draw(7, 300.0) != draw(8, 300.0)
+def test_schedule_is_deterministic_and_round_trips_through_json():
+    schedule = generate_schedule(7, 300.0)
+    assert schedule == generate_schedule(7, 300.0) != generate_schedule(8, 300.0)
     assert Schedule.from_json(schedule.to_json()) == schedule
     assert [action.at for action in schedule.actions] == sorted(a.at for a in schedule.actions)
-    assert {action.do for seed in range(20) for action in draw(seed, 300.0).actions} == {
+    assert {
+        action.do for seed in range(20) for action in generate_schedule(seed, 300.0).actions
+    } == {
         *("kill", "power_off", "restart", "pause", "resume"),
         *("cut", "delay", "heal", "drift", "jump"),
     }
@@ -59,12 +61,12 @@ def test_a_schedule_survives_json_and_is_the_same_for_the_same_seed():
         ('{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "cut", "a": "redis-1"}]}', "of ''"),
     ],
 )
-def test_a_schedule_that_is_none_is_refused(text, message):
+def test_invalid_schedule_is_rejected(text, message):
     with pytest.raises(ValueError, match=message):
         Schedule.from_json(text)
 
 
-def test_a_schedule_as_a_program_does_the_same():
+def test_schedule_exported_as_code_runs_the_same_actions():
     actions = (
         Action(0.5, "cut", "redis-1", "sentinel-1", "a->b"),
         Action(1.0, "kill", "redis-2"),
@@ -82,114 +84,114 @@ def test_a_schedule_as_a_program_does_the_same():
         assert done == ["cut", "kill", "delay", "heal", "start", "drift", "heal"]
 
 
-def test_what_is_not_needed_to_fail_is_left_out():
-    schedule = draw(3, 300.0)
+def test_shrink_removes_actions_not_needed_for_the_failure():
+    schedule = generate_schedule(3, 300.0)
     needed = random.Random(1).sample([each for each in schedule.actions if each.at < 299], 3)
-    asked = []
+    attempts = []
 
     def fails(shorter):
-        asked.append(shorter)
+        attempts.append(shorter)
         return set(needed) <= set(shorter.actions)
 
     short = shrink(schedule, fails)
     assert sorted(needed, key=lambda action: action.at) == list(short.actions)
     assert short.seconds == pytest.approx(max(action.at for action in needed) + 1)
-    assert len(asked) < len(schedule.actions) / 2
+    assert len(attempts) < len(schedule.actions) / 2
 
 
 # -- checks ----------------------------------------------------------------------------------------
 
 
-def told(checks, name, *events, at=1.0):
+def feed_events(checks, name, *events, at=1.0):
     for event in events:
-        checks.line(name, LogLine(at, f"7:X 01 Jan 2025 00:00:01.000 # {event}"))
+        checks.on_log_line(name, LogLine(at, f"7:X 01 Jan 2025 00:00:01.000 # {event}"))
     return [failure.what for failure in checks.failures]
 
 
-def test_two_votes_in_an_epoch_are_seen_also_over_a_restart():
-    checks = Checks()
-    assert told(checks, "one", f"+vote-for-leader {A} 1", f"+vote-for-leader {A} 1") == []
-    assert told(checks, "one", f"+vote-for-leader {B} 2") == []
-    assert told(checks, "two", f"+vote-for-leader {B} 1") == []
-    (failure,) = told(checks, "one", f"+vote-for-leader {B} 1")
+def test_double_vote_in_an_epoch_is_detected_across_a_restart():
+    checks = SentinelChecks()
+    assert feed_events(checks, "one", f"+vote-for-leader {A} 1", f"+vote-for-leader {A} 1") == []
+    assert feed_events(checks, "one", f"+vote-for-leader {B} 2") == []
+    assert feed_events(checks, "two", f"+vote-for-leader {B} 1") == []
+    (failure,) = feed_events(checks, "one", f"+vote-for-leader {B} 1")
     assert failure == f"one votes for {B} in epoch 1, after {A}"
 
 
-def test_two_leaders_in_an_epoch_are_seen():
-    checks = Checks()
+def test_two_leaders_in_an_epoch_are_detected():
+    checks = SentinelChecks()
     steps = ("+new-epoch 4", "+try-failover master", "+new-epoch 5", "+elected-leader master")
-    assert told(checks, "one", *steps) == []
-    assert told(checks, "two", "+new-epoch 5", "+try-failover m", "+elected-leader m") == []
+    assert feed_events(checks, "one", *steps) == []
+    assert feed_events(checks, "two", "+new-epoch 5", "+try-failover m", "+elected-leader m") == []
     assert checks.leaders == {4: "one", 5: "two"}
-    (failure,) = told(checks, "two", "+new-epoch 4", "+try-failover m", "+elected-leader m")
+    (failure,) = feed_events(checks, "two", "+new-epoch 4", "+try-failover m", "+elected-leader m")
     assert failure == "two is elected in epoch 4, in which one was"
 
 
-def test_a_second_leader_with_the_votes_of_a_later_epoch_is_only_noted():
-    checks = Checks()
-    told(checks, "one", "+new-epoch 4", "+try-failover m", "+elected-leader m")
+def test_second_leader_with_votes_of_a_later_epoch_is_only_a_note():
+    checks = SentinelChecks()
+    feed_events(checks, "one", "+new-epoch 4", "+try-failover m", "+elected-leader m")
     steps = ("+new-epoch 4", "+try-failover m", "+new-epoch 5", "+elected-leader m")
-    assert told(checks, "two", *steps) == []
+    assert feed_events(checks, "two", *steps) == []
     assert checks.notes[0].what.endswith("in which one was, with the votes of epoch 5")
 
 
-def test_a_run_waits_for_a_replica_whose_link_leads_to_a_master_that_has_restarted():
+def test_run_waits_for_a_replica_still_linked_to_a_restarted_master():
     actions = (
         Action(1.0, "cut", "redis-1", "redis-2"),
         Action(4.6, "kill", "redis-1"),
         Action(5.0, "restart", "redis-1"),
     )
-    report = carry_out(Schedule(7, 5.0, Setup(replicas=1), actions))
+    report = run_schedule(Schedule(7, 5.0, Setup(replicas=1), actions))
     assert report.is_good, report.failures
 
 
 @pytest.mark.parametrize("what", ["epoch", "config_epoch", "leader_epoch"])
-def test_an_epoch_that_goes_back_is_seen(what):
-    checks = Checks()
-    sight = Sight("one", 5, 5, 5, A, "127.0.0.1:6379")
-    checks.look(1.0, [sight])
-    checks.look(2.0, [replace(sight, leader=B)])
+def test_epoch_regression_is_detected(what):
+    checks = SentinelChecks()
+    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    checks.check_states(1.0, [sight])
+    checks.check_states(2.0, [replace(sight, leader=B)])
     assert not checks.failures
-    checks.look(3.0, [replace(sight, **{what: 4})])
+    checks.check_states(3.0, [replace(sight, **{what: 4})])
     assert f"at 3.000 s: the {what} of one goes back from 5 to 4" in map(str, checks.failures)
 
 
-def test_a_vote_that_could_not_be_asked_for_is_no_step_back():
+def test_unobservable_vote_is_not_an_epoch_regression():
     """A real Sentinel can switch to another master between two queries."""
-    checks = Checks()
-    sight = Sight("one", -1, 5, 5, A, "127.0.0.1:6379")
+    checks = SentinelChecks()
+    sight = SentinelObservation("one", -1, 5, 5, A, "127.0.0.1:6379")
     for epoch, leader in ((-1, ""), (5, A), (-1, ""), (-1, ""), (5, A), (6, B)):
-        checks.look(1.0, [replace(sight, leader=leader, leader_epoch=epoch)])
+        checks.check_states(1.0, [replace(sight, leader=leader, leader_epoch=epoch)])
     assert not checks.failures
-    checks.look(2.0, [replace(sight, leader="", leader_epoch=-1)])
-    checks.look(3.0, [sight])
+    checks.check_states(2.0, [replace(sight, leader="", leader_epoch=-1)])
+    checks.check_states(3.0, [sight])
     assert [str(each) for each in checks.failures] == [
         "at 3.000 s: the leader_epoch of one goes back from 6 to 5"
     ]
 
 
-def test_two_masters_in_an_epoch_are_seen():
-    checks = Checks()
-    sight = Sight("one", 5, 5, 5, A, "127.0.0.1:6379")
-    checks.look(1.0, [sight, replace(sight, name="two")])
+def test_two_masters_in_an_epoch_are_detected():
+    checks = SentinelChecks()
+    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    checks.check_states(1.0, [sight, replace(sight, name="two")])
     assert not checks.failures
-    checks.look(2.0, [replace(sight, name="two", master="127.0.0.1:6380")])
+    checks.check_states(2.0, [replace(sight, name="two", master="127.0.0.1:6380")])
     assert [failure.what for failure in checks.failures] == [
         "two names 127.0.0.1:6380 in epoch 5, in which one named 127.0.0.1:6379"
     ]
 
 
-def test_a_leader_that_is_overtaken_is_only_noted():
-    checks = Checks()
-    told(checks, "one", "+new-epoch 5", "+try-failover master", "+elected-leader master")
-    told(checks, "two", "+new-epoch 6", "+try-failover master", "+elected-leader master")
-    leading = Sight("one", 5, 5, 5, A, "127.0.0.1:6380", leads=True)
-    other = Sight("two", 6, 6, 6, B, "127.0.0.1:6379")
-    checks.look(1.0, [leading])
-    checks.look(2.0, [other, replace(leading, config_epoch=6)])
-    checks.look(3.0, [replace(leading, config_epoch=6, leads=False)])
+def test_overtaken_leader_is_only_a_note():
+    checks = SentinelChecks()
+    feed_events(checks, "one", "+new-epoch 5", "+try-failover master", "+elected-leader master")
+    feed_events(checks, "two", "+new-epoch 6", "+try-failover master", "+elected-leader master")
+    leading = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6380", leads=True)
+    other = SentinelObservation("two", 6, 6, 6, B, "127.0.0.1:6379")
+    checks.check_states(1.0, [leading])
+    checks.check_states(2.0, [other, replace(leading, config_epoch=6)])
+    checks.check_states(3.0, [replace(leading, config_epoch=6, leads=False)])
     # A Sentinel that receives this configuration reports it too.
-    checks.look(4.0, [replace(other, name="three", master="127.0.0.1:6380")])
+    checks.check_states(4.0, [replace(other, name="three", master="127.0.0.1:6380")])
     assert not checks.failures
     (note,) = checks.notes
     assert note.what == (
@@ -201,9 +203,9 @@ def test_a_leader_that_is_overtaken_is_only_noted():
 @pytest.mark.parametrize(
     "world", ["sim", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
 )
-def test_a_leader_takes_over_a_later_epoch_of_its_old_master_and_goes_on(world):
-    patient = {"down_after_ms": 60_000, "failover_timeout_ms": 60_000}
-    with SentinelLab(world=world, seed=7, sentinels=1, quorum=1, **patient) as lab:
+def test_leader_adopts_a_later_epoch_of_the_old_master_and_continues(world):
+    long_timeouts = {"down_after_ms": 60_000, "failover_timeout_ms": 60_000}
+    with SentinelLab(world=world, seed=7, sentinels=1, quorum=1, **long_timeouts) as lab:
         first, second, third = lab.servers
         lab.pause(third)
         lab.run_for(6)  # until it is no longer eligible
@@ -213,26 +215,26 @@ def test_a_leader_takes_over_a_later_epoch_of_its_old_master_and_goes_on(world):
         lab.sentinel_client().publish("__sentinel__:hello", hello)
         lab.resume(third)
         now = lab.wait_until(lambda now: not now.sentinels[0].failover, timeout=30)
-        assert (now.named, now.sentinels[0].config_epoch) == (second.name, 9)
+        assert (now.master_name, now.sentinels[0].config_epoch) == (second.name, 9)
         assert "+config-update-from" not in [event.kind for event in lab.events]
 
 
-def test_an_epoch_that_was_not_in_the_file_is_only_noted():
-    checks = Checks()
-    sight = Sight("one", 5, 5, 5, A, "127.0.0.1:6379")
-    checks.look(1.0, [sight])
-    checks.ended("one")
-    checks.look(2.0, [replace(sight, config_epoch=4)])
+def test_regression_of_an_unsaved_epoch_is_only_a_note():
+    checks = SentinelChecks()
+    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    checks.check_states(1.0, [sight])
+    checks.on_exit("one")
+    checks.check_states(2.0, [replace(sight, config_epoch=4)])
     assert not checks.failures
     assert "not in its file" in checks.notes[0].what
-    checks.look(3.0, [replace(sight, config_epoch=3)])
+    checks.check_states(3.0, [replace(sight, config_epoch=3)])
     assert len(checks.failures) == 1
 
 
 @pytest.mark.parametrize(
     "world", ["sim", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
 )
-def test_a_sentinel_does_not_write_an_epoch_alone_into_its_file(world):
+def test_config_epoch_change_alone_is_not_saved(world):
     with SentinelLab(world=world, seed=7, replicas=1, sentinels=1, quorum=1) as lab:
         first, _ = lab.servers
         hello = f"127.0.0.1,26399,{B},0,{lab.service},{first.host},{first.port},"
@@ -255,22 +257,22 @@ def test_a_sentinel_does_not_write_an_epoch_alone_into_its_file(world):
         ({}, ""),
     ],
 )
-def test_a_replica_that_was_not_fit_is_seen(changes, wrong):
-    desk = Desk()
-    master = desk.master()
+def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong):
+    host = FakeHost()
+    master = host.master()
     first, second = master.replicas.values()
     for replica in (first, second):
         replica.link.has_commands = True
     second.offset = 10
     for name, value in changes.items():
         setattr(second, name, value)
-    problem = unfitness(master, second, desk.now)
+    problem = ineligibility_reason(master, second, host.now)
     assert wrong in problem
     assert bool(problem) == bool(wrong)
-    checks = Checks()
+    checks = SentinelChecks()
     for replica in (first, second):
         detail = f"slave {replica.name} 10.0.1.1 6380 @ mymaster 10.0.0.1 6379"
-        checks.choice(1.0, "one", detail, desk.state, desk.now)
+        checks.check_selection(1.0, "one", detail, host.state, host.now)
     expected = f"one promotes {second.name}, {problem}"
     if not wrong:
         expected = f"one promotes {first.name}, and {second.name} is better"
@@ -281,18 +283,18 @@ def test_a_replica_that_was_not_fit_is_seen(changes, wrong):
 
 
 @pytest.mark.slow
-@pytest.mark.turns(8)
+@pytest.mark.tick_order(8)
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("first", range(1, 41, 5))
-def test_nothing_fails_in_these_schedules(first):
+def test_random_schedules_pass_all_checks(first):
     for seed in range(first, first + 5):
-        report = carry_out(draw(seed, 60 * MINUTES))
+        report = run_schedule(generate_schedule(seed, 60 * MINUTES))
         assert report.is_good, f"{report.line()}\n{report.failures}"
         assert report.acknowledged > report.writes / 2
         assert report.reads
 
 
-def test_a_server_whose_clock_was_set_back_syncs_late_and_its_losses_say_so():
+def test_clock_set_back_delays_fsync_and_losses_are_attributed_to_power_failure():
     actions = (
         Action(1.0, "kill", "redis-2"),
         Action(1.0, "kill", "redis-3"),
@@ -300,21 +302,21 @@ def test_a_server_whose_clock_was_set_back_syncs_late_and_its_losses_say_so():
         Action(9.0, "power_off", "redis-1", kept=0.0),
         Action(9.5, "restart", "redis-1"),
     )
-    report = carry_out(Schedule(7, 12.0, actions=actions))
+    report = run_schedule(Schedule(7, 12.0, actions=actions))
     assert report.is_good, f"{report.line()}\n{report.failures}"
     lost = [each for each in report.lost if each.reason == "power failure"]
     assert max(each.since - each.acknowledged for each in lost) > 2.5
 
 
-def forgets(monkeypatch):
+def never_saves_config(monkeypatch):
     monkeypatch.setattr(SentinelNode, "flush_config", lambda _self: True)
 
 
-def takes_the_worst(monkeypatch):
+def selects_worst_replica(monkeypatch):
     monkeypatch.setattr(choosing, "rank", lambda replica: (replica.offset, replica.name))
 
 
-def takes_any(monkeypatch):
+def selects_ineligible_replica(monkeypatch):
     monkeypatch.setattr(choosing, "ineligibility_reason", lambda *_: "")
 
 
@@ -322,38 +324,38 @@ def takes_any(monkeypatch):
     ("bug", "replicas", "actions", "found"),
     [
         (
-            forgets,
+            never_saves_config,
             2,
             [(1, "kill", "redis-1"), (8, "power_off", "sentinel-1"), (9, "restart", "sentinel-1")],
             "the epoch of sentinel-1 goes back from 1 to 0",
         ),
         (
-            takes_the_worst,
+            selects_worst_replica,
             2,
             [(1, "cut", "redis-1", "redis-2"), (4, "kill", "redis-1")],
             "promotes 127.0.0.1:6380, and 127.0.0.1:6381 is better",
         ),
         (
-            takes_any,
+            selects_ineligible_replica,
             1,
             [(1, "pause", "redis-2"), (4, "kill", "redis-1")],
             "promotes 127.0.0.1:6380, which is down",
         ),
     ],
 )
-def test_a_sentinel_with_a_bug_is_found_out(monkeypatch, bug, replicas, actions, found):
+def test_injected_sentinel_bug_is_detected(monkeypatch, bug, replicas, actions, found):
     setup = Setup(replicas=replicas, down_after_ms=1000, failover_timeout_ms=6000)
     schedule = Schedule(7, 12.0, setup, tuple(Action(*action) for action in actions))
-    assert carry_out(schedule).is_good
+    assert run_schedule(schedule).is_good
     bug(monkeypatch)
-    failures = carry_out(schedule).failures
+    failures = run_schedule(schedule).failures
     assert any(found in failure.what for failure in failures), failures
 
 
-@pytest.mark.turns(2)
-def test_the_same_seed_has_the_same_history():
+@pytest.mark.tick_order(2)
+def test_same_seed_reproduces_the_history():
     def history():
-        run = SentinelRun(draw(13, 60.0), keep_journal=True)
+        run = SentinelRun(generate_schedule(13, 60.0), keep_journal=True)
         report = run.run()
         journal = run.lab.journal.to_json()
         run.close()
@@ -362,20 +364,20 @@ def test_the_same_seed_has_the_same_history():
     assert history() == history()
 
 
-def test_a_leader_that_ends_when_it_has_promoted_finds_that_in_its_file():
+def test_leader_killed_after_promotion_remembers_the_new_master():
     with SentinelLab(seed=7, down_after_ms=1000, failover_timeout_ms=6000) as lab:
         ended = []
 
         def end(name, line):
             if "+promoted-slave" in line.text:
                 ended.append(name)
-                lab.place.loop.schedule(lab.now, lambda _: lab.kill(name), None)
+                lab.backend.loop.schedule(lab.now, lambda _: lab.kill(name), None)
 
-        lab.place.log_watchers.append(end)
+        lab.backend.log_watchers.append(end)
         lab.kill("redis-1")
         lab.wait_until(lambda _: ended, timeout=10)
-        assert lab.place.state(ended[0]) == "killed"
-        promoted = lab.reigns()[-1].node
+        assert lab.backend.state(ended[0]) == "killed"
+        promoted = lab.master_history()[-1].node
         for name in lab.nodes:
             if name != ended[0]:
                 lab.cut(ended[0], name)
@@ -383,11 +385,11 @@ def test_a_leader_that_ends_when_it_has_promoted_finds_that_in_its_file():
         assert lab.snapshot().sentinel(ended[0]).master == promoted
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.slow
 @pytest.mark.redis
 @needs_redis
-def test_the_same_schedule_on_real_programs_comes_out_alike(tmp_path, capsys):
+def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):
     actions = (
         Action(0.1, "pause", "sentinel-2"),
         Action(0.2, "jump", "sentinel-3", seconds=3.0),
@@ -421,24 +423,24 @@ def test_the_same_schedule_on_real_programs_comes_out_alike(tmp_path, capsys):
         assert 0.5 < report["acknowledged"] / report["writes"] < 0.99
 
 
-def test_what_came_out_otherwise_is_told_in_words():
-    one = carry_out(Schedule(7, 3.0, Setup(), (Action(1.0, "pause", "redis-1"),)))
+def test_comparison_describes_the_differences():
+    one = run_schedule(Schedule(7, 3.0, Setup(), (Action(1.0, "pause", "redis-1"),)))
     same = replace(one, world="redis", settled_s=4.2)
     assert Comparison(one, same).differences == []
     assert Comparison(one, same).lines()[0] == "  sim / redis: alike"
     assert Comparison(one, same).lines()[1].endswith(f"well after {one.settled_s:.1f} s / 4.2 s")
-    lost = Lost("k", 1.0, "redis-1", "split brain")
+    lost = LostWrite("k", 1.0, "redis-1", "split brain")
     other = replace(
         same,
         failures=(Failure(1.0, "so"),),
-        reigns=(*one.reigns, Reign(2.0, "redis-9")),
+        reigns=(*one.reigns, MasterTerm(2.0, "redis-9")),
         failovers=one.failovers + 1,
         lost=(lost,),
         settled_s=None,
         writes=0,
     )
     found = Comparison(one, other)
-    masters = ", ".join(reign.node for reign in one.reigns)
+    masters = ", ".join(term.node for term in one.reigns)
     assert found.differences == [
         "how it ended: well / failed",
         f"masters: {masters} / {masters}, redis-9",
@@ -451,7 +453,7 @@ def test_what_came_out_otherwise_is_told_in_words():
     )
 
 
-def test_what_is_undone_is_no_fault():
+def test_recovery_actions_do_not_count_as_faults():
     drift = (Action(0.5, "drift", "redis-1", rate=1.01), Action(0.6, "drift", "redis-1"))
     cut = (Action(1.0, "cut", "redis-1", "redis-2"), Action(2.0, "heal", "redis-1", "redis-2"))
     kill = (Action(3.0, "kill", "redis-1"), Action(4.0, "restart", "redis-1"))
@@ -465,7 +467,7 @@ def test_what_is_undone_is_no_fault():
     ("text", "expected"), [("7", [7]), ("1..3", [1, 2, 3]), ("1..2,9", [1, 2, 9])]
 )
 def test_seeds_are_ranges_and_lists(text, expected):
-    assert seeds(text) == expected
+    assert parse_seeds(text) == expected
 
 
 @pytest.mark.parametrize(
@@ -485,23 +487,25 @@ def test_bad_arguments_are_refused(words, capsys):
     assert words[0] in capsys.readouterr().err
 
 
-def test_what_cannot_be_written_or_run_is_told_in_a_line(tmp_path, monkeypatch, capsys):
+def test_unwritable_output_or_missing_program_prints_a_one_line_error(
+    tmp_path, monkeypatch, capsys
+):
     missing = tmp_path / "missing" / "short.json"
     assert main(["--export", str(missing), "--minutes", "0.1"]) == 1
-    told = capsys.readouterr()
-    assert told.out == ""
-    assert told.err.splitlines() == [
+    output = capsys.readouterr()
+    assert output.out == ""
+    assert output.err.splitlines() == [
         f"redislab chaos: error: [Errno 2] No such file or directory: '{missing}'"
     ]
     monkeypatch.setenv("REDISLAB_SERVER", str(missing))
     assert main(["--world", "redis", "--minutes", "0.1"]) == 1
-    told = capsys.readouterr()
-    assert told.out == ""
-    [line] = told.err.splitlines()
+    output = capsys.readouterr()
+    assert output.out == ""
+    [line] = output.err.splitlines()
     assert "there is no such program here" in line
 
 
-def test_a_run_leaves_its_schedule_its_report_and_a_diagram(tmp_path, capsys):
+def test_run_writes_its_schedule_report_and_diagram(tmp_path, capsys):
     out = tmp_path / "out"
     short = Schedule(7, 8.0, Setup(down_after_ms=1000), (Action(1.0, "kill", "redis-1"),))
     (tmp_path / "short.json").write_text(short.to_json())
@@ -518,9 +522,9 @@ def test_a_run_leaves_its_schedule_its_report_and_a_diagram(tmp_path, capsys):
     assert "+switch-master" in (out / "seed-7.log").read_text()
 
 
-def test_a_run_that_breaks_off_fails_and_names_the_command_that_does_it_again(capsys, tmp_path):
+def test_aborted_run_fails_and_prints_the_command_to_reproduce_it(capsys, tmp_path):
     impossible = Schedule(7, 1.0, Setup(quorum=0))
-    report = carry_out(impossible)
+    report = run_schedule(impossible)
     assert not report.is_good
     assert "broke off" in report.failures[0].what
     path = tmp_path / "impossible.json"

@@ -14,14 +14,14 @@ import pytest
 from redislab.server.facts import SENTINEL_COMMANDS
 from redislab.wire.replies import Reply
 from tests.differential.harness import Case, differences, read_cases
-from tests.differential.test_command_docs import fields, plain, text
+from tests.differential.test_command_docs import comparable, fields, text
 from tests.sentinel.processes import OUR_SENTINEL, Sentinel, real_sentinel, sentinel
 from tests.servers import Wire
 
 pytestmark = pytest.mark.redis
 
 CASES = list(read_cases(Path(__file__).parent / "calls"))
-DISTINCT_CALLS_LEAST = 240
+MIN_DISTINCT_CALLS = 240
 
 
 @pytest.fixture(scope="module")
@@ -44,16 +44,16 @@ def test_same_replies(case: Case, protocol: int, real: Sentinel, ours: Sentinel)
 
 
 def test_enough_distinct_calls() -> None:
-    assert len({call.words for case in CASES for call in case.calls}) >= DISTINCT_CALLS_LEAST
+    assert len({call.words for case in CASES for call in case.calls}) >= MIN_DISTINCT_CALLS
 
 
-def test_documentation_has_the_structure_of_redis_and_words_of_its_own(
+def test_command_docs_match_redis_in_structure_but_not_in_wording(
     real: Sentinel, ours: Sentinel
 ) -> None:
     with Wire(real, 3) as theirs, Wire(ours, 3) as mine:
         for name in SENTINEL_COMMANDS:
             expected, got = (wire.call(b"COMMAND", b"DOCS", name) for wire in (theirs, mine))
-            assert plain(got) == plain(expected), name
+            assert comparable(got) == comparable(expected), name
             summaries = {
                 text(fields(fields(docs)[name.decode()])["summary"]).lower()
                 for docs in (expected, got)
@@ -61,7 +61,7 @@ def test_documentation_has_the_structure_of_redis_and_words_of_its_own(
             assert len(summaries) == 2, name
 
 
-def forms(reply: Reply) -> list[bytes]:
+def syntax_lines(reply: Reply) -> list[bytes]:
     """Return the syntax lines of a HELP reply, without the descriptions."""
     return [
         item.text or b""
@@ -70,9 +70,9 @@ def forms(reply: Reply) -> list[bytes]:
     ]
 
 
-def test_help_has_the_forms_of_redis(real: Sentinel, ours: Sentinel) -> None:
+def test_help_lists_the_same_subcommands_as_redis(real: Sentinel, ours: Sentinel) -> None:
     with Wire(real) as theirs, Wire(ours) as mine:
-        expected, got = (forms(wire.call(b"SENTINEL", b"HELP")) for wire in (theirs, mine))
+        expected, got = (syntax_lines(wire.call(b"SENTINEL", b"HELP")) for wire in (theirs, mine))
     assert got == expected
     assert len(got) > 20
 
@@ -91,7 +91,7 @@ def test_info_has_the_sections_and_fields_of_redis(
 
 
 @pytest.mark.parametrize("protocol", [b"2", b"3"])
-def test_hello_says_what_it_is(protocol: bytes, real: Sentinel, ours: Sentinel) -> None:
+def test_hello_reports_sentinel_mode(protocol: bytes, real: Sentinel, ours: Sentinel) -> None:
     greetings = []
     for address in (real, ours):
         with Wire(address) as wire:

@@ -129,16 +129,16 @@ FILES = [
     "pidfile",
     "save 900 1\nappendonly no",
 ]
-OTHER = "sentinel nosuch\n"
+INCLUDED_FILE = "sentinel nosuch\n"
 
 
-def their_start(folder: Path, argv: list[str]) -> tuple[int, str, str]:
+def start_real_sentinel(folder: Path, argv: list[str]) -> tuple[int, str, str]:
     """Run redis-sentinel until it exits, and return its exit code, stderr and log."""
-    done = subprocess.run([*real_sentinel(), *argv], cwd=folder, capture_output=True, check=False)
-    return done.returncode, to_text(done.stderr), to_text(done.stdout)
+    result = subprocess.run([*real_sentinel(), *argv], cwd=folder, capture_output=True, check=False)
+    return result.returncode, to_text(result.stderr), to_text(result.stdout)
 
 
-def our_start(folder: Path, argv: list[str]) -> StartupExit | SentinelConfig:
+def parse_with_redislab(folder: Path, argv: list[str]) -> StartupExit | SentinelConfig:
     """Return the parsed configuration, or the exception that parsing raised."""
     try:
         return SentinelConfig.from_args(argv, directory=str(folder))
@@ -149,15 +149,15 @@ def our_start(folder: Path, argv: list[str]) -> StartupExit | SentinelConfig:
 def compare(folder: Path, text: str, options: list[str]) -> None:
     """Assert that redis-sentinel and redislab handle a configuration the same way."""
     theirs, mine = folder / "theirs", folder / "mine"
-    for place in (theirs, mine):
-        place.mkdir()
-        (place / NAME).write_bytes(to_bytes(text))
-        (place / "other.conf").write_text(OTHER)
-        script = place / "script.sh"
+    for directory in (theirs, mine):
+        directory.mkdir()
+        (directory / NAME).write_bytes(to_bytes(text))
+        (directory / "other.conf").write_text(INCLUDED_FILE)
+        script = directory / "script.sh"
         script.write_text("#!/bin/sh\n")
         script.chmod(0o755)
-    code, stderr, log = their_start(theirs, [NAME, *options])
-    end = our_start(mine, [NAME, *options])
+    code, stderr, log = start_real_sentinel(theirs, [NAME, *options])
+    end = parse_with_redislab(mine, [NAME, *options])
     assert code == 1
     if isinstance(end, SentinelConfig):
         assert not stderr
@@ -174,7 +174,7 @@ def compare(folder: Path, text: str, options: list[str]) -> None:
 
 
 @pytest.mark.parametrize("text", FILES)
-def test_what_is_refused_is_refused_in_the_same_words(text: str, tmp_path: Path) -> None:
+def test_config_errors_match_redis(text: str, tmp_path: Path) -> None:
     compare(tmp_path, f"port 0\n{text}\n", [])
 
 
@@ -191,13 +191,17 @@ OPTIONS = [
 
 
 @pytest.mark.parametrize("options", OPTIONS, ids=" ".join)
-def test_options_are_lines_after_those_of_the_file(options: list[str], tmp_path: Path) -> None:
+def test_command_line_options_are_applied_after_the_file(
+    options: list[str], tmp_path: Path
+) -> None:
     compare(tmp_path, f"{MASTER}1\n", options)
 
 
-def ends(program: tuple[str, ...], folder: Path, argv: list[str]) -> tuple[int, list[str], str]:
+def run_to_exit(
+    program: tuple[str, ...], folder: Path, argv: list[str]
+) -> tuple[int, list[str], str]:
     """Run a Sentinel that exits at once; return its exit code, normalized log and stderr."""
-    done = subprocess.run(
+    result = subprocess.run(
         [*program, *argv],
         cwd=folder,
         capture_output=True,
@@ -206,10 +210,10 @@ def ends(program: tuple[str, ...], folder: Path, argv: list[str]) -> tuple[int, 
     )
     lines = [
         re.sub(r"^\d+:(\S) .*? ([.*#-]) ", r"\1 \2 ", each)
-        for each in to_text(done.stdout).splitlines()
+        for each in to_text(result.stdout).splitlines()
     ]
     lines = [re.sub(r"pid=\d+", "pid=", line) for line in lines]
-    return done.returncode, lines, to_text(done.stderr)
+    return result.returncode, lines, to_text(result.stderr)
 
 
 @pytest.mark.parametrize(
@@ -217,19 +221,23 @@ def ends(program: tuple[str, ...], folder: Path, argv: list[str]) -> tuple[int, 
     [[], ["nosuch.conf"], ["--port", "0"], ["bad.conf"], ["nowhere.conf"]],
     ids=" ".join,
 )
-def test_the_program_ends_as_redis_sentinel_does(argv: list[str], tmp_path: Path) -> None:
+def test_startup_failures_match_redis_sentinel(argv: list[str], tmp_path: Path) -> None:
     (tmp_path / "bad.conf").write_text("port 0\nsentinel nosuch\n")
     (tmp_path / "nowhere.conf").write_text("port 0\n")
-    expected, got = (ends(program, tmp_path, argv) for program in (real_sentinel(), OUR_SENTINEL))
+    expected, got = (
+        run_to_exit(program, tmp_path, argv) for program in (real_sentinel(), OUR_SENTINEL)
+    )
     assert got == expected
     assert got[0] == 1
 
 
 @pytest.mark.parametrize("rules", ["+get", "+sentinel|nosuch", "+x", "+@nosuch"])
-def test_a_user_with_rules_about_commands_that_are_not_there(rules: str, tmp_path: Path) -> None:
+def test_acl_rules_for_unknown_commands_fail_like_redis(rules: str, tmp_path: Path) -> None:
     text = f"port {free_port()}\nrename-command sentinel x\nuser u on {rules}\n"
     (tmp_path / NAME).write_text(text)
-    expected, got = (ends(program, tmp_path, [NAME]) for program in (real_sentinel(), OUR_SENTINEL))
+    expected, got = (
+        run_to_exit(program, tmp_path, [NAME]) for program in (real_sentinel(), OUR_SENTINEL)
+    )
     reasons = [[line for line in lines if "ACL" in line] for _, lines, _ in (expected, got)]
     assert reasons[0] == reasons[1]
     assert (expected[0], got[0], len(reasons[0])) == (1, 1, 2)

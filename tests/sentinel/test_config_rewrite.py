@@ -29,13 +29,13 @@ pytestmark = pytest.mark.redis
 
 ID = "c" * 40
 
-COURSE = """bind 0.0.0.0
+TUTORIAL_CONFIG = """bind 0.0.0.0
 sentinel monitor mymaster 192.168.200.128 6379 1
 sentinel down-after-milliseconds mymaster 10000
 sentinel failover-timeout mymaster 60000
 sentinel parallel-syncs mymaster 1
 """
-FULL = f"""# What is said first
+FULL_CONFIG = f"""# What is said first
 
    # indented
 daemonize no
@@ -70,9 +70,9 @@ sentinel Quorum x
 """
 CALLS: dict[str, tuple[str, list[str]]] = {
     "nothing": ("", []),
-    "course": (COURSE, ["sentinel flushconfig", "sentinel set mymaster parallel-syncs 2"]),
+    "course": (TUTORIAL_CONFIG, ["sentinel flushconfig", "sentinel set mymaster parallel-syncs 2"]),
     "all kinds of lines": (
-        FULL,
+        FULL_CONFIG,
         [
             "sentinel set m quorum 3",
             "sentinel set m down-after-milliseconds 30000",
@@ -102,20 +102,20 @@ CALLS: dict[str, tuple[str, list[str]]] = {
 }
 
 
-def masked(text: bytes) -> tuple[list[bytes], list[bytes], list[bytes]]:
+def normalize(text: bytes) -> tuple[list[bytes], list[bytes], list[bytes]]:
     """Return a file's directive names in order, its lines sorted, and its added lines sorted."""
     text = re.sub(rb"(?m)^(sentinel myid|dir) .*", rb"\1", text)
     lines = text.split(b"\n")
     at = lines.index(SIGNATURE) if SIGNATURE in lines else len(lines)
-    what = [about(line) for line in lines[:at]]
+    directives = [directive_of(line) for line in lines[:at]]
     if sum(line.startswith(b"sentinel monitor ") for line in lines) > 1:
         # Which of two masters reuses the existing lines depends on the order of Redis's hash table,
         # which is seeded randomly at startup.
-        return what, sorted(lines), []
-    return what, sorted(lines[:at]), sorted(lines[at:])
+        return directives, sorted(lines), []
+    return directives, sorted(lines[:at]), sorted(lines[at:])
 
 
-def about(line: bytes) -> bytes:
+def directive_of(line: bytes) -> bytes:
     words = split_words(line) or []
     return (
         line
@@ -124,7 +124,7 @@ def about(line: bytes) -> bytes:
     )
 
 
-def histories(
+def run_with_both(
     folder: Path, text: str, work: Callable[[Sentinel], list[bytes]]
 ) -> tuple[list[bytes], list[bytes]]:
     """Run the same actions on the real Sentinel and on redislab's, and return both results."""
@@ -139,11 +139,11 @@ def histories(
 
 
 @pytest.mark.parametrize("case", CALLS)
-def test_the_file_is_that_of_redis_after_every_call(case: str, tmp_path: Path) -> None:
+def test_rewritten_file_matches_redis_after_every_command(case: str, tmp_path: Path) -> None:
     text, calls = CALLS[case]
 
     def work(address: Sentinel) -> list[bytes]:
-        files = [settled(address.file)]
+        files = [read_after_startup(address.file)]
         with Wire(address) as wire:
             for call in calls:
                 reply = wire.call(*(split_words(call.encode()) or []))
@@ -151,18 +151,18 @@ def test_the_file_is_that_of_redis_after_every_call(case: str, tmp_path: Path) -
                 files.append(address.file.read_bytes())
         return files
 
-    expected, got = histories(tmp_path, text, work)
+    expected, got = run_with_both(tmp_path, text, work)
     for call, theirs, mine in zip(["the start", *calls], expected, got, strict=True):
-        assert masked(mine) == masked(theirs), call
+        assert normalize(mine) == normalize(theirs), call
 
 
-def settled(file: Path) -> bytes:
+def read_after_startup(file: Path) -> bytes:
     """Return the file's contents once the starting Sentinel has written its ID to it."""
     until(lambda: b"sentinel myid" in file.read_bytes())
     return file.read_bytes()
 
 
-def described(wire: Wire, *call: bytes) -> list[dict[bytes, bytes]]:
+def query_instances(wire: Wire, *call: bytes) -> list[dict[bytes, bytes]]:
     """Return the instances in a SENTINEL subcommand's reply, as dictionaries."""
     found = []
     for item in wire.call(b"SENTINEL", *call).items or ():
@@ -171,22 +171,22 @@ def described(wire: Wire, *call: bytes) -> list[dict[bytes, bytes]]:
     return found
 
 
-def test_a_failover_leaves_the_file_that_redis_leaves_and_it_is_read_again(tmp_path: Path) -> None:
+def test_file_after_a_failover_matches_redis_and_can_be_reloaded(tmp_path: Path) -> None:
     ports = [free_port() for _ in range(3)]
     text = f"sentinel monitor m {HOST} {ports[0]} 1\nsentinel down-after-milliseconds m 3000\n"
 
     def work(address: Sentinel) -> list[bytes]:
         with Wire(address) as wire:
             wire.call(b"SENTINEL", b"DEBUG", b"INFO-PERIOD", b"200")
-            until(lambda: len(described(wire, b"REPLICAS", b"m")) == 2)
+            until(lambda: len(query_instances(wire, b"REPLICAS", b"m")) == 2)
             until(lambda: not wire.call(b"SENTINEL", b"FAILOVER", b"m").is_error)
 
             def is_over() -> bool:
-                (master,) = described(wire, b"MASTERS")
+                (master,) = query_instances(wire, b"MASTERS")
                 return master[b"port"] == b"%d" % ports[1] and b"failover-state" not in master
 
             until(is_over)
-            until(lambda: len(described(wire, b"REPLICAS", b"m")) == 2)
+            until(lambda: len(query_instances(wire, b"REPLICAS", b"m")) == 2)
             return [address.file.read_bytes()]
 
     found = []
@@ -208,10 +208,10 @@ def test_a_failover_leaves_the_file_that_redis_leaves_and_it_is_read_again(tmp_p
         for again in (OUR_SENTINEL, real_sentinel()):
             with sentinel(again, file=file) as address, Wire(address) as wire:
                 assert wire.call(b"SENTINEL", b"MYID").text in file.read_bytes()
-                (master,) = described(wire, b"MASTERS")
+                (master,) = query_instances(wire, b"MASTERS")
                 assert (master[b"port"], master[b"config-epoch"]) == (b"%d" % ports[1], b"1")
-                assert {each[b"port"] for each in described(wire, b"REPLICAS", b"m")} == {
+                assert {each[b"port"] for each in query_instances(wire, b"REPLICAS", b"m")} == {
                     b"%d" % ports[0],
                     b"%d" % ports[2],
                 }
-    assert masked(found[1]) == masked(found[0])
+    assert normalize(found[1]) == normalize(found[0])

@@ -5,14 +5,14 @@ import pytest
 from redislab.sentinel import choosing, down, votes
 from redislab.sentinel.model import Address, Reconf, Role
 from redislab.sentinel.timing import Timing
-from tests.sentinel.desk import MASTER, NOW, OWN_ID, Desk
+from tests.sentinel.desk import MASTER, NOW, OWN_ID, FakeHost
 
 TIMING = Timing()
 A, B, C = "b" * 40, "c" * 40, "d" * 40
 
 # -- failure detection -----------------------------------------------------------------------------
 
-SUBJECTIVELY = [
+SDOWN_CASES = [
     ("it answers", {}, {}, False),
     ("a PING waits, but not for long", {}, {"pending_ping_since": NOW - 30_000}, False),
     ("a PING waits for too long", {}, {"pending_ping_since": NOW - 30_001}, True),
@@ -53,19 +53,19 @@ SUBJECTIVELY = [
 
 @pytest.mark.parametrize(
     ("fields", "link", "expected"),
-    [case[1:] for case in SUBJECTIVELY],
-    ids=[c[0] for c in SUBJECTIVELY],
+    [case[1:] for case in SDOWN_CASES],
+    ids=[c[0] for c in SDOWN_CASES],
 )
 def test_a_master_is_subjectively_down(fields, link, expected):
-    master = Desk().master(**fields)
+    master = FakeHost().master(**fields)
     master.link.is_disconnected = False
     for name, value in link.items():
         setattr(master.link, name, value)
     assert down.is_subjectively_down(master, NOW, TIMING) is expected
 
 
-def test_a_replica_that_calls_itself_a_master_is_not_down():
-    replica = next(iter(Desk().master().replicas.values()))
+def test_replica_reporting_the_master_role_is_not_down():
+    replica = next(iter(FakeHost().master().replicas.values()))
     replica.role_reported, replica.role_reported_time = Role.MASTER, 0
     assert not down.is_subjectively_down(replica, NOW, TIMING)
 
@@ -82,7 +82,7 @@ def test_a_replica_that_calls_itself_a_master_is_not_down():
     ],
 )
 def test_a_master_is_objectively_down(s_down, agree, quorum, expected):
-    master = Desk().master(quorum=quorum, s_down=s_down)
+    master = FakeHost().master(quorum=quorum, s_down=s_down)
     for peer in list(master.peers.values())[:agree]:
         peer.master_down = True
     assert down.is_objectively_down(master) is expected
@@ -98,17 +98,17 @@ def test_a_master_is_objectively_down(s_down, agree, quorum, expected):
         (3, 1, (2, False, True)),
     ],
 )
-def test_how_many_sentinels_can_be_reached(quorum, lost, expected):
-    master = Desk().master(quorum=quorum)
+def test_quorum_and_majority_reachability(quorum, lost, expected):
+    master = FakeHost().master(quorum=quorum)
     for peer in list(master.peers.values())[:lost]:
         peer.s_down = True
-    assert down.reach(master) == expected
+    assert down.check_quorum(master) == expected
 
 
-def test_a_connection_is_stale_when_a_ping_waits_for_half_the_time():
-    link = Desk().master().link
+def test_command_connection_is_stale_after_half_of_down_after():
+    link = FakeHost().master().link
     link.has_commands, link.commands_since = True, NOW - 15_001
-    link.asked = link.ping_answered = NOW - 15_001
+    link.pending_ping_since = link.ping_answered = NOW - 15_001
     assert down.commands_are_stale(link, 30_000, NOW, TIMING)
     for field, value in (
         ("has_commands", False),
@@ -124,12 +124,12 @@ def test_a_connection_is_stale_when_a_ping_waits_for_half_the_time():
 
 
 def test_pubsub_is_stale_when_hellos_do_not_come_back():
-    link = Desk().master().link
-    link.has_pubsub, link.pubsub_since, link.pubsub_heard = True, NOW - 15_001, NOW - 6001
+    link = FakeHost().master().link
+    link.has_pubsub, link.pubsub_since, link.pubsub_last_activity = True, NOW - 15_001, NOW - 6001
     assert down.pubsub_is_stale(link, NOW, TIMING)
-    link.pubsub_heard = NOW - 6000
+    link.pubsub_last_activity = NOW - 6000
     assert not down.pubsub_is_stale(link, NOW, TIMING)
-    link.pubsub_heard, link.pubsub_since = 0, NOW - 15_000
+    link.pubsub_last_activity, link.pubsub_since = 0, NOW - 15_000
     assert not down.pubsub_is_stale(link, NOW, TIMING)
 
 
@@ -147,29 +147,29 @@ def test_pubsub_is_stale_when_hellos_do_not_come_back():
         (0, 1, 1, True),
     ],
 )
-def test_there_is_one_vote_in_an_epoch(voted, current, asked, expected):
-    master = Desk().master(leader_epoch=voted)
+def test_one_vote_per_epoch(voted, current, asked, expected):
+    master = FakeHost().master(leader_epoch=voted)
     assert votes.may_vote(master, current, asked) is expected
 
 
-def test_whoever_asks_first_has_the_vote():
-    desk = Desk()
-    master = desk.master()
-    assert votes.vote(desk.watch, master, 1, A) == (A, 1)
-    assert votes.vote(desk.watch, master, 1, B) == (A, 1)
-    assert votes.vote(desk.watch, master, 2, B) == (B, 2)
-    assert votes.vote(desk.watch, master, 1, C) == (B, 2)
-    assert desk.events == ["+new-epoch", "+vote-for-leader"] * 2
-    assert desk.published[1] == ("+vote-for-leader", f"{A} 1")
-    assert desk.saved == 4
+def test_first_candidate_gets_the_vote():
+    host = FakeHost()
+    master = host.master()
+    assert votes.vote(host.watch, master, 1, A) == (A, 1)
+    assert votes.vote(host.watch, master, 1, B) == (A, 1)
+    assert votes.vote(host.watch, master, 2, B) == (B, 2)
+    assert votes.vote(host.watch, master, 1, C) == (B, 2)
+    assert host.events == ["+new-epoch", "+vote-for-leader"] * 2
+    assert host.published[1] == ("+vote-for-leader", f"{A} 1")
+    assert host.saved == 4
     # After voting for another Sentinel, this one delays its own attempt.
     assert NOW <= master.failover_start < NOW + 1000
 
 
-def test_a_vote_for_oneself_delays_nothing():
-    desk = Desk()
-    master = desk.master()
-    assert votes.vote(desk.watch, master, 1, OWN_ID) == (OWN_ID, 1)
+def test_voting_for_itself_adds_no_delay():
+    host = FakeHost()
+    master = host.master()
+    assert votes.vote(host.watch, master, 1, OWN_ID) == (OWN_ID, 1)
     assert master.failover_start == 0
 
 
@@ -193,48 +193,48 @@ ELECTIONS = [
 
 
 @pytest.mark.parametrize(("others", "own", "voters", "quorum", "expected"), ELECTIONS)
-def test_who_leads(others, own, voters, quorum, expected):
-    desk = Desk(current_epoch=7)
-    master = desk.master(peers=voters - 1, quorum=quorum)
+def test_leader_election(others, own, voters, quorum, expected):
+    host = FakeHost(current_epoch=7)
+    master = host.master(peers=voters - 1, quorum=quorum)
     for peer, leader in zip(master.peers.values(), others, strict=False):
         peer.leader, peer.leader_epoch = leader, 7
     if own is not None:
         master.leader, master.leader_epoch = own, 7
-    assert votes.find_leader(desk.watch, master, 7) == expected
+    assert votes.find_leader(host.watch, master, 7) == expected
 
 
 def test_votes_of_another_epoch_do_not_count():
-    desk = Desk(current_epoch=7)
-    master = desk.master()
+    host = FakeHost(current_epoch=7)
+    master = host.master()
     for peer in master.peers.values():
         peer.leader, peer.leader_epoch = OWN_ID, 6
     assert votes.count(master, 7) == {}
-    assert votes.find_leader(desk.watch, master, 7) == ""
+    assert votes.find_leader(host.watch, master, 7) == ""
 
 
-def test_the_answer_to_is_master_down_by_addr():
-    desk = Desk()
-    master = desk.master()
+def test_is_master_down_by_addr_reply():
+    host = FakeHost()
+    master = host.master()
     ask = votes.answer_is_master_down
-    assert ask(desk.watch, MASTER, 0, "*") == (False, "*", 0)
+    assert ask(host.watch, MASTER, 0, "*") == (False, "*", 0)
     master.s_down = True
-    assert ask(desk.watch, MASTER, 0, "*") == (True, "*", 0)
-    assert ask(desk.watch, Address("10.0.0.1", 1), 5, A) == (False, "*", 0)
-    assert ask(desk.watch, MASTER, 5, A) == (True, A, 5)
-    assert ask(desk.watch, MASTER, 5, B) == (True, A, 5)
-    desk.state.tilt = True
-    assert ask(desk.watch, MASTER, 6, B) == (False, B, 6)
+    assert ask(host.watch, MASTER, 0, "*") == (True, "*", 0)
+    assert ask(host.watch, Address("10.0.0.1", 1), 5, A) == (False, "*", 0)
+    assert ask(host.watch, MASTER, 5, A) == (True, A, 5)
+    assert ask(host.watch, MASTER, 5, B) == (True, A, 5)
+    host.state.tilt = True
+    assert ask(host.watch, MASTER, 6, B) == (False, B, 6)
 
 
 @pytest.mark.parametrize(
     ("epoch", "candidate"), [(-1, A), (2**63 - 1, A), (3, "x\ny"), (3, ""), (3, "a" * 41)]
 )
-def test_who_makes_no_sense_gets_no_vote(epoch, candidate):
-    desk = Desk()
-    master = desk.master(s_down=True)
-    assert votes.answer_is_master_down(desk.watch, MASTER, epoch, candidate) == (True, "*", 0)
-    assert (master.leader, desk.state.current_epoch, desk.published) == ("", 0, [])
-    assert len(desk.lines) == 1
+def test_malformed_vote_request_gets_no_vote(epoch, candidate):
+    host = FakeHost()
+    master = host.master(s_down=True)
+    assert votes.answer_is_master_down(host.watch, MASTER, epoch, candidate) == (True, "*", 0)
+    assert (master.leader, host.state.current_epoch, host.published) == ("", 0, [])
+    assert len(host.lines) == 1
 
 
 # -- replica selection -----------------------------------------------------------------------------
@@ -257,35 +257,38 @@ FIT = [
 ]
 
 
-def _replica(desk, fields):
-    replica = next(iter(desk.master(replicas=1).replicas.values()))
+def _replica(host, fields):
+    replica = next(iter(host.master(replicas=1).replicas.values()))
     for name, value in fields.items():
         setattr(replica.link if hasattr(replica.link, name) else replica, name, value)
     return replica
 
 
 @pytest.mark.parametrize(("reason", "fields"), UNFIT, ids=[case[0] for case in UNFIT])
-def test_why_a_replica_is_not_fit(reason, fields):
-    replica = _replica(Desk(), fields)
-    assert choosing.unfit(replica, NOW, TIMING) == reason
-    assert choosing.best(replica.master, NOW, TIMING) is None
+def test_reasons_a_replica_is_ineligible(reason, fields):
+    replica = _replica(FakeHost(), fields)
+    assert choosing.ineligibility_reason(replica, NOW, TIMING) == reason
+    assert choosing.select_replica(replica.master, NOW, TIMING) is None
 
 
 @pytest.mark.parametrize("fields", FIT, ids=str)
-def test_a_replica_is_fit_at_the_limit(fields):
-    replica = _replica(Desk(), fields)
-    assert choosing.unfit(replica, NOW, TIMING) == ""
-    assert choosing.best(replica.master, NOW, TIMING) is replica
+def test_replica_is_eligible_at_the_limits(fields):
+    replica = _replica(FakeHost(), fields)
+    assert choosing.ineligibility_reason(replica, NOW, TIMING) == ""
+    assert choosing.select_replica(replica.master, NOW, TIMING) is replica
 
 
-def test_of_a_master_that_is_down_more_is_known_and_more_forgiven():
-    replica = _replica(Desk(), {"info_time": NOW - 5001, "master_link_down": 340_000})
+def test_sdown_master_tightens_info_age_and_relaxes_link_downtime():
+    replica = _replica(FakeHost(), {"info_time": NOW - 5001, "master_link_down": 340_000})
     replica.master.s_down, replica.master.s_down_since = True, NOW - 40_000
-    assert choosing.unfit(replica, NOW, TIMING) == "what is known of it is too old"
+    assert choosing.ineligibility_reason(replica, NOW, TIMING) == "what is known of it is too old"
     replica.info_time = NOW - 5000
-    assert choosing.unfit(replica, NOW, TIMING) == ""
+    assert choosing.ineligibility_reason(replica, NOW, TIMING) == ""
     replica.master_link_down = 340_001
-    assert choosing.unfit(replica, NOW, TIMING) == "its link to its master was down for too long"
+    assert (
+        choosing.ineligibility_reason(replica, NOW, TIMING)
+        == "its link to its master was down for too long"
+    )
 
 
 # The priority, offset and run ID of each replica; the last one is the best.
@@ -302,25 +305,25 @@ RANKS = [
 
 @pytest.mark.parametrize("replicas", RANKS, ids=str)
 @pytest.mark.parametrize("is_reversed", [False, True])
-def test_the_best_replica(replicas, is_reversed):
-    master = Desk().master(replicas=len(replicas))
+def test_replica_ranking(replicas, is_reversed):
+    master = FakeHost().master(replicas=len(replicas))
     found = list(master.replicas.values())
     if is_reversed:
         found.reverse()
     for replica, (priority, offset, run_id) in zip(found, replicas, strict=True):
         replica.priority, replica.offset, replica.run_id = priority, offset, run_id
-    assert choosing.best(master, NOW, TIMING) is found[-1]
+    assert choosing.select_replica(master, NOW, TIMING) is found[-1]
 
 
-def test_of_equals_the_first_is_the_best():
-    master = Desk().master()
+def test_first_replica_wins_a_tie():
+    master = FakeHost().master()
     for replica in master.replicas.values():
         replica.run_id = ""
-    assert choosing.best(master, NOW, TIMING) is next(iter(master.replicas.values()))
+    assert choosing.select_replica(master, NOW, TIMING) is next(iter(master.replicas.values()))
 
 
-def test_a_replica_that_is_not_fit_is_not_chosen_for_its_offset():
-    master = Desk().master()
+def test_ineligible_replica_is_skipped_despite_a_higher_offset():
+    master = FakeHost().master()
     first, second = master.replicas.values()
     first.offset, first.priority = 100, 0
-    assert choosing.best(master, NOW, TIMING) is second
+    assert choosing.select_replica(master, NOW, TIMING) is second

@@ -4,7 +4,7 @@ import pytest
 
 from redislab.sentinel import info
 from redislab.sentinel.model import Address, FailoverState, Reconf, Role
-from tests.sentinel.desk import MASTER, NOW, OWN_ID, Desk
+from tests.sentinel.desk import MASTER, NOW, OWN_ID, FakeHost
 
 RUN_ID = "9" * 40
 MASTER_INFO = (
@@ -27,22 +27,22 @@ def replica_info(**fields):
     return "".join(f"{name}:{value}\r\n" for name, value in shown.items()).encode()
 
 
-def test_what_a_master_tells():
-    report = info.read(MASTER_INFO)
+def test_master_info_is_parsed():
+    report = info.parse(MASTER_INFO)
     assert report.role is Role.MASTER
     assert report.run_id == RUN_ID
     assert report.replicas == [Address("10.0.1.1", 6380), Address("10.0.1.1", 6381)]
 
 
-def test_what_a_replica_tells():
-    report = info.read(replica_info(master_link_down_since_seconds=12, master_link_status="down"))
+def test_replica_info_is_parsed():
+    report = info.parse(replica_info(master_link_down_since_seconds=12, master_link_status="down"))
     assert (report.role, report.master_host, report.master_port) == (Role.REPLICA, *MASTER)
     assert (report.link_is_up, report.link_down_ms) == (False, 12_000)
     assert (report.offset, report.priority, report.announced) == (77, 90, True)
 
 
-def test_a_master_has_no_master_whatever_it_says():
-    report = info.read(replica_info(role="master"))
+def test_replica_fields_are_ignored_for_a_master():
+    report = info.parse(replica_info(role="master"))
     assert (report.role, report.master_host, report.offset) == (Role.MASTER, None, None)
 
 
@@ -62,22 +62,22 @@ NUMBERS = [
 
 
 @pytest.mark.parametrize(("line", "field", "value"), NUMBERS)
-def test_numbers_that_are_none(line, field, value):
-    assert getattr(info.read(b"role:slave\r\n" + line.encode()), field) == value
+def test_malformed_and_out_of_range_values(line, field, value):
+    assert getattr(info.parse(b"role:slave\r\n" + line.encode()), field) == value
 
 
-def test_a_master_names_its_replicas():
-    desk = Desk()
-    master = desk.master(replicas=0)
-    info.take(desk.watch, master, MASTER_INFO)
-    info.take(desk.watch, master, MASTER_INFO)
+def test_replicas_are_discovered_from_master_info():
+    host = FakeHost()
+    master = host.master(replicas=0)
+    info.process(host.watch, master, MASTER_INFO)
+    info.process(host.watch, master, MASTER_INFO)
     assert list(master.replicas) == ["10.0.1.1:6380", "10.0.1.1:6381"]
     assert master.run_id == RUN_ID
-    assert desk.published == [
+    assert host.published == [
         ("+slave", f"slave 10.0.1.1:{port} 10.0.1.1 {port} @ mymaster 10.0.0.1 6379")
         for port in (6380, 6381)
     ]
-    assert desk.saved == 2
+    assert host.saved == 2
 
 
 @pytest.mark.parametrize(
@@ -91,123 +91,126 @@ def test_a_master_names_its_replicas():
         "slave0:\x00\xff,\x00,",
     ],
 )
-def test_a_replica_at_no_address_is_logged_and_not_taken(line):
-    desk = Desk()
-    master = desk.master(replicas=0)
+def test_replica_with_an_invalid_address_is_logged_and_ignored(line):
+    host = FakeHost()
+    master = host.master(replicas=0)
     for _ in range(3):
-        info.take(desk.watch, master, f"role:master\r\n{line}\r\n".encode())
-    assert (master.replicas, desk.published, desk.saved) == ({}, [], 0)
-    assert len(desk.lines) == 1
-    assert "\n" not in desk.lines[0]
+        info.process(host.watch, master, f"role:master\r\n{line}\r\n".encode())
+    assert (master.replicas, host.published, host.saved) == ({}, [], 0)
+    assert len(host.lines) == 1
+    assert "\n" not in host.lines[0]
 
 
 @pytest.mark.parametrize("line", ["slave0:", "slave0:ip=10.0.1.1", "slave0:10.0.1.1,6380", "slave"])
-def test_half_a_replica_is_none(line):
-    desk = Desk()
-    master = desk.master(replicas=0)
-    info.take(desk.watch, master, f"role:master\r\n{line}\r\n".encode())
-    assert (master.replicas, desk.lines) == ({}, [])
+def test_incomplete_replica_line_is_ignored(line):
+    host = FakeHost()
+    master = host.master(replicas=0)
+    info.process(host.watch, master, f"role:master\r\n{line}\r\n".encode())
+    assert (master.replicas, host.lines) == ({}, [])
 
 
 @pytest.mark.parametrize("text", [b"", b"\x00\xff" * 99, b"role:king\r\n", b"run_id:" + b"5" * 40])
-def test_an_info_without_a_role_changes_no_mind(text):
-    desk = Desk()
-    master = desk.master()
+def test_info_without_a_role_is_ignored(text):
+    host = FakeHost()
+    master = host.master()
     for instance in (master, *master.replicas.values()):
         before = instance.role_reported, instance.run_id
-        info.take(desk.watch, instance, text)
-        info.take(desk.watch, instance, text)
+        info.process(host.watch, instance, text)
+        info.process(host.watch, instance, text)
         assert (instance.role_reported, instance.run_id) == before
-    assert (desk.published, len(desk.lines)) == ([], 3)
+    assert (host.published, len(host.lines)) == ([], 3)
 
 
 def test_another_run_id_is_a_reboot():
-    desk = Desk()
-    master = desk.master(replicas=0)
-    info.take(desk.watch, master, MASTER_INFO)
-    assert "+reboot" not in desk.events
-    info.take(desk.watch, master, MASTER_INFO.replace(b"9" * 40, b"8" * 40))
-    assert (desk.events[-1], master.run_id, master.rebooted) == ("+reboot", "8" * 40, False)
+    host = FakeHost()
+    master = host.master(replicas=0)
+    info.process(host.watch, master, MASTER_INFO)
+    assert "+reboot" not in host.events
+    info.process(host.watch, master, MASTER_INFO.replace(b"9" * 40, b"8" * 40))
+    assert (host.events[-1], master.run_id, master.rebooted) == ("+reboot", "8" * 40, False)
     master.reboot_down_after = 1000
-    info.take(desk.watch, master, MASTER_INFO)
+    info.process(host.watch, master, MASTER_INFO)
     assert (master.rebooted, master.rebooted_since) == (True, NOW)
 
 
-def test_a_role_that_changes_is_told_once():
-    desk = Desk()
-    master = desk.master()
+def test_role_change_is_reported_once():
+    host = FakeHost()
+    master = host.master()
     replica = next(iter(master.replicas.values()))
-    desk.now += 5
+    host.now += 5
     for text in (b"role:master\r\n", b"role:master\r\n", replica_info()):
-        info.take(desk.watch, replica, text)
-    who = "slave 10.0.1.1:6380 10.0.1.1 6380 @ mymaster 10.0.0.1 6379 new reported role is"
-    assert desk.published == [("-role-change", f"{who} master"), ("+role-change", f"{who} slave")]
+        info.process(host.watch, replica, text)
+    prefix = "slave 10.0.1.1:6380 10.0.1.1 6380 @ mymaster 10.0.0.1 6379 new reported role is"
+    assert host.published == [
+        ("-role-change", f"{prefix} master"),
+        ("+role-change", f"{prefix} slave"),
+    ]
     # It is logged only at the verbose level.
-    assert [line[0] for line in desk.lines] == ["-", "-"]
+    assert [line[0] for line in host.lines] == ["-", "-"]
     assert replica.role_reported_time == replica.conf_changed == NOW + 5
 
 
-def test_a_master_that_calls_itself_a_replica_is_not_believed_at_once():
-    desk = Desk()
-    master = desk.master()
-    info.take(desk.watch, master, replica_info(master_host="10.9.9.9"))
-    assert (desk.events, master.role_reported) == (["-role-change"], Role.REPLICA)
+def test_master_reporting_the_replica_role_is_not_immediately_down():
+    host = FakeHost()
+    master = host.master()
+    info.process(host.watch, master, replica_info(master_host="10.9.9.9"))
+    assert (host.events, master.role_reported) == (["-role-change"], Role.REPLICA)
     assert (master.address, master.s_down, master.in_failover) == (MASTER, False, False)
 
 
-def test_an_info_says_master_and_nobody_is_promoted():
+def test_only_the_selected_replica_confirms_the_promotion():
     """Another replica that reports the master role does not end the wait."""
-    desk = Desk()
-    master = desk.master(state=FailoverState.WAIT_PROMOTION, failover_epoch=3)
+    host = FakeHost()
+    master = host.master(state=FailoverState.WAIT_PROMOTION, failover_epoch=3)
     first, second = master.replicas.values()
     master.promoted, first.is_promoted = first, True
-    info.take(desk.watch, second, b"role:master\r\n")
+    info.process(host.watch, second, b"role:master\r\n")
     assert (master.state, master.config_epoch) == (FailoverState.WAIT_PROMOTION, 0)
-    info.take(desk.watch, first, b"role:master\r\n")
+    info.process(host.watch, first, b"role:master\r\n")
     assert (master.state, master.config_epoch) == (FailoverState.RECONF_REPLICAS, 3)
-    assert desk.events[-2:] == ["+promoted-slave", "+failover-state-reconf-slaves"]
+    assert host.events[-2:] == ["+promoted-slave", "+failover-state-reconf-slaves"]
 
 
-def test_in_tilt_it_is_only_noted():
-    desk = Desk(tilt=True)
-    master = desk.master(state=FailoverState.WAIT_PROMOTION)
+def test_tilt_records_info_but_takes_no_action():
+    host = FakeHost(tilt=True)
+    master = host.master(state=FailoverState.WAIT_PROMOTION)
     replica = next(iter(master.replicas.values()))
     master.promoted, replica.is_promoted = replica, True
-    info.take(desk.watch, replica, b"role:master\r\n")
+    info.process(host.watch, replica, b"role:master\r\n")
     assert (master.state, replica.role_reported) == (FailoverState.WAIT_PROMOTION, Role.MASTER)
 
 
-def test_a_replica_on_its_way_to_the_new_master():
-    desk = Desk()
-    master = desk.master(state=FailoverState.RECONF_REPLICAS)
+def test_replica_reconfiguration_progress():
+    host = FakeHost()
+    master = host.master(state=FailoverState.RECONF_REPLICAS)
     chosen, other = master.replicas.values()
     master.promoted, chosen.is_promoted = chosen, True
     other.reconf = Reconf.SENT
-    info.take(desk.watch, other, replica_info())
+    info.process(host.watch, other, replica_info())
     assert other.reconf is Reconf.SENT
     moved = {"master_host": chosen.address.host, "master_port": chosen.address.port}
-    info.take(desk.watch, other, replica_info(**moved, master_link_status="down"))
+    info.process(host.watch, other, replica_info(**moved, master_link_status="down"))
     assert other.reconf is Reconf.IN_PROGRESS
-    info.take(desk.watch, other, replica_info(**moved))
+    info.process(host.watch, other, replica_info(**moved))
     assert other.reconf is Reconf.DONE
-    assert desk.events == ["+slave-reconf-inprog", "+slave-reconf-done"]
+    assert host.events == ["+slave-reconf-inprog", "+slave-reconf-done"]
 
 
-def test_a_replica_that_is_both_at_once():
-    desk = Desk()
-    master = desk.master(state=FailoverState.RECONF_REPLICAS)
+def test_reconfiguration_can_start_and_finish_in_one_info():
+    host = FakeHost()
+    master = host.master(state=FailoverState.RECONF_REPLICAS)
     chosen, other = master.replicas.values()
     master.promoted, chosen.is_promoted, other.reconf = chosen, True, Reconf.SENT
     text = replica_info(master_host=chosen.address.host, master_port=chosen.address.port)
-    info.take(desk.watch, other, text)
-    assert desk.events == ["+slave-reconf-inprog", "+slave-reconf-done"]
+    info.process(host.watch, other, text)
+    assert host.events == ["+slave-reconf-inprog", "+slave-reconf-done"]
 
 
-def test_whom_a_master_looks_sane_to():
-    desk = Desk()
-    master = desk.master()
+def test_conditions_for_a_master_to_look_sane():
+    host = FakeHost()
+    master = host.master()
     master.info_time = NOW - 19_999
-    assert info.looks_sane(desk.watch, master, NOW)
+    assert info.looks_sane(host.watch, master, NOW)
     for field, value in (
         ("role_reported", Role.REPLICA),
         ("s_down", True),
@@ -216,12 +219,12 @@ def test_whom_a_master_looks_sane_to():
     ):
         before = getattr(master, field)
         setattr(master, field, value)
-        assert not info.looks_sane(desk.watch, master, NOW)
+        assert not info.looks_sane(host.watch, master, NOW)
         setattr(master, field, before)
 
 
-def test_an_info_may_say_our_own_id():
-    desk = Desk()
-    master = desk.master()
-    info.take(desk.watch, master, f"run_id:{OWN_ID}\r\nrole:master\r\n".encode())
-    assert (master.run_id, desk.published) == (OWN_ID, [])
+def test_info_may_report_our_own_id():
+    host = FakeHost()
+    master = host.master()
+    info.process(host.watch, master, f"run_id:{OWN_ID}\r\nrole:master\r\n".encode())
+    assert (master.run_id, host.published) == (OWN_ID, [])

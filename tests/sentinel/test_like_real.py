@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from redislab.worlds.live import LiveWorld
-from tests.sentinel.town import MASTER, Town
+from tests.sentinel.town import MASTER, Deployment
 
 pytestmark = [
     pytest.mark.redis,
@@ -18,16 +18,16 @@ pytestmark = [
 _ID = re.compile(r"\b[0-9a-f]{40}\b")
 
 
-class Ear:
+class EventListener:
     """A subscriber to all events of a Sentinel."""
 
-    def __init__(self, town):
-        self.town = town
-        (self.sentinel,) = town.sentinels
-        nodes = (town.master, *town.replicas, self.sentinel)
+    def __init__(self, deployment):
+        self.deployment = deployment
+        (self.sentinel,) = deployment.sentinels
+        nodes = (deployment.master, *deployment.replicas, self.sentinel)
         self.names = {str(node.port): node.name for node in nodes}
-        self.heard = []
-        self.pubsub = town.world.client(self.sentinel.name).pubsub()
+        self.received = []
+        self.pubsub = deployment.world.client(self.sentinel.name).pubsub()
         self.pubsub.psubscribe("*")
 
     def until(self, *wanted):
@@ -41,24 +41,24 @@ class Ear:
             for port, name in self.names.items():
                 text = text.replace(port, name)
             line = f"{message['channel'].decode()} {text}"
-            self.heard.append(line)
+            self.received.append(line)
             missing = [each for each in missing if not line.startswith(each)]
             if not missing:
                 return
-        raise AssertionError((missing, self.heard))
+        raise AssertionError((missing, self.received))
 
-    def told(self):
+    def normalized_events(self):
         """Return all events, sorting each run of the same event, whose order is arbitrary."""
         return [
             line
-            for _, lines in itertools.groupby(self.heard, key=lambda line: line.split()[0])
+            for _, lines in itertools.groupby(self.received, key=lambda line: line.split()[0])
             for line in sorted(lines)
         ]
 
 
-def life(is_real):
+def run_scenario(is_real):
     """Return a Sentinel's events for replica restarts, failovers and admin commands."""
-    with Town(
+    with Deployment(
         world=LiveWorld(),
         config={"repl-diskless-sync-delay": "0"},
         real_servers=(0, 1, 2),
@@ -67,48 +67,52 @@ def life(is_real):
         quorum=1,
         down_after_milliseconds=1500,
         failover_timeout=3000,
-    ) as town:
-        (sentinel,) = town.sentinels
-        first, second, third = town.master, *town.replicas
+    ) as deployment:
+        (sentinel,) = deployment.sentinels
+        first, second, third = deployment.master, *deployment.replicas
         for node, priority in ((first, 30), (second, 10), (third, 20)):
-            town.ask(node, "CONFIG", "SET", "replica-priority", priority)
-        town.ask(sentinel, "SENTINEL", "DEBUG", "info-period", "500", "publish-period", "300")
-        town.wait(lambda: _priorities(town) == ["10", "20"], 20)
-        ear = Ear(town)
-        town.world.kill(third.name)
-        ear.until("+sdown slave")
-        town.world.restart(third.name)
-        ear.until("-sdown slave")
-        town.ask(third, "CONFIG", "SET", "replica-priority", 20)
-        town.wait(lambda: _priorities(town) == ["10", "20"], 20)
-        town.world.pause(MASTER)
-        ear.until("+switch-master")
-        town.world.resume(MASTER)
-        ear.until(f"+role-change slave 127.0.0.1:{first.name}")
-        town.ask(second, "CONFIG", "SET", "replica-priority", 0)
-        town.wait(lambda: _priorities(town) == ["20", "30"], 20)
-        town.ask(sentinel, "SENTINEL", "FAILOVER", "mymaster")
-        ear.until("+switch-master", f"+role-change slave 127.0.0.1:{second.name}")
-        town.ask(first, "REPLICAOF", "NO", "ONE")
-        ear.until("+convert-to-slave", "+role-change")
-        town.ask(sentinel, "SENTINEL", "RESET", "mymaster")
-        ear.until(f"+slave slave 127.0.0.1:{first.name}", f"+slave slave 127.0.0.1:{second.name}")
+            deployment.call(node, "CONFIG", "SET", "replica-priority", priority)
+        deployment.call(
+            sentinel, "SENTINEL", "DEBUG", "info-period", "500", "publish-period", "300"
+        )
+        deployment.wait(lambda: _priorities(deployment) == ["10", "20"], 20)
+        listener = EventListener(deployment)
+        deployment.world.kill(third.name)
+        listener.until("+sdown slave")
+        deployment.world.restart(third.name)
+        listener.until("-sdown slave")
+        deployment.call(third, "CONFIG", "SET", "replica-priority", 20)
+        deployment.wait(lambda: _priorities(deployment) == ["10", "20"], 20)
+        deployment.world.pause(MASTER)
+        listener.until("+switch-master")
+        deployment.world.resume(MASTER)
+        listener.until(f"+role-change slave 127.0.0.1:{first.name}")
+        deployment.call(second, "CONFIG", "SET", "replica-priority", 0)
+        deployment.wait(lambda: _priorities(deployment) == ["20", "30"], 20)
+        deployment.call(sentinel, "SENTINEL", "FAILOVER", "mymaster")
+        listener.until("+switch-master", f"+role-change slave 127.0.0.1:{second.name}")
+        deployment.call(first, "REPLICAOF", "NO", "ONE")
+        listener.until("+convert-to-slave", "+role-change")
+        deployment.call(sentinel, "SENTINEL", "RESET", "mymaster")
+        listener.until(
+            f"+slave slave 127.0.0.1:{first.name}", f"+slave slave 127.0.0.1:{second.name}"
+        )
         settings = ("quorum", "2", "auth-pass", "x", "auth-pass", "", "rename-command", "A", "B")
-        town.ask(sentinel, "SENTINEL", "SET", "mymaster", *settings)
-        ear.until("+set master mymaster 127.0.0.1 redis-6381 rename-command A B")
-        town.ask(sentinel, "SENTINEL", "REMOVE", "mymaster")
-        town.ask(sentinel, "SENTINEL", "MONITOR", "again", first.host, first.port, 1)
-        ear.until("-role-change master again")
-        return ear.told()
+        deployment.call(sentinel, "SENTINEL", "SET", "mymaster", *settings)
+        listener.until("+set master mymaster 127.0.0.1 redis-6381 rename-command A B")
+        deployment.call(sentinel, "SENTINEL", "REMOVE", "mymaster")
+        deployment.call(sentinel, "SENTINEL", "MONITOR", "again", first.host, first.port, 1)
+        listener.until("-role-change master again")
+        return listener.normalized_events()
 
 
-def _priorities(town):
-    (sentinel,) = town.sentinels
-    return sorted(each["slave-priority"] for each in town.shown(sentinel, "REPLICAS"))
+def _priorities(deployment):
+    (sentinel,) = deployment.sentinels
+    return sorted(each["slave-priority"] for each in deployment.describe(sentinel, "REPLICAS"))
 
 
-def test_it_tells_what_a_real_one_tells():
+def test_events_match_a_real_sentinel():
     with ThreadPoolExecutor(2) as pool:
-        real, ours = pool.map(life, (True, False))
+        real, ours = pool.map(run_scenario, (True, False))
     assert ours == real
     assert len(real) >= 60

@@ -32,7 +32,7 @@ from tests.servers import HOST, Address, Wire
 pytestmark = pytest.mark.redis
 
 # Time-dependent fields; the test only checks that they are numbers.
-TIMES = frozenset(
+TIME_FIELDS = frozenset(
     {
         b"last-ping-sent",
         b"last-ok-ping-reply",
@@ -44,7 +44,7 @@ TIMES = frozenset(
         b"slave-repl-offset",
     }
 )
-OF_THE_OTHER = frozenset({b"name", b"port", b"runid"})
+PEER_IDENTITY_FIELDS = frozenset({b"name", b"port", b"runid"})
 
 
 @dataclass(frozen=True)
@@ -90,16 +90,16 @@ def ask(wire: Wire, call: str) -> tuple[Reply, ...]:
     return wire.call(b"SENTINEL", *call.encode().split()).items or ()
 
 
-def described(reply: Reply) -> object:
+def masked_fields(reply: Reply) -> object:
     """Return an instance's fields in order, masking those that must differ."""
     items = reply.items or ()
     pairs = [(k.text or b"", v.text or b"") for k, v in zip(items[::2], items[1::2], strict=True)]
     is_sentinel = (b"flags", b"sentinel") in pairs
     return reply.kind, [
         (name, value.isdigit())
-        if name in TIMES
+        if name in TIME_FIELDS
         else (name, len(value) if name != b"port" else 0)
-        if is_sentinel and name in OF_THE_OTHER
+        if is_sentinel and name in PEER_IDENTITY_FIELDS
         else (name, value)
         for name, value in pairs
     ]
@@ -107,17 +107,17 @@ def described(reply: Reply) -> object:
 
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("call", ["MASTERS", "REPLICAS m", "SLAVES m", "SENTINELS m"])
-def test_instances_are_described_alike(quorum: Quorum, call: str, protocol: int) -> None:
+def test_instance_reports_match(quorum: Quorum, call: str, protocol: int) -> None:
     with Wire(quorum.real, protocol) as theirs, Wire(quorum.ours, protocol) as mine:
         expected, got = (
-            sorted((described(each) for each in ask(wire, call)), key=repr)
+            sorted((masked_fields(each) for each in ask(wire, call)), key=repr)
             for wire in (theirs, mine)
         )
         assert got == expected
         assert len(got) > 0
         if call == "MASTERS":
             one = mine.call(b"SENTINEL", b"MASTER", b"m")
-            assert described(one) == got[0]
+            assert masked_fields(one) == got[0]
 
 
 @pytest.mark.parametrize(
@@ -130,7 +130,7 @@ def test_instances_are_described_alike(quorum: Quorum, call: str, protocol: int)
         "INFO sentinel",
     ],
 )
-def test_the_same_answers(quorum: Quorum, call: str) -> None:
+def test_other_replies_match(quorum: Quorum, call: str) -> None:
     for protocol in (2, 3):
         with Wire(quorum.real, protocol) as theirs, Wire(quorum.ours, protocol) as mine:
             expected, got = (wire.call(*call.encode().split()) for wire in (theirs, mine))
@@ -138,8 +138,8 @@ def test_the_same_answers(quorum: Quorum, call: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_the_last_info_of_each_is_kept(quorum: Quorum, protocol: int) -> None:
-    kept = []
+def test_info_cache_matches(quorum: Quorum, protocol: int) -> None:
+    kinds = []
     for address in (quorum.real, quorum.ours):
         with Wire(address, protocol) as wire:
             name, texts = ask(wire, "INFO-CACHE m nosuch")
@@ -148,12 +148,12 @@ def test_the_last_info_of_each_is_kept(quorum: Quorum, protocol: int) -> None:
             age, text = item.items or ()
             assert 0 <= int(age.text or -1) < 5000
             assert b"role:" in (text.text or b"")
-        kept.append([item.kind for item in texts.items or ()])
-    assert kept[0] == kept[1]
-    assert len(kept[0]) == 3
+        kinds.append([item.kind for item in texts.items or ()])
+    assert kinds[0] == kinds[1]
+    assert len(kinds[0]) == 3
 
 
-def test_sentinels_that_are_gone_are_missed_alike(quorum: Quorum) -> None:
+def test_ckquorum_matches_for_each_quorum(quorum: Quorum) -> None:
     with Wire(quorum.real) as theirs, Wire(quorum.ours) as mine:
         for value in (b"3", b"1", b"2"):
             replies = []
@@ -163,7 +163,7 @@ def test_sentinels_that_are_gone_are_missed_alike(quorum: Quorum) -> None:
             assert replies[0] == replies[1]
 
 
-def test_a_client_library_finds_master_and_replicas_through_a_failover(quorum: Quorum) -> None:
+def test_redis_py_discovers_master_and_replicas_across_a_failover(quorum: Quorum) -> None:
     before = quorum.servers[0].port
     finder = redis.sentinel.Sentinel([(HOST, quorum.ours.port)], socket_timeout=5.0)
     assert finder.discover_master("m") == (HOST, before)
@@ -197,7 +197,7 @@ def ask_master(wire: Wire) -> dict[bytes, bytes]:
     return dict(zip(words[::2], words[1::2], strict=True))
 
 
-def test_a_file_that_cannot_be_written_is_told_of(tmp_path: Path) -> None:
+def test_unwritable_config_file_is_reported_like_redis(tmp_path: Path) -> None:
     """Removes the file's directory, because permissions do not stop root from writing."""
     replies, logs = [], []
     for name, program in (("real", real_sentinel()), ("ours", OUR_SENTINEL)):
@@ -219,8 +219,8 @@ def test_a_file_that_cannot_be_written_is_told_of(tmp_path: Path) -> None:
                     wire.call(b"SENTINEL", b"REMOVE", b"m"),
                 ]
             )
-        told = (line.partition(" # ")[2] for line in log.read_text().splitlines())
-        logs.append([line for line in told if "!!!" in line or line.startswith(("+", "-"))])
+        warnings = (line.partition(" # ")[2] for line in log.read_text().splitlines())
+        logs.append([line for line in warnings if "!!!" in line or line.startswith(("+", "-"))])
     assert replies[0] == replies[1]
     assert all(reply.is_error for reply in replies[0])
     assert logs[0] == logs[1]

@@ -5,8 +5,8 @@ import shutil
 import pytest
 
 from redislab.worlds.live import LiveWorld
-from tests.sentinel.test_failover import FOLLOWER, LEADER, without
-from tests.sentinel.town import MASTER, Town
+from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without
+from tests.sentinel.town import MASTER, Deployment
 
 pytestmark = [
     pytest.mark.redis,
@@ -25,39 +25,47 @@ CASES = {
 @pytest.mark.parametrize(
     ("real_servers", "real_sentinels", "leads"), CASES.values(), ids=CASES.keys()
 )
-def test_a_failover_in_mixed_company(real_servers, real_sentinels, leads):
+def test_failover_in_a_mixed_deployment(real_servers, real_sentinels, leads):
     # With one second, a Sentinel may mark the new master down before connecting to it: it
     # reconnects at most once per second, and it has just tried the old master under the same name.
     settings = {"down_after_milliseconds": 2000, "failover_timeout": 10_000}
-    with Town(
+    with Deployment(
         world=LiveWorld(),
         config={"repl-diskless-sync-delay": "0"},
         real_servers=real_servers,
         real_sentinels=real_sentinels,
         leads=leads,
         **settings,
-    ) as town:
-        leader, *followers = town.sentinels
-        town.wait(lambda: all(_knows_all(town, each) for each in town.sentinels), 20)
-        town.world.kill(MASTER)
-        town.wait(lambda: all("+switch-master" in town.log(each) for each in town.sentinels), 20)
-        assert without(town.events(leader), "-odown", "+sdown slave")[: len(LEADER)] == LEADER
+    ) as deployment:
+        leader, *followers = deployment.sentinels
+        deployment.wait(
+            lambda: all(_knows_all(deployment, each) for each in deployment.sentinels), 20
+        )
+        deployment.world.kill(MASTER)
+        deployment.wait(
+            lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels),
+            20,
+        )
+        assert (
+            without(deployment.events(leader), "-odown", "+sdown slave")[: len(LEADER_EVENTS)]
+            == LEADER_EVENTS
+        )
         for follower in followers:
             events = without(
-                town.events(follower, since=""), "+sdown", "+odown", "-odown", "+slave"
+                deployment.events(follower, since=""), "+sdown", "+odown", "-odown", "+slave"
             )
-            assert [event for event in events if event in FOLLOWER] == FOLLOWER
-            assert f"voted for {_id(town, leader)} 1" in town.log(leader)
-        (address,) = {town.address(each) for each in town.sentinels}
-        assert town.ask(town.server(address[1]), "ROLE")[0] == b"master"
-        (other,) = [each for each in town.replicas if each.port != address[1]]
-        assert town.ask(other, "ROLE")[2] == address[1]
+            assert [event for event in events if event in FOLLOWER_EVENTS] == FOLLOWER_EVENTS
+            assert f"voted for {_id(deployment, leader)} 1" in deployment.log(leader)
+        (address,) = {deployment.master_address(each) for each in deployment.sentinels}
+        assert deployment.call(deployment.server(address[1]), "ROLE")[0] == b"master"
+        (other,) = [each for each in deployment.replicas if each.port != address[1]]
+        assert deployment.call(other, "ROLE")[2] == address[1]
 
 
-def _knows_all(town, sentinel):
-    shown = town.shown(sentinel)
+def _knows_all(deployment, sentinel):
+    shown = deployment.describe(sentinel)
     return (shown["num-slaves"], shown["num-other-sentinels"]) == ("2", "2")
 
 
-def _id(town, sentinel):
-    return town.ask(sentinel, "SENTINEL", "MYID").decode()
+def _id(deployment, sentinel):
+    return deployment.call(sentinel, "SENTINEL", "MYID").decode()

@@ -13,14 +13,16 @@ import pytest
 from redislab import cli
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.server.configuration.config import StartupExit
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.sentinel.processes import OUR_SENTINEL, OUR_SERVER, real_sentinel, sentinel
 from tests.servers import HOST, Wire, free_port
 
-WAIT_S = 20.0 * PATIENCE
+WAIT_S = 20.0 * TIMEOUT_SCALE
 
 
-def life(program: tuple[str, ...], folder: Path, end: str) -> tuple[int, list[str], bool]:
+def run_until_stopped(
+    program: tuple[str, ...], folder: Path, end: str
+) -> tuple[int, list[str], bool]:
     """Run and stop a Sentinel; return its exit code, its log and whether the pid file is left."""
     folder.mkdir()
     file, log, pid = folder / "sentinel.conf", folder / "s.log", folder / "s.pid"
@@ -48,9 +50,9 @@ def life(program: tuple[str, ...], folder: Path, end: str) -> tuple[int, list[st
 
 @pytest.mark.redis
 @pytest.mark.parametrize("end", ["SIGTERM", "SIGINT", "SHUTDOWN"])
-def test_it_lives_and_ends_as_redis_sentinel_does(end: str, tmp_path: Path) -> None:
+def test_startup_and_shutdown_match_redis_sentinel(end: str, tmp_path: Path) -> None:
     expected, got = (
-        life(program, tmp_path / name, end)
+        run_until_stopped(program, tmp_path / name, end)
         for name, program in (("real", real_sentinel()), ("ours", OUR_SENTINEL))
     )
     assert got == expected
@@ -58,7 +60,7 @@ def test_it_lives_and_ends_as_redis_sentinel_does(end: str, tmp_path: Path) -> N
     assert not got[2]
 
 
-def test_a_server_with_the_option_is_a_sentinel(tmp_path: Path) -> None:
+def test_server_with_sentinel_option_runs_a_sentinel(tmp_path: Path) -> None:
     file = tmp_path / "sentinel.conf"
     file.write_text(f"port {free_port()}\nsentinel monitor m {HOST} 1 2\n")
     starter = tmp_path / "start"
@@ -68,7 +70,7 @@ def test_a_server_with_the_option_is_a_sentinel(tmp_path: Path) -> None:
         assert (wire.call(b"ROLE").items or ())[0].text == b"sentinel"
 
 
-def test_its_help_teaches(capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_shows_usage_and_an_example(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(StartupExit) as end:
         SentinelConfig.from_args(["--help"])
     for words in ("redislab sentinel /path", "sentinel monitor mymaster", "--sentinel", "26379"):
@@ -77,20 +79,20 @@ def test_its_help_teaches(capsys: pytest.CaptureFixture[str]) -> None:
     assert "sentinel" in capsys.readouterr().out
 
 
-def test_the_configuration_in_its_help_is_one(tmp_path: Path) -> None:
+def test_example_configuration_in_the_help_is_valid(tmp_path: Path) -> None:
     with pytest.raises(StartupExit) as end:
         SentinelConfig.from_args(["-h"])
     lines = [line.strip() for line in end.value.stdout.splitlines()]
     text = "\n".join(line for line in lines if re.match(r"port|sentinel ", line))
-    state = SentinelConfig.from_text(text.encode(), directory=str(tmp_path)).first_state(0)
+    state = SentinelConfig.from_text(text.encode(), directory=str(tmp_path)).initial_state(0)
     assert state.masters["mymaster"].down_after == 5000
     assert state.masters["mymaster"].quorum == 2
 
 
 @pytest.mark.redis
-def test_scripts_are_run_and_what_they_end_with_is_told(tmp_path: Path) -> None:
+def test_script_results_are_reported_like_redis(tmp_path: Path) -> None:
     """Covers a failing script, one that cannot be executed, and a successful one."""
-    told = []
+    results = []
     for name, program in (("real", real_sentinel()), ("ours", OUR_SENTINEL)):
         folder = tmp_path / name
         folder.mkdir()
@@ -119,6 +121,6 @@ def test_scripts_are_run_and_what_they_end_with_is_told(tmp_path: Path) -> None:
         errors = {
             line.partition(" # ")[2] for line in log.read_text().splitlines() if "-script" in line
         }
-        told.append((errors, (folder / "said").read_text(), pending, missing))
-    assert told[0] == told[1]
-    assert told[1][0] == {"-script-error ./bad 0 7", "-script-error ./none 0 2"}
+        results.append((errors, (folder / "said").read_text(), pending, missing))
+    assert results[0] == results[1]
+    assert results[1][0] == {"-script-error ./bad 0 7", "-script-error ./none 0 2"}

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from redislab.sentinel.reader import BULK_MAX, Failure, GarbageError, ReplyReader, Status
+from redislab.sentinel.reader import BULK_MAX, ErrorReply, InvalidReplyError, ReplyReader, Status
 
 REPLIES = [
     (b"+PONG\r\n", b"PONG"),
@@ -21,7 +21,7 @@ REPLIES = [
 
 
 @pytest.mark.parametrize(("data", "reply"), REPLIES, ids=[str(reply) for _, reply in REPLIES])
-def test_a_reply_in_any_pieces(data, reply):
+def test_reply_can_be_split_anywhere(data, reply):
     assert list(ReplyReader().feed(data)) == [reply]
     for cut in range(1, len(data)):
         reader = ReplyReader()
@@ -36,9 +36,9 @@ def test_many_replies_at_once():
     assert list(ReplyReader().feed(whole)) == [reply for _, reply in REPLIES]
 
 
-def test_kinds_are_told_apart():
+def test_status_error_and_bulk_have_distinct_types():
     status, failure, bulk = ReplyReader().feed(b"+a\r\n-a\r\n$1\r\na\r\n")
-    assert [type(each) for each in (status, failure, bulk)] == [Status, Failure, bytes]
+    assert [type(each) for each in (status, failure, bulk)] == [Status, ErrorReply, bytes]
 
 
 @pytest.mark.parametrize(
@@ -65,20 +65,20 @@ def test_kinds_are_told_apart():
     ],
     ids=lambda garbage: repr(garbage[:12]),
 )
-def test_garbage_is_told_as_such(garbage):
-    with pytest.raises(GarbageError):
+def test_invalid_input_raises(garbage):
+    with pytest.raises(InvalidReplyError):
         list(ReplyReader().feed(garbage))
 
 
-def test_no_reply_is_longer_than_the_longest_string():
+def test_total_reply_size_is_limited():
     reader = ReplyReader()
     string = b"$%d\r\n%b\r\n" % (BULK_MAX, b"x" * BULK_MAX)
     assert list(reader.feed(b"*2\r\n" + string)) == []
-    with pytest.raises(GarbageError):
+    with pytest.raises(InvalidReplyError):
         list(reader.feed(b"$100000\r\n"))
 
 
-def test_who_sends_byte_by_byte_costs_little():
+def test_byte_by_byte_input_is_cheap():
     """A one-megabyte reply is joined once, not once per byte."""
     reader, whole = ReplyReader(), b"$1000000\r\n%b\r\n" % (b"x" * 1_000_000)
     began = time.process_time()
@@ -87,8 +87,8 @@ def test_who_sends_byte_by_byte_costs_little():
     assert time.process_time() - began < 5
 
 
-def test_what_came_before_garbage_counts():
+def test_replies_before_invalid_input_are_delivered():
     replies = ReplyReader().feed(b"+PONG\r\n:x\r\n")
     assert next(replies) == b"PONG"
-    with pytest.raises(GarbageError):
+    with pytest.raises(InvalidReplyError):
         next(replies)

@@ -1,182 +1,186 @@
 """Sentinel event scripts (triggers, arguments, limits and retries), and the timer."""
 
 from redislab.sentinel import events, timer
-from redislab.sentinel.failover import promoted
+from redislab.sentinel.failover import on_promoted
 from redislab.sentinel.model import FailoverState
 from redislab.sentinel.scripts import QUEUE_MAX, RUNNING_MAX
 from redislab.server.log import NOTICE, WARNING
-from tests.sentinel.desk import Desk
+from tests.sentinel.desk import FakeHost
 
 
-def started(desk):
-    return [arguments for arguments, _ in desk.ran]
+def started(host):
+    return [arguments for arguments, _ in host.started_scripts]
 
 
-def run(desk):
-    desk.watch.scripts.run(desk.now)
+def run(host):
+    host.watch.scripts.run(host.now)
 
 
-def test_a_warning_about_a_master_or_what_is_its_own_runs_its_script():
-    desk = Desk()
-    master = desk.master(notification_script="/notify")
-    desk.master(name="other")
+def test_warning_about_a_master_or_its_instances_runs_its_notification_script():
+    host = FakeHost()
+    master = host.master(notification_script="/notify")
+    host.master(name="other")
     replica = next(iter(master.replicas.values()))
-    events.about(desk.watch, WARNING, "+sdown", master)
-    events.about(desk.watch, WARNING, "+sdown", replica)
-    events.about(desk.watch, NOTICE, "+slave", replica)
-    events.about(desk.watch, WARNING, "+sdown", desk.state.masters["other"])
-    events.tell(desk.watch, WARNING, "+tilt", "#tilt mode entered")
-    run(desk)
+    events.emit_for(host.watch, WARNING, "+sdown", master)
+    events.emit_for(host.watch, WARNING, "+sdown", replica)
+    events.emit_for(host.watch, NOTICE, "+slave", replica)
+    events.emit_for(host.watch, WARNING, "+sdown", host.state.masters["other"])
+    events.emit(host.watch, WARNING, "+tilt", "#tilt mode entered")
+    run(host)
     at = "@ mymaster 10.0.0.1 6379"
-    assert started(desk) == [
+    assert started(host) == [
         ("/notify", "+sdown", "master mymaster 10.0.0.1 6379"),
         ("/notify", "+sdown", f"slave 10.0.1.1:6380 10.0.1.1 6380 {at}"),
     ]
 
 
-def test_the_leader_reconfigures_clients():
-    desk = Desk()
-    master = desk.master(client_reconfig_script="/moved", state=FailoverState.WAIT_PROMOTION)
+def test_leader_runs_the_client_reconfig_script():
+    host = FakeHost()
+    master = host.master(client_reconfig_script="/moved", state=FailoverState.WAIT_PROMOTION)
     replica = next(iter(master.replicas.values()))
     master.promoted, replica.is_promoted = replica, True
-    promoted(desk.watch, master, replica)
-    run(desk)
+    on_promoted(host.watch, master, replica)
+    run(host)
     expected = ("/moved", "mymaster", "leader", "start", "10.0.0.1", "6379", "10.0.1.1", "6380")
-    assert started(desk) == [expected]
+    assert started(host) == [expected]
 
 
-def test_sixteen_run_at_a_time_and_the_oldest_that_waits_is_dropped():
-    desk = Desk()
+def test_sixteen_scripts_run_at_once_and_a_full_queue_drops_the_oldest():
+    host = FakeHost()
     for number in range(RUNNING_MAX):
-        desk.watch.scripts.schedule("/s", str(number))
-    run(desk)
+        host.watch.scripts.schedule("/s", str(number))
+    run(host)
     for number in range(RUNNING_MAX, QUEUE_MAX + 4):
-        desk.watch.scripts.schedule("/s", str(number))
-    run(desk)
-    queue = desk.watch.scripts.queue
-    assert (len(queue), desk.watch.scripts.running, len(desk.ran)) == (QUEUE_MAX, 16, 16)
+        host.watch.scripts.schedule("/s", str(number))
+    run(host)
+    queue = host.watch.scripts.queue
+    assert (len(queue), host.watch.scripts.running, len(host.started_scripts)) == (
+        QUEUE_MAX,
+        16,
+        16,
+    )
     assert [int(job.arguments[1]) for job in queue[:18]] == [*range(16), 20, 21]
-    desk.ran[3][1](4, 0, 0)
-    run(desk)
-    assert started(desk)[-1] == ("/s", "20")
+    host.started_scripts[3][1](4, 0, 0)
+    run(host)
+    assert started(host)[-1] == ("/s", "20")
 
 
-def test_one_that_asks_to_be_run_again_is_with_ever_more_patience():
-    desk = Desk()
-    desk.watch.scripts.schedule("/s")
+def test_exit_code_1_is_retried_with_exponential_backoff():
+    host = FakeHost()
+    host.watch.scripts.schedule("/s")
     delays = []
     for number in range(1, 11):
-        run(desk)
-        assert len(desk.ran) == number
-        desk.ran[-1][1](number, 1, 0)
+        run(host)
+        assert len(host.started_scripts) == number
+        host.started_scripts[-1][1](number, 1, 0)
         if number < 10:
-            (job,) = desk.watch.scripts.queue
-            delays.append((job.since - desk.now) // 1000)
-            desk.now = job.since - 1
-            run(desk)
-            assert len(desk.ran) == number
-            desk.now += 1
+            (job,) = host.watch.scripts.queue
+            delays.append((job.since - host.now) // 1000)
+            host.now = job.since - 1
+            run(host)
+            assert len(host.started_scripts) == number
+            host.now += 1
     assert delays == [30, 60, 120, 240, 480, 960, 1920, 3840, 7680]
-    assert desk.watch.scripts.queue == []
-    assert desk.published == [("-script-error", "/s 0 1")]
+    assert host.watch.scripts.queue == []
+    assert host.published == [("-script-error", "/s 0 1")]
 
 
-def test_one_that_fails_is_not_run_again():
-    desk = Desk()
-    desk.watch.scripts.schedule("/s")
-    run(desk)
-    desk.ran[0][1](1, 2, 0)
-    assert desk.watch.scripts.queue == []
-    assert desk.published == [("-script-error", "/s 0 2")]
+def test_exit_code_2_is_not_retried():
+    host = FakeHost()
+    host.watch.scripts.schedule("/s")
+    run(host)
+    host.started_scripts[0][1](1, 2, 0)
+    assert host.watch.scripts.queue == []
+    assert host.published == [("-script-error", "/s 0 2")]
 
 
-def test_one_that_does_well_is_not_told_of():
-    desk = Desk()
-    desk.watch.scripts.schedule("/s")
-    run(desk)
-    desk.ran[0][1](1, 0, 0)
-    assert (desk.watch.scripts.queue, desk.published) == ([], [])
-    assert [line.split()[1] for line in desk.lines] == ["+script-child", "-script-child"]
+def test_successful_script_publishes_no_event():
+    host = FakeHost()
+    host.watch.scripts.schedule("/s")
+    run(host)
+    host.started_scripts[0][1](1, 0, 0)
+    assert (host.watch.scripts.queue, host.published) == ([], [])
+    assert [line.split()[1] for line in host.lines] == ["+script-child", "-script-child"]
 
 
-def test_one_that_does_not_end_is_killed_and_run_again():
-    desk = Desk()
-    desk.watch.scripts.schedule("/s")
-    run(desk)
-    desk.now += 60_000
-    run(desk)
-    assert desk.published == []
-    desk.now += 1
-    run(desk)
-    assert desk.published == [("-script-timeout", "/s 1")]
-    (job,) = desk.watch.scripts.queue
-    assert (job.is_running, job.tries, job.since) == (False, 1, desk.now + 30_000)
+def test_script_that_times_out_is_killed_and_retried():
+    host = FakeHost()
+    host.watch.scripts.schedule("/s")
+    run(host)
+    host.now += 60_000
+    run(host)
+    assert host.published == []
+    host.now += 1
+    run(host)
+    assert host.published == [("-script-timeout", "/s 1")]
+    (job,) = host.watch.scripts.queue
+    assert (job.is_running, job.tries, job.since) == (False, 1, host.now + 30_000)
 
 
-def test_one_that_is_killed_is_told_of_once_though_its_end_is_seen_later():
-    desk = Desk()
+def test_timeout_is_reported_once_while_the_exit_is_pending():
+    host = FakeHost()
     ends = []
-    desk.kill_script = ends.append
-    desk.watch.scripts.schedule("/s")
-    run(desk)
+    host.kill_script = ends.append
+    host.watch.scripts.schedule("/s")
+    run(host)
     for _ in range(3):
-        desk.now += 60_001
-        run(desk)
-    assert (desk.published, ends) == ([("-script-timeout", "/s 1")], [1])
-    desk.ran[0][1](1, 0, 9)
+        host.now += 60_001
+        run(host)
+    assert (host.published, ends) == ([("-script-timeout", "/s 1")], [1])
+    host.started_scripts[0][1](1, 0, 9)
     for _ in range(2):
-        desk.now += 60_001
-        run(desk)
-    assert desk.events == ["-script-timeout", "-script-timeout"]
+        host.now += 60_001
+        run(host)
+    assert host.events == ["-script-timeout", "-script-timeout"]
 
 
-def test_where_no_programs_can_be_run_none_waits():
-    desk = Desk()
-    desk.run_script = lambda _arguments, _ended: None
-    desk.watch.scripts.schedule("/s")
-    run(desk)
-    assert (desk.watch.scripts.queue, desk.watch.scripts.running) == ([], 0)
+def test_script_is_dropped_if_the_host_cannot_run_programs():
+    host = FakeHost()
+    host.run_script = lambda _arguments, _ended: None
+    host.watch.scripts.schedule("/s")
+    run(host)
+    assert (host.watch.scripts.queue, host.watch.scripts.running) == ([], 0)
 
 
-def test_where_no_process_can_be_made_it_is_tried_again():
-    desk = Desk()
+def test_script_is_retried_if_the_process_cannot_be_created():
+    host = FakeHost()
 
     def refuse(_arguments, _ended):
         raise OSError("no more processes")
 
-    desk.run_script = refuse
-    desk.watch.scripts.schedule("/s")
-    run(desk)
-    assert desk.published == [("-script-error", "/s 99 0")]
-    assert desk.watch.scripts.queue[0].since == desk.now + 30_000
+    host.run_script = refuse
+    host.watch.scripts.schedule("/s")
+    run(host)
+    assert host.published == [("-script-error", "/s 99 0")]
+    assert host.watch.scripts.queue[0].since == host.now + 30_000
 
 
-def test_a_late_timer_is_tilt_and_ends_after_half_a_minute():
-    desk = Desk()
-    master = desk.master(replicas=0, peers=0)
+def test_late_timer_causes_tilt_for_thirty_seconds():
+    host = FakeHost()
+    master = host.master(replicas=0, peers=0)
     master.address = master.address._replace(port=0)  # port 0 is never dialed
-    desk.state.previous_time = desk.now - 2000
-    assert 0.05 <= timer.run(desk.watch) <= 0.1
-    assert desk.events == []
-    desk.now += 2001
-    timer.run(desk.watch)
-    assert desk.published == [("+tilt", "#tilt mode entered")]
-    desk.now -= 1
-    timer.run(desk.watch)
-    assert desk.events == ["+tilt", "+tilt"]
-    since = desk.now
-    while desk.now < since + 29_500:
-        desk.now += 500
-        timer.run(desk.watch)
-    assert desk.events == ["+tilt", "+tilt"]
-    desk.now += 500
-    timer.run(desk.watch)
+    host.state.previous_time = host.now - 2000
+    assert 0.05 <= timer.run(host.watch) <= 0.1
+    assert host.events == []
+    host.now += 2001
+    timer.run(host.watch)
+    assert host.published == [("+tilt", "#tilt mode entered")]
+    host.now -= 1
+    timer.run(host.watch)
+    assert host.events == ["+tilt", "+tilt"]
+    since = host.now
+    while host.now < since + 29_500:
+        host.now += 500
+        timer.run(host.watch)
+    assert host.events == ["+tilt", "+tilt"]
+    host.now += 500
+    timer.run(host.watch)
     # The Sentinel acts as soon as TILT ends.
-    assert desk.events[2:] == ["-tilt", "+sdown"]
+    assert host.events[2:] == ["-tilt", "+sdown"]
 
 
-def test_the_timer_is_drawn_anew_each_time():
-    desk = Desk()
-    desk.state.previous_time = desk.now
-    periods = {timer.run(desk.watch) for _ in range(500)}
+def test_timer_period_is_randomized():
+    host = FakeHost()
+    host.state.previous_time = host.now
+    periods = {timer.run(host.watch) for _ in range(500)}
     assert periods == {0.1, 0.09, 0.083, 0.076, 0.071, 0.066, 0.062, 0.058, 0.055, 0.052}

@@ -4,14 +4,14 @@ import re
 
 from redislab.worlds.base import NodeSpec
 from redislab.worlds.sim.world import SimWorld
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
 MASTER = "redis-6379"
 _LINE = re.compile(r"\d+:\S (\d+ \w+ \d+ [\d:.]+) ([.\-*#]) (.*)")
 _EVENT = re.compile(r"[+-][a-z]")
 
 
-class Town:
+class Deployment:
     """A master, its replicas and its Sentinels in one world.
 
     Args:
@@ -64,8 +64,8 @@ class Town:
         self.world.close()
 
     def add_replica(self, port, config=None, *, real=False, master=""):
-        where = {"replicaof": f"{master or self.master.host} {self.master.port}"}
-        return self.world.start(NodeSpec(f"redis-{port}", (config or {}) | where, real=real))
+        replicaof = {"replicaof": f"{master or self.master.host} {self.master.port}"}
+        return self.world.start(NodeSpec(f"redis-{port}", (config or {}) | replicaof, real=real))
 
     def add_sentinel(self, name, *, quorum=2, config=None, real=False):
         monitor = f"monitor mymaster {self.master.host} {self.master.port} {quorum}"
@@ -98,32 +98,32 @@ class Town:
         (leader,) = [each for each in self.sentinels if "+elected-leader" in self.log(each)]
         return leader
 
-    def ask(self, node, *words):
+    def call(self, node, *words):
         """Send a command to a node and return the unparsed reply."""
         if node.name not in self._clients:
             client = self._clients[node.name] = self.world.client(node.name, protocol=2)
             client.response_callbacks.clear()
         return self._clients[node.name].execute_command(*words)
 
-    def address(self, sentinel):
+    def master_address(self, sentinel):
         """Return the master's address according to a Sentinel."""
-        host, port = self.ask(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        host, port = self.call(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
         return host.decode(), int(port)
 
-    def shown(self, sentinel, what="MASTER"):
+    def describe(self, sentinel, subcommand="MASTER"):
         """Return SENTINEL MASTER as a dictionary, or a listing subcommand as a list of them."""
-        answer = self.ask(sentinel, "SENTINEL", what, "mymaster")
-        found = [answer] if what == "MASTER" else answer
+        answer = self.call(sentinel, "SENTINEL", subcommand, "mymaster")
+        found = [answer] if subcommand == "MASTER" else answer
         shown = [
             {name.decode(): value.decode() for name, value in zip(*[iter(each)] * 2, strict=True)}
             for each in found
         ]
-        return shown[0] if what == "MASTER" else shown
+        return shown[0] if subcommand == "MASTER" else shown
 
     def wait(self, condition, timeout=60.0):
         """Run until a condition is true; the timeout is scaled for slow machines in real time."""
         if not isinstance(self.world, SimWorld):
-            timeout *= PATIENCE
+            timeout *= TIMEOUT_SCALE
         for _ in range(int(timeout * 10)):
             if condition():
                 return

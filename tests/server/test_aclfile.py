@@ -19,7 +19,7 @@ user alice on >secret ~cached:* &* +@all -flushall
   user bob off nopass %R~* +get (+set ~own:*)
 user default on nopass ~* &* +@all
 """
-MISTAKES = (
+INVALID_FILES = (
     "alice on\n",
     "user\n",
     "user a b c\n",
@@ -46,7 +46,7 @@ def texts(wire: Wire, *words: bytes) -> list[bytes | None]:
     return [item.text for item in wire.call(*words).items or ()]
 
 
-def test_users_are_read_and_written(start: Start, file: Path) -> None:
+def test_acl_save_and_load_round_trip(start: Start, file: Path) -> None:
     with start("--aclfile", str(file)) as server, Wire(server) as wire:
         assert texts(wire, b"ACL", b"USERS") == [b"alice", b"bob", b"default"]
         assert wire.call(b"ACL", b"SETUSER", b"carol", b"on", b">word", b"+ping").text == b"OK"
@@ -69,33 +69,33 @@ def test_users_are_read_and_written(start: Start, file: Path) -> None:
                 alice.call(b"PING")
 
 
-def test_a_file_with_mistakes_changes_nothing(start: Start, file: Path) -> None:
+def test_invalid_acl_file_changes_nothing(start: Start, file: Path) -> None:
     with start("--aclfile", str(file)) as server, Wire(server) as wire:
         before = texts(wire, b"ACL", b"LIST")
-        for content in MISTAKES:
+        for content in INVALID_FILES:
             file.write_text(content)
             assert wire.call(b"ACL", b"LOAD").is_error
             assert texts(wire, b"ACL", b"LIST") == before
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("content", MISTAKES)
-def test_mistakes_are_told_in_the_words_of_redis(file: Path, content: str) -> None:
-    told = []
+@pytest.mark.parametrize("content", INVALID_FILES)
+def test_acl_load_errors_match_redis(file: Path, content: str) -> None:
+    errors = []
     for start in (real_server, our_server):
         file.write_text(USERS)
         with start("--aclfile", str(file)) as server, Wire(server) as wire:
             wire.call(b"PING")  # the port opens before the file is read
             file.write_text(content)
-            told.append(wire.call(b"ACL", b"LOAD").text)
+            errors.append(wire.call(b"ACL", b"LOAD").text)
             file.unlink()
-            told.append(wire.call(b"ACL", b"LOAD").text)
-    assert told[:2] == told[2:]
+            errors.append(wire.call(b"ACL", b"LOAD").text)
+    assert errors[:2] == errors[2:]
 
 
 @pytest.mark.redis
-def test_a_file_that_cannot_be_read_ends_the_start(file: Path) -> None:
-    def ending(program: list[str], *options: str) -> tuple[int, str]:
+def test_invalid_acl_file_aborts_startup(file: Path) -> None:
+    def exit_code_and_error(program: list[str], *options: str) -> tuple[int, str]:
         argv = [*program, "--port", str(free_port()), "--aclfile", str(file), *options]
         done = subprocess.run(argv, capture_output=True, check=False, text=True)
         (line,) = [each for each in done.stdout.splitlines() if "ACL" in each]
@@ -108,4 +108,6 @@ def test_a_file_that_cannot_be_read_ends_the_start(file: Path) -> None:
         else:
             file.write_text(content)
         options = ("--user", "x on") if content == USERS else ()
-        assert ending(ours, *options) == ending(["redis-server"], *options)
+        assert exit_code_and_error(ours, *options) == exit_code_and_error(
+            ["redis-server"], *options
+        )

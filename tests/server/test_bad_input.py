@@ -41,7 +41,7 @@ def ours() -> Iterator[Address]:
         yield address
 
 
-def answer_to(address: Address, data: bytes) -> bytes:
+def reply_to(address: Address, data: bytes) -> bytes:
     """Send bytes, half-close the connection, and return everything the server sends."""
     with socket.create_connection((address.host, address.port), 10) as connection:
         connection.settimeout(10)
@@ -64,18 +64,18 @@ def read_all(wire: Wire, count: int) -> None:
 
 @pytest.mark.redis
 @pytest.mark.parametrize("data", GARBAGE.values(), ids=GARBAGE.keys())
-def test_garbage_gets_the_answer_of_redis(data: bytes, real: Address, ours: Address) -> None:
-    assert answer_to(ours, data) == answer_to(real, data)
+def test_malformed_request_reply_matches_redis(data: bytes, real: Address, ours: Address) -> None:
+    assert reply_to(ours, data) == reply_to(real, data)
 
 
-def test_others_never_notice(ours: Address) -> None:
+def test_malformed_requests_do_not_affect_other_clients(ours: Address) -> None:
     with Wire(ours) as witness:
         for data in GARBAGE.values():
-            answer_to(ours, data)
+            reply_to(ours, data)
             assert witness.call(b"PING").text == b"PONG"
 
 
-def test_half_a_command_waits_for_the_rest(ours: Address) -> None:
+def test_partial_command_waits_for_remaining_bytes(ours: Address) -> None:
     with Wire(ours) as half, Wire(ours) as other:
         half.send_raw(b"*2\r\n$4\r\nECHO\r\n$5\r\nhe")
         assert other.call(b"PING").text == b"PONG"
@@ -98,7 +98,7 @@ def await_clients(wire: Wire, count: int) -> None:
     )
 
 
-def test_a_slow_reader_is_closed_and_nobody_else(ours: Address) -> None:
+def test_only_the_slow_reader_is_disconnected(ours: Address) -> None:
     with Wire(ours) as slow, Wire(ours) as other:
         other.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 1000000 0 0")
         other.call(b"SET", b"big", b"x" * 500_000)

@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager
 
 import pytest
 
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.servers import HOST, Address, Wire, free_port, our_server, real_server
 
 Start = Callable[..., AbstractContextManager[Address]]
@@ -41,7 +41,7 @@ def evicted(wire: Wire) -> int:
     return int(stats.split(b"evicted_clients:")[1].split(b"\r\n")[0])
 
 
-def test_a_client_that_sends_too_much_is_evicted(server: Address) -> None:
+def test_client_with_large_query_buffer_is_evicted(server: Address) -> None:
     with Wire(server) as wire, Wire(server) as large, Wire(server) as small:
         wire.call(b"CONFIG", b"SET", b"maxmemory-clients", b"1mb")
         large.call(b"CLIENT", b"SETNAME", b"large")
@@ -54,7 +54,7 @@ def test_a_client_that_sends_too_much_is_evicted(server: Address) -> None:
         assert evicted(wire) == 1
 
 
-def test_a_long_transaction_is_evicted_and_who_is_spared_is_not(server: Address) -> None:
+def test_large_transactions_are_evicted_except_with_no_evict(server: Address) -> None:
     with Wire(server) as wire, Wire(server) as one, Wire(server) as two:
         for client, name in ((one, b"one"), (two, b"two")):
             client.call(b"CLIENT", b"SETNAME", name)
@@ -74,17 +74,17 @@ def test_a_long_transaction_is_evicted_and_who_is_spared_is_not(server: Address)
             assert spared.call(b"EXEC").items is not None
 
 
-def test_listeners_that_do_not_read_are_closed_and_the_others_get_their_messages(
+def test_slow_subscribers_are_disconnected_and_others_keep_receiving(
     server: Address,
 ) -> None:
     with Wire(server) as wire, Wire(server) as reader:
         wire.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"pubsub 200kb 0 0")
-        deaf = [Wire(server) for _ in range(3)]
-        for number, listener in enumerate([*deaf, reader]):
+        slow_subscribers = [Wire(server) for _ in range(3)]
+        for number, listener in enumerate([*slow_subscribers, reader]):
             listener.call(b"CLIENT", b"SETNAME", b"listener-%d" % number)
             listener.call(b"SUBSCRIBE", b"news")
         sent = 0
-        deadline = time.monotonic() + 20 * PATIENCE
+        deadline = time.monotonic() + 20 * TIMEOUT_SCALE
         while any(name in names(wire) for name in (b"listener-0", b"listener-1", b"listener-2")):
             assert time.monotonic() < deadline
             reply = wire.call(b"PUBLISH", b"news", b"x" * 10_000)
@@ -92,12 +92,12 @@ def test_listeners_that_do_not_read_are_closed_and_the_others_get_their_messages
             sent += 1
             assert reader.read().items is not None
         assert wire.call(b"PUBLISH", b"news", b"last").text == b"1"
-        for listener in deaf:
+        for listener in slow_subscribers:
             listener.close()
 
 
-def test_a_port_is_changed_or_kept(server: Address) -> None:
-    fresh = free_port()
+def test_config_set_port_rebinds_or_rolls_back(server: Address) -> None:
+    new_port = free_port()
     with Wire(server) as wire, socket.create_server((HOST, 0)) as taken:
         busy = taken.getsockname()[1]
         refused = wire.call(b"CONFIG", b"SET", b"maxclients", b"99", b"port", b"%d" % busy)
@@ -111,8 +111,8 @@ def test_a_port_is_changed_or_kept(server: Address) -> None:
         ]
         assert (wire.call(b"CONFIG", b"GET", b"maxclients").items or ())[1].text == b"10000"
         Wire(server).close()
-        assert wire.call(b"CONFIG", b"SET", b"port", b"%d" % fresh).text == b"OK"
-        with Wire(Address(fresh, server.process)) as there:
+        assert wire.call(b"CONFIG", b"SET", b"port", b"%d" % new_port).text == b"OK"
+        with Wire(Address(new_port, server.process)) as there:
             assert there.call(b"PING").text == b"PONG"
         with pytest.raises(OSError, match="refused"):
             Wire(server)
@@ -136,7 +136,7 @@ def test_debug_is_refused_unless_it_is_enabled(start: Start) -> None:
         assert wire.call(b"DEBUG", b"SLEEP", b"0").text == b"OK"
 
 
-def test_the_client_that_asks_sees_its_own_request(server: Address) -> None:
+def test_client_list_counts_the_callers_request(server: Address) -> None:
     with Wire(server) as wire:
         for words in ((b"CLIENT", b"LIST"), (b"CLIENT", b"INFO")):
             line = wire.call(*words).text or b""
@@ -144,7 +144,7 @@ def test_the_client_that_asks_sees_its_own_request(server: Address) -> None:
             assert b" argv-mem=10 " in line
 
 
-def test_a_command_of_exec_is_noted_and_exec_is_not(server: Address) -> None:
+def test_slowlog_records_queued_commands_but_not_exec(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"slowlog-log-slower-than", b"0")
         for words in ((b"MULTI",), (b"SET", b"a", b"1"), (b"GET", b"a"), (b"EXEC",)):

@@ -20,7 +20,7 @@ def texts(reply: Reply) -> object:
     return [texts(item) for item in reply.items] if reply.items is not None else reply.text
 
 
-def test_a_change_by_another_client_spoils_the_transaction(server: Address) -> None:
+def test_change_to_watched_key_aborts_the_transaction(server: Address) -> None:
     with Wire(server) as one, Wire(server) as two:
         one.call(b"SET", b"k", b"1")
         one.call(b"WATCH", b"k")
@@ -31,7 +31,7 @@ def test_a_change_by_another_client_spoils_the_transaction(server: Address) -> N
         assert two.call(b"GET", b"k").text == b"2"
 
 
-def test_a_pause_holds_writes_back(server: Address) -> None:
+def test_client_pause_write_delays_writes(server: Address) -> None:
     with Wire(server) as one, Wire(server) as two:
         one.call(b"SET", b"p", b"0")
         one.call(b"CLIENT", b"PAUSE", b"60000", b"WRITE")
@@ -42,7 +42,7 @@ def test_a_pause_holds_writes_back(server: Address) -> None:
         assert one.call(b"GET", b"p").text == b"1"
 
 
-def test_a_sleeping_node_serves_nobody_and_forgets_nothing(server: Address) -> None:
+def test_commands_sent_during_debug_sleep_run_afterward(server: Address) -> None:
     with Wire(server) as one, Wire(server) as two:
         one.send(b"DEBUG", b"SLEEP", b"0.3")
         two.send(b"ECHO", b"a")
@@ -51,7 +51,7 @@ def test_a_sleeping_node_serves_nobody_and_forgets_nothing(server: Address) -> N
         assert [two.read().text, two.read().text] == [b"a", b"b"]
 
 
-def test_a_killed_client_is_gone(server: Address) -> None:
+def test_client_kill_closes_the_connection(server: Address) -> None:
     with Wire(server) as one, Wire(server) as two:
         number = two.call(b"CLIENT", b"ID").text
         assert one.call(b"CLIENT", b"KILL", b"ID", number).text == b"1"
@@ -81,18 +81,18 @@ KILL_ME = b"CLIENT KILL TYPE normal SKIPME no"
         ),
     ],
 )
-def test_replies_in_a_transaction_are_heard_or_not_each_for_itself(
+def test_exec_suppresses_replies_per_command(
     server: Address, queued: tuple[bytes, ...], heard: bytes
 ) -> None:
     with Wire(server) as client:
         client.call(b"ACL", b"SETUSER", b"me", b"on", b"nopass", b"allcommands", b"allkeys", b"&*")
         client.call(b"AUTH", b"me", b"")
         client.send_raw(b"\r\n".join((b"MULTI", *queued, b"EXEC", b"ECHO last", b"QUIT", b"")))
-        said = b""
+        received = b""
         while data := client.socket.recv(65536):
-            said += data
-    said = said.removeprefix(b"+OK\r\n" + b"+QUEUED\r\n" * len(queued))
-    assert said.removesuffix(b"+OK\r\n").replace(b"$4\r\nlast", b"+last") == heard
+            received += data
+    received = received.removeprefix(b"+OK\r\n" + b"+QUEUED\r\n" * len(queued))
+    assert received.removesuffix(b"+OK\r\n").replace(b"$4\r\nlast", b"+last") == heard
 
 
 def test_a_blocked_client_is_unblocked_with_an_error(server: Address) -> None:
@@ -104,7 +104,7 @@ def test_a_blocked_client_is_unblocked_with_an_error(server: Address) -> None:
         assert two.read().text.startswith(b"UNBLOCKED")
 
 
-def test_readers_are_told_when_their_keys_change(server: Address) -> None:
+def test_tracking_client_gets_one_invalidation_per_read(server: Address) -> None:
     with Wire(server, 3) as reader, Wire(server) as writer:
         reader.call(b"CLIENT", b"TRACKING", b"ON")
         reader.call(b"GET", b"cached")
@@ -114,7 +114,7 @@ def test_readers_are_told_when_their_keys_change(server: Address) -> None:
         assert reader.call(b"PING").text == b"PONG"
 
 
-def test_own_changes_follow_the_reply(server: Address) -> None:
+def test_own_invalidations_follow_the_reply(server: Address) -> None:
     with Wire(server, 3) as client:
         client.call(b"CLIENT", b"TRACKING", b"ON")
         client.call(b"GET", b"mine")
@@ -130,7 +130,7 @@ def test_broadcasts_by_prefix(server: Address) -> None:
         assert texts(listener.read()) == [b"invalidate", [b"user:1"]]
 
 
-def test_invalidations_go_to_another_client(server: Address) -> None:
+def test_invalidations_are_redirected(server: Address) -> None:
     with Wire(server) as reader, Wire(server) as listener, Wire(server) as writer:
         number = listener.call(b"CLIENT", b"ID").text
         listener.call(b"SUBSCRIBE", b"__redis__:invalidate")
@@ -154,6 +154,6 @@ def test_keyspace_events(server: Address) -> None:
         writer.call(b"CONFIG", b"SET", b"notify-keyspace-events", b"KEA")
         listener.call(b"PSUBSCRIBE", b"__key*__:*")
         writer.call(b"SET", b"watched", b"1")
-        heard = [texts(listener.read())[2:] for _ in range(2)]
+        events = [texts(listener.read())[2:] for _ in range(2)]
         writer.call(b"CONFIG", b"SET", b"notify-keyspace-events", b"")
-        assert heard == [[b"__keyspace@0__:watched", b"set"], [b"__keyevent@0__:set", b"watched"]]
+        assert events == [[b"__keyspace@0__:watched", b"set"], [b"__keyevent@0__:set", b"watched"]]

@@ -120,7 +120,7 @@ def ours() -> Iterator[Address]:
         yield address
 
 
-def told(address: Address, lines: list[str]) -> list[str]:
+def collect_events(address: Address, lines: list[str]) -> list[str]:
     """Run commands and return the keyspace events they publish, one line per event."""
     with Wire(address) as actor, Wire(address) as listener:
         actor.call(b"FLUSHALL")
@@ -143,5 +143,5 @@ def told(address: Address, lines: list[str]) -> list[str]:
 
 
 @pytest.mark.parametrize("family", CALLS)
-def test_same_events(family: str, real: Address, ours: Address) -> None:
-    assert told(ours, CALLS[family]) == told(real, CALLS[family])
+def test_keyspace_events_match_redis(family: str, real: Address, ours: Address) -> None:
+    assert collect_events(ours, CALLS[family]) == collect_events(real, CALLS[family])

@@ -14,7 +14,7 @@ from redislab.server.clients.client import Client
 from redislab.server.session import Session
 
 
-def alive() -> tuple[int, int]:
+def count_clients_and_sessions() -> tuple[int, int]:
     """Return the number of Client and Session objects, including unreachable ones."""
     everything = gc.get_objects()
     return tuple(sum(type(each) is kind for each in everything) for kind in (Client, Session))
@@ -31,25 +31,25 @@ def alive() -> tuple[int, int]:
         [("NO SUCH COMMAND",), ("GET",)],
     ],
 )
-def test_a_closed_connection_is_gone_at_once(commands):
+def test_closed_connection_is_freed_without_gc(commands):
     with SingleLab(world="sim") as lab:
         lab.cli("PING")
         gc.collect()
         gc.disable()
         try:
-            before = alive()
+            before = count_clients_and_sessions()
             for _ in range(5):
                 lab.exchange(b"".join(b" ".join(w.encode() for w in c) + b"\r\n" for c in commands))
                 lab.run_for(1)
-            assert alive() == before
+            assert count_clients_and_sessions() == before
         finally:
             gc.enable()
 
 
-def test_it_collects_once_a_second():
+def test_manual_gc_runs_once_per_second():
     was_enabled, was_frozen = gc.isenabled(), gc.get_freeze_count()
     try:
-        run = collector.take_over(hz=3)
+        run = collector.use_manual_gc(hz=3)
         assert not gc.isenabled()
         frozen = gc.get_freeze_count()
         kept = [[] for _ in range(1000)]
@@ -65,7 +65,7 @@ def test_it_collects_once_a_second():
             gc.enable()
 
 
-def test_a_program_is_loaded_without_numpy_which_is_to_be_had_afterwards():
+def test_server_starts_without_numpy_and_leaves_it_importable():
     pytest.importorskip("numpy")
     code = (
         "import gc, sys\n"

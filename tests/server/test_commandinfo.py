@@ -32,35 +32,35 @@ def keys(request: str) -> list[str]:
     return [argv[at].decode() for at, _ in find_keys(COMMANDS[name], argv)]
 
 
-def test_every_record_can_be_read_and_says_what_it_must():
-    for name, fact in COMMANDS.items():
-        told = details(fact)
-        assert fact.name == name
-        assert fact.arity != 0
-        assert set(fact.flags) <= set(FLAGS.split())
-        assert set(fact.own_categories) <= set(CATEGORIES)
-        assert told.summary.endswith(".")
-        assert told.since[0].isdigit()
-        assert all(index < len(fact.key_specs) for index in told.notes)
-        assert list(told.history) == sorted(told.history, key=lambda change: change[0])
-        for argument in arguments(fact):
+def test_every_command_spec_parses_and_is_consistent():
+    for name, spec in COMMANDS.items():
+        docs = details(spec)
+        assert spec.name == name
+        assert spec.arity != 0
+        assert set(spec.flags) <= set(FLAGS.split())
+        assert set(spec.own_categories) <= set(CATEGORIES)
+        assert docs.summary.endswith(".")
+        assert docs.since[0].isdigit()
+        assert all(index < len(spec.key_specs) for index in docs.notes)
+        assert list(docs.history) == sorted(docs.history, key=lambda change: change[0])
+        for argument in arguments(spec):
             index = argument.key_spec_index
-            assert index is None or index < len(fact.key_specs)
+            assert index is None or index < len(spec.key_specs)
 
 
-def test_a_node_has_no_command_without_facts():
+def test_every_handler_has_a_spec():
     load_commands()
     assert len(HANDLERS) > 200
     assert set(HANDLERS) <= set(COMMANDS)
 
 
-def test_subcommands_have_their_container_and_are_listed_by_it():
-    listed = {child for fact in COMMANDS.values() for child in fact.subcommands}
+def test_subcommands_are_listed_by_their_container():
+    listed = {child for spec in COMMANDS.values() for child in spec.subcommands}
     assert listed == {name for name in COMMANDS if b"|" in name}
     assert all(name.split(b"|")[0] in COMMANDS for name in listed)
 
 
-def test_a_record_is_read_from_its_text():
+def test_spec_record_is_parsed():
     text = """
 get 2 readonly fast @string 1:RO,access
   Return the string
@@ -78,21 +78,21 @@ get|x -3 write
   since 7.0.0
   system
 """
-    facts = load([("string", text)])
-    fact = facts[b"get"]
-    assert (fact.arity, fact.flags, fact.group) == (2, ("readonly", "fast"), "string")
-    assert (fact.first_key, fact.last_key, fact.step) == (1, 1, 1)
-    assert fact.categories == ("@read", "@string", "@fast")
-    assert fact.subcommands == (b"get|x",)
-    told = details(fact)
-    assert told.summary == "Return the string at a key."
-    assert (told.since, told.complexity) == ("1.0.0", "O(1)")
-    assert told.tips == ("nondeterministic_output",)
-    assert told.notes == {0: "A remark."}
-    assert (told.deprecated_since, told.replaced_by) == ("6.2.0", "`MGET`")
-    assert told.history == (("2.0.0", "Something."),)
-    assert [argument.name for argument in arguments(fact)] == ["key", "count"]
-    other = facts[b"get|x"]
+    specs = load([("string", text)])
+    spec = specs[b"get"]
+    assert (spec.arity, spec.flags, spec.group) == (2, ("readonly", "fast"), "string")
+    assert (spec.first_key, spec.last_key, spec.step) == (1, 1, 1)
+    assert spec.categories == ("@read", "@string", "@fast")
+    assert spec.subcommands == (b"get|x",)
+    docs = details(spec)
+    assert docs.summary == "Return the string at a key."
+    assert (docs.since, docs.complexity) == ("1.0.0", "O(1)")
+    assert docs.tips == ("nondeterministic_output",)
+    assert docs.notes == {0: "A remark."}
+    assert (docs.deprecated_since, docs.replaced_by) == ("6.2.0", "`MGET`")
+    assert docs.history == (("2.0.0", "Something."),)
+    assert [argument.name for argument in arguments(spec)] == ["key", "count"]
+    other = specs[b"get|x"]
     assert other.flags == ("write", "movablekeys")
     assert details(other).complexity is None
     assert details(other).system
@@ -109,13 +109,13 @@ get|x -3 write
         ("?:OW,update", "unknown", "unknown", (0, 0, 1, 0)),
     ],
 )
-def test_key_specs_are_read(text, begin, find, rest):
+def test_key_specs_are_parsed(text, begin, find, rest):
     spec = key_spec(text)
     assert (spec.begin, spec.find) == (begin, find)
     assert (spec.index, spec.last_key, spec.step, spec.limit) == rest
 
 
-def test_arguments_are_read_with_all_that_the_notation_knows():
+def test_argument_notation_is_parsed():
     key, choice, block, count, names = parse(
         "key#0 [condition@2.6.12<NX | '~'/approximately | \"yes/no\"!3.0.0>] "
         "[WITH=pair{a:double b:unix-time}]... COUNT=count:int... [BY=pattern:pattern#1]...+"
@@ -134,7 +134,7 @@ def test_arguments_are_read_with_all_that_the_notation_knows():
 
 
 @pytest.mark.parametrize("text", ["[key", "key]", "a<b", "a<b}", "&", "...", "[[a]]"])
-def test_arguments_that_break_the_notation_are_refused(text):
+def test_invalid_argument_notation_is_rejected(text):
     with pytest.raises(ValueError, match=r"cannot read|expected|unexpected"):
         parse(text)
 
@@ -164,7 +164,7 @@ def test_keys_are_found(request_, expected):
     assert keys(request_) == expected.split()
 
 
-def test_channels_are_no_keys():
+def test_channels_are_not_keys():
     assert not has_keys(COMMANDS[b"spublish"])
     assert has_keys(COMMANDS[b"eval"])
 

@@ -14,7 +14,7 @@ from redislab.server.configuration.config import (
     BufferLimit,
     Config,
     ConfigError,
-    RefusedError,
+    ConfigValueError,
     StartupExit,
 )
 from redislab.server.configuration.directives import ALL, DIRECTIVES
@@ -31,10 +31,10 @@ TYPES = {
     kinds.Choice: str,
     kinds.Choices: str,
     kinds.Number: int,
-    kinds.Save: tuple[tuple[int, int], ...],
-    kinds.Buffers: tuple[BufferLimit, BufferLimit, BufferLimit],
-    kinds.Scores: tuple[int, int, int],
-    kinds.Events: str,
+    kinds.SavePoints: tuple[tuple[int, int], ...],
+    kinds.BufferLimits: tuple[BufferLimit, BufferLimit, BufferLimit],
+    kinds.OomScores: tuple[int, int, int],
+    kinds.KeyspaceEvents: str,
     kinds.Addresses: tuple[str, ...],
     kinds.ReplicaOf: tuple[str, int] | None,
     kinds.Percentiles: tuple[float, ...],
@@ -46,13 +46,13 @@ def change(config: Config, *words: str) -> list[str]:
     return config.change([(n, v.encode()) for n, v in zip(words[::2], words[1::2], strict=True)])
 
 
-def test_the_typed_attributes_are_those_of_the_table():
+def test_typed_attributes_match_the_directive_table():
     typed = typing.get_type_hints(Settings)
     assert typed == {d.attribute: TYPES[type(d.kind)] for d in ALL}
     assert list(typed) == [d.attribute for d in ALL]
 
 
-def test_every_default_is_shown_and_read_back_as_itself():
+def test_every_default_round_trips_through_config_get():
     config = Config()
     for directive in ALL:
         shown = config.show(directive.name)
@@ -64,7 +64,7 @@ def test_every_default_is_shown_and_read_back_as_itself():
         assert value == config.value(directive.name)
 
 
-def test_older_names_mean_the_same():
+def test_aliases_set_the_same_directive():
     config = Config.from_mapping({"slave-priority": 7, "lua-time-limit": 8})
     assert config.replica_priority == 7
     assert config.show("slave-priority") == config.show("replica-priority") == b"7"
@@ -92,7 +92,7 @@ def test_older_names_mean_the_same():
         (b"0x10", None),
     ],
 )
-def test_sizes_are_read_with_their_units(word, size):
+def test_memory_sizes_are_parsed_with_units(word, size):
     assert parse_memory(word) == size
 
 
@@ -131,7 +131,7 @@ def test_options_become_lines(argv, text):
     assert options_as_lines(argv).decode() == text
 
 
-def test_the_last_word_counts_file_then_input_then_options(tmp_path):
+def test_options_override_stdin_which_overrides_the_file(tmp_path):
     (tmp_path / "redis.conf").write_text("hz 11\ntimeout 11\nport 11\n")
     config = Config.from_args(
         ["redis.conf", "--hz", "33", "-"],
@@ -166,43 +166,43 @@ def test_settings_can_come_from_a_mapping(tmp_path):
         Config.from_mapping({"prot": 1})
 
 
-def test_bytes_that_are_no_text_survive():
+def test_non_utf8_values_round_trip():
     config = Config.from_mapping({"requirepass": "\udcff\udc80\x00x"})
     assert config.show("requirepass") == b"\xff\x80\x00x"
 
 
-def test_only_loopback_is_listened_to_unless_told_otherwise():
+def test_default_bind_is_loopback_only():
     assert Config().listen_addresses == [("127.0.0.1", True), ("::1", False)]
     config = Config.from_mapping({"bind": "* -::* 10.0.0.1"})
     assert config.listen_addresses == [("0.0.0.0", True), ("::", False), ("10.0.0.1", True)]
 
 
-def test_what_is_not_built_is_named_once_and_only_if_asked_for():
+def test_unimplemented_directive_warns_only_when_changed():
     config = Config.from_mapping({"io-threads": 4, "tls-session-cache-timeout": 300, "hz": 20})
     (line,) = config.warnings()
     assert "'io-threads'" in line
     assert Config().warnings() == []
-    assert Config.from_args(["--loadmodule", "x.so"]).unbuilt() == ["loadmodule"]
+    assert Config.from_args(["--loadmodule", "x.so"]).unimplemented() == ["loadmodule"]
 
 
-def test_commands_can_be_renamed_and_taken_away():
+def test_commands_can_be_renamed_or_disabled():
     config = Config.from_args(["--rename-command", "GET", "fetch", "--rename-command", "set", ""])
     assert config.renamed_commands == {b"get": b"fetch", b"set": b""}
 
 
-def test_users_are_kept_for_the_node():
+def test_user_lines_are_stored():
     config = Config.from_args(["--user", "ann", "on", ">p", "(", "+get", "~x", ")"])
     assert config.users == [[b"ann", b"on", b">p", b"( +get ~x )"]]
 
 
-def test_endless_inclusion_is_reported(tmp_path):
+def test_recursive_include_is_rejected(tmp_path):
     path = tmp_path / "redis.conf"
     path.write_text(f"include {path}\n")
     with pytest.raises(ConfigError, match="include each other"):
         Config.from_args([str(path)])
 
 
-def test_relative_paths_are_seen_from_dir(tmp_path):
+def test_relative_paths_resolve_against_dir(tmp_path):
     (tmp_path / "sub").mkdir()
     (tmp_path / "sub" / "more.conf").write_text("hz 77\n")
     argv = ["--dir", "sub", "--include", "more.conf"]
@@ -224,14 +224,14 @@ def test_relative_paths_are_seen_from_dir(tmp_path):
         (["--check-system"], 0, "stdout", "Nothing to check"),
     ],
 )
-def test_special_options_are_answered(argv, code, where, text):
+def test_special_options_print_and_exit(argv, code, where, text):
     with pytest.raises(StartupExit) as ended:
         Config.from_args(argv)
     assert ended.value.code == code
     assert text in getattr(ended.value, where)
 
 
-def test_the_program_prints_what_redis_prints_and_ends_with_1(tmp_path):
+def test_bad_directive_prints_redis_report_and_exits_with_1(tmp_path):
     (tmp_path / "redis.conf").write_text("port 0\n\nprot 6379\n")
     done = subprocess.run(
         [sys.executable, "-m", "redislab", "server", "redis.conf"],
@@ -253,29 +253,29 @@ def test_the_program_prints_what_redis_prints_and_ends_with_1(tmp_path):
 # -- changes -------------------------------------------------------------------------------------
 
 
-def test_listeners_hear_of_what_changed_and_of_nothing_else():
+def test_callbacks_run_only_for_changed_directives():
     config = Config()
-    heard: list[str] = []
-    config.on_change("hz", lambda: heard.append(f"hz {config.hz}"))
-    config.on_change("slave-priority", lambda: heard.append("priority"))
-    config.on_change("timeout", lambda: heard.append("timeout"))
+    calls: list[str] = []
+    config.on_change("hz", lambda: calls.append(f"hz {config.hz}"))
+    config.on_change("slave-priority", lambda: calls.append("priority"))
+    config.on_change("timeout", lambda: calls.append("timeout"))
     assert change(config, "hz", "20", "timeout", "0", "replica-priority", "7") == [
         "hz",
         "replica-priority",
     ]
-    assert heard == ["hz 20", "priority"]
+    assert calls == ["hz 20", "priority"]
 
 
-def test_a_listener_that_refuses_undoes_the_whole_change():
+def test_failing_callback_rolls_back_all_changes():
     config = Config()
     seen: list[int] = []
 
     def refuse() -> None:
-        raise RefusedError("Unable to listen on this port. Check server logs.")
+        raise ConfigValueError("Unable to listen on this port. Check server logs.")
 
     config.on_change("hz", lambda: seen.append(config.hz))
     config.on_change("port", refuse)
-    with pytest.raises(RefusedError, match=r"argument 'port'\) - Unable to listen"):
+    with pytest.raises(ConfigValueError, match=r"argument 'port'\) - Unable to listen"):
         change(config, "hz", "20", "port", "7000", "timeout", "5")
     assert (config.hz, config.port, config.timeout) == (10, 6379, 0)
     assert seen == [20, 10]
@@ -291,17 +291,17 @@ def test_a_listener_that_refuses_undoes_the_whole_change():
         (["hz", "20", "dir", "/"], "can't set protected config"),
     ],
 )
-def test_nothing_changes_if_one_of_several_is_wrong(words, message):
+def test_config_set_is_atomic(words, message):
     config = Config()
-    with pytest.raises(RefusedError, match=message):
+    with pytest.raises(ConfigValueError, match=message):
         change(config, *words)
     assert config.hz == 10
 
 
-def test_protected_directives_may_be_allowed_for_clients_on_this_machine(tmp_path):
+def test_protected_directives_can_be_enabled_for_local_clients(tmp_path):
     config = Config.from_mapping({"enable-protected-configs": "local"})
     pairs = [("dir", str(tmp_path).encode())]
-    with pytest.raises(RefusedError, match="protected"):
+    with pytest.raises(ConfigValueError, match="protected"):
         config.change(pairs, local=False)
     assert config.change(pairs, local=True) == ["dir"]
     assert config.dir == str(tmp_path)

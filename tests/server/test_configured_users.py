@@ -21,7 +21,7 @@ PASSWORD = "requirepass pw"
 USER = "user default on >other ~* &* +@all"
 
 
-def node_of(text: str, *argv: str) -> Node:
+def make_node(text: str, *argv: str) -> Node:
     """Create a node from configuration text without starting it."""
     return Node(
         Config.from_args(["-", *argv], stdin=text.encode), environment(lambda _: None, "node")
@@ -43,16 +43,16 @@ def accepted(node: Node) -> list[bytes]:
         ("", ["--requirepass", "pw", "--user", *USER.split()[1:]]),
     ],
 )
-def test_the_line_about_the_default_user_decides(text: str, argv: list[str]) -> None:
-    node = node_of(text, *argv)
+def test_default_user_line_overrides_requirepass(text: str, argv: list[str]) -> None:
+    node = make_node(text, *argv)
     assert accepted(node) == [b"other"]
     assert node.config.show("requirepass") == b"pw"
-    again = node_of(rewritten(node.config, node.user_lines(), text.encode()).decode())
+    again = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
     assert accepted(again) == [b"other"]
     assert again.user_lines() == node.user_lines()
     node.config.change([("requirepass", b"third")])
     assert accepted(node) == [b"third"]
-    again = node_of(rewritten(node.config, node.user_lines(), text.encode()).decode())
+    again = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
     assert accepted(again) == [b"third"]
 
 
@@ -67,20 +67,20 @@ def test_the_line_about_the_default_user_decides(text: str, argv: list[str]) -> 
         (USER, False),
     ],
 )
-def test_a_password_without_effect_is_told_of(text: str, is_told: bool, tmp_path: Path) -> None:
+def test_ignored_requirepass_logs_a_warning(text: str, is_told: bool, tmp_path: Path) -> None:
     (tmp_path / "users.acl").write_text("user amy on >other +@all\n")
-    told: list[str] = []
+    log_lines: list[str] = []
     config = Config.from_text(text.encode(), directory=str(tmp_path))
-    node = Node(config, environment(told.append, "node"))
+    node = Node(config, environment(log_lines.append, "node"))
     node.acl.start_up()
-    assert ["requirepass has no effect" in line for line in told] == [True] * is_told
+    assert ["requirepass has no effect" in line for line in log_lines] == [True] * is_told
 
 
-def test_other_users_leave_the_password_as_it_is() -> None:
-    node = node_of(f"user amy on >other +@all\n{PASSWORD}\n")
+def test_other_users_do_not_affect_requirepass() -> None:
+    node = make_node(f"user amy on >other +@all\n{PASSWORD}\n")
     assert accepted(node) == [b"pw"]
     assert node.acl.users[b"amy"].accepts(b"other")
-    assert accepted(node_of(f"{PASSWORD}\nuser default off")) == []
+    assert accepted(make_node(f"{PASSWORD}\nuser default off")) == []
 
 
 def test_a_sentinel_keeps_the_password_of_its_default_user(tmp_path: Path) -> None:
@@ -96,37 +96,37 @@ def test_a_sentinel_keeps_the_password_of_its_default_user(tmp_path: Path) -> No
 
 @pytest.mark.redis
 @pytest.mark.parametrize("argv", [["--requirepass", "pw", "--user"], ["--user"]], ids=len)
-def test_the_default_user_is_the_one_that_redis_has(argv: list[str]) -> None:
+def test_default_user_matches_redis(argv: list[str]) -> None:
     argv += USER.split()[1:]
     with real_server(*argv) as server, Wire(server) as wire:
         wire.call(b"AUTH", b"other")
         expected = [item.text for item in wire.call(b"ACL", b"LIST").items or ()]
-    assert [b"user " + line for line in node_of("", *argv).user_lines()] == expected
+    assert [b"user " + line for line in make_node("", *argv).user_lines()] == expected
 
 
 @pytest.mark.parametrize("name", ['"amy b"', '"amy\\tb"', '"amy\\x00b"', "'amy\\'s cat'"])
 @pytest.mark.parametrize("rest", ["on nopass ~* +@all", "+nosuch", ""])
-def test_a_name_with_a_space_ends_the_start(name: str, rest: str) -> None:
+def test_username_with_space_aborts_startup(name: str, rest: str) -> None:
     with pytest.raises(ConfigError) as end:
-        node_of(f"user {name} {rest}\nuser ann +nosuch\n")
+        make_node(f"user {name} {rest}\nuser ann +nosuch\n")
     assert end.value.log == (
         "Spaces not allowed in ACL usernames\nCritical error while loading ACLs. Exiting."
     )
 
 
-def test_a_parenthesis_that_is_not_closed_is_refused() -> None:
+def test_unclosed_selector_parenthesis_is_rejected() -> None:
     with pytest.raises(ConfigError, match=r"declaration 'amy': Unmatched parenthesis .* '\(\+get'"):
-        node_of("user amy on (+get")
+        make_node("user amy on (+get")
 
 
-def test_rules_with_quotes_are_written_so_that_they_are_read_again() -> None:
-    node = node_of("""user amy on >word "~it's" '~a"b' "~\\x01é" +get""")
+def test_rules_with_quotes_survive_config_rewrite() -> None:
+    node = make_node("""user amy on >word "~it's" '~a"b' "~\\x01é" +get""")
     amy, default = node.user_lines()
     assert b"~it's" in amy
-    assert node_of(rewritten(node.config, [amy, default], b"").decode()).user_lines()[0] == amy
+    assert make_node(rewritten(node.config, [amy, default], b"").decode()).user_lines()[0] == amy
 
 
-def test_a_sentinel_reads_its_own_file_whatever_the_words_in_it(tmp_path: Path) -> None:
+def test_sentinel_config_with_quotes_and_spaces_round_trips(tmp_path: Path) -> None:
     file = tmp_path / "sentinel.conf"
     file.write_text(
         f"port {free_port()}\n"

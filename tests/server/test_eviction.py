@@ -49,7 +49,7 @@ def fill(wire: Wire, count: int = 8000) -> int:
     return int(wire.call(b"EXISTS", *HOT).text or 0)
 
 
-def test_what_is_used_often_stays(server: Address) -> None:
+def test_lfu_keeps_frequently_used_keys(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lfu")
         pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
@@ -57,7 +57,7 @@ def test_what_is_used_often_stays(server: Address) -> None:
         assert fill(wire) >= 90
 
 
-def test_what_was_used_long_ago_goes(server: Address) -> None:
+def test_lru_evicts_idle_keys(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lru")
         pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
@@ -65,14 +65,14 @@ def test_what_was_used_long_ago_goes(server: Address) -> None:
         assert fill(wire) <= 10
 
 
-def test_any_key_may_go(server: Address) -> None:
+def test_random_policy_evicts_any_key(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-random")
         pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
         assert 10 <= fill(wire, 4000) <= 70
 
 
-def test_one_large_value_counts_at_once_and_who_reads_is_told_first(server: Address) -> None:
+def test_eviction_invalidation_precedes_the_next_reply(server: Address) -> None:
     with Wire(server, protocol=3) as wire:
         wire.call(b"CLIENT", b"TRACKING", b"ON")
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"volatile-random")
@@ -80,13 +80,13 @@ def test_one_large_value_counts_at_once_and_who_reads_is_told_first(server: Addr
         wire.call(b"SETEX", b"volatile", b"10000", b"x")
         wire.call(b"GET", b"volatile")
         wire.call(b"SETBIT", b"large", b"1600000", b"0")
-        told = wire.call(b"GETBIT", b"large", b"0")
-        assert told.items is not None
-        assert (told.items[0].text, told.items[1].items[0].text) == (b"invalidate", b"volatile")
+        push = wire.call(b"GETBIT", b"large", b"0")
+        assert push.items is not None
+        assert (push.items[0].text, push.items[1].items[0].text) == (b"invalidate", b"volatile")
         assert wire.read().text == b"0"
 
 
-def test_a_counter_grows_with_the_logarithm_of_the_uses() -> None:
+def test_lfu_counter_grows_logarithmically() -> None:
     with SingleLab(world="sim", seed=5) as lab:
         lab.cli("CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 10")
         lab.cli("SET k value")
@@ -99,7 +99,7 @@ def test_a_counter_grows_with_the_logarithm_of_the_uses() -> None:
     assert 0 < second - first < first
 
 
-def test_a_counter_goes_down_with_the_minutes() -> None:
+def test_lfu_counter_decays_over_time() -> None:
     with SingleLab(world="sim") as lab:
         lab.cli("CONFIG SET maxmemory-policy volatile-lfu lfu-log-factor 0 lfu-decay-time 2")
         lab.cli("SET k value")
@@ -113,7 +113,7 @@ def test_a_counter_goes_down_with_the_minutes() -> None:
         assert lab.cli("OBJECT FREQ k") == "(integer) 20"
 
 
-def test_idle_time_is_known_of_keys_older_than_the_first_question() -> None:
+def test_idle_time_covers_keys_written_before_the_first_query() -> None:
     with SingleLab(world="sim") as lab:
         lab.run_for(100)
         lab.cli("SET old value")
@@ -145,7 +145,7 @@ def test_keys_used_within_one_second_are_equally_old() -> None:
         assert all(70 < client.exists(*keys) < 140 for keys in halves)
 
 
-def test_idle_time_is_known_of_each_key_while_others_are_busy() -> None:
+def test_idle_time_is_tracked_per_key() -> None:
     with SingleLab(world="sim") as lab:
         lab.run_for(0.5)  # avoid a clock tick boundary
         lab.cli("MSET written x read x")
@@ -159,7 +159,7 @@ def test_idle_time_is_known_of_each_key_while_others_are_busy() -> None:
 
 
 @pytest.mark.parametrize("policy", POLICIES)
-def test_a_policy_evicts_from_every_database_and_only_what_it_may(policy: str) -> None:
+def test_policy_evicts_only_eligible_keys_from_every_database(policy: str) -> None:
     with SingleLab(world="sim", config={"maxmemory-policy": policy}) as lab:
         clients = [lab.client(db=number) for number in (0, 3)]
         for client in clients:
@@ -173,7 +173,7 @@ def test_a_policy_evicts_from_every_database_and_only_what_it_may(policy: str) -
 
 
 @pytest.mark.parametrize("policy", [each for each in POLICIES if each != "noeviction"])
-def test_same_seed_same_keys_go(policy: str) -> None:
+def test_eviction_is_deterministic_for_a_seed(policy: str) -> None:
     def history() -> str:
         with SingleLab(world="sim", seed=11) as lab:
             lab.cli(f"CONFIG SET maxmemory-policy {policy} maxmemory 1000000")

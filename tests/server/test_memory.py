@@ -17,7 +17,7 @@ from redislab.server.clients import memory as client_memory
 from redislab.server.eviction import UNBOUNDED, extra_growth, growth_bound
 from tests.differential.harness import read_cases
 from tests.engine.recount import recount
-from tests.engine.test_ledger import Checked
+from tests.engine.test_ledger import RecountingCaller
 from tests.servers import our_server, real_server
 
 MB = 2**20
@@ -108,7 +108,7 @@ def test_a_large_value_counts_at_once_without_maxmemory(client):
     assert abs(used(client) - before) < 100_000
 
 
-def test_a_queue_fills_memory_and_deleting_it_recovers(client):
+def test_full_queue_causes_oom_until_deleted(client):
     client.config_set("maxmemory", "10mb")
     with client.pipeline(transaction=False) as pipe:
         for _ in range(600):
@@ -132,7 +132,7 @@ def test_a_request_that_is_larger_than_the_limit_is_refused(client):
     assert client.dbsize() == 0
 
 
-def test_a_small_request_that_takes_much_memory_stops_the_next_one(client):
+def test_small_request_with_large_allocation_makes_the_next_one_oom(client):
     client.config_set("maxmemory", "10mb")
     with client.pipeline(transaction=False) as pipe:
         pipe.set("before", 1).setrange("large", 11 * MB, "x").set("after", 1)
@@ -158,7 +158,7 @@ def test_a_small_request_that_takes_much_memory_stops_the_next_one(client):
         "'xadd', 'k', '*', 'f', text",
     ],
 )
-def test_data_take_about_as_much_as_in_redis(ours, real, call):
+def test_data_uses_about_as_much_memory_as_in_redis(ours, real, call):
     script = f"for i = 1, ARGV[1] do local text = ('x'):rep(i % 300) redis.call({call}) end"
 
     def growth(client):
@@ -175,14 +175,14 @@ def test_data_take_about_as_much_as_in_redis(ours, real, call):
     ["'createconsumer', 's', 'g', name", "'create', 's', name, 0"],
     ids=["consumers", "groups"],
 )
-def test_names_in_a_stream_count(client, call):
+def test_stream_group_and_consumer_names_count_toward_memory(client, call):
     client.xgroup_create("s", "g", mkstream=True)
     before = used(client)
     client.eval(
         f"for i = 1, 1000 do local name = i .. ('x'):rep(1000) redis.call('xgroup', {call}) end", 0
     )
-    least = 1.9e6 if "consumer" in call else 1e6
-    assert least < used(client) - before < least + 0.6e6
+    minimum = 1.9e6 if "consumer" in call else 1e6
+    assert minimum < used(client) - before < minimum + 0.6e6
 
 
 def connect(client: redis.Redis) -> socket.socket:
@@ -285,7 +285,7 @@ def test_time_above_the_limit_and_eviction_cycles_are_reported(client):
     assert after["total_eviction_exceeded_time"] >= 20
 
 
-def test_the_table_of_keys_does_not_grow_beyond_the_limit(client):
+def test_keyspace_hash_table_does_not_grow_beyond_maxmemory(client):
     for begin in range(0, 16_384, 128):
         write(client, f"key:{begin}", 128, 1)
     client.config_set("maxmemory-policy", "allkeys-random", "maxmemory", used(client) + 80_000)
@@ -306,14 +306,14 @@ def test_nothing_is_evicted_inside_a_transaction(client):
 
 
 def node_of(lab, handle=None):
-    return lab.place.running((handle or lab.find()).name)
+    return lab.backend.running((handle or lab.find()).name)
 
 
 def assert_exact(node):
     assert MemoryMeter(node.engine).measure() == recount(node.engine) > 0
 
 
-def test_eviction_goes_on_without_commands():
+def test_eviction_continues_without_commands():
     with SingleLab(config={"maxmemory-policy": "allkeys-lru"}) as lab:
         write(lab.client(), "key", 3000)
         lab.cli("CONFIG SET maxmemory 1")
@@ -358,7 +358,7 @@ def test_count_is_exact_after_a_full_sync(load):
         assert_exact(node_of(lab, replica))
 
 
-def test_the_buffer_of_a_replica_is_used_memory_but_evicts_nothing():
+def test_replica_buffer_counts_as_used_memory_but_not_for_eviction():
     with ReplicationLab(replicas=1, config={"maxmemory-policy": "allkeys-random"}) as lab:
         client = lab.client(lab.master)
         client.config_set("maxmemory", used(client) + 2 * MB)
@@ -384,7 +384,7 @@ def test_count_is_exact_after_blocked_clients_are_served():
         assert_exact(node)
 
 
-def test_the_peak_includes_data_that_nobody_asked_about():
+def test_peak_memory_includes_data_flushed_before_info():
     with SingleLab() as lab:
         client = lab.client()
         client.pipeline().set("large", b"x" * 3 * MB).flushall().execute()
@@ -454,13 +454,13 @@ def test_commands_stay_within_the_memory_that_they_are_charged():
         quick = node_of(lab).quick_commands
     checked, ran = 0, set()
     for case in read_cases():
-        c = Checked()
+        c = RecountingCaller()
         c.check = lambda _words: None  # it would settle the keys before they are charged for
         for call in case.calls:
             before = c.meter.measure()
             c.run(call.words)
             entry = quick.get(call.words[0].lower())
-            if entry is not None and entry.least <= len(call.words) <= entry.most:
+            if entry is not None and entry.min_arity <= len(call.words) <= entry.max_arity:
                 checked += 1
                 ran.add(entry.name)
                 bound = growth_bound([call.words]) + extra_growth(entry.name, c.db, call.words)

@@ -8,38 +8,38 @@ from random import Random
 from redislab import ReplicationLab
 
 
-def test_a_connection_is_kept_for_ten_seconds():
+def test_idle_connection_is_cached_for_ten_seconds():
     with ReplicationLab("sim", replicas=1, seed=7) as lab:
         source, target = lab.nodes
         lab.promote(target)
-        at = lab.client(source)
+        client = lab.client(source)
         host, port = lab.nodes[target].host, lab.nodes[target].port
 
         def migrate() -> int:
             """Migrate a key; return the number of MIGRATE connections on the target."""
-            at.set("k", "v")
-            at.execute_command("MIGRATE", host, port, "k", 0, 1000, "REPLACE")
-            assert at.get("k") is None
-            return moving()
+            client.set("k", "v")
+            client.execute_command("MIGRATE", host, port, "k", 0, 1000, "REPLACE")
+            assert client.get("k") is None
+            return migrate_connections()
 
-        def moving() -> int:
+        def migrate_connections() -> int:
             return lab.cli("CLIENT LIST", target).count("cmd=restore")
 
-        assert moving() == 0
+        assert migrate_connections() == 0
         assert [migrate(), migrate()] == [1, 1]
         lab.run_for(9)
         assert migrate() == 1  # reuse resets the ten seconds
         lab.run_for(9)
-        assert moving() == 1
+        assert migrate_connections() == 1
         lab.run_for(4)
-        assert moving() == 0
+        assert migrate_connections() == 0
         assert migrate() == 1
         lab.kill(source)
         lab.run_for(1)
-        assert moving() == 0
+        assert migrate_connections() == 0
 
 
-def test_a_write_waits_for_a_key_that_takes_longer_than_the_timeout():
+def test_write_waits_for_a_migration_that_outlasts_the_timeout():
     with ReplicationLab("sim", replicas=1, seed=7) as lab:
         source, target = lab.nodes.values()
         lab.promote(target)

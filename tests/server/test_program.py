@@ -22,7 +22,7 @@ PROGRAM = [sys.executable, "-m", "redislab"]
 
 @pytest.mark.parametrize("name", cli.COMMANDS)
 @pytest.mark.parametrize("words", [["{}", "--help"], ["help", "{}"]], ids=" ".join)
-def test_help_goes_to_standard_output_and_is_no_failure(
+def test_help_prints_to_stdout_and_exits_with_0(
     name: str, words: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     try:
@@ -35,7 +35,7 @@ def test_help_goes_to_standard_output_and_is_no_failure(
     assert len(shown.out.splitlines()) > 10
 
 
-def test_the_files_of_a_server_can_be_written_by_its_owner_alone(tmp_path: Path) -> None:
+def test_log_and_pid_files_are_writable_only_by_the_owner(tmp_path: Path) -> None:
     port = free_port()
     files = ["--logfile", "log", "--pidfile", str(tmp_path / "pid"), "--dir", str(tmp_path)]
     before = os.umask(0)
@@ -51,7 +51,7 @@ def test_the_files_of_a_server_can_be_written_by_its_owner_alone(tmp_path: Path)
 
 
 @pytest.mark.parametrize("program", ["server", "sentinel"])
-def test_it_runs_in_the_background(program: str, tmp_path: Path) -> None:
+def test_daemonize_runs_in_a_new_session(program: str, tmp_path: Path) -> None:
     port = free_port()
     (tmp_path / "x.conf").write_text(f"port {port}\ndaemonize yes\nlogfile log\npidfile pid\n")
     subprocess.run([*PROGRAM, program, "x.conf"], cwd=tmp_path, timeout=60, check=True)
@@ -73,7 +73,7 @@ def test_it_runs_in_the_background(program: str, tmp_path: Path) -> None:
         time.sleep(0.02)
 
 
-def test_a_log_that_is_there_keeps_its_mode(tmp_path: Path) -> None:
+def test_existing_log_file_keeps_its_mode(tmp_path: Path) -> None:
     path = tmp_path / "log"
     path.touch(mode=0o600)
     with open_text(path, "a") as file:
@@ -102,14 +102,16 @@ def test_a_log_that_is_there_keeps_its_mode(tmp_path: Path) -> None:
         (["proxy", "-t"], "No such file or directory; -c names another"),
     ],
 )
-def test_who_types_it_otherwise_is_told_how_it_is_written(
+def test_mistyped_arguments_get_a_syntax_hint(
     words: list[str], hint: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.main(words) == 1
     assert re.search(hint.replace("(U+2014)", r"\(U\+2014\)"), capsys.readouterr().err)
 
 
-def test_a_command_is_found_by_its_name_or_one_like_it(capsys: pytest.CaptureFixture[str]) -> None:
+def test_subcommand_ignores_case_and_suggests_close_matches(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     assert cli.main(["Server", "--version"]) == 0
     assert cli.main(["sentinal"]) == 2
     assert "no command 'sentinal'. Did you mean 'sentinel'?" in capsys.readouterr().err
@@ -118,7 +120,7 @@ def test_a_command_is_found_by_its_name_or_one_like_it(capsys: pytest.CaptureFix
 @pytest.mark.parametrize(
     "words", [["server", "--port", "x", "--requirepass", "-p"], ["server", "--port", "x"]]
 )
-def test_there_are_no_hints_where_nothing_looks_odd(
+def test_well_formed_arguments_get_no_hint(
     words: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.main(words) == 1

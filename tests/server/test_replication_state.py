@@ -8,12 +8,12 @@ import pytest
 
 from redislab.server.replication.backlog import Backlog
 from redislab.server.replication.handshake import (
-    HANDSHAKE,
-    SAYS,
-    TABLE,
-    Answer,
-    IllegalAnswerError,
-    Step,
+    COMMAND_SENT,
+    HANDSHAKE_STATES,
+    TRANSITIONS,
+    HandshakeEvent,
+    IllegalTransitionError,
+    ReplState,
     advance,
     classify,
 )
@@ -53,57 +53,62 @@ def test_a_backlog_agrees_with_a_plain_string():
             backlog.trim()
         assert backlog.end == 1001 + len(whole)
         assert len(backlog) <= size
-        asked = backlog.first + random.randrange(len(backlog) + 1)
-        assert backlog.since(asked) == whole[asked - 1001 :]
+        offset = backlog.first + random.randrange(len(backlog) + 1)
+        assert backlog.since(offset) == whole[offset - 1001 :]
 
 
-def test_a_promoted_replica_remembers_where_it_left_its_history():
+def test_promoted_replica_keeps_its_previous_id_and_offset():
     history = History("a" * 40, 100)
-    history.branch_off(Random(1))
+    history.shift_id(Random(1))
     assert history.second_id == "a" * 40
     assert history.second_offset == 101
-    assert history.refusal("a" * 40, 101, "r") is None
-    assert history.refusal(history.id, 5000, "r") is None
-    assert history.refusal("a" * 40, 102, "r") == (
+    assert history.psync_refusal_reason("a" * 40, 101, "r") is None
+    assert history.psync_refusal_reason(history.id, 5000, "r") is None
+    assert history.psync_refusal_reason("a" * 40, 102, "r") == (
         "Partial resynchronization not accepted: Requested offset for second ID was 102, but I can "
         "reply up to 101"
     )
-    assert "Replication ID mismatch" in str(history.refusal("b" * 40, 1, "r"))
-    assert history.refusal("?", -1, "1.2.3.4:5") == "Full resync requested by replica 1.2.3.4:5"
+    assert "Replication ID mismatch" in str(history.psync_refusal_reason("b" * 40, 1, "r"))
+    assert (
+        history.psync_refusal_reason("?", -1, "1.2.3.4:5")
+        == "Full resync requested by replica 1.2.3.4:5"
+    )
     history.adopt("c" * 40, 7)
     assert (history.id, history.offset, history.second_id) == ("c" * 40, 7, NO_ID)
 
 
 def test_every_state_of_the_handshake_is_reached_and_left():
-    reached = {Step.CONNECT} | {after for answers in TABLE.values() for after in answers.values()}
-    assert reached == set(TABLE) == set(Step) - {Step.NONE}
-    assert set(SAYS) >= HANDSHAKE
-    for step, answers in TABLE.items():
-        if step is not Step.CONNECT:
-            assert answers[Answer.LOST] is Step.CONNECT
-    with pytest.raises(IllegalAnswerError, match="data set loaded in state connect"):
-        advance(Step.CONNECT, Answer.LOADED)
+    reached = {ReplState.CONNECT} | {
+        after for answers in TRANSITIONS.values() for after in answers.values()
+    }
+    assert reached == set(TRANSITIONS) == set(ReplState) - {ReplState.NONE}
+    assert set(COMMAND_SENT) >= HANDSHAKE_STATES
+    for step, answers in TRANSITIONS.items():
+        if step is not ReplState.CONNECT:
+            assert answers[HandshakeEvent.LOST] is ReplState.CONNECT
+    with pytest.raises(IllegalTransitionError, match="data set loaded in state connect"):
+        advance(ReplState.CONNECT, HandshakeEvent.LOADED)
 
 
 @pytest.mark.parametrize(
     ("step", "line", "answer"),
     [
-        (Step.RECEIVE_PING, b"+PONG", Answer.YES),
-        (Step.RECEIVE_PING, b"-NOAUTH Authentication required.", Answer.YES),
-        (Step.RECEIVE_PING, b"-DENIED Redis is running in protected mode", Answer.NO),
-        (Step.RECEIVE_AUTH, b"-WRONGPASS invalid", Answer.NO),
-        (Step.RECEIVE_PORT, b"-ERR unknown command", Answer.UNKNOWN_OPTION),
-        (Step.RECEIVE_PSYNC, b"+CONTINUE", Answer.CONTINUE),
-        (Step.RECEIVE_PSYNC, b"-NOMASTERLINK Can't SYNC", Answer.LATER),
-        (Step.RECEIVE_PSYNC, b"-ERR unknown command 'PSYNC'", Answer.NO_PSYNC),
+        (ReplState.RECEIVE_PING, b"+PONG", HandshakeEvent.YES),
+        (ReplState.RECEIVE_PING, b"-NOAUTH Authentication required.", HandshakeEvent.YES),
+        (ReplState.RECEIVE_PING, b"-DENIED Redis is running in protected mode", HandshakeEvent.NO),
+        (ReplState.RECEIVE_AUTH, b"-WRONGPASS invalid", HandshakeEvent.NO),
+        (ReplState.RECEIVE_PORT, b"-ERR unknown command", HandshakeEvent.UNKNOWN_OPTION),
+        (ReplState.RECEIVE_PSYNC, b"+CONTINUE", HandshakeEvent.CONTINUE),
+        (ReplState.RECEIVE_PSYNC, b"-NOMASTERLINK Can't SYNC", HandshakeEvent.LATER),
+        (ReplState.RECEIVE_PSYNC, b"-ERR unknown command 'PSYNC'", HandshakeEvent.NO_PSYNC),
     ],
 )
-def test_what_a_master_says_is_understood(step, line, answer):
+def test_master_handshake_replies_are_classified(step, line, answer):
     assert classify(step, line) is answer
-    assert answer in TABLE[step]
+    assert answer in TRANSITIONS[step]
 
 
-def test_the_stream_selects_databases_and_wraps_what_belongs_together():
+def test_stream_adds_select_and_wraps_units_in_multi():
     encoder = Encoder()
     first = encoder.encode([(3, [b"SET", b"a", b"1"])])
     assert first == b"*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
@@ -114,6 +119,6 @@ def test_the_stream_selects_databases_and_wraps_what_belongs_together():
     assert b" ".join(words) == b"SELECT 0 MULTI SET x 1 SELECT 5 SET y 2 EXEC"
 
 
-def test_sizes_of_commands_are_those_of_their_bytes():
+def test_encoded_size_matches_the_encoding():
     for words in ([b"PING"], [b"SET", b"k" * 12, b"v" * 12345], [b"x"] * 11):
         assert encoded_size(words) == len(Encoder(0).encode([(0, words)]))

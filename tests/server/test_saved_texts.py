@@ -21,7 +21,7 @@ from redislab.server.main import environment
 from redislab.server.node import Node
 
 CONF = 'timeout 7\nrequirepass gehéim\nsave 900 1\nuser amy on ">pé" ~* +@all\n'
-WATCH = "port 7\nsentinel monitor m 127.0.0.1 1 2\nsentinel auth-pass m gehéim\n"
+SENTINEL_CONF = "port 7\nsentinel monitor m 127.0.0.1 1 2\nsentinel auth-pass m gehéim\n"
 USERS = "user amy on >gehéim ~* +@all\nuser bob on >x\n"
 POOL = """alpha:
   listen: 127.0.0.1:22121
@@ -30,12 +30,12 @@ POOL = """alpha:
   servers:
    - 127.0.0.1:7601:1 é
 """
-RUN = """{"version": 1,
+SCENARIO_JSON = """{"version": 1,
  "seed": 7, "setup": {"config": {"requirepass": "gehéim"}},
  "actions": []}
 """
 
-WAYS: dict[str, Callable[[str], bytes]] = {
+ENCODERS: dict[str, Callable[[str], bytes]] = {
     "as it is": str.encode,
     "Notepad, UTF-8 with a mark": lambda text: codecs.BOM_UTF8 + text.encode(),
     "Notepad, Unicode": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
@@ -51,10 +51,10 @@ WAYS: dict[str, Callable[[str], bytes]] = {
 }
 
 
-@pytest.fixture(params=WAYS.values(), ids=list(WAYS))
+@pytest.fixture(params=ENCODERS.values(), ids=list(ENCODERS))
 def saved(request: pytest.FixtureRequest) -> Callable[[str], bytes]:
-    way: Callable[[str], bytes] = request.param
-    return way
+    encoder: Callable[[str], bytes] = request.param
+    return encoder
 
 
 def node_with(tmp_path: Path, users: bytes) -> Node:
@@ -63,7 +63,9 @@ def node_with(tmp_path: Path, users: bytes) -> Node:
     return Node(config, environment(lambda _: None, "node"))
 
 
-def test_every_reader_reads_what_was_meant(saved: Callable[[str], bytes], tmp_path: Path) -> None:
+def test_every_parser_accepts_common_encodings(
+    saved: Callable[[str], bytes], tmp_path: Path
+) -> None:
     file = tmp_path / "redis.conf"
     file.write_bytes(saved(CONF))
     for config in (
@@ -76,7 +78,7 @@ def test_every_reader_reads_what_was_meant(saved: Callable[[str], bytes], tmp_pa
         assert config.users == [[b"amy", b"on", ">pé".encode(), b"~*", b"+@all"]]
         assert not config.notes[1:]
 
-    watched = SentinelConfig.from_text(saved(WATCH)).first_state(0).masters["m"]
+    watched = SentinelConfig.from_text(saved(SENTINEL_CONF)).initial_state(0).masters["m"]
     assert (watched.quorum, watched.auth_pass) == (2, "gehéim")
 
     node = node_with(tmp_path, saved(USERS))
@@ -88,7 +90,7 @@ def test_every_reader_reads_what_was_meant(saved: Callable[[str], bytes], tmp_pa
     assert (pool.redis_auth, pool.servers[0].name) == ("gehéim".encode(), "é")
 
     scenario = Scenario(7, 0.0, {"config": {"requirepass": "gehéim"}})
-    assert Scenario.from_json(saved(RUN)) == scenario
+    assert Scenario.from_json(saved(SCENARIO_JSON)) == scenario
 
 
 def test_a_file_is_rewritten_as_plain_text(saved: Callable[[str], bytes], tmp_path: Path) -> None:
@@ -99,43 +101,43 @@ def test_a_file_is_rewritten_as_plain_text(saved: Callable[[str], bytes], tmp_pa
     assert file.read_text(encoding="utf-8").startswith("# schön\ntimeout 7\nhz 20\n")
 
 
-def test_quotes_that_are_none_are_refused_by_character_and_line(tmp_path: Path) -> None:
-    told = "“ (U+201C) is no quotation mark here: write "
+def test_typographic_quotes_are_rejected_with_character_and_line(tmp_path: Path) -> None:
+    hint = "“ (U+201C) is no quotation mark here: write "
     with pytest.raises(ConfigError) as conf:
         Config.from_text("hz 20\nrequirepass “secret”\n".encode())
-    assert "at line 2\n>>> 'requirepass “secret”'\n" + told + '"secret"\n' in conf.value.stderr
+    assert "at line 2\n>>> 'requirepass “secret”'\n" + hint + '"secret"\n' in conf.value.stderr
     with pytest.raises(ConfigError) as sentinel:
-        SentinelConfig.from_text(f"{WATCH}sentinel auth-pass m “secret”".encode())
-    assert told + '"secret"\n' in sentinel.value.stderr
+        SentinelConfig.from_text(f"{SENTINEL_CONF}sentinel auth-pass m “secret”".encode())
+    assert hint + '"secret"\n' in sentinel.value.stderr
     node = node_with(tmp_path, "\nuser amy on >“secret” ~*\n".encode())
     with pytest.raises(AclFileError, match=r"users\.acl:2: “ .* write secret "):
         _load(node)
     with pytest.raises(ConfError) as pool:
         read_conf(POOL.replace("gehéim", "“secret”  # “so”").encode(), "nutcracker.yml")
-    assert str(pool.value) == f'conf: {told}"secret" (line 4, column 15)'
+    assert str(pool.value) == f'conf: {hint}"secret" (line 4, column 15)'
     with pytest.raises(ValueError, match=r"line 2 column 2 .*; “ \(U\+201C\) is no quotation mark"):
-        Scenario.from_json(RUN.replace('"seed"', "“seed”"))
+        Scenario.from_json(SCENARIO_JSON.replace('"seed"', "“seed”"))
     assert Config.from_text('requirepass "“x”"'.encode()).requirepass == "“x”"
 
 
-def test_another_code_page_is_named(tmp_path: Path) -> None:
+def test_non_utf8_code_page_is_reported(tmp_path: Path) -> None:
     config = Config.from_text("# schön\nhz 20\nrequirepass gehéim\n".encode("cp1252"))
     assert config.show("requirepass") == b"geh\xe9im"
     (note,) = config.notes
     assert "line 3 of the configuration is not UTF-8" in note
     node = node_with(tmp_path, USERS.encode("cp1252"))
-    told: list[str] = []
-    node.environment.log = told.append
+    log_lines: list[str] = []
+    node.environment.log = log_lines.append
     _load(node)
-    assert "line 1 of users.acl is not UTF-8 text" in told[0]
+    assert "line 1 of users.acl is not UTF-8 text" in log_lines[0]
     with pytest.raises(ConfError, match=r"not UTF-8 text: save .* \(line 4, column 1\)"):
         read_conf(POOL.encode("cp1252"), "nutcracker.yml")
     for reader in (Scenario.from_json, Schedule.from_json):
         with pytest.raises(ValueError, match="line 2: this is not UTF-8 text: save"):
-            reader(RUN.encode("cp1252"))
+            reader(SCENARIO_JSON.encode("cp1252"))
 
 
-def test_half_of_a_file_in_another_encoding_is_refused_with_its_line(tmp_path: Path) -> None:
+def test_mixed_encodings_are_rejected_with_the_line_number(tmp_path: Path) -> None:
     mixed = b"hz 20\n" + "timeout 7\n".encode("utf-16-le") + b"save 1 1\n"
     with pytest.raises(ConfigError, match=r"at line 3\n.*\nthis is not UTF-8 text: save the file"):
         Config.from_text(mixed)
@@ -143,7 +145,7 @@ def test_half_of_a_file_in_another_encoding_is_refused_with_its_line(tmp_path: P
         _load(node_with(tmp_path, mixed))
 
 
-def test_a_path_of_windows_in_double_quotes_is_told_of() -> None:
+def test_windows_path_in_double_quotes_gets_a_hint() -> None:
     with pytest.raises(ConfigError, match=r"No such file .*\nIn double quotes a backslash .* C:/"):
         Config.from_text(b'hz 20\ndir "C:\\temp"\n')
     (note,) = Config.from_text(b'hz 20\naclfile "C:\\users.acl"\n').notes
@@ -154,11 +156,11 @@ def test_a_path_of_windows_in_double_quotes_is_told_of() -> None:
 
 def test_quotes_in_an_acl_file_are_part_of_the_password(tmp_path: Path) -> None:
     node = node_with(tmp_path, b'user amy on >"pw" ~*\nuser bob on >it\'s\n')
-    told: list[str] = []
-    node.environment.log = told.append
+    log_lines: list[str] = []
+    node.environment.log = log_lines.append
     _load(node)
     assert node.acl.users[b"amy"].accepts(b'"pw"')
-    (line,) = told
+    (line,) = log_lines
     assert "users.acl:1: the quotation marks are part of the password" in line
 
 

@@ -20,7 +20,7 @@ pytest.importorskip("lupa")
 pytest.importorskip("greenlet")
 
 ENDLESS = b"while true do end"
-STUBBORN = b"while true do pcall(function() while true do end end) end"
+ENDLESS_PCALL = b"while true do pcall(function() while true do end end) end"
 IN_COROUTINE = b"coroutine.wrap(function() while true do end end)()"
 CALLING = b"while true do redis.call('ping') end"
 BUSY_SCRIPT = (
@@ -61,7 +61,7 @@ def wait_until_idle(wire: Wire) -> None:
     until(lambda: not wire.call(b"PING").is_error, "the script never ended")
 
 
-@pytest.mark.parametrize("script", [ENDLESS, STUBBORN, CALLING])
+@pytest.mark.parametrize("script", [ENDLESS, ENDLESS_PCALL, CALLING])
 def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None:
     with Wire(server) as runner, Wire(server) as other:
         runner.send(b"EVAL", script, b"0")
@@ -70,8 +70,8 @@ def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None
         with Wire(server) as late:  # connected while the script runs
             assert error(late.call(b"GET", b"a")) == BUSY_SCRIPT
             assert late.call(b"SCRIPT", b"KILL").text == b"OK"
-        told = error(runner.read())
-        assert told.startswith(b"ERR Error running script") or b"SCRIPT KILL..." in told
+        message = error(runner.read())
+        assert message.startswith(b"ERR Error running script") or b"SCRIPT KILL..." in message
         assert runner.read().text == b"after"
         wait_until_idle(other)
 
@@ -89,7 +89,7 @@ def test_an_endless_coroutine_can_be_killed() -> None:
         assert b"SCRIPT KILL..." in error(runner.read())
 
 
-def test_what_is_allowed_while_a_script_runs(server: Address) -> None:
+def test_only_some_commands_are_allowed_while_busy(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
         runner.send(b"EVAL", ENDLESS, b"0")
         wait_until_busy(other)
@@ -114,20 +114,20 @@ def test_what_is_allowed_while_a_script_runs(server: Address) -> None:
         ]
         other.call(b"SCRIPT", b"KILL")
         wait_until_idle(other)
-    told = [reply.text for reply in replies]
-    assert told[:4] == [
+    texts = [reply.text for reply in replies]
+    assert texts[:4] == [
         b"OK",
         BUSY_SCRIPT,
         b"EXECABORT Transaction discarded because of: " + BUSY_SCRIPT,
         b"ERR DISCARD without MULTI",
     ]
-    assert told[4:6] == [b"OK", b"OK"]
-    assert told[6:12] == [BUSY_SCRIPT] * 6
-    assert told[12].startswith(b"ERR AUTH <password> called without any password")
-    assert told[13] == b"RESET"
+    assert texts[4:6] == [b"OK", b"OK"]
+    assert texts[6:12] == [BUSY_SCRIPT] * 6
+    assert texts[12].startswith(b"ERR AUTH <password> called without any password")
+    assert texts[13] == b"RESET"
 
 
-def test_a_function_that_runs_is_told_of_and_killed(server: Address) -> None:
+def test_running_function_is_reported_and_killed(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
         assert runner.call(b"FUNCTION", b"LOAD", LIBRARY).text == b"slow"
         runner.send(b"FCALL", b"endless", b"0")
@@ -159,7 +159,7 @@ def test_a_script_that_has_written_cannot_be_killed(server: Address) -> None:
     server.process.wait()
 
 
-def test_a_slow_script_that_ends_answers_and_is_noted(server: Address) -> None:
+def test_slow_script_replies_and_is_recorded_in_slowlog(server: Address) -> None:
     script = b"for i = 1, 3e7 do end redis.call('rpush', 'q', 'x') return 'done'"
     with Wire(server) as runner, Wire(server) as waiting, Wire(server) as other:
         other.call(b"CONFIG", b"SET", b"slowlog-log-slower-than", b"1000")
@@ -219,9 +219,9 @@ def test_nothing_expires_while_a_script_runs(server: Address) -> None:
         assert wire.call(b"EXISTS", b"k").text == b"0"
 
 
-def test_a_node_that_ends_ends_its_script() -> None:
+def test_sigterm_stops_a_running_script() -> None:
     with our_server("--busy-reply-threshold", "20") as ours, Wire(ours) as runner:
-        runner.send(b"EVAL", STUBBORN, b"0")
+        runner.send(b"EVAL", ENDLESS_PCALL, b"0")
         with Wire(ours) as other:
             wait_until_busy(other)
         ours.process.terminate()
@@ -229,7 +229,7 @@ def test_a_node_that_ends_ends_its_script() -> None:
 
 
 def test_in_a_simulation_time_passes_while_a_script_runs() -> None:
-    async def talk(lab: SingleLab) -> tuple[object, object, float]:
+    async def run_and_kill(lab: SingleLab) -> tuple[object, object, float]:
         runner, other = lab.async_client(), lab.async_client()
         await other.config_set("busy-reply-threshold", 100)
         loop = asyncio.get_running_loop()
@@ -242,9 +242,9 @@ def test_in_a_simulation_time_passes_while_a_script_runs() -> None:
         return busy[0], ended[0], loop.time() - started
 
     with SingleLab(world="sim", seed=3) as lab:
-        first = lab.run(talk(lab))
+        first = lab.run(run_and_kill(lab))
     with SingleLab(world="sim", seed=3) as lab:
-        second = lab.run(talk(lab))
+        second = lab.run(run_and_kill(lab))
     busy, ended, took = first
     assert "busy running a script" in str(busy)
     assert "SCRIPT KILL..." in str(ended)
@@ -252,9 +252,9 @@ def test_in_a_simulation_time_passes_while_a_script_runs() -> None:
     assert [str(each) for each in first] == [str(each) for each in second]
 
 
-@pytest.mark.parametrize("script", [ENDLESS, STUBBORN, IN_COROUTINE])
+@pytest.mark.parametrize("script", [ENDLESS, ENDLESS_PCALL, IN_COROUTINE])
 @pytest.mark.parametrize("has_greenlet", [True, False])
-def test_in_a_simulation_an_endless_script_is_ended(
+def test_endless_script_is_killed_in_a_simulation(
     script: bytes, has_greenlet: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(slow, "LIMIT_S", 0.05)

@@ -11,13 +11,13 @@ import redis
 from redislab.server.configuration.config import Config
 from redislab.server.tls import TlsError, make_contexts
 from redislab.worlds.ports import free_port
-from tests.cluster.servers import certify
+from tests.cluster.servers import make_certificates
 from tests.servers import HOST, our_server
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return certify(tmp_path_factory.mktemp("certificates"))
+    return make_certificates(tmp_path_factory.mktemp("certificates"))
 
 
 def files(folder: Path) -> dict[str, str]:
@@ -25,33 +25,37 @@ def files(folder: Path) -> dict[str, str]:
     return {directive: str(folder / name) for directive, name in named.items()}
 
 
-def client(folder: Path, port: int, *, known: bool = True) -> redis.Redis:
-    own = {"ssl_certfile": folder / "node.crt", "ssl_keyfile": folder / "node.key"} if known else {}
+def client(folder: Path, port: int, *, with_certificate: bool = True) -> redis.Redis:
+    certificate = (
+        {"ssl_certfile": folder / "node.crt", "ssl_keyfile": folder / "node.key"}
+        if with_certificate
+        else {}
+    )
     return redis.Redis(
         host=HOST,
         port=port,
         ssl=True,
         ssl_ca_certs=folder / "ca.crt",
         ssl_check_hostname=False,
-        **own,
+        **certificate,
     )
 
 
-def test_clients_show_a_certificate_until_they_need_not(folder: Path) -> None:
+def test_client_certificates_and_runtime_reconfiguration(folder: Path) -> None:
     port, other = free_port(), free_port()
     options = [word for name, path in files(folder).items() for word in (f"--{name}", path)]
     with our_server("--tls-port", str(port), *options) as address:
         assert client(folder, port).ping()
         plain = redis.Redis(host=HOST, port=address.port)
         with pytest.raises(redis.ConnectionError):
-            client(folder, port, known=False).ping()
+            client(folder, port, with_certificate=False).ping()
         with pytest.raises(redis.ConnectionError):
             redis.Redis(host=HOST, port=port, socket_timeout=5).ping()
         with pytest.raises(redis.ResponseError, match="Unable to update TLS configuration"):
             plain.config_set("tls-cert-file", "/nowhere.crt")
         assert plain.config_get("tls-cert-file")["tls-cert-file"] == str(folder / "node.crt")
         plain.config_set("tls-auth-clients", "optional")
-        assert client(folder, port, known=False).ping()
+        assert client(folder, port, with_certificate=False).ping()
         plain.config_set("tls-port", other)
         assert client(folder, other).ping()
         with pytest.raises(redis.ConnectionError):
@@ -71,12 +75,12 @@ def test_clients_show_a_certificate_until_they_need_not(folder: Path) -> None:
         ({"tls-dh-params-file": "/nowhere"}, "Failed to load /nowhere"),
     ],
 )
-def test_what_cannot_be_is_said(folder: Path, change: dict[str, str], message: str) -> None:
+def test_invalid_tls_config_is_rejected(folder: Path, change: dict[str, str], message: str) -> None:
     with pytest.raises(TlsError, match=message.replace("(", r"\(")):
         make_contexts(Config.from_mapping(files(folder) | change))
 
 
-def test_directives_become_what_openssl_is_told(folder: Path) -> None:
+def test_directives_configure_the_ssl_contexts(folder: Path) -> None:
     chosen = {"tls-protocols": "TLSv1.3", "tls-auth-clients": "no"}
     contexts = make_contexts(Config.from_mapping(files(folder) | chosen))
     assert contexts.clients.verify_mode is ssl.CERT_NONE

@@ -1,7 +1,7 @@
 """Test helpers that create a student's sheet and run the answer cells of its notebook."""
 
 from redislab.sheets import Sheet, notebooks
-from redislab.sheets.catalog import SHEETS, entry
+from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.seeds import seed_of
 
 KEY = "a key for tests"
@@ -16,7 +16,7 @@ def sheet_of(name, student, edition=None):
 def solutions(sheet):
     """Run the solution cells of the source with a student's numbers; return the answers."""
     names = {"sheet": sheet}
-    for cell in notebooks.source(entry(sheet.entry.name), sheet.edition)["cells"]:
+    for cell in notebooks.source(find_sheet(sheet.entry.name), sheet.edition)["cells"]:
         if notebooks.question_of(cell):
             exec(notebooks.text_of(cell), names)
     return {name: names[name] for name in sheet.questions}
@@ -25,7 +25,7 @@ def solutions(sheet):
 def unanswered(sheet):
     """Return the answer variables of a student's untouched notebook."""
     names = {"sheet": sheet}
-    for cell in notebooks.for_student(entry(sheet.entry.name), sheet)["cells"]:
+    for cell in notebooks.for_student(find_sheet(sheet.entry.name), sheet)["cells"]:
         if notebooks.question_of(cell):
             exec(notebooks.text_of(cell), names)
     return {name: names[name] for name in sheet.questions}

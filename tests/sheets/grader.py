@@ -49,9 +49,9 @@ class Course:
         for name in ("source", "submitted"):
             (folder / name).mkdir()
 
-    def put(self, text, *where):
+    def write_notebook(self, text, *path_parts):
         """Write a notebook below the course's folder."""
-        path = self.folder.joinpath(*where, self.assignment, "sheet.ipynb")
+        path = self.folder.joinpath(*path_parts, self.assignment, "sheet.ipynb")
         path.parent.mkdir(parents=True)
         path.write_text(text, encoding="utf-8")
 
@@ -60,7 +60,7 @@ class Course:
         # It looks for `alembic` on the PATH, and for Jupyter's files at home.
         paths = [str(FOLDER / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
         done = subprocess.run(
-            [sys.executable, "-m", "nbgrader", command, *self._names(command)],
+            [sys.executable, "-m", "nbgrader", command, *self._arguments(command)],
             cwd=self.folder,
             env=os.environ
             | {
@@ -75,7 +75,7 @@ class Course:
         assert done.returncode == 0, done.stderr[-3000:]
         return done.stderr
 
-    def _names(self, command):
+    def _arguments(self, command):
         return () if command == "export" else (self.assignment,)
 
     def scores(self):

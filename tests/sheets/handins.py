@@ -5,9 +5,9 @@ import json
 import re
 import zipfile
 
-from redislab.sheets.matching import sort_out
+from redislab.sheets.matching import match_submissions
 from redislab.sheets.records import Grade, Mark
-from redislab.sheets.results import settle
+from redislab.sheets.results import finalize_grades
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
 from tests.sheets.classes import KEY
@@ -20,7 +20,7 @@ def notebook(student, *code, sheet="5", edition=1, key=KEY):
     return json.dumps({"cells": cells, "metadata": {"redislab": about}}).encode()
 
 
-def moodle(name, number, file="x.ipynb"):
+def moodle_path(name, number, file="x.ipynb"):
     return f"{name}_{number}_assignsubmission_file/{file}"
 
 
@@ -40,11 +40,11 @@ def write(folder, files):
     return folder
 
 
-def settled(source, students, **options):
+def match_and_grade(source, students, **options):
     """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
-    pile = sort_out(source, KEY, students, **options)
+    batch = match_submissions(source, KEY, students, **options)
     graded = []
-    for task in pile.tasks:
+    for task in batch.tasks:
         worth = re.search(r"worth (\d+)", "".join(task.work.cells))
         questions = Sheet(task.work.sheet, edition=task.work.edition).questions.values()
         marks = tuple(
@@ -54,8 +54,8 @@ def settled(source, students, **options):
         possible = sum(each.possible for each in marks)
         path = str(task.work.path)
         graded.append(Grade(task.student, task.work.sheet, possible, marks, path, task.notes))
-    grades = settle(pile, graded, students, options.get("overrides"))
-    return pile, {each.student.id: each for each in grades}
+    grades = finalize_grades(batch, graded, students, options.get("overrides"))
+    return batch, {each.student.id: each for each in grades}
 
 
 def gradebook(grades):

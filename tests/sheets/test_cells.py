@@ -10,13 +10,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab.sheets import Sheet, feedback, grading, notebooks
-from redislab.sheets.answers import choose
-from redislab.sheets.catalog import SHEETS, entry
-from redislab.sheets.cellcode import binds, code_in_prose, parse
+from redislab.sheets.answers import choose_answer
+from redislab.sheets.catalog import SHEETS, find_sheet
+from redislab.sheets.cellcode import assigned_names, code_in_prose, parse
 from redislab.sheets.classlist import Student
 from redislab.sheets.forms import Number
-from redislab.sheets.grading import NEEDS_REVIEW, Task, graded
-from redislab.sheets.handedin import HandedIn, read
+from redislab.sheets.grading import NEEDS_REVIEW, Task, grade_task
+from redislab.sheets.handedin import Submission, read
 from redislab.sheets.sandbox import Limits, running
 
 # In each, X ends up as 7. All run in one notebook, with a variable of their own for X.
@@ -90,14 +90,14 @@ CHOICES = [
 ]
 
 
-def work_of(cells, prose=(), sheet="1"):
-    return HandedIn(Path("x.ipynb"), tuple(cells), sheet, 1, "", "", tuple(prose))
+def submission_of(cells, prose=(), sheet="1"):
+    return Submission(Path("x.ipynb"), tuple(cells), sheet, 1, "", "", tuple(prose))
 
 
 def test_magics_and_missing_packages_do_not_cost_an_answer():
     cases = {f"v{n}": [case] if isinstance(case, str) else case for n, case in enumerate(MAGICS)}
     cells = [cell.replace("X", name) for name, case in cases.items() for cell in case]
-    with running(work_of(cells), dict.fromkeys(cases, ""), Limits()) as sandbox:
+    with running(submission_of(cells), dict.fromkeys(cases, ""), Limits()) as sandbox:
         last = {name: [v.answer for v in values][-1:] for name, values in sandbox.values.items()}
     assert [cases[name] for name in cases if last[name] != [7]] == []
 
@@ -108,25 +108,25 @@ def test_any_text_is_parsed_or_has_a_syntax_error(text):
     assert all(statement.text for statement in parsed.statements)
 
 
-def test_one_value_counts_and_a_note_says_which():
+def test_the_right_value_is_chosen_and_a_note_explains_it():
     cases = {f"v{n}": case for n, case in enumerate(CHOICES)}
     cells, prose = (
         [text.replace("X", name) for name, case in cases.items() for text in case[kind]]
         for kind in (0, 1)
     )
-    with running(work_of(cells, prose), dict.fromkeys(cases, ""), Limits()) as sandbox:
+    with running(submission_of(cells, prose), dict.fromkeys(cases, ""), Limits()) as sandbox:
         sandbox.recover(list(cases))
     for name, (*source, value, words) in cases.items():
-        chosen = choose(name, Number("s"), sandbox.values[name], len(cells))
+        chosen = choose_answer(name, Number("s"), sandbox.values[name], len(cells))
         assert (chosen.value and chosen.value.answer) == value, source
         assert words in chosen.note if words else not chosen.note, source
 
 
 @pytest.mark.parametrize("name", SHEETS)
-def test_the_text_of_a_sheet_is_never_taken_for_an_answer(name):
+def test_sheet_prose_is_never_parsed_as_an_answer(name):
     work = read(notebooks.folder() / f"{SHEETS[name].file}.ipynb")
     statements = [each for text in work.prose for each in parse(code_in_prose(text)).statements]
-    bound = {variable for each in statements for variable in binds(each.node)}
+    bound = {variable for each in statements for variable in assigned_names(each.node)}
     assert bound.isdisjoint(Sheet(name).questions)
 
 
@@ -135,12 +135,12 @@ BASKET = SHEET.solved("basket").answer
 
 
 def grade_of(*cells, limits=None):
-    task = Task(work_of(cells, sheet="2"), Student("1"), SHEET.seed)
-    grade = graded(task, limits or Limits())
+    task = Task(submission_of(cells, sheet="2"), Student("1"), SHEET.seed)
+    grade = grade_task(task, limits or Limits())
     return grade, {mark.question: mark for mark in grade.marks}
 
 
-def waiting():
+def correct_waiting_cell():
     return f"waiting = {SHEET.solved('waiting').answer}"
 
 
@@ -151,15 +151,15 @@ def solve_once(monkeypatch):
     monkeypatch.setattr(Sheet, "solved", lambda _, name: solved(SHEET, name))
 
 
-def test_a_notebook_with_a_copied_starter_and_a_heading_gets_its_points(tmp_path):
-    made = notebooks.for_student(entry("2"), SHEET)
-    answers = {notebooks.question_of(cell): cell for cell in made["cells"]}
-    made["cells"].append(dict(answers["basket"]))
-    notebooks.put(answers["basket"], BASKET)
-    answers["waiting"].update(cell_type="markdown", source=f"# {waiting()}")
+def test_duplicated_starter_and_answer_in_a_heading_still_earn_points(tmp_path):
+    notebook = notebooks.for_student(find_sheet("2"), SHEET)
+    answers = {notebooks.question_of(cell): cell for cell in notebook["cells"]}
+    notebook["cells"].append(dict(answers["basket"]))
+    notebooks.set_text(answers["basket"], BASKET)
+    answers["waiting"].update(cell_type="markdown", source=f"# {correct_waiting_cell()}")
     path = tmp_path / "sheet.ipynb"
-    path.write_text(json.dumps(made), encoding="utf-8")
-    grade = graded(Task(read(path), Student("1"), SHEET.seed), Limits())
+    path.write_text(json.dumps(notebook), encoding="utf-8")
+    grade = grade_task(Task(read(path), Student("1"), SHEET.seed), Limits())
     assert [m.question for m in grade.marks if m.points == m.possible] == ["waiting", "basket"]
     assert [note.partition(":")[0] for note in grade.notes] == [
         "Question 4 (waiting)",
@@ -167,13 +167,13 @@ def test_a_notebook_with_a_copied_starter_and_a_heading_gets_its_points(tmp_path
     ]
 
 
-def test_an_experiment_that_replaces_a_right_answer_needs_review():
-    grade, marks = grade_of(waiting(), "waiting = 0\nwaiting += 1")
+def test_overwriting_a_correct_answer_is_flagged_for_review():
+    grade, marks = grade_of(correct_waiting_cell(), "waiting = 0\nwaiting += 1")
     assert marks["waiting"].points == 0
     assert grade.notes[0].startswith(f"{NEEDS_REVIEW}: Question 4 (waiting)")
 
 
-def test_a_function_keeps_a_module_whose_name_is_reused():
+def test_function_still_works_after_its_module_name_is_rebound():
     basket = BASKET.replace("master.wait(1, 1000)", "pause()")
     grade, marks = grade_of("import time\ndef pause():\n    time.sleep(0.2)", basket, "time = 3.5")
     assert marks["basket"].points == marks["basket"].possible
@@ -183,7 +183,7 @@ def test_a_function_keeps_a_module_whose_name_is_reused():
 
 def test_an_endless_loop_that_ends_the_process_costs_only_its_question():
     code = "def basket(*_):\n    sum(range(10**15))  # <b>"
-    grade, marks = grade_of(code, waiting(), limits=Limits(cell_seconds=0.5))
+    grade, marks = grade_of(code, correct_waiting_cell(), limits=Limits(cell_seconds=0.5))
     assert grade.points == marks["waiting"].possible
     assert "endless loop" in marks["basket"].words
     assert grade.notes == ()
@@ -193,7 +193,7 @@ def test_an_endless_loop_that_ends_the_process_costs_only_its_question():
 
 
 def test_a_cell_that_waits_forever_is_stopped():
-    work = work_of(["import time\ntime.sleep(10**6)", "x = 7"])
+    work = submission_of(["import time\ntime.sleep(10**6)", "x = 7"])
     with running(work, {"x": ""}, Limits(cell_seconds=0.2)) as sandbox:
         assert "after waiting" in sandbox.problems[0].text
         assert sandbox.values["x"][-1].answer == 7
@@ -210,7 +210,9 @@ def test_a_failure_of_the_grader_is_flagged(monkeypatch, failure):
 
     monkeypatch.setattr(Sheet, "judge", broken)
     monkeypatch.setattr(grading, "JUDGE_SECONDS", 0.2)
-    grade, marks = grade_of("heir = 1", waiting(), "import absent\nbacklog = absent.f() + 1")
+    grade, marks = grade_of(
+        "heir = 1", correct_waiting_cell(), "import absent\nbacklog = absent.f() + 1"
+    )
     assert grade.points == marks["waiting"].possible
     assert "could not be graded" in marks["heir"].words
     heir, backlog = grade.notes
@@ -219,7 +221,7 @@ def test_a_failure_of_the_grader_is_flagged(monkeypatch, failure):
     assert "the package absent" in backlog
 
 
-class Fatal(str):
+class WorkerKiller(str):
     """Ends the worker process that receives it."""
 
     __slots__ = ()
@@ -229,7 +231,7 @@ class Fatal(str):
 
 
 def test_workers_that_die_are_flagged_and_grading_ends():
-    task = Task(work_of([], sheet="2"), Student("1"), Fatal())
+    task = Task(submission_of([], sheet="2"), Student("1"), WorkerKiller())
     tasks = [task, replace(task, student=Student("2"))]
     grades = list(grading.grade(tasks, jobs=2, limits=Limits(), private=[]))
     assert [each.student.id for each in grades] == ["1", "2"]

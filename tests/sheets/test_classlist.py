@@ -3,9 +3,9 @@
 import pytest
 
 from redislab.sheets.classlist import ClassListError, read_class, separator_of
-from redislab.sheets.seeds import plain_id, seed_of
+from redislab.sheets.seeds import normalize_id, seed_of
 
-CURS = (
+GERMAN_LIST = (
     "Kurs Verteilte Systeme;;\n;;\nMatrikelnr.;Nachname;Vorname\n00123;Müller;Jörg\n\n00124;Li;Bo\n"
 )
 
@@ -15,7 +15,7 @@ CURS = (
     [
         ("id\n7\n8\n", "utf-8", [("7", ""), ("8", "")]),
         ("0042\n0043\n", "utf-8-sig", [("0042", ""), ("0043", "")]),
-        (CURS, "cp1252", [("00123", "Jörg Müller"), ("00124", "Bo Li")]),
+        (GERMAN_LIST, "cp1252", [("00123", "Jörg Müller"), ("00124", "Bo Li")]),
         ("学号,姓名\n0071,王伟\n0072,李娜\n", "gbk", [("0071", "王伟"), ("0072", "李娜")]),
         ("學號,姓名\n0071,王偉\n", "big5", [("0071", "王偉")]),
         ("sep=;\r\nName;ID-Nr\r\nAnn;1\r\n", "utf-8", [("1", "Ann")]),
@@ -24,7 +24,7 @@ CURS = (
         ("Ann,4711\nBo,4712\n", "utf-8", [("4711", ""), ("4712", "")]),
     ],
 )
-def test_lists_are_read_as_they_come(tmp_path, text, encoding, wanted):
+def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, encoding, wanted):
     path = tmp_path / "class.csv"
     path.write_bytes(text.encode(encoding))
     assert [(each.id, each.name) for each in read_class(path)] == wanted
@@ -42,7 +42,7 @@ def test_lists_are_read_as_they_come(tmp_path, text, encoding, wanted):
         ("PK\x03\x04", "save it as CSV"),
     ],
 )
-def test_a_list_that_cannot_be_used_names_the_row_and_the_cause(tmp_path, text, reason):
+def test_invalid_class_list_error_names_the_row_and_the_cause(tmp_path, text, reason):
     path = tmp_path / "class.csv"
     path.write_text(text, encoding="utf-8")
     with pytest.raises(ClassListError) as refusal:
@@ -50,17 +50,17 @@ def test_a_list_that_cannot_be_used_names_the_row_and_the_cause(tmp_path, text, 
     assert reason in str(refusal.value)
 
 
-def test_grades_have_the_separator_of_the_class_list(tmp_path):
+def test_class_list_separator_is_detected(tmp_path):
     path = tmp_path / "class.csv"
-    path.write_text(CURS, encoding="cp1252")
+    path.write_text(GERMAN_LIST, encoding="cp1252")
     assert separator_of(path) == ";"
 
 
-def test_a_seed_belongs_to_a_student_a_sheet_and_a_key():
+def test_seed_depends_on_student_sheet_and_key():
     seeds = {seed_of(key, sheet, who) for key in "ab" for sheet in "12" for who in "78"}
     assert len(seeds) == 8
-    assert plain_id(" 00\uff14\uff12 ") == plain_id("42")
-    assert plain_id("Ann.Lee") == plain_id("ann.lee ")
+    assert normalize_id(" 00\uff14\uff12 ") == normalize_id("42")
+    assert normalize_id("Ann.Lee") == normalize_id("ann.lee ")
     assert (
         seed_of("a", "1", "0042") == seed_of("a", "1", "42") == "52c65d8ef25aaf9e2939185e474fb164"
     )

@@ -8,10 +8,10 @@ from benchmarks import grading as benchmark
 from redislab.cli import main
 from redislab.sheets import notebooks
 from redislab.sheets.handedin import read
-from redislab.sheets.printing import browser
+from redislab.sheets.printing import find_browser
 from redislab.sheets.sheet import Sheet
 from tests.sheets.classes import KEY
-from tests.sheets.handins import moodle, notebook, write
+from tests.sheets.handins import moodle_path, notebook, write
 
 
 @pytest.fixture(autouse=True)
@@ -21,16 +21,16 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def run(capsys, *words):
-    code = main(["sheets", *words])
-    told = capsys.readouterr()
-    return code, told.out + told.err
+def run(capsys, *args):
+    code = main(["sheets", *args])
+    captured = capsys.readouterr()
+    return code, captured.out + captured.err
 
 
 def test_a_class_gets_sheets_and_grades(folder, capsys):
     assert run(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0] == 0
-    made = sorted(path.name for path in (folder / "sheets").iterdir())
-    assert made == ["sheet-5-0042.ipynb", "sheet-5-43.ipynb", "sheet-5-44.ipynb"]
+    generated = sorted(path.name for path in (folder / "sheets").iterdir())
+    assert generated == ["sheet-5-0042.ipynb", "sheet-5-43.ipynb", "sheet-5-44.ipynb"]
 
     solved = folder / "sheets" / "sheet-5-0042.ipynb"
     work = read(solved)
@@ -38,14 +38,14 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
     text = json.loads(solved.read_text(encoding="utf-8"))
     for cell in text["cells"]:
         if name := notebooks.question_of(cell):
-            notebooks.put(cell, f"{name} = {sheet.solved(name).answer!r}")
+            notebooks.set_text(cell, f"{name} = {sheet.solved(name).answer!r}")
     solved.write_text(notebooks.dumps(text), encoding="utf-8")
     (folder / "sheets" / "sheet-5-44.ipynb").unlink()
 
-    code, said = run(
+    code, output = run(
         capsys, "grade", "sheets", "--students", "class.csv", "--out", "grades.csv", "--jobs", "2"
     )
-    assert code == 0, said
+    assert code == 0, output
     rows = (folder / "grades.csv").read_text(encoding="utf-8-sig").splitlines()
     assert rows[1].startswith('"=""0042""";"=""=Ann""";5;15;15;2;2;')
     assert rows[2].startswith("43;Bo;5;0;15;")
@@ -55,17 +55,17 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
     assert "15 of 15 points" in (folder / "feedback" / pages[0]).read_text(encoding="utf-8")
 
 
-def test_a_student_has_the_same_sheet_every_time_and_with_another_key_another_one(folder, capsys):
+def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
     for key, out in (("one", "a"), ("one", "b"), ("two", "c")):
         run(capsys, "make", "1", "--student", "0042", "--key", key, "--out", out)
     first, again, other = (
         (folder / out / "sheet-1-0042.ipynb").read_bytes() for out in ("a", "b", "c")
     )
     assert first == again != other
-    said = run(capsys, "answers", "1", "--student", "42", "--key", "one")[1]
+    output = run(capsys, "answers", "1", "--student", "42", "--key", "one")[1]
     assert (
         f"{Sheet('1', seed=read(folder / 'a/sheet-1-0042.ipynb').seed).numbers('request')['key']}"
-        in said
+        in output
     )
 
 
@@ -74,7 +74,7 @@ def test_a_sheet_can_be_printed(folder, capsys):
     page = (folder / "sheet-1-7.html").read_text(encoding="utf-8")
     assert "How much memory will it take?" in page
     assert "sheet.check" not in page
-    if browser() is not None:
+    if find_browser() is not None:
         assert (folder / "sheet-1-7.pdf").read_bytes().startswith(b"%PDF")
 
 
@@ -96,10 +96,10 @@ def test_a_sheet_can_be_printed(folder, capsys):
         ),
     ],
 )
-def test_a_slip_is_named(capsys, words, said):
-    code, told = run(capsys, *words)
+def test_usage_errors_are_reported(capsys, words, said):
+    code, output = run(capsys, *words)
     assert code == 2
-    assert said in told
+    assert said in output
 
 
 @pytest.mark.parametrize(
@@ -112,21 +112,21 @@ def test_an_edited_notebook_is_not_overwritten(folder, capsys, command):
     (path,) = folder.glob("*.ipynb")
     fresh = path.read_text(encoding="utf-8")
     edited = json.loads(fresh)
-    notebooks.put(next(filter(notebooks.question_of, edited["cells"])), "answer = 12")
+    notebooks.set_text(next(filter(notebooks.question_of, edited["cells"])), "answer = 12")
     for text in (notebooks.dumps(edited), fresh[:300], "[]"):
         path.write_text(text, encoding="utf-8")
-        code, said = run(capsys, *command, "--key", "two")
+        code, output = run(capsys, *command, "--key", "two")
         assert (code, path.read_text(encoding="utf-8")) == (1, text)
-        assert f"Did not overwrite {path.name}" in said
+        assert f"Did not overwrite {path.name}" in output
     assert run(capsys, *command, "--key", "two", "--force")[0] == 0
     assert path.read_text(encoding="utf-8") == fresh
 
 
 def test_a_wrong_key_writes_no_grades(folder, capsys):
     write(folder / "in", {"a.ipynb": notebook("43")})
-    code, said = run(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
+    code, output = run(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
     assert code == 2
-    assert "was made with this course key" in said
+    assert "was made with this course key" in output
     assert not (folder / "grades.csv").exists()
 
 
@@ -138,8 +138,8 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
     )
     secrets = [folder / name for name in ("secret.txt", "overrides.csv", "in.zip", "class.csv")]
     cells = [f"open({str(path)!r}, 'rb')" for path in secrets]
-    write(folder, {"in.zip": {moodle("Bo", 1): notebook("43", *cells)}})
-    code, said = run(
+    write(folder, {"in.zip": {moodle_path("Bo", 1): notebook("43", *cells)}})
+    code, output = run(
         capsys,
         "grade",
         "in.zip",
@@ -150,7 +150,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         "--out",
         "g.csv",
     )
-    assert code == 0, said
+    assert code == 0, output
     _, _, bo, cy = (folder / "g.csv").read_text(encoding="utf-8-sig").splitlines()
     assert [path for path in secrets if f"may not open {path}" not in bo] == []
     assert bo.startswith("43;Bo;5;1,5;")
@@ -160,7 +160,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")
 
 
-def test_an_invented_class_gets_the_planted_grades(folder, capfd):
+def test_synthetic_class_gets_the_expected_grades(folder, capfd):
     outcome = benchmark.run(folder, len(benchmark.ROLES), "5")
     assert outcome.mismatches == []
     assert list(outcome.found.values()).count(None) == 2

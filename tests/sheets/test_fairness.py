@@ -13,14 +13,14 @@ from tests.sheets.classes import sheet_of
 QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]
 
 
-def questions(is_wanted):
-    found = [pytest.param(name, q, id=f"{name}-{q.name}") for name, q in QUESTIONS if is_wanted(q)]
+def for_each_question(predicate):
+    found = [pytest.param(name, q, id=f"{name}-{q.name}") for name, q in QUESTIONS if predicate(q)]
     assert found
     return pytest.mark.parametrize(("name", "question"), found)
 
 
 @cache
-def student(name, number):
+def cached_sheet(name, number):
     return sheet_of(name, number)
 
 
@@ -38,18 +38,18 @@ def guesses(question, answers):
     return [0, 100, *distinct, 10**4, 10**9]
 
 
-@pytest.mark.turns(12)
+@pytest.mark.tick_order(12)
 @pytest.mark.timeout(600)
-@questions(lambda question: not isinstance(question.form, Program))
+@for_each_question(lambda question: not isinstance(question.form, Program))
 def test_no_constant_earns_points_for_most_students(name, question):
-    sheets = [student(name, number) for number in range(16 if question.trial else 30)]
+    sheets = [cached_sheet(name, number) for number in range(16 if question.trial else 30)]
     answers = [sheet.solved(question.name).answer for sheet in sheets]
     for guess in guesses(question, answers):
         scored = sum(sheet.judge(question.name, guess).share > 0 for sheet in sheets)
         assert scored <= len(sheets) / 2, guess
 
 
-@questions(lambda question: isinstance(question.form, Program))
+@for_each_question(lambda question: isinstance(question.form, Program))
 def test_a_function_that_does_nothing_earns_nothing(name, question):
     def consume(*arguments):
         for each in arguments:
@@ -57,21 +57,21 @@ def test_a_function_that_does_nothing_earns_nothing(name, question):
                 list(each)
 
     for program in (lambda *_: None, consume):
-        assert student(name, 0).judge(question.name, program).share == 0
+        assert cached_sheet(name, 0).judge(question.name, program).share == 0
 
 
-@questions(lambda question: isinstance(question.form, Text))
+@for_each_question(lambda question: isinstance(question.form, Text))
 def test_a_text_that_does_nothing_earns_nothing(name, question):
     for text in ("loglevel notice", "1 look", "a: {}", "a: [1]", "- 1", "?"):
-        assert student(name, 0).judge(question.name, text).share == 0, text
+        assert cached_sheet(name, 0).judge(question.name, text).share == 0, text
 
 
-@pytest.mark.turns(3)
-@questions(lambda question: question.form == Text("a redis.conf"))
-def test_each_right_line_of_a_redis_conf_earns_the_same(name, question):
-    sheet = student(name, 0)
+@pytest.mark.tick_order(3)
+@for_each_question(lambda question: question.form == Text("a redis.conf"))
+def test_each_correct_redis_conf_line_earns_equal_credit(name, question):
+    sheet = cached_sheet(name, 0)
     lines = sheet.solved(question.name).answer.strip().splitlines()
-    others = student(name, 1).solved(question.name).answer.splitlines()
+    others = cached_sheet(name, 1).solved(question.name).answer.splitlines()
     for count in range(1, len(lines) + 1):
         for chosen in combinations(lines, count):
             is_own = any(line not in others for line in chosen)
@@ -111,7 +111,7 @@ def test_each_right_line_of_a_redis_conf_earns_the_same(name, question):
     ],
 )
 def test_one_mistake_costs_one_requirement(name, question, old, new, share):
-    sheet = student(name, 0)
+    sheet = cached_sheet(name, 0)
     solution = sheet.solved(question).answer
     assert old in solution
     verdict = sheet.judge(question, solution.replace(old, new))
@@ -119,13 +119,15 @@ def test_one_mistake_costs_one_requirement(name, question, old, new, share):
 
 
 def test_the_timeout_trial_rejects_values_on_both_sides():
-    sheet = student("3", 0)
+    sheet = cached_sheet("3", 0)
     given = sheet.given("patience")
     tried = [given.pause - 1.5, given.pause + 0.2, given.allowed - 3, given.allowed - 0.05]
     assert [sheet.judge("patience", 1000 * each).share for each in tried] == [0, 1, 1, 0]
 
 
-@questions(lambda question: isinstance(question.form, Text) and ".conf" in question.form.what)
+@for_each_question(
+    lambda question: isinstance(question.form, Text) and ".conf" in question.form.what
+)
 def test_a_configuration_cannot_read_the_graders_files(name, question, tmp_path):
     (tmp_path / "course.key").write_text("s3cret\n")
     for edition in range(1, SHEETS[name].edition + 1):

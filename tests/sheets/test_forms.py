@@ -46,7 +46,7 @@ NUMBERS = {
         *((PORT, each, 7002) for each in ("7002", "port 7002", "127.0.0.1:7002", "redis-7002")),
     ],
 )
-def test_a_number_is_read_as_it_was_meant(form, answer, read):
+def test_numbers_are_parsed_with_units_and_separators(form, answer, read):
     assert form.read(answer) == pytest.approx(read)
 
 
@@ -66,19 +66,19 @@ def test_a_number_is_read_as_it_was_meant(form, answer, read):
     ],
     ids=lambda each: str(each)[:20],
 )
-def test_an_unclear_answer_is_refused_with_the_cause(form, answer, cause):
+def test_ambiguous_answer_is_rejected_with_the_cause(form, answer, cause):
     with pytest.raises(FormError, match=cause):
         form.read(answer)
 
 
-def test_letters_and_names_may_be_decorated():
+def test_choices_and_names_ignore_surrounding_punctuation():
     for answer in ("B", "(b)", "b.", "option b", "b) It goes down.", "b) It goes", "it goes down"):
         assert LETTERS.read(answer) == "down"
     assert Name("a server").read(" `Basil`. ") == "basil"
     assert Text("names").read(["a", "b"]) == "a\nb\n"
 
 
-def test_every_number_is_read_as_feedback_shows_it():
+def test_formatted_numbers_parse_back_to_the_same_value():
     for form in NUMBERS:
         assert form.read(form.show(750)) == 750, form
 

@@ -15,7 +15,7 @@ from redis.retry import Retry
 
 from redislab.labs.replication import ReplicationLab
 from redislab.sheets import Sheet
-from redislab.sheets.handedin import HandedIn
+from redislab.sheets.handedin import Submission
 from redislab.sheets.messages import GraderError
 from redislab.sheets.questions import Verdict
 from redislab.sheets.sandbox import Limits, running
@@ -64,7 +64,7 @@ WAITS = {
 }
 
 # An expression, and its result with stock redis-py.
-USES = {
+CLIENT_CALLS = {
     "wait": ("r.set('a', 1), r.wait(1, 500), r.execute_command('WAIT', 1, 500)", (True, 1, 1)),
     "keywords": ("r.set(name='a', value=1, ex=9), r.wait(num_replicas=1, timeout=9)", (True, 1)),
     "pipeline": ("r.pipeline(False).incr('a').wait(1, 500).execute()", [1, 1]),
@@ -83,7 +83,7 @@ USES = {
     "arity": ("error_of(lambda: show(1, 2))", ["builtins", "TypeError"]),
 }
 
-ENDLESS = {
+ENDLESS_LOOPS = {
     "empty": "while True: pass",
     "counting": "n = 0\n while True:\n  n += 1",
     "asleep": "while True:\n  try: sleep(100)\n  except: pass",
@@ -93,8 +93,8 @@ ENDLESS = {
 
 BODIES = {
     **WAITS,
-    **ENDLESS,
-    **{name: f"show(repr(({code})))" for name, (code, _) in USES.items()},
+    **ENDLESS_LOOPS,
+    **{name: f"show(repr(({code})))" for name, (code, _) in CLIENT_CALLS.items()},
     "files": "r.set('a', 1); r.save(); r.bgrewriteaof(); sleep(1)\n"
     " show([error_of(lambda: r.execute_command(*words.split())) for words in ("
     "'CONFIG SET dir .', 'DEBUG RELOAD', 'MODULE LOAD x', 'EVAL io.open(\"x\",\"w\") 0')])",
@@ -109,7 +109,7 @@ def functions(request):
         exec("\n".join(CELLS), names)
         yield {name: names[f"f_{name}"] for name in BODIES}
         return
-    work = HandedIn(Path("x"), CELLS, "1", 1, "", "")
+    work = Submission(Path("x"), CELLS, "1", 1, "", "")
     with running(work, {f"f_{name}": "" for name in BODIES}, Limits()) as sandbox:
         yield {name: sandbox.values[f"f_{name}"][-1].answer for name in BODIES}
 
@@ -129,17 +129,17 @@ def run(function):
 
 
 @pytest.mark.parametrize("name", WAITS)
-def test_waiting_takes_the_labs_time(functions, name):
+def test_waiting_advances_the_lab_clock(functions, name):
     assert run(functions[name])[1] == pytest.approx(7, abs=0.2)
 
 
-@pytest.mark.parametrize("name", USES)
-def test_a_client_is_stock_redis_py(functions, name):
-    assert run(functions[name])[0] == [repr(USES[name][1])]
+@pytest.mark.parametrize("name", CLIENT_CALLS)
+def test_client_behaves_like_stock_redis_py(functions, name):
+    assert run(functions[name])[0] == [repr(CLIENT_CALLS[name][1])]
 
 
-@pytest.mark.parametrize("name", ENDLESS)
-def test_an_endless_loop_is_stopped_and_called_that(functions, name, monkeypatch):
+@pytest.mark.parametrize("name", ENDLESS_LOOPS)
+def test_endless_loop_is_stopped_and_reported(functions, name, monkeypatch):
     monkeypatch.setattr("redislab.sheets.function_host.REQUESTS_MAX", 500)
     monkeypatch.setattr("redislab.sheets.function_host.SECONDS_MAX", 30)
     tracer = sys.gettrace()
@@ -154,10 +154,10 @@ def test_commands_do_not_reach_real_files(functions, tmp_path, monkeypatch):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_the_host_calls_no_method_of_a_client():
+def test_host_rejects_client_method_names_as_requests():
     with ReplicationLab(replicas=0) as lab:
         host = Host(lab.run_for, None)
-        host.order((lab.client(),))
+        host.start_message((lab.client(),))
         methods = [name for name, _ in inspect.getmembers(redis.Redis, callable)]
         requests = [{"do": name, "with": [0]} for name in methods]
         requests += [{}, {"do": "call", "with": [0, [], {"pairs": []}]}, {"do": "next", "with": 5}]
@@ -176,7 +176,7 @@ def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
         run_program(careful, broken, sleep=lambda _: None)
 
 
-def test_nothing_that_a_trial_warns_logs_or_prints_reaches_stderr(capsys):
+def test_trial_warnings_logs_and_prints_stay_off_stderr(capsys):
     async def never_awaited():
         pass
 

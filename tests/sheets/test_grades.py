@@ -3,11 +3,11 @@
 import csv
 
 from redislab.sheets.classlist import Student
-from redislab.sheets.grades import as_text, by_question, file_part, page, question_table, table
+from redislab.sheets.grades import as_text, by_question, page, question_table, safe_filename, table
 from redislab.sheets.records import Grade, Mark
 
 
-def test_a_spreadsheet_shows_names_and_numbers_as_they_are():
+def test_grade_table_escapes_formulas_and_leading_zeros():
     students = [Student("0042", '=HYPERLINK("x")'), Student("7", "@Bo"), Student("1e5", "Cy")]
     text = table([Grade(each, "1", 20) for each in students], separator=";")
     rows = list(csv.reader(text.splitlines(), delimiter=";"))
@@ -19,14 +19,14 @@ def test_a_spreadsheet_shows_names_and_numbers_as_they_are():
     assert plain.splitlines()[1].startswith("0042,")
 
 
-def test_pages_and_file_names_take_any_name():
+def test_pages_and_file_names_sanitize_student_names():
     grade = Grade(Student("../a<b>", "<script>"), "1", 20)
     assert "<script>" not in page(grade)
-    assert "/" not in file_part(grade.student.id)
-    assert file_part("a b") != file_part("a/b")
+    assert "/" not in safe_filename(grade.student.id)
+    assert safe_filename("a b") != safe_filename("a/b")
 
 
-def test_a_held_grade_is_no_zero_and_remarks_stay_off_the_page():
+def test_held_grade_is_not_exported_as_zero_and_remarks_stay_private():
     marks = (Mark("request", 2, 3),)
     copier = Grade(Student("1"), "1", 3, marks, remarks=("copied from Ada",), held=True)
     unreadable = Grade(Student("2"), "1", 3, remarks=("damaged",), held=True)

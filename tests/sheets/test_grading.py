@@ -6,58 +6,58 @@ import socket
 import pytest
 
 from redislab.sheets import notebooks
-from redislab.sheets.catalog import entry
+from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
-from redislab.sheets.grading import graded, sort_out
+from redislab.sheets.grading import grade_task, match_submissions
 from redislab.sheets.handedin import UnreadableError, read
 from redislab.sheets.sandbox import Limits
 from tests.sheets.classes import KEY, sheet_of
 
-QUICK = Limits(seconds=600, cell_seconds=3)
+QUICK_LIMITS = Limits(seconds=600, cell_seconds=3)
 ANN, BO = Student("4711", "Ann"), Student("4712", "Bo")
 
 
 def notebook_of(student, **answers):
     """Return a student's sheet 1 with the given answer cells filled in."""
-    made = notebooks.for_student(entry("1"), sheet_of("1", student))
-    for cell in made["cells"]:
+    notebook = notebooks.for_student(find_sheet("1"), sheet_of("1", student))
+    for cell in notebook["cells"]:
         if (name := notebooks.question_of(cell)) in answers:
-            notebooks.put(cell, answers[name])
-    return made
+            notebooks.set_text(cell, answers[name])
+    return notebook
 
 
-def right(student, name):
+def correct_cell(student, name):
     """Return a line of code that assigns the correct answer."""
     return f"{name} = {sheet_of('1', student).solved(name).answer!r}"
 
 
-def grade_of(folder, made, student=ANN, **options):
+def grade_of(folder, notebook, student=ANN, **options):
     path = folder / f"sheet-1-{student.id}.ipynb"
-    path.write_text(notebooks.dumps(made), encoding="utf-8")
-    (task,) = sort_out(folder, KEY, [ANN, BO]).tasks
-    return graded(task, QUICK, [folder], **options)
+    path.write_text(notebooks.dumps(notebook), encoding="utf-8")
+    (task,) = match_submissions(folder, KEY, [ANN, BO]).tasks
+    return grade_task(task, QUICK_LIMITS, [folder], **options)
 
 
 def points(grade):
     return {mark.question: mark.points for mark in grade.marks}
 
 
-def test_what_breaks_costs_its_own_points_only(tmp_path):
+def test_failing_cell_costs_only_its_own_points(tmp_path):
     secret = tmp_path / "secret.txt"
     secret.write_text("the key", encoding="utf-8")
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(0.1)
         port = server.getsockname()[1]
-        made = notebook_of(
+        notebook = notebook_of(
             4711,
-            request=right(4711, "request"),
+            request=correct_cell(4711, "request"),
             received="import os\nos._exit(1)",
             memory="while True:\n    pass",
             clients=f"import socket\nsocket.socket().connect(('127.0.0.1', {port}))",
             pipeline=f"pipeline = open({str(secret)!r}).read()",
-            cache=right(4711, "cache"),
+            cache=correct_cell(4711, "cache"),
         )
-        grade = grade_of(tmp_path, made)
+        grade = grade_of(tmp_path, notebook)
         with pytest.raises(TimeoutError):
             server.accept()
     found = points(grade)
@@ -69,20 +69,25 @@ def test_what_breaks_costs_its_own_points_only(tmp_path):
         assert words in notes
 
 
-def test_cells_can_be_moved_doubled_and_lose_their_metadata(tmp_path):
-    made = notebook_of(
-        4711, request="request = one", received=right(4711, "received"), clients="clients = 1 / 0"
+def test_grading_survives_reordered_cells_and_lost_metadata(tmp_path):
+    notebook = notebook_of(
+        4711,
+        request="request = one",
+        received=correct_cell(4711, "received"),
+        clients="clients = 1 / 0",
     )
-    first = right(4711, "request").replace("request", "one", 1)
-    made["cells"].append({"cell_type": "code", "source": first})
-    made["cells"].reverse()
-    for cell in made["cells"]:
+    first = correct_cell(4711, "request").replace("request", "one", 1)
+    notebook["cells"].append({"cell_type": "code", "source": first})
+    notebook["cells"].reverse()
+    for cell in notebook["cells"]:
         cell["metadata"] = {"id": "colab", "outputId": "x"}
         cell.pop("id", None)
-    made["metadata"] = {"colab": {"provenance": []}}
-    kept = [cell for cell in made["cells"] if "memory = None" not in notebooks.text_of(cell)]
-    made["cells"] = kept
-    grade = grade_of(tmp_path, made)
+    notebook["metadata"] = {"colab": {"provenance": []}}
+    remaining = [
+        cell for cell in notebook["cells"] if "memory = None" not in notebooks.text_of(cell)
+    ]
+    notebook["cells"] = remaining
+    grade = grade_of(tmp_path, notebook)
     found = points(grade)
     assert (found["request"], found["received"]) == (3, 3)
     words = {mark.question: mark.words for mark in grade.marks}
@@ -104,11 +109,11 @@ def test_cells_can_be_moved_doubled_and_lose_their_metadata(tmp_path):
     ],
     ids=["Windows", "UTF-16", "one line", "Python"],
 )
-def test_files_of_other_programs_are_read(tmp_path, save):
+def test_notebooks_saved_by_other_programs_are_read(tmp_path, save):
     path = tmp_path / "mine.ipynb"
     path.write_bytes(save(notebooks.dumps(notebook_of("Zoë 7", clients="clients = 12"))))
     work = read(path)
-    assert (work.sheet, work.edition, work.student) == ("1", entry("1").edition, "Zoë 7")
+    assert (work.sheet, work.edition, work.student) == ("1", find_sheet("1").edition, "Zoë 7")
     assert any("clients = 12" in cell for cell in work.cells)
 
 
@@ -121,7 +126,7 @@ def test_files_of_other_programs_are_read(tmp_path, save):
         (b"\x00\xff\xfe\x01", "not an exercise sheet"),
     ],
 )
-def test_what_is_no_sheet_says_why(tmp_path, data, reason):
+def test_unreadable_file_is_rejected_with_a_reason(tmp_path, data, reason):
     path = tmp_path / "x.ipynb"
     path.write_bytes(data)
     with pytest.raises(UnreadableError, match=reason):

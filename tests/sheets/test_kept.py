@@ -19,16 +19,16 @@ from redislab.sheets.handedin import read
 from tests.sheets.classes import EDITIONS, sheet_of
 from tests.tidy.tree import ROOT
 
-KEPT = ROOT / "tests" / "sheets" / "kept"
+FROZEN_SHEETS = ROOT / "tests" / "sheets" / "kept"
 
 
 def path_of(name, edition):
-    return KEPT / f"sheet-{name}-edition-{edition}.json"
+    return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
-def test_a_kept_sheet_has_its_points(name, edition):
+def test_frozen_sheet_still_earns_full_points(name, edition):
     work = read(path_of(name, edition))
     assert (work.sheet, work.edition) == (name, edition)
     sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)
@@ -40,13 +40,13 @@ def test_a_kept_sheet_has_its_points(name, edition):
     assert shares == dict.fromkeys(shares, 1.0)
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
-def test_a_kept_sheet_still_shows_the_same_numbers(name, edition):
-    kept = json.loads(path_of(name, edition).read_text(encoding="utf-8"))
-    about = kept["metadata"]["redislab"]
-    sheet = Sheet(name, student=about["student"], seed=about["seed"], edition=edition)
-    assert numbers_in(notebooks.for_student(SHEETS[name], sheet)) == numbers_in(kept)
+def test_frozen_sheet_still_shows_the_same_numbers(name, edition):
+    frozen = json.loads(path_of(name, edition).read_text(encoding="utf-8"))
+    metadata = frozen["metadata"]["redislab"]
+    sheet = Sheet(name, student=metadata["student"], seed=metadata["seed"], edition=edition)
+    assert numbers_in(notebooks.for_student(SHEETS[name], sheet)) == numbers_in(frozen)
 
 
 def numbers_in(notebook):
@@ -54,21 +54,21 @@ def numbers_in(notebook):
     return re.findall(r"\d+", "".join(text for text in texts if text.startswith("## ")))
 
 
-def write(name, edition):
+def write_frozen_sheet(name, edition):
     """Save a sheet from the current code, with the correct answers filled in."""
     sheet = sheet_of(name, "a student of today", edition)
-    made = notebooks.for_student(SHEETS[name], sheet)
-    for cell in made["cells"]:
+    notebook = notebooks.for_student(SHEETS[name], sheet)
+    for cell in notebook["cells"]:
         if question := notebooks.question_of(cell):
             answer = sheet.solved(question).answer
             is_program = isinstance(sheet.question(question).form, Program)
             code = f"import time\n\nimport redis\n{answer}" if is_program else answer
-            notebooks.put(cell, code if is_program else f"{question} = {answer!r}")
-    text = notebooks.dumps(made).replace(notebooks.repository(), "ADDRESS")
+            notebooks.set_text(cell, code if is_program else f"{question} = {answer!r}")
+    text = notebooks.dumps(notebook).replace(notebooks.repository(), "ADDRESS")
     path_of(name, edition).write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":
     for each in EDITIONS:
         if not path_of(*each).exists():
-            write(*each)
+            write_frozen_sheet(*each)

@@ -8,10 +8,10 @@ import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.classlist import Student
-from redislab.sheets.matching import VERSIONS_MAX, sort_out
+from redislab.sheets.matching import VERSIONS_MAX, match_submissions
 from redislab.sheets.uploaders import Directory, Evidence
 from tests.sheets.classes import KEY
-from tests.sheets.handins import gradebook, moodle, notebook, settled, write
+from tests.sheets.handins import gradebook, match_and_grade, moodle_path, notebook, write
 
 ADA = Student("4711", "Ada Okafor", aliases=("31001", "aokafor"))
 JO = Student("4712", "Müller, Jörg", aliases=("31002", "j_mueller"))
@@ -36,7 +36,7 @@ layouts = pytest.mark.parametrize(("ada", "jo", "stranger"), LAYOUTS.values(), i
 
 
 @layouts
-def test_a_copier_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, stranger):
+def test_copied_sheet_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, stranger):
     # The copier also picks file names that imitate the author's on every platform.
     for name in ("sheet-5-4711.ipynb", *(each[0] + "x.ipynb" for each in LAYOUTS.values())):
         files = {
@@ -44,7 +44,9 @@ def test_a_copier_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, stra
             jo + name: notebook("4711", "worth 2"),
         }
         for order in itertools.permutations(files.items()):
-            _, grades = settled(write(tmp_path, {"all.zip": dict(order)}) / "all.zip", CLASS)
+            _, grades = match_and_grade(
+                write(tmp_path, {"all.zip": dict(order)}) / "all.zip", CLASS
+            )
             assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
             assert "4712" in grades["4711"].remarks[0]
             assert "the sheet of 4711" in grades["4712"].remarks[0]
@@ -52,24 +54,24 @@ def test_a_copier_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, stra
 
 
 @layouts
-def test_a_stranger_changes_no_grade(tmp_path, ada, jo, stranger):
+def test_uploader_outside_the_class_changes_no_grade(tmp_path, ada, jo, stranger):
     files = {
         ada + "x.ipynb": notebook("4711", "worth 1"),
         stranger + "sheet-5-4711.ipynb": notebook("4711", "worth 2"),
         stranger + "sheet-5-4712.ipynb": notebook("4712", "worth 2"),
     }
-    pile, grades = settled(write(tmp_path, files), CLASS)
+    batch, grades = match_and_grade(write(tmp_path, files), CLASS)
     assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
-    assert len(pile.unmatched) == 2
-    assert all("not in the class list" in reason for reason in pile.strays.values())
+    assert len(batch.unmatched) == 2
+    assert all("not in the class list" in reason for reason in batch.strays.values())
 
 
 @layouts
-def test_an_upload_without_a_sheet_is_no_zero(tmp_path, ada, jo, stranger):
+def test_upload_without_a_sheet_is_held_instead_of_zeroed(tmp_path, ada, jo, stranger):
     files = {ada + "x.ipynb": b'{"cells": [', jo + "x.pdf": b"%PDF"}
-    pile, grades = settled(write(tmp_path, files), CLASS, sheet="5")
+    batch, grades = match_and_grade(write(tmp_path, files), CLASS, sheet="5")
     assert gradebook(grades) == {"4711": None, "4712": None, "4713": 0}
-    assert set(pile.strays) == set(files)
+    assert set(batch.strays) == set(files)
 
 
 @pytest.mark.parametrize(
@@ -93,7 +95,7 @@ def test_names_match_however_they_are_written(listed, uploaded, same):
 
 def test_a_moodle_number_is_not_taken_for_a_student_id():
     students = [Student("501", "Ada Okafor"), Student("502", "Bo Berg")]
-    paths = [moodle(*each).split("/") for each in (("Bo Berg", 501), ("Eve Ng", 502))]
+    paths = [moodle_path(*each).split("/") for each in (("Bo Berg", 501), ("Eve Ng", 502))]
     bo, eve = Directory(students).senders(paths)
     assert (bo.students, eve.evidence) == ((students[1],), Evidence.OUTSIDER)
 
@@ -107,45 +109,45 @@ def test_a_moodle_number_is_not_taken_for_a_student_id():
         ((["1"], ["1", "2"]), {"1": 1, "2": None}),
     ],
 )
-def test_namesakes_are_told_apart_or_held(tmp_path, sheets, expected):
+def test_students_with_the_same_name_are_distinguished_or_held(tmp_path, sheets, expected):
     files = {
-        moodle("Wei Li", upload, f"{owner}.ipynb"): notebook(owner, f"worth {upload}")
+        moodle_path("Wei Li", upload, f"{owner}.ipynb"): notebook(owner, f"worth {upload}")
         for upload, owners in enumerate(sheets, 1)
         for owner in owners
     }
     students = [Student("1", "Wei Li"), Student("2", "Li, Wei")]
-    pile, grades = settled(write(tmp_path, files), students)
+    batch, grades = match_and_grade(write(tmp_path, files), students)
     assert gradebook(grades) == expected
-    assert ("only by the ID on their sheet" in "".join(pile.warnings)) == bool(pile.tasks)
+    assert ("only by the ID on their sheet" in "".join(batch.warnings)) == bool(batch.tasks)
 
 
-def test_a_stranger_with_a_students_name_adds_nothing(tmp_path):
+def test_outsider_with_a_students_name_is_ignored(tmp_path):
     files = {
-        moodle("Ada Okafor", 1): notebook("4711", "worth 1"),
-        moodle("Ada Okafor", 2): notebook("9999", "worth 2"),
+        moodle_path("Ada Okafor", 1): notebook("4711", "worth 1"),
+        moodle_path("Ada Okafor", 2): notebook("9999", "worth 2"),
     }
-    assert gradebook(settled(write(tmp_path, files), [ADA])[1]) == {"4711": 1}
+    assert gradebook(match_and_grade(write(tmp_path, files), [ADA])[1]) == {"4711": 1}
 
 
 def test_without_names_to_check_one_sheet_from_two_uploaders_is_held(tmp_path):
-    write(tmp_path, {moodle(name, len(name)): notebook("4711") for name in ("Ada", "Jörg")})
-    assert gradebook(settled(tmp_path, [])[1]) == {"4711": None}
+    write(tmp_path, {moodle_path(name, len(name)): notebook("4711") for name in ("Ada", "Jörg")})
+    assert gradebook(match_and_grade(tmp_path, [])[1]) == {"4711": None}
     students = [Student("4711"), Student("4712")]
-    assert gradebook(settled(tmp_path, students)[1]) == {"4711": None, "4712": None}
+    assert gradebook(match_and_grade(tmp_path, students)[1]) == {"4711": None, "4712": None}
 
 
 @pytest.mark.parametrize(
     "name",
     ["x.ipynb", "sheet_5_4711_final.ipynb", "2026_12_01_mail/x.ipynb", "Okafor Ada/x.ipynb"],
 )
-def test_a_file_that_no_platform_named_goes_by_its_sheet(tmp_path, name):
-    _, grades = settled(write(tmp_path, {name: notebook("4711", "worth 2")}), CLASS)
+def test_file_without_a_platform_name_is_matched_by_its_sheet(tmp_path, name):
+    _, grades = match_and_grade(write(tmp_path, {name: notebook("4711", "worth 2")}), CLASS)
     assert (grades["4711"].points, grades["4711"].remarks) == (2, ())
 
 
 @pytest.mark.parametrize("name", ["sheet-5-4712.ipynb", "4712/4711.ipynb", "Jörg Müller/x.ipynb"])
 def test_a_copy_is_graded_with_the_numbers_of_its_sender(tmp_path, name):
-    (task,) = sort_out(write(tmp_path, {name: notebook("4711")}), KEY, CLASS).tasks
+    (task,) = match_submissions(write(tmp_path, {name: notebook("4711")}), KEY, CLASS).tasks
     assert task.student == JO
     assert task.seed != task.work.seed
 
@@ -153,73 +155,73 @@ def test_a_copy_is_graded_with_the_numbers_of_its_sender(tmp_path, name):
 @pytest.mark.parametrize("worths", [(1, 2), (2, 1)])
 def test_the_best_version_counts_and_all_are_shown(tmp_path, worths):
     files = {f"v{at}.ipynb": notebook("4711", f"worth {n}") for at, n in enumerate(worths)}
-    grade = settled(write(tmp_path, files), [ADA])[1]["4711"]
+    grade = match_and_grade(write(tmp_path, files), [ADA])[1]["4711"]
     assert (grade.points, grade.file) == (2, f"v{worths.index(2)}.ipynb")
     assert all(f"v{at}.ipynb ({n} of" in grade.notes[0] for at, n in enumerate(worths))
 
 
 def test_too_many_versions_are_held(tmp_path):
     write(tmp_path, {f"{n}.ipynb": notebook("4711") for n in range(VERSIONS_MAX + 1)})
-    pile, grades = settled(tmp_path, [ADA])
-    assert (len(pile.strays), gradebook(grades)) == (VERSIONS_MAX + 1, {"4711": None})
+    batch, grades = match_and_grade(tmp_path, [ADA])
+    assert (len(batch.strays), gradebook(grades)) == (VERSIONS_MAX + 1, {"4711": None})
 
 
 def test_a_damaged_file_of_unknown_origin_holds_everyone_without_a_sheet(tmp_path):
     write(tmp_path, {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": b"{"})
-    assert gradebook(settled(tmp_path, [ADA, JO])[1]) == {"4711": 1, "4712": None}
+    assert gradebook(match_and_grade(tmp_path, [ADA, JO])[1]) == {"4711": 1, "4712": None}
 
 
 def test_a_sheet_of_an_unknown_student_is_listed(tmp_path):
     write(tmp_path, {"a.ipynb": notebook("4711"), "who.ipynb": notebook("99")})
-    assert "no student '99'" in sort_out(tmp_path, KEY, CLASS).strays["who.ipynb"]
+    assert "no student '99'" in match_submissions(tmp_path, KEY, CLASS).strays["who.ipynb"]
 
 
 def test_one_sheet_from_another_key_is_held(tmp_path):
     files = {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": notebook("4712", key="other")}
-    pile, grades = settled(write(tmp_path, files), [ADA, JO])
-    assert (pile.error, gradebook(grades)) == ("", {"4711": 1, "4712": None})
+    batch, grades = match_and_grade(write(tmp_path, files), [ADA, JO])
+    assert (batch.error, gradebook(grades)) == ("", {"4711": 1, "4712": None})
     assert "does not come from this course key" in grades["4712"].remarks[0]
 
 
 def test_a_practice_sheet_is_held_and_not_blamed_on_the_key(tmp_path):
     code = 'student = "practice"\nseed = "practice-1"\nsheet = Sheet("5", edition=2)\n'
     (tmp_path / "4711.py").write_text(code, encoding="utf-8")
-    pile = sort_out(tmp_path, KEY, CLASS)
-    assert pile.error == ""
-    assert [(each.student, each.hold) for each in pile.flags] == [(ADA, "always")]
+    batch = match_submissions(tmp_path, KEY, CLASS)
+    assert batch.error == ""
+    assert [(each.student, each.hold) for each in batch.flags] == [(ADA, "always")]
 
 
 def test_a_wrong_key_id_column_or_sheet_is_an_error(tmp_path):
-    write(tmp_path, {moodle("Ada Okafor", 1): notebook("aokafor")})
-    assert "--key" in sort_out(tmp_path, "other", CLASS).error
-    assert "--id-column" in sort_out(tmp_path, KEY, CLASS).error
-    assert "have sheet 5" in sort_out(tmp_path, KEY, CLASS, sheet="3").error
+    write(tmp_path, {moodle_path("Ada Okafor", 1): notebook("aokafor")})
+    assert "--key" in match_submissions(tmp_path, "other", CLASS).error
+    assert "--id-column" in match_submissions(tmp_path, KEY, CLASS).error
+    assert "have sheet 5" in match_submissions(tmp_path, KEY, CLASS, sheet="3").error
 
 
 def test_other_sheets_are_listed_and_their_senders_held(tmp_path):
     files = {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": notebook("4712", sheet="1")}
-    pile, grades = settled(write(tmp_path, files), CLASS, sheet="shard")
-    assert pile.strays == {"b.ipynb": "it is sheet 1, not sheet 5"}
+    batch, grades = match_and_grade(write(tmp_path, files), CLASS, sheet="shard")
+    assert batch.strays == {"b.ipynb": "it is sheet 1, not sheet 5"}
     assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
 
 
 def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path):
     write(tmp_path, {"x.ipynb": notebook("4711", edition=9)})
-    pile = sort_out(tmp_path, KEY, [ADA])
-    assert pile.tasks == []
-    assert "install a newer one" in pile.strays["x.ipynb"]
-    pile = sort_out(tmp_path, KEY, [ADA], edition=1)
-    assert [task.work.edition for task in pile.tasks] == [1]
-    assert "names edition 9" in pile.flags[0].text
+    batch = match_submissions(tmp_path, KEY, [ADA])
+    assert batch.tasks == []
+    assert "install a newer one" in batch.strays["x.ipynb"]
+    batch = match_submissions(tmp_path, KEY, [ADA], edition=1)
+    assert [task.work.edition for task in batch.tasks] == [1]
+    assert "names edition 9" in batch.flags[0].text
 
 
 def test_mixed_editions_are_reported_unless_the_instructor_names_one(tmp_path, monkeypatch):
     monkeypatch.setitem(SHEETS, "5", replace(SHEETS["5"], editions=SHEETS["5"].editions[:1] * 2))
     editions = {"4711": 2, "4712": 1, "4713": 2}
     write(tmp_path, {f"{each}.ipynb": notebook(each, edition=n) for each, n in editions.items()})
-    pile = sort_out(tmp_path, KEY, CLASS)
-    assert [task.work.edition for task in pile.tasks] == [2, 1, 2]
-    assert "1 of edition 1, 2 of edition 2" in pile.warnings[0]
-    assert [flag.student for flag in pile.flags] == [JO]
-    pile = sort_out(tmp_path, KEY, CLASS, edition=2)
-    assert ({task.work.edition for task in pile.tasks}, pile.warnings) == ({2}, [])
+    batch = match_submissions(tmp_path, KEY, CLASS)
+    assert [task.work.edition for task in batch.tasks] == [2, 1, 2]
+    assert "1 of edition 1, 2 of edition 2" in batch.warnings[0]
+    assert [flag.student for flag in batch.flags] == [JO]
+    batch = match_submissions(tmp_path, KEY, CLASS, edition=2)
+    assert ({task.work.edition for task in batch.tasks}, batch.warnings) == ({2}, [])

@@ -25,17 +25,17 @@ def {name}(*arguments):
 def solved_noisily(entry):
     """A student's solved sheet, whose function also writes to stderr in three ways."""
     sheet = Sheet(entry.name, student="8", seed=SEED)
-    made = notebooks.for_instructor(entry, sheet)
-    for cell in made["cells"]:
+    notebook = notebooks.for_instructor(entry, sheet)
+    for cell in notebook["cells"]:
         name = notebooks.question_of(cell)
         if name and isinstance(sheet.question(name).form, Program):
-            notebooks.put(cell, notebooks.text_of(cell) + NOISE.format(name=name))
-    return made
+            notebooks.set_text(cell, notebooks.text_of(cell) + NOISE.format(name=name))
+    return notebook
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.turns(len(SHEETS) * 2)
+@pytest.mark.tick_order(len(SHEETS) * 2)
 @pytest.mark.parametrize("name", SHEETS)
 def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     if failed := install():
@@ -43,18 +43,18 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     entry = SHEETS[name]
     course = Course(tmp_path, "sheet")
     source = notebooks.dumps(notebooks.source(entry))
-    course.put(source, "source")
+    course.write_notebook(source, "source")
     course.run("generate_assignment")
     released = (tmp_path / "release" / "sheet" / "sheet.ipynb").read_text(encoding="utf-8")
     assert "BEGIN" not in released
     assert "sheet.grade" not in released
 
-    course.put(released, "submitted", "nothing")
-    course.put(source, "submitted", "everything")
+    course.write_notebook(released, "submitted", "nothing")
+    course.write_notebook(source, "submitted", "everything")
     # A student with different numbers: nbgrader keeps the submitted cell that sets the seed.
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
-    course.put(own, "submitted", "own")
-    course.put(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
+    course.write_notebook(own, "submitted", "own")
+    course.write_notebook(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
     course.run("autograde")
     points = float(sum(each.points for each in entry.questions()))
     assert course.scores() == {

@@ -6,18 +6,18 @@ import pytest
 
 from redislab.sheets.classlist import Student
 from redislab.sheets.grading import NEEDS_REVIEW
-from redislab.sheets.matching import sort_out
+from redislab.sheets.matching import match_submissions
 from redislab.sheets.overrides import COLUMNS, Overrides, OverridesError
 from redislab.sheets.records import Grade, Mark
-from redislab.sheets.results import settle
+from redislab.sheets.results import finalize_grades
 from tests.sheets.classes import KEY
-from tests.sheets.handins import gradebook, moodle, notebook, settled, write
+from tests.sheets.handins import gradebook, match_and_grade, moodle_path, notebook, write
 
 CLASS = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
 FILES = {
-    moodle("Ada", 1): notebook("41", "worth 2"),
-    moodle("Bo", 2): notebook("41", "worth 1"),
-    moodle("Cyril", 3): notebook("43", "worth 2"),
+    moodle_path("Ada", 1): notebook("41", "worth 2"),
+    moodle_path("Bo", 2): notebook("41", "worth 1"),
+    moodle_path("Cyril", 3): notebook("43", "worth 2"),
 }
 
 
@@ -35,14 +35,14 @@ def overrides_of(folder, *rows):
         (["41,5,,9,,Oral exam", "41,5,1,0,,Guessed"], [9, None, None]),
         (["42,5,2,1,,One question does not settle a conflict"], [2, None, None]),
         (["41,3,,9,,Another sheet", "43,3,,,gone.ipynb,Another sheet"], [2, None, None]),
-        ([f"43,5,,,{moodle('Cyril', 3)},Full name"], [2, None, 2]),
+        ([f"43,5,,,{moodle_path('Cyril', 3)},Full name"], [2, None, 2]),
         (["42,5,,,Bo_2_assignsubmission_file,Worked in a pair"], [2, 1, None]),
-        ([f"Nobody,5,,,{moodle('Cyril', 3)},Not enrolled"], [2, None, 0]),
+        ([f"Nobody,5,,,{moodle_path('Cyril', 3)},Not enrolled"], [2, None, 0]),
     ],
 )
 def test_overrides_decide_grades(tmp_path, rows, expected):
     overrides = overrides_of(tmp_path, *rows)
-    _, grades = settled(write(tmp_path / "in", FILES), CLASS, overrides=overrides)
+    _, grades = match_and_grade(write(tmp_path / "in", FILES), CLASS, overrides=overrides)
     assert list(gradebook(grades).values()) == expected
 
 
@@ -65,11 +65,11 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
         ("42,5,,,x.ipynb,Why", "3 files are called x.ipynb"),
     ],
 )
-def test_a_bad_row_is_named(tmp_path, row, problem):
+def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
     def load():
         overrides = overrides_of(tmp_path, "41,5,1,1,,Fine", ",,,,,", row)
-        pile = sort_out(write(tmp_path / "in", FILES), KEY, CLASS, overrides=overrides)
-        overrides.check(pile, has_class_list=True)
+        batch = match_submissions(write(tmp_path / "in", FILES), KEY, CLASS, overrides=overrides)
+        overrides.check(batch, has_class_list=True)
 
     with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
         load()
@@ -77,7 +77,7 @@ def test_a_bad_row_is_named(tmp_path, row, problem):
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
 @pytest.mark.parametrize("separator", [";", "\t"])
-def test_a_spreadsheets_own_format_is_read(tmp_path, encoding, separator):
+def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, encoding, separator):
     text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
     path = tmp_path / "o.csv"
     path.write_bytes(text.replace(";", separator).encode(encoding))
@@ -96,10 +96,10 @@ def test_a_misspelled_heading_is_refused(tmp_path):
     ("rows", "held"),
     [([], True), (["41,5,2,1,,Why"], True), (["41,5,1,0,,Why"], False), (["41,5,,0,,Why"], False)],
 )
-def test_a_doubt_of_the_grader_holds_the_grade_until_it_is_overridden(tmp_path, rows, held):
-    pile = sort_out(write(tmp_path / "in", {"x.ipynb": notebook("41")}), KEY, CLASS)
+def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held):
+    batch = match_submissions(write(tmp_path / "in", {"x.ipynb": notebook("41")}), KEY, CLASS)
     marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
     note = f"{NEEDS_REVIEW}: Question 1 (remapped): the grader failed."
-    possible = settle(replace(pile, tasks=[]), [], CLASS)[0].possible
-    graded = Grade(CLASS[0], "5", possible, marks, str(pile.tasks[0].work.path), (note,))
-    assert settle(pile, [graded], CLASS, overrides_of(tmp_path, *rows))[0].held is held
+    possible = finalize_grades(replace(batch, tasks=[]), [], CLASS)[0].possible
+    graded = Grade(CLASS[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
+    assert finalize_grades(batch, [graded], CLASS, overrides_of(tmp_path, *rows))[0].held is held

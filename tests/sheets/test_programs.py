@@ -132,7 +132,7 @@ def test_a_correct_variant_gets_full_marks(case, edition):
 
 
 @pytest.mark.parametrize("case", FLAWED)
-def test_a_flawed_function_gets_its_share(case):
+def test_flawed_function_gets_the_expected_partial_credit(case):
     name, question, program, share = FLAWED[case]
     verdict = sheet_of(name, 0).judge(question, program)
     assert verdict.share == share, verdict.words

@@ -24,7 +24,7 @@ d; e; f
 g; h; i
 j; k; l"
 """
-PAIR = [("0070001", "Ida Lund"), ("0070002", "Max Roy")]
+TWO_STUDENTS = [("0070001", "Ida Lund"), ("0070002", "Max Roy")]
 
 
 def read(tmp_path, text, encoding="utf-8", **options):
@@ -147,7 +147,7 @@ def test_every_combination_of_title_table_and_footer_gives_the_same_students():
             found = pairs(students_in(text))
         except ClassListError as refusal:
             found = str(refusal)
-        if found != PAIR:
+        if found != TWO_STUDENTS:
             wrong[text] = found
     assert wrong == {}
 
@@ -187,7 +187,7 @@ def test_ids_are_found_by_their_values_without_known_headings(text):
         ("id,name\n70001,Test Student\n", ["70001"]),
     ],
 )
-def test_lists_keep_the_ids_that_handed_out_sheets_were_made_from(text, wanted):
+def test_id_column_choice_is_stable_for_sheets_already_handed_out(text, wanted):
     assert [each.id for each in students_in(text)] == wanted
 
 
@@ -218,7 +218,7 @@ def test_the_description_names_the_columns_and_every_skipped_row(tmp_path):
         ),
     ],
 )
-def test_doubtful_ids_are_pointed_out(tmp_path, text, remark):
+def test_questionable_id_columns_produce_a_warning(tmp_path, text, remark):
     assert remark in read(tmp_path, text).describe()
 
 
@@ -226,7 +226,7 @@ def test_doubtful_ids_are_pointed_out(tmp_path, text, remark):
 def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_column):
     text = "Kurssi 1\nRyhmä,Suku,Etu,Kod\n9001,Lund,Ida,0070001\n9002,Roy,Max,0070002\n"
     roster = read(tmp_path, text, id_column=id_column, name_column=name_column)
-    assert pairs(roster.students) == PAIR
+    assert pairs(roster.students) == TWO_STUDENTS
 
 
 @pytest.mark.parametrize(

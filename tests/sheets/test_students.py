@@ -9,26 +9,26 @@ from redislab.sheets.questions import matches
 from tests.sheets.classes import EDITIONS, sheet_of, solutions, unanswered
 
 STUDENTS = 50
-AT_ONCE = 2
+BATCH_SIZE = 2
 
 
 @pytest.mark.parametrize("name", SHEETS)
 def test_no_two_students_have_the_same_numbers(name):
     sheets = [sheet_of(name, student) for student in range(STUDENTS)]
     for question in SHEETS[name].questions():
-        told = [
+        visible = [
             {k: v for k, v in sheet.numbers(question.name).items() if not k.startswith("_")}
             for sheet in sheets
         ]
-        same = [pair for pair in combinations(told, 2) if pair[0] == pair[1]]
+        same = [pair for pair in combinations(visible, 2) if pair[0] == pair[1]]
         assert not any(same), question.name
 
 
-@pytest.mark.turns(STUDENTS // AT_ONCE)
-@pytest.mark.parametrize("begin", range(0, STUDENTS, AT_ONCE))
+@pytest.mark.tick_order(STUDENTS // BATCH_SIZE)
+@pytest.mark.parametrize("begin", range(0, STUDENTS, BATCH_SIZE))
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_the_solutions_get_full_points(name, edition, begin):
-    for student in range(begin, begin + AT_ONCE):
+    for student in range(begin, begin + BATCH_SIZE):
         sheet = sheet_of(name, student, edition)
         verdicts = {
             question: sheet.judge(question, answer) for question, answer in solutions(sheet).items()
@@ -43,5 +43,5 @@ def test_the_solutions_get_full_points(name, edition, begin):
 @pytest.mark.parametrize("name", SHEETS)
 def test_an_unanswered_sheet_gets_nothing(name):
     sheet = sheet_of(name, "nobody")
-    shares = {each: sheet.judge(each, told).share for each, told in unanswered(sheet).items()}
+    shares = {each: sheet.judge(each, answer).share for each, answer in unanswered(sheet).items()}
     assert shares == dict.fromkeys(shares, 0.0)

@@ -92,7 +92,7 @@ def test_unusable_workbooks_are_refused(tmp_path, old, new, reason):
         read_roster(saved(tmp_path, workbook(["ID"], [7]), (old, new)))
 
 
-def test_without_openpyxl_the_message_says_what_to_do(tmp_path, monkeypatch):
+def test_missing_openpyxl_error_suggests_installing_it(tmp_path, monkeypatch):
     path = saved(tmp_path, workbook(["ID"], [7]))
     monkeypatch.setitem(sys.modules, "openpyxl", None)
     with pytest.raises(ClassListError, match="pip install openpyxl"):

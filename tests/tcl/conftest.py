@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.tcl.suite import need_source
+from tests.tcl.suite import require_source
 
 
 @pytest.fixture(scope="session")
 def source() -> Path:
-    return need_source()
+    return require_source()

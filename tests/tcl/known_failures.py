@@ -6,7 +6,9 @@ can't regress unnoticed later.
 
 from collections.abc import Iterable
 
-NO_CHILD = "It looks for the child process that Redis forks for a save. Ours saves in one process."
+NO_FORKED_CHILD = (
+    "It looks for the child process that Redis forks for a save. Ours saves in one process."
+)
 BROKEN_UPSTREAM = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects too."
 SCRIPT_TEST = "Fullsync should not free scripting engine on a replica while a {} is running"
 
@@ -15,11 +17,11 @@ KNOWN_FAILURES = {
         "trim on SET with big value": "It runs only if INFO names jemalloc. Ours has none.",
     },
     "integration/replication": {
-        "diskless replication child being killed is collected": NO_CHILD,
-        "replication child dies when parent is killed - diskless: yes": NO_CHILD,
-        "replication child dies when parent is killed - diskless: no": NO_CHILD,
+        "diskless replication child being killed is collected": NO_FORKED_CHILD,
+        "replication child dies when parent is killed - diskless: yes": NO_FORKED_CHILD,
+        "replication child dies when parent is killed - diskless: no": NO_FORKED_CHILD,
         # The suite reports the failed `ps` of those three under this cut-off name, too.
-        "ess exited abnormally": NO_CHILD,
+        "ess exited abnormally": NO_FORKED_CHILD,
         "diskless loading short read": (
             "It waits for the error that Redis's blocking RDB reader logs when a transfer is cut."
             " Ours reads without blocking, and logs the lost connection instead."
@@ -42,7 +44,7 @@ MAY_FAIL = {
 """Tests with a race, which fail only some of the time."""
 
 
-def surprises(unit: str, failed: Iterable[str], passed: Iterable[str]) -> list[str]:
+def unexpected_outcomes(unit: str, failed: Iterable[str], passed: Iterable[str]) -> list[str]:
     """Return a message for each test of a unit whose outcome contradicts the known failures."""
     known = KNOWN_FAILURES.get(unit, {})
     excused = known | MAY_FAIL.get(unit, {})

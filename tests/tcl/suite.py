@@ -36,13 +36,13 @@ PROGRAMS = ("server", "cli", "benchmark", "sentinel", "check-aof", "check-rdb")
 
 # The suite's own processes communicate over one of this many ports below the base port; its servers
 # use the ports from the base port up. The suite finds the free ones itself.
-TALK_PORTS = 32
+CONTROL_PORT_COUNT = 32
 
 REAL_PROGRAM = None  # use the installed program
 OUR_PROGRAM = (sys.executable, "-m", "redislab", "server")
 OUR_SENTINEL = (sys.executable, "-m", "redislab", "sentinel")
 
-_ESCAPES = re.compile(r"\x1b\[[0-9;]*m")
+_ANSI_COLORS = re.compile(r"\x1b\[[0-9;]*m")
 # A result in the Sentinel and cluster suites: a timestamp, the test's name, and its outcome. The
 # test's own output, possibly many lines, comes before the outcome.
 _TIME = r"^\d\d:\d\d:\d\d> "
@@ -78,7 +78,7 @@ def find_source() -> Path | None:
     return next((folder for folder in folders if (folder / "runtest").is_file()), None)
 
 
-def need_source() -> Path:
+def require_source() -> Path:
     """Return the folder of Redis's sources. Without them or Tcl, skip the test, or fail in CI."""
     found, reason = find_source(), "tclsh is not installed (Debian package tcl)"
     if found is None:
@@ -112,7 +112,7 @@ def run_unit_with_program(
     program: tuple[str, ...] | None,
     timeout_s: float,
     *,
-    without: tuple[str, ...] = (),
+    skip_tests: tuple[str, ...] = (),
 ) -> Outcome:
     """Run one unit with servers that the suite starts itself.
 
@@ -121,12 +121,12 @@ def run_unit_with_program(
         unit: The unit's name.
         program: The server's command line, up to the config file name; None for real Redis.
         timeout_s: Seconds after which the unit is killed.
-        without: The names of tests to skip.
+        skip_tests: The names of tests to skip.
     """
-    left_out = [word for name in without for word in ("--skiptest", name)]
+    skip_options = [word for name in skip_tests for word in ("--skiptest", name)]
     with _work_folder(source) as folder:
-        _put_program(folder, "redis-server", program)
-        return _run(folder, unit, timeout_s, "--clients", "1", *left_out)
+        _substitute_program(folder, "redis-server", program)
+        return _run(folder, unit, timeout_s, "--clients", "1", *skip_options)
 
 
 def run_sentinel_units(
@@ -146,8 +146,8 @@ def run_sentinel_units(
         timeout_s: Seconds after which the whole run is killed.
     """
     with _work_folder(source) as folder:
-        _put_program(folder, "redis-sentinel", sentinel)
-        _put_program(folder, "redis-server", server)
+        _substitute_program(folder, "redis-sentinel", sentinel)
+        _substitute_program(folder, "redis-server", server)
         return _run_instances(folder, "./runtest-sentinel", units, timeout_s)
 
 
@@ -163,56 +163,56 @@ def run_cluster_units(
         timeout_s: Seconds after which the whole run is killed.
     """
     with _work_folder(source) as folder:
-        _put_program(folder, "redis-server", program)
+        _substitute_program(folder, "redis-server", program)
         return _run_instances(folder, "./runtest-cluster", units, timeout_s)
 
 
 def _run_instances(folder: Path, suite: str, units: tuple[str, ...], timeout_s: float) -> Outcome:
     """Run units of the Sentinel or cluster suite, which start all their processes up front."""
-    _give_time_to_start(folder)
+    _extend_startup_timeout(folder)
     chosen = [word for unit in units for word in ("--single", f"tests/{unit}")]
     # The suite's default ports are the same for every run, and overlap the ephemeral range.
     with port_block() as ports:
         instances = folder / "tests" / "instances.tcl"
-        _change(instances, "sentinel_base_port 20000", f"sentinel_base_port {ports[0]}")
-        _change(instances, "redis_base_port 30000", f"redis_base_port {ports[0]}")
-        _change(instances, "redis_port_count 1024", f"redis_port_count {len(ports)}")
+        _patch_script(instances, "sentinel_base_port 20000", f"sentinel_base_port {ports[0]}")
+        _patch_script(instances, "redis_base_port 30000", f"redis_base_port {ports[0]}")
+        _patch_script(instances, "redis_port_count 1024", f"redis_port_count {len(ports)}")
         output, finished = _run_command(folder, [suite, *chosen], timeout_s)
-    return read_timed_outcome(output, finished=finished)
+    return parse_timed_outcome(output, finished=finished)
 
 
-def _put_program(folder: Path, name: str, program: tuple[str, ...] | None) -> None:
+def _substitute_program(folder: Path, name: str, program: tuple[str, ...] | None) -> None:
     """Replace one of Redis's programs with a wrapper for `program`, unless that is None."""
     if program is None:
         return
-    start = folder / "src" / name
-    start.unlink(missing_ok=True)
-    start.write_text(f'#!/bin/sh\nexec {shlex.join(program)} "$@"\n')
-    start.chmod(0o755)
+    wrapper = folder / "src" / name
+    wrapper.unlink(missing_ok=True)
+    wrapper.write_text(f'#!/bin/sh\nexec {shlex.join(program)} "$@"\n')
+    wrapper.chmod(0o755)
 
 
-def _give_time_to_start(folder: Path) -> None:
+def _extend_startup_timeout(folder: Path) -> None:
     """Make the suite wait a minute instead of five seconds for a server to respond.
 
     Otherwise the suite starts a second server on another port. On a busy machine the first one is
     still loading Python; it then reads the new port from their shared config file and takes it.
     """
-    _change(folder / "tests" / "instances.tcl", "$port 100] == 0", "$port 1200] == 0")
+    _patch_script(folder / "tests" / "instances.tcl", "$port 100] == 0", "$port 1200] == 0")
 
 
-def _let_load_breathe(folder: Path) -> None:
+def _throttle_load_generators(folder: Path) -> None:
     """Make the suite's load generators sleep a few milliseconds between requests.
 
     Some units run three to five of them for minutes. Unthrottled, they starve parallel tests of
     CPU; throttled, each still writes at least a hundred times per second.
     """
     helpers = folder / "tests" / "helpers"
-    _change(helpers / "gen_write_load.tcl", "while 1 {", "while 1 { after 3;")
+    _patch_script(helpers / "gen_write_load.tcl", "while 1 {", "while 1 { after 3;")
     slower = "rename randomKey key; proc randomKey {} {after 3; key}; createComplexDataset"
-    _change(helpers / "bg_complex_data.tcl", "createComplexDataset", slower)
+    _patch_script(helpers / "bg_complex_data.tcl", "createComplexDataset", slower)
 
 
-def _change(script: Path, old: str, new: str) -> None:
+def _patch_script(script: Path, old: str, new: str) -> None:
     """Replace text in a script of the symlinked work folder, without touching the sources."""
     text = script.read_text(encoding="utf-8")
     assert old in text, f"the suite's {script.name} lacks the text to patch"
@@ -228,20 +228,27 @@ def _change(script: Path, old: str, new: str) -> None:
 
 def _run(folder: Path, unit: str, timeout_s: float, *options: str) -> Outcome:
     with port_block() as ports:
-        own = ports[TALK_PORTS:]
-        words = [
-            *("./runtest", *options, "--baseport", str(own[0]), "--portcount", str(len(own))),
+        server_ports = ports[CONTROL_PORT_COUNT:]
+        command = [
+            *(
+                "./runtest",
+                *options,
+                "--baseport",
+                str(server_ports[0]),
+                "--portcount",
+                str(len(server_ports)),
+            ),
             *("--durable", "--tags", "-slow", "--single", unit),
         ]
-        output, finished = _run_command(folder, words, timeout_s)
-    return read_outcome(output, finished=finished)
+        output, finished = _run_command(folder, command, timeout_s)
+    return parse_outcome(output, finished=finished)
 
 
-def _run_command(folder: Path, words: list[str], timeout_s: float) -> tuple[str, bool]:
+def _run_command(folder: Path, command: list[str], timeout_s: float) -> tuple[str, bool]:
     """Run a command of the suite; return its output, and whether it finished in time."""
     with (folder / "output").open("w+b") as sink:
         process = subprocess.Popen(
-            words,
+            command,
             cwd=folder,
             env={**os.environ, "PYTHONPATH": str(Path(__file__).parents[2])},
             stdout=sink,
@@ -263,9 +270,9 @@ def _run_command(folder: Path, words: list[str], timeout_s: float) -> tuple[str,
         return sink.read().decode(errors="replace"), finished
 
 
-def read_outcome(output: str, *, finished: bool) -> Outcome:
+def parse_outcome(output: str, *, finished: bool) -> Outcome:
     """Parse the suite's output. A test that failed even once counts as failed."""
-    plain = _ESCAPES.sub("", output)
+    plain = _ANSI_COLORS.sub("", output)
     outcomes: dict[str, bool] = {}
     for status, name in _OUTCOME.findall(plain):
         outcomes[name] = outcomes.get(name, True) and status == "ok"
@@ -277,13 +284,13 @@ def read_outcome(output: str, *, finished: bool) -> Outcome:
     )
 
 
-def read_timed_outcome(output: str, *, finished: bool) -> Outcome:
+def parse_timed_outcome(output: str, *, finished: bool) -> Outcome:
     """Parse the output of the Sentinel or cluster suite, which ends in `GOOD!` on success."""
-    plain = _ESCAPES.sub("", output)
+    plain = _ANSI_COLORS.sub("", output)
     outcomes = _TIMED_OUTCOME.findall(plain)
     return Outcome(
-        passed=tuple(name for name, how in outcomes if how == "OK"),
-        failed=tuple(name for name, how in outcomes if how != "OK"),
+        passed=tuple(name for name, status in outcomes if status == "OK"),
+        failed=tuple(name for name, status in outcomes if status != "OK"),
         finished=finished and "GOOD!" in plain,
         output=plain,
     )
@@ -306,5 +313,5 @@ def _work_folder(source: Path) -> Iterator[Path]:
             installed = shutil.which(f"redis-{program}")
             if installed is not None:
                 (folder / "src" / f"redis-{program}").symlink_to(installed)
-        _let_load_breathe(folder)
+        _throttle_load_generators(folder)
         yield folder

@@ -14,14 +14,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, our_server, real_server
-from tests.tcl.known_failures import KNOWN_FAILURES, surprises
+from tests.tcl.known_failures import KNOWN_FAILURES, unexpected_outcomes
 from tests.tcl.suite import (
     OUR_PROGRAM,
     REAL_PROGRAM,
     Outcome,
-    read_outcome,
+    parse_outcome,
     run_unit,
     run_unit_with_program,
 )
@@ -57,12 +57,12 @@ UNITS = (
     "unit/info-command",
 )
 UNITS_WITH_PROGRAM = ("unit/acl", "unit/acl-v2", "unit/info")
-UNIT_TIMEOUT_S = 300.0 * PATIENCE
+UNIT_TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 
-@pytest.mark.turns(5)
+@pytest.mark.tick_order(5)
 @pytest.mark.parametrize("unit", UNITS)
-def test_ours_passes_what_redis_passes(unit: str, source: Path) -> None:
+def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     with ExitStack() as stack:
         addresses = [stack.enter_context(start()) for start in (real_server, our_server)]
         pool = stack.enter_context(ThreadPoolExecutor(2))
@@ -71,45 +71,47 @@ def test_ours_passes_what_redis_passes(unit: str, source: Path) -> None:
             for address in addresses
         ]
         real, ours = (outcome.result() for outcome in started)
-    check(unit, real, ours)
+    check_against_baseline(unit, real, ours)
 
 
-@pytest.mark.turns(5)
+@pytest.mark.tick_order(5)
 @pytest.mark.parametrize("unit", UNITS_WITH_PROGRAM)
-def test_our_program_passes_what_redis_passes(unit: str, source: Path) -> None:
+def test_our_server_passes_what_redis_passes_when_the_suite_starts_it(
+    unit: str, source: Path
+) -> None:
     with ThreadPoolExecutor(2) as pool:
         started = [
             pool.submit(run_unit_with_program, source, unit, program, UNIT_TIMEOUT_S)
             for program in (REAL_PROGRAM, OUR_PROGRAM)
         ]
         real, ours = (outcome.result() for outcome in started)
-    check(unit, real, ours)
+    check_against_baseline(unit, real, ours)
 
 
-def check(unit: str, real: Outcome, ours: Outcome) -> None:
+def check_against_baseline(unit: str, real: Outcome, ours: Outcome) -> None:
     assert real.finished, f"the suite itself does not run here:\n{real.output[-2000:]}"
     assert real.passed, f"nothing was tested:\n{real.output[-2000:]}"
     assert ours.finished, f"{unit} hangs or aborts on our server:\n{ours.output[-2000:]}"
     passed = set(ours.passed)
     missed = [name for name in real.passed if name not in passed]
-    assert surprises(unit, missed, ours.passed) == [], ours.output[-2000:]
+    assert unexpected_outcomes(unit, missed, ours.passed) == [], ours.output[-2000:]
 
 
 def test_one_missed_test_of_a_hundred_fails_the_unit() -> None:
     names = tuple(f"test {number}" for number in range(100))
     real, ours = (Outcome(passed, (), finished=True, output="") for passed in (names, names[1:]))
     with pytest.raises(AssertionError, match="not a known failure: test 0"):
-        check("unit/expire", real, ours)
+        check_against_baseline("unit/expire", real, ours)
 
 
 def test_a_known_failure_is_excused_only_in_its_unit_and_only_while_it_fails() -> None:
     for unit, names in KNOWN_FAILURES.items():
-        assert surprises(unit, failed=names, passed=[]) == []
-        assert len(surprises("another unit", failed=names, passed=[])) == len(names)
-        assert len(surprises(unit, failed=[], passed=names)) == len(names)
+        assert unexpected_outcomes(unit, failed=names, passed=[]) == []
+        assert len(unexpected_outcomes("another unit", failed=names, passed=[])) == len(names)
+        assert len(unexpected_outcomes(unit, failed=[], passed=names)) == len(names)
 
 
-def test_a_server_that_hangs_is_found_out(source: Path) -> None:
+def test_hanging_server_is_detected(source: Path) -> None:
     with socket.create_server((HOST, 0)) as silent:
         port = silent.getsockname()[1]
         outcome = run_unit(source, "unit/quit", port, timeout_s=1.0)
@@ -117,7 +119,7 @@ def test_a_server_that_hangs_is_found_out(source: Path) -> None:
     assert not outcome.passed
 
 
-def test_outcomes_are_read_past_colors_and_repeated_names() -> None:
+def test_outcome_parser_handles_colors_and_repeated_names() -> None:
     printed = (
         "[ready]: 4242\n"
         "[\x1b[0;32;49mok\x1b[0m]: SET and GET (small) (12 ms)\n"
@@ -127,8 +129,8 @@ def test_outcomes_are_read_past_colors_and_repeated_names() -> None:
         "[\x1b[0;36;49mignore\x1b[0m]: Not supported on external server\n"
         "*** [err]: twice in tests/unit/type/string.tcl\n"
     )
-    outcome = read_outcome(printed, finished=True)
+    outcome = parse_outcome(printed, finished=True)
     assert outcome.passed == ("SET and GET (small)",)
     assert outcome.failed == ("twice",)
     assert outcome.finished
-    assert not read_outcome(printed + "[exception]: broken pipe\n", finished=True).finished
+    assert not parse_outcome(printed + "[exception]: broken pipe\n", finished=True).finished

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tcl.known_failures import surprises
+from tests.tcl.known_failures import unexpected_outcomes
 from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
@@ -39,14 +39,14 @@ UNIT_TIMEOUT_S = 900.0
 @pytest.mark.parametrize(
     "unit",
     [
-        *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in UNITS),
-        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in LONG_UNITS),
+        *(pytest.param(unit, marks=pytest.mark.tick_order(6)) for unit in UNITS),
+        *(pytest.param(unit, marks=pytest.mark.tick_order(14)) for unit in LONG_UNITS),
     ],
 )
-def test_our_servers_replicate_as_redis_wants(unit: str, source: Path) -> None:
-    floors = UNITS | LONG_UNITS
+def test_our_servers_pass_the_replication_units(unit: str, source: Path) -> None:
+    minimum_counts = UNITS | LONG_UNITS
     name = f"integration/{unit}"
     outcome = run_unit_with_program(source, name, OUR_PROGRAM, UNIT_TIMEOUT_S)
     assert outcome.finished, f"{unit} hangs or aborts:\n{outcome.output[-2000:]}"
-    assert surprises(name, outcome.failed, outcome.passed) == [], outcome.output[-2000:]
-    assert len(outcome.passed) >= floors[unit], outcome.passed
+    assert unexpected_outcomes(name, outcome.failed, outcome.passed) == [], outcome.output[-2000:]
+    assert len(outcome.passed) >= minimum_counts[unit], outcome.passed

@@ -17,14 +17,14 @@ from tests.tcl.suite import (
     OUR_PROGRAM,
     OUR_SENTINEL,
     REAL_PROGRAM,
-    read_timed_outcome,
+    parse_timed_outcome,
     run_sentinel_units,
 )
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
 
 # The Sentinel program, and the server program that it monitors.
-FORMS = {
+COMBINATIONS = {
     "all ours": (OUR_SENTINEL, OUR_PROGRAM),
     "our Sentinels over real servers": (OUR_SENTINEL, REAL_PROGRAM),
     "real Sentinels over our servers": (REAL_PROGRAM, OUR_PROGRAM),
@@ -46,8 +46,8 @@ MORE_UNITS = {
 TIMEOUT_S = 900.0
 
 
-def check(source: Path, form: str, unit: str) -> None:
-    sentinel, server = FORMS[form]
+def check_unit_passes(source: Path, combination: str, unit: str) -> None:
+    sentinel, server = COMBINATIONS[combination]
     outcome = run_sentinel_units(source, (unit,), sentinel, server, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]
     assert outcome.finished, outcome.output[-3000:]
@@ -55,21 +55,21 @@ def check(source: Path, form: str, unit: str) -> None:
 
 
 @pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.turns(18)
+@pytest.mark.tick_order(18)
 @pytest.mark.parametrize("unit", UNITS)
-@pytest.mark.parametrize("combination", FORMS)
-def test_every_form_passes(form: str, unit: str, source: Path) -> None:
-    check(source, form, unit)
+@pytest.mark.parametrize("combination", COMBINATIONS)
+def test_every_combination_passes_the_core_units(form: str, unit: str, source: Path) -> None:
+    check_unit_passes(source, form, unit)
 
 
 @pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.turns(20)
+@pytest.mark.tick_order(20)
 @pytest.mark.parametrize("unit", MORE_UNITS)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
-    check(source, "our Sentinels over real servers", unit)
+    check_unit_passes(source, "our Sentinels over real servers", unit)
 
 
-def test_outcomes_are_read_past_what_is_printed_in_between() -> None:
+def test_timed_outcome_parser_ignores_interleaved_output() -> None:
     printed = (
         "Starting sentinel #0 at port 20000\n"
         "Testing unit: 01-conf-update.tcl\n"
@@ -78,8 +78,8 @@ def test_outcomes_are_read_past_what_is_printed_in_between() -> None:
         "12:00:02> New master 127.0.0.1:30001 role matches: FAILED: Expected 1\n"
         "12:00:03> Hangs: "
     )
-    outcome = read_timed_outcome(printed, finished=True)
+    outcome = parse_timed_outcome(printed, finished=True)
     assert outcome.passed == ("(init) Restart killed instances", "Manual failover works")
     assert outcome.failed == ("New master 127.0.0.1:30001 role matches", "Hangs")
     assert not outcome.finished
-    assert read_timed_outcome("12:00:01> One: OK\nGOOD! No errors.\n", finished=True).finished
+    assert parse_timed_outcome("12:00:01> One: OK\nGOOD! No errors.\n", finished=True).finished

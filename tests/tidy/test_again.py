@@ -4,10 +4,10 @@ import subprocess
 import sys
 
 from tests.again import FILES_MAX
-from tests.patience import VARIABLE
+from tests.patience import SCALE_ENV_VAR
 from tests.tidy.tree import ROOT
 
-CROWD = """
+FLAKY_SUITE = """
 import sys
 import time
 
@@ -49,7 +49,7 @@ def test_late():
     time.sleep(30 if CROWDED else 0)
 """
 
-BROKEN = """
+BROKEN_SUITE = """
 import os
 import pytest
 
@@ -75,36 +75,38 @@ def test_good():
 """
 
 
-def run(folder, *words, **files):
+def run(folder, *options, **files):
     """Run pytest on these files; return the exit code, the rerun summary, and the full output."""
     for name, text in files.items():
         (folder / f"test_{name}.py").write_text(text, encoding="utf-8")
     (folder / "pytest.ini").write_text("[pytest]\nmarkers = slow", encoding="utf-8")
     pytest = [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "--again"]
     done = subprocess.run(
-        [*pytest, "-p", "no:cacheprovider", *words],
+        [*pytest, "-p", "no:cacheprovider", *options],
         cwd=folder,
-        env={"PATH": "", "PYTHONPATH": str(ROOT), VARIABLE: "1"},
+        env={"PATH": "", "PYTHONPATH": str(ROOT), SCALE_ENV_VAR: "1"},
         capture_output=True,
         text=True,
         check=False,
     )
-    told = done.stdout + done.stderr
-    return done.returncode, told.partition("rerun alone ===")[2].splitlines()[1:], told
+    output = done.stdout + done.stderr
+    return done.returncode, output.partition("rerun alone ===")[2].splitlines()[1:], output
 
 
 def outcomes(lines):
     """Parse the rerun summary into the first and second outcome of each test, by name."""
-    starts = [at for at, line in enumerate(lines) if line.startswith("test_")]
-    return {lines[at].partition("::")[2]: tuple(lines[at + 1 : at + 3]) for at in starts}
+    starts = [index for index, line in enumerate(lines) if line.startswith("test_")]
+    return {
+        lines[index].partition("::")[2]: tuple(lines[index + 1 : index + 3]) for index in starts
+    }
 
 
-def test_what_fails_beside_others_only_is_forgiven_and_named(tmp_path):
-    code, last, told = run(tmp_path, crowd=CROWD)
-    assert code == 0, told
-    assert last[-1].startswith("10 passed, 4 rerun in "), told
-    assert {second for _, second in outcomes(last).values()} == {"    rerun:     passed"}
-    assert {name: first for name, (first, _) in outcomes(last).items()} == {
+def test_flaky_tests_pass_on_rerun_and_are_listed(tmp_path):
+    code, summary, output = run(tmp_path, client_limit=FLAKY_SUITE)
+    assert code == 0, output
+    assert summary[-1].startswith("10 passed, 4 rerun in "), output
+    assert {second for _, second in outcomes(summary).values()} == {"    rerun:     passed"}
+    assert {name: first for name, (first, _) in outcomes(summary).items()} == {
         "test_crowded[b@c]": "    first run: failed (AssertionError: crowded)",
         "test_setup": "    first run: failed (AssertionError: no server beside others)",
         "test_teardown": "    first run: failed (AssertionError: did not stop beside others)",
@@ -112,23 +114,23 @@ def test_what_fails_beside_others_only_is_forgiven_and_named(tmp_path):
     }
 
 
-def test_what_fails_alone_as_well_fails_the_run(tmp_path):
-    words = ("-n2", "--dist=loadgroup", "--no-loadscope-reorder")
-    code, last, told = run(tmp_path, *words, broken=BROKEN)
-    assert code == 1, told
-    assert last[-1].startswith("2 failed, 2 passed, 1 error, 1 rerun in "), told
-    alone = "    rerun:     failed"
-    assert {name: second for name, (_, second) in outcomes(last).items()} == {
-        "test_wrong": f"{alone} (assert (1 + 1) == 3)",
-        "test_of_a_broken_fixture": f"{alone} (OSError: no such thing)",
-        "test_that_takes_its_process_along": f"{alone} (the test process crashed)",
+def test_failing_again_on_rerun_fails_the_run(tmp_path):
+    options = ("-n2", "--dist=loadgroup", "--no-loadscope-reorder")
+    code, summary, output = run(tmp_path, *options, broken=BROKEN_SUITE)
+    assert code == 1, output
+    assert summary[-1].startswith("2 failed, 2 passed, 1 error, 1 rerun in "), output
+    rerun_failed = "    rerun:     failed"
+    assert {name: second for name, (_, second) in outcomes(summary).items()} == {
+        "test_wrong": f"{rerun_failed} (assert (1 + 1) == 3)",
+        "test_of_a_broken_fixture": f"{rerun_failed} (OSError: no such thing)",
+        "test_that_takes_its_process_along": f"{rerun_failed} (the test process crashed)",
         "test_that_took_it_along_once": "    rerun:     passed",
     }
 
 
-def test_failures_everywhere_are_no_chance(tmp_path):
-    everywhere = {f"of_file_{n}": "def test_wrong(): assert 0" for n in range(FILES_MAX + 1)}
-    code, _, told = run(tmp_path, **everywhere)
+def test_failures_in_too_many_files_are_not_rerun(tmp_path):
+    failing_files = {f"of_file_{n}": "def test_wrong(): assert 0" for n in range(FILES_MAX + 1)}
+    code, _, output = run(tmp_path, **failing_files)
     assert code == 1
-    assert "Tests failed in 13 files, too many to be flaky. None were rerun." in told
-    assert told.splitlines()[-1].startswith("13 failed in ")
+    assert "Tests failed in 13 files, too many to be flaky. None were rerun." in output
+    assert output.splitlines()[-1].startswith("13 failed in ")

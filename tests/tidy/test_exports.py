@@ -9,7 +9,10 @@ import redislab
 
 def test_no_submodule_replaces_a_public_name():
     found = pkgutil.walk_packages(redislab.__path__, "redislab.")
-    packages = [redislab, *(importlib.import_module(one.name) for one in found if one.ispkg)]
+    packages = [
+        redislab,
+        *(importlib.import_module(module_info.name) for module_info in found if module_info.ispkg),
+    ]
     clashes = [
         (package, module.name)
         for package in packages

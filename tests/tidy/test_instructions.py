@@ -10,7 +10,7 @@ import yaml
 from tests.tidy.tree import ROOT
 
 # The project is not on PyPI, where its name finds nothing or a stranger's package.
-BY_NAME = re.compile(
+INSTALL_BY_NAME = re.compile(
     r"""
     \b(?: (?:pip[3x]?|conda|mamba|tool) \s+ install | (?:uv|poetry|pdm) \s+ add | uvx | pipx\s+run )
     (?: \s+ -[\w-]+ (?:\s+\S+\.txt)? )*
@@ -23,7 +23,7 @@ REPOSITORY = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))[
 
 
 @cache
-def tracked():
+def tracked_files():
     """Return the text of every file in Git by its path, except this one."""
     if not (ROOT / ".git").exists():
         pytest.skip("this is not a Git checkout")
@@ -49,15 +49,15 @@ def tracked():
     ],
 )
 def test_the_rule_recognizes_an_install_by_name(command, by_name):
-    assert bool(BY_NAME.search(command)) == by_name
+    assert bool(INSTALL_BY_NAME.search(command)) == by_name
 
 
 def test_nothing_installs_the_project_by_name():
-    assert "README.md" in tracked()
+    assert "README.md" in tracked_files()
     found = [
         f"{path}: {match[0]}"
-        for path, text in tracked().items()
-        for match in BY_NAME.finditer(text)
+        for path, text in tracked_files().items()
+        for match in INSTALL_BY_NAME.finditer(text)
     ]
     assert found == []
 
@@ -66,7 +66,7 @@ def test_only_the_configuration_names_the_repository():
     address = REPOSITORY["url"].partition("://")[2]
     naming = [
         path
-        for path, text in tracked().items()
+        for path, text in tracked_files().items()
         if address in text or re.search(r"git clone (https:|git@)", text)
     ]
     assert naming == ["_config.yml"]

@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-from book.tools.lessons import GENERATED, lessons, pages
-from tests.tidy.tree import ROOT, files, name
+from book.tools.lessons import GENERATED_PAGES, lessons, pages
+from tests.tidy.tree import ROOT, project_files, relative_name
 
 # Split in halves, so that a search for these names does not match this file.
-HOSTS = tuple(
+CDN_NAMES = tuple(
     "".join(halves)
     for halves in (
         ("jsde", "livr"),
@@ -24,7 +24,7 @@ HOSTS = tuple(
 )
 COLUMNS_MAX = 78
 
-NOTEBOOKS = files(".ipynb", under="notebooks")
+NOTEBOOKS = project_files(".ipynb", under="notebooks")
 
 
 def notebook_of(path):
@@ -39,15 +39,15 @@ def code_cells(path):
     return [cell for cell in notebook_of(path)["cells"] if cell["cell_type"] == "code"]
 
 
-def test_no_source_of_the_site_names_a_host_that_serves_scripts():
-    sources = files(".md", ".ipynb", ".py", ".js", ".css", ".svg", ".html", under="book")
-    sources += files(".ipynb", under="notebooks")
-    sources += files(".py", ".js", ".css", under="redislab/views")
+def test_no_source_of_the_site_references_a_cdn():
+    sources = project_files(".md", ".ipynb", ".py", ".js", ".css", ".svg", ".html", under="book")
+    sources += project_files(".ipynb", under="notebooks")
+    sources += project_files(".py", ".js", ".css", under="redislab/views")
     sources += [ROOT / "_config.yml", ROOT / "_toc.yml"]
     named = [
-        f"{name(path)}: {host}"
+        f"{relative_name(path)}: {host}"
         for path in sources
-        for host in HOSTS
+        for host in CDN_NAMES
         if host in path.read_text(encoding="utf-8").lower()
     ]
     assert named == []
@@ -55,9 +55,9 @@ def test_no_source_of_the_site_names_a_host_that_serves_scripts():
 
 def test_every_notebook_is_in_the_table_of_contents():
     listed = {f"{page}.ipynb" for page in pages(ROOT)}
-    lone = [name(path) for path in NOTEBOOKS if name(path) not in listed]
+    unlisted = [relative_name(path) for path in NOTEBOOKS if relative_name(path) not in listed]
     # Exercise sheets contain their solutions, so they must stay off the website.
-    assert [path for path in lone if not path.startswith("notebooks/sheets/")] == []
+    assert [path for path in unlisted if not path.startswith("notebooks/sheets/")] == []
     assert [page for page in pages(ROOT) if page.startswith("notebooks/sheets/")] == []
 
 
@@ -65,7 +65,7 @@ def test_every_page_of_the_table_of_contents_exists():
     missing = [
         page
         for page in pages(ROOT)
-        if page not in GENERATED
+        if page not in GENERATED_PAGES
         and not (ROOT / f"{page}.md").exists()
         and not (ROOT / f"{page}.ipynb").exists()
     ]
@@ -77,7 +77,7 @@ def test_page_names_use_hyphens():
     assert [page for page in pages(ROOT) if not re.fullmatch(r"[a-z0-9/-]+", page)] == []
 
 
-@pytest.mark.parametrize("path", NOTEBOOKS, ids=name)
+@pytest.mark.parametrize("path", NOTEBOOKS, ids=relative_name)
 class TestNotebook:
     def test_has_no_outputs_in_git(self, path):
         run = [
@@ -87,7 +87,7 @@ class TestNotebook:
         ]
         assert run == []
 
-    def test_has_one_cell_of_parameters_with_world_and_seed(self, path):
+    def test_has_one_parameters_cell_with_world_and_seed(self, path):
         tagged = [
             source_of(cell)
             for cell in notebook_of(path)["cells"]
@@ -106,10 +106,10 @@ class TestNotebook:
         ]
         assert wide == []
 
-    def test_names_the_kernel_that_every_installation_has(self, path):
+    def test_uses_the_default_python3_kernel(self, path):
         assert notebook_of(path)["metadata"]["kernelspec"]["name"] == "python3"
 
-    def test_has_its_title_first_and_once(self, path):
+    def test_has_exactly_one_title_at_the_top(self, path):
         titles = [
             line
             for cell in notebook_of(path)["cells"]

@@ -38,13 +38,13 @@ def test_long(n):
 """
 
 
-def test_what_stays_together_what_goes_first_and_by_what_name_a_failure_is_told(tmp_path):
+def test_groups_share_a_worker_slow_tests_go_first_and_ids_have_no_suffix(tmp_path):
     (tmp_path / "test_sample.py").write_text(SAMPLE, encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow", encoding="utf-8")
-    words = [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "-n", "2"]
-    words += ["--dist", "loadgroup", "--no-loadscope-reorder", "-p", "no:cacheprovider"]
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "-n", "2"]
+    command += ["--dist", "loadgroup", "--no-loadscope-reorder", "-p", "no:cacheprovider"]
     done = subprocess.run(
-        [*words, tmp_path / "test_sample.py"],
+        [*command, tmp_path / "test_sample.py"],
         cwd=tmp_path,
         env={"PATH": "", "PYTHONPATH": str(ROOT)},
         capture_output=True,
@@ -54,13 +54,18 @@ def test_what_stays_together_what_goes_first_and_by_what_name_a_failure_is_told(
     assert "1 failed, 25 passed" in done.stdout, done.stdout + done.stderr
     assert "FAILED test_sample.py::test_shared[7] - " in done.stdout
 
-    loose = {"apart", "long"}
+    ungrouped = {"apart", "long"}
     notes = [line.split() for line in (tmp_path / "notes").read_text().splitlines()]
-    workers = {what: {worker for one, worker in notes if one == what} for what, _ in notes}
-    assert {what: len(at) for what, at in workers.items() if what not in loose} == {
+    workers = {
+        label: {worker for noted_label, worker in notes if noted_label == label}
+        for label, _ in notes
+    }
+    assert {
+        label: len(worker_ids) for label, worker_ids in workers.items() if label not in ungrouped
+    } == {
         "server": 1,
         "shared": 1,
         "marked": 1,
     }
-    first = {worker: what for what, worker in reversed(notes)}
+    first = {worker: label for label, worker in reversed(notes)}
     assert set(first.values()) == {"long"}

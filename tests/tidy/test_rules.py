@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-from tests.tidy.tree import ROOT, files, name, tree
+from tests.tidy.tree import ROOT, project_files, relative_name, syntax_tree
 
 pytestmark = pytest.mark.xdist_group("source")  # so that one worker parses the sources once
 
-NODE_CODE = (
+DETERMINISTIC_PACKAGES = (
     *("redislab/wire", "redislab/engine", "redislab/server"),
     *("redislab/ring", "redislab/worlds/sim"),
 )
@@ -19,7 +19,7 @@ ALLOWED_CLOCKS = {
 }
 """Files that may use the system clock or a global random source, each with the reason."""
 
-MODULES_OF_CHANCE = {
+NONDETERMINISTIC_APIS = {
     "time": {"time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "sleep"},
     "random": None,  # everything but the class Random
     "secrets": None,
@@ -28,7 +28,7 @@ MODULES_OF_CHANCE = {
     "datetime": {"now", "utcnow", "today"},
 }
 
-ROOMS_BELOW = {
+ALLOWED_IMPORTS = {
     "wire": set(),
     "engine": {"wire"},
     "server": {"engine", "wire"},
@@ -54,7 +54,7 @@ ROOMS_BELOW = {
     },
 }
 
-ALLOWED_UPWARD = {
+ALLOWED_UPWARD_IMPORTS = {
     # `lab.view()` is where readers expect a lab's view; it imports the view lazily.
     ("labs", "views"),
     # The same applies to the diagram of a chaos run.
@@ -66,16 +66,16 @@ LONG_FILES: dict[str, str] = {}
 """Files exempt from the line limit, such as handwritten data tables, each with the reason."""
 
 
-def uses_of_chance(module: ast.Module) -> list[tuple[int, str]]:
+def nondeterministic_uses(module: ast.Module) -> list[tuple[int, str]]:
     """Return the line and name of each use of the system clock or a global random source."""
     aliases = {}
     found = []
     for node in ast.walk(module):
         if isinstance(node, ast.Import):
             for entry in node.names:
-                if entry.name in MODULES_OF_CHANCE:
+                if entry.name in NONDETERMINISTIC_APIS:
                     aliases[entry.asname or entry.name] = entry.name
-        elif isinstance(node, ast.ImportFrom) and node.module in MODULES_OF_CHANCE:
+        elif isinstance(node, ast.ImportFrom) and node.module in NONDETERMINISTIC_APIS:
             for entry in node.names:
                 if _banned(node.module, entry.name):
                     found.append((node.lineno, f"{node.module}.{entry.name}"))
@@ -90,11 +90,11 @@ def uses_of_chance(module: ast.Module) -> list[tuple[int, str]]:
 
 
 def _banned(module: str, attribute: str) -> bool:
-    names = MODULES_OF_CHANCE[module]
+    names = NONDETERMINISTIC_APIS[module]
     return attribute != "Random" if names is None else attribute in names
 
 
-def imported_rooms(module: ast.Module, package: str) -> list[tuple[int, str]]:
+def imported_subpackages(module: ast.Module, package: str) -> list[tuple[int, str]]:
     """Return the line and name of each redislab subpackage that a file in `package` imports."""
     found = []
     for node in ast.walk(module):
@@ -113,12 +113,12 @@ def imported_rooms(module: ast.Module, package: str) -> list[tuple[int, str]]:
     return found
 
 
-def test_the_clock_rule_sees_what_it_forbids():
+def test_determinism_check_detects_clocks_and_global_randomness():
     module = ast.parse(
         "import time, random as r\nfrom time import sleep\nfrom datetime import datetime\n"
         "time.time(); r.randint(1, 2); datetime.now(); r.Random(7)\n"
     )
-    assert [use for _, use in uses_of_chance(module)] == [
+    assert [use for _, use in nondeterministic_uses(module)] == [
         "time.sleep",
         "time.time",
         "random.randint",
@@ -126,82 +126,86 @@ def test_the_clock_rule_sees_what_it_forbids():
     ]
 
 
-def test_node_code_has_no_clock_and_no_chance_of_its_own():
-    broken = [
-        f"{name(path)}:{line} uses {use}"
-        for folder in NODE_CODE
-        for path in files(".py", under=folder)
-        for line, use in uses_of_chance(tree(path))
-        if name(path) not in ALLOWED_CLOCKS
+def test_node_code_uses_no_system_clock_or_global_randomness():
+    violations = [
+        f"{relative_name(path)}:{line} uses {use}"
+        for folder in DETERMINISTIC_PACKAGES
+        for path in project_files(".py", under=folder)
+        for line, use in nondeterministic_uses(syntax_tree(path))
+        if relative_name(path) not in ALLOWED_CLOCKS
     ]
-    assert broken == []
+    assert violations == []
 
 
-def test_imports_run_downward():
-    broken = []
-    for path in files(".py", under="redislab"):
+def test_imports_follow_the_package_layers():
+    violations = []
+    for path in project_files(".py", under="redislab"):
         parts = path.relative_to(ROOT / "redislab").parts
-        room = parts[0]
-        if len(parts) == 1 or room not in ROOMS_BELOW:
+        subpackage = parts[0]
+        if len(parts) == 1 or subpackage not in ALLOWED_IMPORTS:
             continue
         package = ".".join(["redislab", *parts[:-1]])
-        for line, other in imported_rooms(tree(path), package):
-            if other == room or other in ROOMS_BELOW[room] or (room, other) in ALLOWED_UPWARD:
+        for line, other in imported_subpackages(syntax_tree(path), package):
+            if (
+                other == subpackage
+                or other in ALLOWED_IMPORTS[subpackage]
+                or (subpackage, other) in ALLOWED_UPWARD_IMPORTS
+            ):
                 continue
-            if other in ROOMS_BELOW or (ROOT / "redislab" / f"{other}.py").exists():
-                broken.append(f"{name(path)}:{line} imports redislab.{other}")
-    assert broken == []
+            if other in ALLOWED_IMPORTS or (ROOT / "redislab" / f"{other}.py").exists():
+                violations.append(f"{relative_name(path)}:{line} imports redislab.{other}")
+    assert violations == []
 
 
-def test_every_room_is_known():
-    rooms = {
+def test_every_subpackage_has_a_layer():
+    subpackages = {
         path.name
         for path in (ROOT / "redislab").iterdir()
         if path.is_dir() and (path / "__init__.py").exists()
     }
-    assert rooms <= set(ROOMS_BELOW)
+    assert subpackages <= set(ALLOWED_IMPORTS)
 
 
 def test_only_the_engine_imports_fakeredis():
-    broken = [
-        f"{name(path)}:{node.lineno}"
-        for path in files(".py", under="redislab")
-        for node in ast.walk(tree(path))
+    violations = [
+        f"{relative_name(path)}:{node.lineno}"
+        for path in project_files(".py", under="redislab")
+        for node in ast.walk(syntax_tree(path))
         if isinstance(node, ast.Import | ast.ImportFrom)
         and "fakeredis" in f"{getattr(node, 'module', '')} {[e.name for e in node.names]}"
-        and not name(path).startswith("redislab/engine/")
+        and not relative_name(path).startswith("redislab/engine/")
     ]
-    assert broken == []
+    assert violations == []
 
 
-def test_a_file_can_be_read_in_one_sitting():
+def test_no_file_exceeds_the_line_limit():
     too_long = {
-        name(path): count
-        for path in files(".py", ".js", ".mjs", ".css")
+        relative_name(path): count
+        for path in project_files(".py", ".js", ".mjs", ".css")
         if (count := path.read_text(encoding="utf-8").count("\n")) > LINES_MAX
-        and name(path) not in LONG_FILES
+        and relative_name(path) not in LONG_FILES
     }
     assert too_long == {}
 
 
-def test_every_file_says_what_lives_in_it():
-    silent = [
-        name(path)
-        for path in files(".py", under="redislab")
-        if tree(path).body and not ast.get_docstring(tree(path))
+def test_every_module_has_a_docstring():
+    undocumented = [
+        relative_name(path)
+        for path in project_files(".py", under="redislab")
+        if syntax_tree(path).body and not ast.get_docstring(syntax_tree(path))
     ]
-    assert silent == []
+    assert undocumented == []
 
 
-def test_nothing_is_left_for_later():
-    word = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
-    left = [
-        f"{name(path)}: {line.strip()[:60]}"
-        for path in files(".py", ".js", ".css", ".md", ".toml", ".yml", ".yaml", ".ipynb")
+def test_no_todo_markers_remain():
+    marker = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
+    hits = [
+        f"{relative_name(path)}: {line.strip()[:60]}"
+        for path in project_files(".py", ".js", ".css", ".md", ".toml", ".yml", ".yaml", ".ipynb")
         for line in path.read_text(encoding="utf-8").splitlines()
-        if word.search(line)
+        if marker.search(line)
     ]
-    assert left == []
+    assert hits == []
 
 
 ASSERTING_CALLS = re.compile(
@@ -225,10 +229,10 @@ def asserts_something(function: ast.AST) -> bool:
 @pytest.mark.parametrize("folder", sorted(p.name for p in (ROOT / "tests").iterdir() if p.is_dir()))
 def test_every_test_asserts_something(folder):
     empty = [
-        f"{name(path)}:{node.lineno} {node.name}"
-        for path in files(".py", under=f"tests/{folder}")
+        f"{relative_name(path)}:{node.lineno} {node.name}"
+        for path in project_files(".py", under=f"tests/{folder}")
         if path.name.startswith("test_")
-        for node in ast.walk(tree(path))
+        for node in ast.walk(syntax_tree(path))
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
         and node.name.startswith("test_")
         and not asserts_something(node)

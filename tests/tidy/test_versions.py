@@ -31,7 +31,7 @@ def constraints():
     return pins(line for line in lines if line and not line.startswith("#"))
 
 
-def needed():
+def runtime_requirements():
     """Return the version ranges of the package's required dependencies, by name."""
     found = [Requirement(line) for line in project()["dependencies"]]
     return {each.name.lower(): each.specifier for each in found}
@@ -51,44 +51,44 @@ def conda_pip_lines():
 
 def test_conda_and_binder_install_the_versions_of_the_project():
     extras = project()["optional-dependencies"]
-    wanted = {name: constraints()[name] for name in needed()}
+    expected = {name: constraints()[name] for name in runtime_requirements()}
     for extra in BOOK_EXTRAS:
-        wanted |= pins(extras[extra])
+        expected |= pins(extras[extra])
     lines = [line for line in conda_pip_lines() if not line.startswith("--")]
-    assert pins(lines) == wanted
+    assert pins(lines) == expected
 
 
 def test_conda_and_binder_install_the_package_itself_under_the_constraints():
     assert conda_pip_lines()[-2:] == ["--constraint constraints.txt", "--editable ."]
 
 
-def test_conda_brings_a_real_redis_of_the_version_that_the_book_follows():
+def test_conda_installs_redis_7_0():
     assert any(str(entry).startswith("redis-server=7.0.") for entry in conda_dependencies())
 
 
-def test_conda_brings_a_node_that_builds_the_labs_and_runs_the_checks():
+def test_conda_node_version_meets_the_book_and_lint_requirements():
     [entry] = [entry for entry in conda_dependencies() if str(entry).startswith("nodejs=")]
     version = (int(entry.removeprefix("nodejs=")), 0)
-    assert node.BOOK.allows(version)
-    assert node.LINT.allows(version)
+    assert node.BOOK_REQUIREMENT.allows(version)
+    assert node.LINT_REQUIREMENT.allows(version)
 
 
 def test_the_fallback_node_is_pinned_and_recent_enough():
-    pin = constraints()[node.FALLBACK]
-    assert constraints()[f"{node.FALLBACK}-binaries"] == pin
+    pin = constraints()[node.FALLBACK_PACKAGE]
+    assert constraints()[f"{node.FALLBACK_PACKAGE}-binaries"] == pin
     major, minor, *_ = pin.split(".")
-    assert node.BOOK.allows((int(major), int(minor)))
-    assert node.LINT.allows((int(major), int(minor)))
+    assert node.BOOK_REQUIREMENT.allows((int(major), int(minor)))
+    assert node.LINT_REQUIREMENT.allows((int(major), int(minor)))
 
 
-def test_conda_brings_a_python_that_the_project_allows():
+def test_conda_python_is_the_oldest_supported_version():
     python = next(entry for entry in conda_dependencies() if str(entry).startswith("python="))
     lowest = project()["requires-python"].removeprefix(">=")
     assert python == f"python={lowest}"
 
 
-def test_the_package_allows_a_range_that_has_two_ends_and_the_version_of_the_constraints():
-    for name, versions in needed().items():
+def test_dependency_ranges_are_bounded_and_contain_the_pinned_version():
+    for name, versions in runtime_requirements().items():
         assert {each.operator for each in versions} == {">=", "<"}, name
         assert versions.contains(constraints()[name]), name
 

@@ -12,18 +12,18 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 
-from book.tools.crew import Crew
+from book.tools.crew import LessonRunner
 from book.tools.lessons import lessons
 from book.tools.terminal import Terminal
-from redislab.worlds.programs import CHOICE
+from redislab.worlds.programs import SERVER_ENV_VAR
 from tests.tidy.tree import ROOT
-from tests.versions.packages import PACKAGES, install, program
+from tests.versions.packages import PACKAGES, install, server_path
 
-NAMES = sorted(["redis-7.0", *PACKAGES])
-say = partial(print, flush=True)
+SERVER_NAMES = sorted(["redis-7.0", *PACKAGES])
+print_flushed = partial(print, flush=True)
 
 
-def labs(name: str) -> str:
+def run_lab_tests(name: str) -> str:
     """Run the lab tests with one server version, and return pytest's summary line."""
     tests = [sys.executable, "-m", "pytest", "-q", "tests/versions"]
     done = subprocess.run(
@@ -35,14 +35,14 @@ def labs(name: str) -> str:
         check=False,
     )
     if done.returncode:
-        say(done.stdout)
+        print_flushed(done.stdout)
     return done.stdout.strip().splitlines()[-1].partition(" in ")[0]
 
 
-def book(jobs: int) -> tuple[str, list[str]]:
+def run_lessons(jobs: int) -> tuple[str, list[str]]:
     """Run every lesson with the selected server; return the pass count as text, and the errors."""
-    wanted = [(lesson, "redis") for lesson in lessons(ROOT) if "redis" in lesson.worlds]
-    runs = Crew(ROOT, jobs, Terminal(), quick=True).run(wanted)
+    targets = [(lesson, "redis") for lesson in lessons(ROOT) if "redis" in lesson.worlds]
+    runs = LessonRunner(ROOT, jobs, Terminal(), quick=True).run(targets)
     errors = [run.error for run in runs if run.error]
     return f"{len(runs) - len(errors)} of {len(runs)}", errors
 
@@ -50,31 +50,37 @@ def book(jobs: int) -> tuple[str, list[str]]:
 def main(arguments: Sequence[str] | None = None) -> int:
     """Test each server version in turn, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m tests.versions", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="server", help=f"any of {', '.join(NAMES)}")
+    parser.add_argument(
+        "names", nargs="*", metavar="server", help=f"any of {', '.join(SERVER_NAMES)}"
+    )
     parser.add_argument("--jobs", type=int, default=4, help="notebooks to run in parallel")
     options = parser.parse_args(arguments)
-    unknown = [name for name in options.names if name not in NAMES]
+    unknown = [name for name in options.names if name not in SERVER_NAMES]
     if unknown:
-        parser.error(f"unknown server {unknown[0]}; choose from {', '.join(NAMES)}")
+        parser.error(f"unknown server {unknown[0]}; choose from {', '.join(SERVER_NAMES)}")
     table, problems = [("server", "labs", "lessons")], []
-    for name in options.names or NAMES:
-        say(f"{name}")
-        missing = install(name)
-        if missing:
-            table.append((name, f"skipped: {missing}", ""))
+    for name in options.names or SERVER_NAMES:
+        print_flushed(f"{name}")
+        install_error = install(name)
+        if install_error:
+            table.append((name, f"skipped: {install_error}", ""))
             continue
-        os.environ[CHOICE] = str(program(name))
-        tested = labs(name)
-        went_well, errors = book(options.jobs)
-        table.append((name, tested, went_well))
+        os.environ[SERVER_ENV_VAR] = str(server_path(name))
+        lab_summary = run_lab_tests(name)
+        lesson_summary, errors = run_lessons(options.jobs)
+        table.append((name, lab_summary, lesson_summary))
         problems += [f"{name}: {error}" for error in errors]
-        problems += [f"{name}: {tested}"] if "failed" in tested or "error" in tested else []
+        problems += (
+            [f"{name}: {lab_summary}"] if "failed" in lab_summary or "error" in lab_summary else []
+        )
     for problem in problems:
-        say(f"\n{problem}")
-    say()
+        print_flushed(f"\n{problem}")
+    print_flushed()
     widths = [max(len(row[column]) for row in table) for column in range(3)]
     for row in table:
-        say("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
+        print_flushed(
+            "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip()
+        )
     return 1 if problems else 0
 
 

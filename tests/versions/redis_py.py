@@ -15,7 +15,7 @@ from packaging.requirements import Requirement
 from tests.tidy.tree import ROOT
 
 FOLDER = ROOT / "_build" / "redis-py"
-ENDS = ("oldest", "newest")
+RANGE_ENDS = ("oldest", "newest")
 
 
 class UnavailableError(Exception):
@@ -34,8 +34,8 @@ def requirement(end):
 
 def install(end):
     """Return the folder with that release, for PYTHONPATH. Raises UnavailableError."""
-    wanted = str(requirement(end))
-    folder = FOLDER / f"{end}-{hashlib.sha256(wanted.encode()).hexdigest()[:8]}"
+    spec = str(requirement(end))
+    folder = FOLDER / f"{end}-{hashlib.sha256(spec.encode()).hexdigest()[:8]}"
     if folder.exists():
         return folder
     FOLDER.mkdir(parents=True, exist_ok=True)
@@ -43,18 +43,18 @@ def install(end):
         target = Path(scratch, "packages")
         pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
         done = subprocess.run(
-            [*pip, "--no-deps", "--only-binary", ":all:", "--target", target, wanted],
+            [*pip, "--no-deps", "--only-binary", ":all:", "--target", target, spec],
             capture_output=True,
             text=True,
             check=False,
         )
         if done.returncode:
-            raise UnavailableError(f"pip could not install {wanted}: {done.stderr.strip()}")
+            raise UnavailableError(f"pip could not install {spec}: {done.stderr.strip()}")
         target.rename(folder)
     return folder
 
 
 if __name__ == "__main__":
-    for each in ENDS:
+    for each in RANGE_ENDS:
         [found] = install(each).glob("redis-*.dist-info")
         sys.stdout.write(f"{found.stem}: installed\n")

@@ -14,30 +14,30 @@ from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
 from redislab.worlds import programs
 from tests.patience import until
-from tests.versions.packages import IN_CLUSTERS, program
+from tests.versions.packages import MIXED_CLUSTER_SERVERS, server_path
 
-NAMES = os.environ.get("SERVERS", " ".join(IN_CLUSTERS)).split()
+SERVER_NAMES = os.environ.get("SERVERS", " ".join(MIXED_CLUSTER_SERVERS)).split()
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(600)]
 
 
-@pytest.fixture(params=NAMES)
+@pytest.fixture(params=SERVER_NAMES)
 def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
     """Select the real server version that joins our nodes, and return its name."""
     if request.param == "redis-6.2":
         pytest.skip("a replica on Redis 6.2 cannot read the RDB format of 7.0, which ours sends")
-    path = program(request.param)
+    path = server_path(request.param)
     if path is None:
         pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")
-    monkeypatch.setenv(programs.CHOICE, str(path))
+    monkeypatch.setenv(programs.SERVER_ENV_VAR, str(path))
     return request.param
 
 
-@pytest.mark.turns(6)
-def test_later_servers_and_ours_replace_each_other(server: str) -> None:
+@pytest.mark.tick_order(6)
+def test_newer_servers_and_our_nodes_fail_over_and_migrate_slots_to_each_other(server: str) -> None:
     # The masters are real, ours, real; each has a replica of the other kind.
-    later = [0, 2, 4]
-    with ClusterLab(node_timeout_ms=3000, world="live", real_servers=later, seed=1) as lab:
+    real_indexes = [0, 2, 4]
+    with ClusterLab(node_timeout_ms=3000, world="live", real_servers=real_indexes, seed=1) as lab:
         client = lab.client(decode_responses=True)
         client.set("greeting", "hello")
         client.set("x", "y")
@@ -51,18 +51,22 @@ def test_later_servers_and_ours_replace_each_other(server: str) -> None:
             assert client.get("greeting") == "hello"
             lab.restart(dead)
             lab.wait_until(lambda now: now.settled, 120)
-        for place in (0, 1):  # a message published on one kind of node reaches the other
-            here, elsewhere = (list(lab.nodes.values())[each] for each in (place, 1 - place))
-            heard = lab.client(elsewhere).pubsub(ignore_subscribe_messages=True)
-            heard.subscribe("news")
-            heard.get_message(timeout=20)
-            lab.client(here).publish("news", "it works")
-            until(lambda heard=heard: heard.get_message(timeout=1))
-        kinds = {name: place in later for place, name in enumerate(lab.nodes)}
-        there = lab.owner("x")
-        other = next(each for each in lab.masters if kinds[each.name] != kinds[there.name])
+        for index in (0, 1):  # a message published on one kind of node reaches the other
+            publishing_node, subscribing_node = (
+                list(lab.nodes.values())[each] for each in (index, 1 - index)
+            )
+            subscriber = lab.client(subscribing_node).pubsub(ignore_subscribe_messages=True)
+            subscriber.subscribe("news")
+            subscriber.get_message(timeout=20)
+            lab.client(publishing_node).publish("news", "it works")
+            until(lambda subscriber=subscriber: subscriber.get_message(timeout=1))
+        is_real = {name: index in real_indexes for index, name in enumerate(lab.nodes)}
+        original_owner = lab.owner("x")
+        other = next(
+            each for each in lab.masters if is_real[each.name] != is_real[original_owner.name]
+        )
         writer = lab.writer(rate=50)
-        for target in (other, there):  # to the other kind of node, and back
+        for target in (other, original_owner):  # to the other kind of node, and back
             lab.reshard(target, [key_slot(b"x")], lab.owner("x"))
             lab.wait_until(lambda now: now.settled, 120)
             assert lab.owner("x") == target

@@ -81,7 +81,7 @@ with ClusterLab(node_timeout_ms=1000) as lab:
 }
 
 
-@pytest.fixture(scope="module", params=redis_py.ENDS)
+@pytest.fixture(scope="module", params=redis_py.RANGE_ENDS)
 def python(request):
     """Return a function that runs code with the oldest or newest redis-py and `-W error`."""
     try:

@@ -7,31 +7,31 @@ import pytest
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab
 from redislab.labs.outages import outage, sent_to_replicas
-from redislab.labs.plug import counted
+from redislab.labs.plug import counter_in_files
 from redislab.worlds import programs
 from redislab.worlds import redis as worlds
 from redislab.worlds.base import WorldError
-from tests.versions.packages import BRIEF, program
+from tests.versions.packages import DEFAULT_SERVERS, server_path
 
-NAMES = os.environ.get("SERVERS", " ".join(BRIEF)).split()
+SERVER_NAMES = os.environ.get("SERVERS", " ".join(DEFAULT_SERVERS)).split()
 
 pytestmark = pytest.mark.redis
 
 
-@pytest.fixture(params=NAMES)
+@pytest.fixture(params=SERVER_NAMES)
 def server(request, monkeypatch):
     """Select the real server version that labs run, and return its description."""
-    path = program(request.param)
+    path = server_path(request.param)
     if path is None:
         pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")
-    monkeypatch.setenv(programs.CHOICE, str(path))
+    monkeypatch.setenv(programs.SERVER_ENV_VAR, str(path))
     found = programs.real_server()
     assert request.param == f"{found.name.lower()}-{found.release[0]}.{found.release[1]}"
     return found
 
 
 @pytest.mark.slow
-def test_a_failover_is_told_and_its_losses_are_explained(server):
+def test_failover_is_logged_and_lost_writes_are_explained(server):
     with SentinelLab(world="redis", down_after_ms=2000, failover_timeout_ms=6000) as lab:
         assert str(lab.server) == str(server) in repr(lab)
         old = lab.master
@@ -39,24 +39,24 @@ def test_a_failover_is_told_and_its_losses_are_explained(server):
         writer = lab.writer(rate=20)
         lab.wait_until(lambda _: writer.acknowledged, timeout=20)
         lab.partition([old, "client"])
-        now = lab.wait_until(lambda now: now.named != old.name, timeout=60)
+        now = lab.wait_until(lambda now: now.master_name != old.name, timeout=60)
         written = len(writer.acknowledged)
         lab.wait_until(lambda _: len(writer.acknowledged) > written + 5, timeout=20)
         lab.heal()
         lab.wait_until(lambda now: now.settled, timeout=60, every=0.2)
         writer.stop()
         assert "split brain" in {each.reason for each in writer.lost()}
-        first, second = lab.reigns()
-        assert (first.node, first.then, second.node) == (old.name, now.named, now.named)
+        first, second = lab.master_history()
+        assert (first.node, first.then, second.node) == (old.name, now.master_name, now.master_name)
         kinds = [event.kind for event in lab.events]
         steps = ["+odown", "+elected-leader", "+promoted-slave", "+switch-master"]
         assert sorted(steps, key=kinds.index) == steps
 
 
-def test_an_outage_is_repaired_from_the_backlog(server):
+def test_outage_ends_with_a_partial_resync_from_the_backlog(server):
     config = {"repl-timeout": "2", "repl-ping-replica-period": "1", "repl-backlog-size": "1mb"}
     with ReplicationLab("redis", replicas=1, config=config) as lab:
-        over = outage(lab, 4, 20_000)
+        result = outage(lab, 4, 20_000)
         # A full resync also counts toward the bytes sent.
         master, replica = lab.master, lab.replicas[0]
         lab.client().set("large", Random(1).randbytes(300_000))
@@ -66,11 +66,11 @@ def test_an_outage_is_repaired_from_the_backlog(server):
         lab.follow(replica, master)
         after = lab.wait_until(lambda now: now.in_sync, timeout=20)
         assert 300_000 < sent_to_replicas(after, master) - before < 600_000
-    assert over.verdict == "partial"
-    assert over.sent == pytest.approx(over.missed, rel=0.2)
+    assert result.verdict == "partial"
+    assert result.sent == pytest.approx(result.missed, rel=0.2)
 
 
-def test_its_files_are_read_and_loading_is_waited_for(server, monkeypatch):
+def test_aof_files_are_readable_and_restart_waits_for_loading(server, monkeypatch):
     config = {"appendonly": "yes", "save": "", "requirepass": "word"}
     with SingleLab("redis", config=config) as lab:
         client = lab.client(password="word")
@@ -81,7 +81,7 @@ def test_its_files_are_read_and_loading_is_waited_for(server, monkeypatch):
             lab.files()  # the rewrite may delete some of them meanwhile
         client.incr("writes")
         # The write may land a moment later, because the new file is still being fsynced.
-        lab.wait_until(lambda _: counted(lab.files()) == 4, timeout=20)
+        lab.wait_until(lambda _: counter_in_files(lab.files()) == 4, timeout=20)
         # Loading takes a millisecond per key. Since 7.0, the server can be configured to answer
         # clients frequently while it loads; the lab then waits past its timeout for a silent
         # server.
@@ -98,7 +98,7 @@ def test_its_files_are_read_and_loading_is_waited_for(server, monkeypatch):
         assert lab.client(password="word").dbsize() == 3001
 
 
-def test_servers_of_ours_stand_beside_it(server):
+def test_our_servers_replicate_with_the_real_server(server):
     with ReplicationLab("redis", replicas=1, real_servers=[0]) as lab:
         lab.client().set("city", "Paris")
         lab.wait_until(lambda now: now.in_sync, timeout=20)

@@ -18,14 +18,14 @@ from pathlib import Path
 from random import Random
 
 from redislab.views import labview
-from redislab.views.alive import take_over
+from redislab.views.alive import resume_recording
 from redislab.views.channel import Channel
 from redislab.views.errors import UNEXPECTED, describe
 from redislab.views.partition import CHOICES, QUESTIONS
 from redislab.views.recording import Recording
 from redislab.views.scenarios import ScenarioView
 from redislab.views.timed import PLAY, TICK_SECONDS
-from tests.views.specimens import SPECIMENS
+from tests.views.specimens import VIEW_FACTORIES
 
 CLASS_NAME = re.compile(r"\b[A-Z]\w*(Error|Exception)\b")
 PYTHON = re.compile(
@@ -52,37 +52,37 @@ class Monkey(logging.Handler):
     def __init__(self, view, seed):
         super().__init__(logging.ERROR)
         self.view, self.random = view, Random(seed)
-        self.sent, self.said, self.logged = [], [], []
+        self.sent, self.messages, self.logged = [], [], []
         self.turn = self.exported = None
-        self.channel = Channel(view, self.hear)
-        self.hear(self.channel.opening())
+        self.channel = Channel(view, self.on_message)
+        self.on_message(self.channel.opening())
         self.send(type="hello")
 
     def emit(self, record):
         self.logged.append(self.format(record))
 
-    def hear(self, message):
+    def on_message(self, message):
         json.dumps(message, allow_nan=False)  # or the page could not parse it
         if message["type"] == "clock":
             self.turn = message["turn"]
         elif message["type"] == "scenario":
             self.exported = message.get("scenario")
         elif message["type"] in {"tell", "complaint"} and message["text"]:
-            self.said.append(message["text"])
+            self.messages.append(message["text"])
 
     def send(self, **command):
         """Send a command, check the answers, and return them."""
         self.sent.append(command)
-        before = len(self.said)
+        before = len(self.messages)
         logging.getLogger().addHandler(self)
         try:
             self.channel.take(command)
         except Exception as error:  # the page's worker does the same
-            self.said.append(describe(error))
+            self.messages.append(describe(error))
             self.check(command["type"] == "set", f"raised {error!r}")
         finally:
             logging.getLogger().removeHandler(self)
-        answers = self.said[before:]
+        answers = self.messages[before:]
         self.check(not self.logged, "\n".join(self.logged))
         for text in answers:
             self.check(
@@ -148,11 +148,13 @@ class Monkey(logging.Handler):
         self.send(type="set", control=control.name, value=self.random.choice(values))
 
     def press(self, label):
-        asked = re.fullmatch(r"run (\d+) s", label)
+        run_match = re.fullmatch(r"run (\d+) s", label)
         before, runs = self.now, self.can_run
         self.send(type="press", control=label)
-        if asked and runs:
-            self.check(self.now >= before + int(asked[1]) - 1e-6, f"{label} left the clock behind")
+        if run_match and runs:
+            self.check(
+                self.now >= before + int(run_match[1]) - 1e-6, f"{label} left the clock behind"
+            )
 
     def hosts(self):
         """Return the names that a click on the drawing can send."""
@@ -189,7 +191,7 @@ class Monkey(logging.Handler):
         first, last = frames[0].time, frames[-1].time
         moment = self.random.choice([first, last, self.random.uniform(first, last)])
         answers = self.send(type="fork", time=moment)
-        if self.view.in_cells_only:
+        if self.view.cell_thread_only:
             self.check(answers[-1].startswith("Forked at"), f"no fork: {answers}")
 
     def import_scenario(self):
@@ -197,7 +199,7 @@ class Monkey(logging.Handler):
         self.send(type="scenario")
         if self.exported and self.random.random() < 0.25:
             answers = self.send(type="load", text=self.exported)
-            if self.view.in_cells_only:
+            if self.view.cell_thread_only:
                 self.check(answers[-1].startswith("Imported"), f"no import: {answers}")
         else:
             self.check(self.send(type="load", text=self.damaged(self.exported)), "no answer")
@@ -221,7 +223,7 @@ class Monkey(logging.Handler):
     def can_run(self):
         """Whether time must advance: a closed lab may refuse unless its view can fork it."""
         closed = hasattr(self.view, "watch") and self.view.watch.lab.closed
-        return not closed or (isinstance(self.view, ScenarioView) and self.view.in_cells_only)
+        return not closed or (isinstance(self.view, ScenarioView) and self.view.cell_thread_only)
 
     def check_clock(self):
         """Play four steps. Each must ask for the next one, and the clock must follow."""
@@ -235,7 +237,7 @@ class Monkey(logging.Handler):
         for _ in range(4):
             turn = self.turn
             self.send(type="step", turn=turn)
-            self.check(self.turn not in {None, turn}, f"time stopped: {self.said[-1:]}")
+            self.check(self.turn not in {None, turn}, f"time stopped: {self.messages[-1:]}")
         due = 4 * TICK_SECONDS * self.view.panel["speed"].value
         self.check(self.now > before, "the clock is stuck")
         self.check(self.now - before < due + 1, f"the clock jumped by {self.now - before} s")
@@ -264,10 +266,12 @@ def recordings_in(site):
                 yield f"{page.stem}#{number}", Recording.from_json(text)
 
 
-def taken_over(recording, keep, seed):
+def resumed_view(recording, keep, seed):
     """Resume a recording: at its end for seed 1, at its start for seed 2, else at random."""
     times = [frame.time for frame in recording.frames]
-    view = take_over(recording, {1: times[-1], 2: times[0]}.get(seed, Random(seed).choice(times)))
+    view = resume_recording(
+        recording, {1: times[-1], 2: times[0]}.get(seed, Random(seed).choice(times))
+    )
     if hasattr(view, "watch"):
         keep(view.watch.lab)
     return view
@@ -283,9 +287,9 @@ def main():
     sys.stdout.reconfigure(errors="backslashreplace")
     first, last = map(int, options.seeds.split(".."))
     labview.TICK_WORK_SECONDS = float("inf")
-    makers = {kind.__name__: make for kind, make in SPECIMENS.items()}
+    makers = {kind.__name__: make for kind, make in VIEW_FACTORIES.items()}
     if options.site:
-        makers = {name: partial(taken_over, each) for name, each in recordings_in(options.site)}
+        makers = {name: partial(resumed_view, each) for name, each in recordings_in(options.site)}
     runs = failures = commands = 0
     for seed in range(first, last + 1):
         for name in filter(re.compile(options.only).search, makers):

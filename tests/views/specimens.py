@@ -7,10 +7,10 @@ from itertools import count
 
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab, attach
 from redislab.attached import views as attached
-from redislab.labs.plug import modes
+from redislab.labs.plug import persistence_modes
 from redislab.sheets.drill import Drill
 from redislab.views.benchmark import BenchmarkDashboard
-from redislab.views.byhand import HandView, HandWatch
+from redislab.views.byhand import ManualFailoverView, ManualFailoverWatch
 from redislab.views.choosing import ChoosingView
 from redislab.views.cluster import ClusterView
 from redislab.views.durability import DurabilityView
@@ -35,7 +35,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 def replication(kind, keep, seed):
     config = [{}, {"repl-backlog-size": "16kb"}, {"min-replicas-to-write": 1}][seed % 3]
     view = kind.of(keep(ReplicationLab(seed=seed, replicas=1 + seed % 2, config=config)))
-    view.panel["writes"].offer([1000, 0, 10_000])  # higher rates only take longer
+    view.panel["writes"].set_options([1000, 0, 10_000])  # higher rates only take longer
     view.panel["writes"].value = 1000
     return view
 
@@ -46,9 +46,9 @@ def failover(keep, seed):
     return FailoverView.of(lab)
 
 
-def by_hand(kind, keep, seed):
+def manual_failover(kind, keep, seed):
     lab = keep(ReplicationLab(seed=seed, config={"appendonly": "yes"}))
-    return kind(HandWatch(lab, rate=5, boot_seconds=2), clock=count(0, 0.5).__next__)
+    return kind(ManualFailoverWatch(lab, rate=5, boot_seconds=2), clock=count(0, 0.5).__next__)
 
 
 def messages(keep, seed):
@@ -69,7 +69,7 @@ def attached_replicas(keep, picture):
     return attached_to(keep, lab, lambda own: own.master).view(picture)
 
 
-SPECIMENS = {
+VIEW_FACTORIES = {
     ServerView: lambda keep, seed: keep(SingleLab(seed=seed)).view(),
     WireView: lambda keep, seed: WireView(keep(SingleLab(seed=seed))),
     BenchmarkDashboard: lambda keep, seed: BenchmarkDashboard.of(
@@ -80,8 +80,8 @@ SPECIMENS = {
     StaleReadMeter: lambda keep, seed: StaleReadMeter(
         keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2
     ),
-    HandView: lambda keep, seed: by_hand(HandView, keep, seed),
-    Drill: lambda keep, seed: by_hand(Drill, keep, seed + 1000),
+    ManualFailoverView: lambda keep, seed: manual_failover(ManualFailoverView, keep, seed),
+    Drill: lambda keep, seed: manual_failover(Drill, keep, seed + 1000),
     SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **QUICK)).view(),
     FailoverView: failover,
     PartitionView: lambda keep, seed: PartitionView(keep(SentinelLab(seed=seed, **QUICK))),
@@ -92,7 +92,7 @@ SPECIMENS = {
     GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
     ChoosingView: lambda *_: ChoosingView(),
     Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
-    DurabilityView: lambda *_: DurabilityView(modes()[0], "kill -9", 0.1),
+    DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
     SpaceTimeView: messages,
     StatesView: lambda *_: handshake(),
     attached.AttachedServerView: lambda keep, _: attached_to(

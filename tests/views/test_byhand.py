@@ -6,57 +6,63 @@ import pytest
 import redis
 
 from redislab import ReplicationLab
-from redislab.labs.byhand import FixedWriter, longest_silence, run_of, settle, silent_since
+from redislab.labs.byhand import (
+    FixedWriter,
+    longest_outage,
+    outage_start,
+    summarize_failover,
+    wait_for_replication,
+)
 from redislab.labs.numbered import Write
-from redislab.views import HandView, HandWatch
+from redislab.views import ManualFailoverView, ManualFailoverWatch
 from redislab.views.fallback import fallback_html
 from redislab.views.recording import Recording
 from redislab.views.static import page_html
 from tests.servers import WORLDS
 
-KEEPS = {"appendonly": "yes"}
+AOF_CONFIG = {"appendonly": "yes"}
 
 
-def play(hands, *, behind, promote, look):
+def play_incident(watch, *, behind, promote, look):
     """Play one incident on three servers; return the INFO from `look` and the result."""
-    incident = hands.begin(behind=behind, behind_seconds=1.0)
-    hands.think(2)
-    told = hands.look() if look else {}
-    hands.think(1)
-    hands.promote(promote)
-    hands.point(promote)
-    rest = [name for name in hands.lab.nodes if name not in {incident.master, promote}]
-    hands.follow(rest[0], promote)
-    hands.think(3)
-    hands.restart(incident.master)
-    hands.follow(incident.master, promote)
-    hands.think(1)
-    return told, hands.finish()
+    incident = watch.begin(behind=behind, behind_seconds=1.0)
+    watch.think(2)
+    info = watch.look() if look else {}
+    watch.think(1)
+    watch.promote(promote)
+    watch.point(promote)
+    rest = [name for name in watch.lab.nodes if name not in {incident.master, promote}]
+    watch.follow(rest[0], promote)
+    watch.think(3)
+    watch.restart(incident.master)
+    watch.follow(incident.master, promote)
+    watch.think(1)
+    return info, watch.finish()
 
 
 @pytest.fixture(scope="module")
 def played():
     """Two simulated incidents: one promotes by offset, the other by link state."""
-    with ReplicationLab("sim", replicas=2, seed=7, config=KEEPS) as lab:
+    with ReplicationLab("sim", replicas=2, seed=7, config=AOF_CONFIG) as lab:
         one, two, three = lab.nodes
-        hands = HandWatch(lab, boot_seconds=5)
-        view = HandView(hands)
-        told, careful = play(hands, behind=three, promote=two, look=True)
-        _, hasty = play(hands, behind=one, promote=one, look=False)
+        watch = ManualFailoverWatch(lab, boot_seconds=5)
+        view = ManualFailoverView(watch)
+        info, careful = play_incident(watch, behind=three, promote=two, look=True)
+        _, hasty = play_incident(watch, behind=one, promote=one, look=False)
         yield {
             "view": view.recording,
-            "told": told,
+            "told": info,
             "careful": careful,
             "hasty": hasty,
-            "table": hands.scoreboard(),
+            "table": watch.scoreboard(),
         }
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_a_client_with_one_address_writes_again_when_it_is_given_another_one(world):
+def test_fixed_address_client_resumes_writing_after_being_repointed(world):
     with ReplicationLab(world, replicas=1, seed=7) as lab:
         master, copy = lab.nodes.values()
-        settle(lab, master)
+        wait_for_replication(lab, master)
         writer = FixedWriter(lab, master, rate=50)
         lab.run_for(0.3)
         began = lab.now
@@ -69,7 +75,7 @@ def test_a_client_with_one_address_writes_again_when_it_is_given_another_one(wor
         lab.promote(copy)
         lab.wait_until(lambda _: writer.writes[-1].acknowledged, timeout=20)
         writer.stop()
-        run = run_of(writer, master, began=began)
+        run = summarize_failover(writer, master, began=began)
         written = len(writer.writes)
         lab.run_for(0.1)
     assert len(writer.writes) == written
@@ -84,23 +90,23 @@ def test_a_client_with_one_address_writes_again_when_it_is_given_another_one(wor
     assert silent <= run.downtime < silent + 20
 
 
-def test_a_silence_lasts_until_the_next_acknowledged_write():
+def test_silence_lasts_until_the_next_acknowledged_write():
     writes = [
         Write("w:0", 0, 0.0, 0.1, acknowledged=True),
         Write("w:1", 1, 0.2, 0.3, acknowledged=True),
         Write("w:2", 2, 0.4, 0.9, error="timeout"),
     ]
-    assert silent_since(writes) == 0.3
-    assert longest_silence(writes, 2.0) == (0.3, 2.0)
+    assert outage_start(writes) == 0.3
+    assert longest_outage(writes, 2.0) == (0.3, 2.0)
     writes += [Write("w:3", 3, 2.1, 2.2, acknowledged=True), Write("w:4", 4, 2.3)]
-    assert silent_since(writes) is None
-    assert longest_silence(writes, 9.0) == (0.3, 2.2)
-    assert longest_silence([], 9.0) == (9.0, 9.0)
+    assert outage_start(writes) is None
+    assert longest_outage(writes, 9.0) == (0.3, 2.2)
+    assert longest_outage([], 9.0) == (9.0, 9.0)
 
 
-def test_the_greater_offset_loses_nothing_and_the_link_that_is_up_loses_what_it_missed(played):
-    careful, hasty, told = played["careful"], played["hasty"], played["told"]
-    by_link = {seen["link"]: seen for seen in told.values()}
+def test_promoting_by_offset_loses_nothing_but_promoting_by_link_state_loses_writes(played):
+    careful, hasty, info = played["careful"], played["hasty"], played["told"]
+    by_link = {seen["link"]: seen for seen in info.values()}
     assert by_link["down"]["offset"] > by_link["up"]["offset"]
     assert careful.lost == ()
     assert len(hasty.lost) in {24, 25, 26}  # one second at 25 writes per second
@@ -116,7 +122,7 @@ def test_the_greater_offset_loses_nothing_and_the_link_that_is_up_loses_what_it_
     assert [row[-1] for row in played["table"].rows] == [0, len(hasty.lost)]
 
 
-def test_the_view_tells_what_was_seen_when_somebody_looked_and_counts_in_the_end(played):
+def test_view_shows_offsets_from_the_last_look_and_final_counts(played):
     recording = played["view"]
     states = [frame.state for frame in recording.frames]
     first = [state for state in states if state["began"] == states[1]["began"]]
@@ -136,45 +142,45 @@ def test_the_view_tells_what_was_seen_when_somebody_looked_and_counts_in_the_end
     assert "<td>redis-6380</td>" in page
 
 
-def test_a_server_that_loads_what_its_master_sent_is_told_again():
+def test_command_is_retried_while_the_server_is_loading():
     # Microseconds per key, so that loading takes a while
-    slowly = {**KEEPS, "key-load-delay": "1000"}
+    slowly = {**AOF_CONFIG, "key-load-delay": "1000"}
     with ReplicationLab("sim", replicas=1, seed=7, config=slowly) as lab:
         one, two = lab.nodes
-        hands = HandWatch(lab, boot_seconds=0)
-        hands.begin(behind=two, behind_seconds=0.2)
-        hands.promote(two)
-        hands.point(two)
-        hands.think(1)
-        hands.restart(one)
-        hands.follow(one, two)
+        watch = ManualFailoverWatch(lab, boot_seconds=0)
+        watch.begin(behind=two, behind_seconds=0.2)
+        watch.promote(two)
+        watch.point(two)
+        watch.think(1)
+        watch.restart(one)
+        watch.follow(one, two)
         lab.wait_until(lambda now: now.node(one).info.get("loading") == 1, timeout=5, every=0.0005)
         with pytest.raises(redis.BusyLoadingError):
             lab.promote(one)
-        hands.promote(one)
+        watch.promote(one)
         assert lab.snapshot().node(one).role == "master"
 
 
-def test_what_cannot_be_done_is_said():
-    with ReplicationLab("sim", replicas=2, seed=7, config=KEEPS) as lab:
-        hands = HandWatch(lab, boot_seconds=60)
+def test_invalid_steps_are_rejected():
+    with ReplicationLab("sim", replicas=2, seed=7, config=AOF_CONFIG) as lab:
+        watch = ManualFailoverWatch(lab, boot_seconds=60)
         with pytest.raises(RuntimeError, match="no incident"):
-            hands.look()
-        hands.begin()
+            watch.look()
+        watch.begin()
         with pytest.raises(RuntimeError, match="not over"):
-            hands.begin()
+            watch.begin()
         with pytest.raises(RuntimeError, match="60 s more"):
-            hands.restart("redis-6379")
+            watch.restart("redis-6379")
         with pytest.raises(LookupError, match="redis-9"):
-            hands.promote("redis-9")
-        assert [step.what for step in hands.incident.steps] == []
+            watch.promote("redis-9")
+        assert [step.what for step in watch.incident.steps] == []
 
 
-def test_the_buttons_charge_the_reader_in_a_simulation():
-    own = [100.0]
-    with ReplicationLab("sim", replicas=2, seed=7, config=KEEPS) as lab:
-        hands = HandWatch(lab)
-        view = HandView(hands, clock=lambda: own[0])
+def test_buttons_advance_simulated_time_by_the_readers_thinking_time():
+    reader_time = [100.0]
+    with ReplicationLab("sim", replicas=2, seed=7, config=AOF_CONFIG) as lab:
+        watch = ManualFailoverWatch(lab)
+        view = ManualFailoverView(watch, clock=lambda: reader_time[0])
         *rows, status = view.controls()
         buttons = {
             each.description: each
@@ -183,36 +189,36 @@ def test_the_buttons_charge_the_reader_in_a_simulation():
             if hasattr(each, "click")
         }
         buttons["let the master die"].click()
-        fault = hands.incident.fault
-        assert hands.recorder.last.state["silent"] == pytest.approx(fault, abs=0.1)
-        own[0] += 4
+        fault = watch.incident.fault
+        assert watch.recorder.last.state["silent"] == pytest.approx(fault, abs=0.1)
+        reader_time[0] += 4
         buttons["look"].click()
         assert lab.now == pytest.approx(fault + 4.2, abs=0.1)  # includes FIRST_SECONDS
         view.receive({"type": "pick", "target": "redis-6380"})
         view.panel["its master"].value = "redis-6380"
-        own[0] += 2
+        reader_time[0] += 2
         buttons["replicaof no one"].click()
         buttons["point the client at it"].click()
-        assert hands.recorder.last.state["silent"] is None
+        assert watch.recorder.last.state["silent"] is None
         view.receive({"type": "pick", "target": "redis-6381"})
         buttons["replicaof its master"].click()
         view.receive({"type": "pick", "target": "redis-6379"})
         buttons["start it again"].click()
         assert "is still starting" in status.value
-        own[0] += 10
+        reader_time[0] += 10
         buttons["start it again"].click()
         assert status.value == ""
-        own[0] += 1
+        reader_time[0] += 1
         buttons["count the losses"].click()
         view.close()
         followers = {one.name: one.master for one in lab.snapshot().followers}
-    run = hands.runs[0]
+    run = watch.runs[0]
     assert run.downtime == pytest.approx(6.2, abs=0.2)
     assert run.heir == "redis-6380"
     assert followers == {"redis-6381": "redis-6380"}  # the old master was not reconfigured
 
 
-def drawn(driver):
+def aria_label(driver):
     return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
 
@@ -226,7 +232,7 @@ def seek(driver, time):
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_the_replay_says_what_happened_and_fits_a_phone_and_a_screen(show, played):
+def test_replay_describes_the_incident_and_fits_phone_and_desktop_widths(show, played):
     lost = len(played["hasty"].lost)
     for width, dark in ((360, False), (900, True)):
         driver = show(page_html(played["view"]), width=width, dark=dark)
@@ -239,15 +245,15 @@ def test_the_replay_says_what_happened_and_fits_a_phone_and_a_screen(show, playe
             "}).map((one) => one.textContent)"
         )
         assert outside == []
-    assert drawn(driver).endswith(f"{played['hasty'].failed} failed, {lost} found lost")
+    assert aria_label(driver).endswith(f"{played['hasty'].failed} failed, {lost} found lost")
     assert len(driver.find_elements("css selector", ".rl-stage tbody tr")) == 2
     seek(driver, 0.5)
-    assert drawn(driver).startswith("writes succeed. redis-6379: master")
+    assert aria_label(driver).startswith("writes succeed. redis-6379: master")
     seek(driver, 3.5)
-    assert "without a write. redis-6379: killed" in drawn(driver)
+    assert "without a write. redis-6379: killed" in aria_label(driver)
     assert driver.find_elements("css selector", ".rl-stage tbody tr") == []
     seek(driver, 6)
-    assert drawn(driver).startswith("writes succeed, after 3.2 s without. ")
-    assert "redis-6380: master" in drawn(driver)
+    assert aria_label(driver).startswith("writes succeed, after 3.2 s without. ")
+    assert "redis-6380: master" in aria_label(driver)
     strips = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
     assert {"cut redis-6379 - redis-6381", "kill -9 redis-6379", "3.2 s down"} <= set(strips)

@@ -8,45 +8,45 @@ from redislab import SentinelLab
 from redislab.views.channel import Channel
 from redislab.views.controls import Control, Panel
 
-LATE = ("scenario", "code")
+LATE_META_KEYS = ("scenario", "code")
 QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
-def whole(recording):
+def without_scenario(recording):
     """Return a recording as JSON data without the scenario, which is sent only on request."""
     plain = json.loads(recording.to_json())
-    return {**plain, "meta": {k: v for k, v in plain["meta"].items() if k not in LATE}}
+    return {**plain, "meta": {k: v for k, v in plain["meta"].items() if k not in LATE_META_KEYS}}
 
 
 class Page:
     """A fake page that handles channel messages the way `redislab-view.js` does."""
 
     def __init__(self, view):
-        self.told = []
+        self.messages = []
         self.controls = {}
         self.complaint = {}
-        self.channel = Channel(view, lambda message: self.hear(json.dumps(message)))
+        self.channel = Channel(view, lambda message: self.on_message(json.dumps(message)))
         opened = json.loads(json.dumps(self.channel.opening()))
-        self.keep(opened["recording"])
+        self.set_recording(opened["recording"])
         for row in opened["controls"]["rows"]:
             self.controls |= {each["name"]: each for each in row}
 
-    def hear(self, text):
+    def on_message(self, text):
         message = json.loads(text)
-        self.told.append(message)
+        self.messages.append(message)
         match message.pop("type"):
             case "grow":
                 self.grow(**message)
             case "all":
-                self.keep(message["recording"])
+                self.set_recording(message["recording"])
             case "control":
                 self.controls[message.pop("control")] |= message
             case "complaint":
                 self.complaint = message
 
-    def keep(self, recording):
+    def set_recording(self, recording):
         self.recording = recording
-        for name in LATE:
+        for name in LATE_META_KEYS:
             del recording["meta"][name]
 
     def grow(self, frames, events=None, meta=None):
@@ -64,7 +64,7 @@ class Page:
         self.channel.take({"type": "set", "control": control, "value": value})
 
 
-def test_a_page_kills_the_master_and_has_the_whole_run():
+def test_page_controls_the_lab_and_stays_in_sync_with_the_recording():
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
         page = Page(view)
@@ -73,9 +73,9 @@ def test_a_page_kills_the_master_and_has_the_whole_run():
         page.press("kill -9")
         page.press("run 10 s")
         assert page.recording["frames"][-1]["state"]["master"] != "redis-1"
-        assert page.recording == whole(view.recording)
+        assert page.recording == without_scenario(view.recording)
         page.channel.take({"type": "scenario"})
-        assert page.told[-1]["scenario"] == view.lab.scenario().to_json()
+        assert page.messages[-1]["scenario"] == view.lab.scenario().to_json()
         page.channel.take({"type": "pick", "target": "redis-2"})
         assert page.controls["node"]["value"] == "redis-2"
         page.set("node", "redis-1")
@@ -83,31 +83,31 @@ def test_a_page_kills_the_master_and_has_the_whole_run():
         page.set("speed", 10)
         page.press("play time")
         assert page.controls["play time"]["label"] == "pause time"
-        turn = page.told[-1]["turn"]
+        turn = page.messages[-1]["turn"]
         page.channel.take({"type": "step", "turn": turn})
-        assert page.told[-1]["turn"] == turn + 1
+        assert page.messages[-1]["turn"] == turn + 1
         page.press("cut")
         page.channel.take({"type": "fork", "time": 5.0})
-        assert page.recording == whole(view.recording)
+        assert page.recording == without_scenario(view.recording)
         view.close()
         view.lab.close()
         page.press("kill -9")
         assert page.complaint["label"] == "kill -9"
         assert "The lab is closed" in page.complaint["text"]
         page.channel.close()
-        frames = len(page.told)
-        view.tell("nobody hears this")
-        assert len(page.told) == frames
+        frames = len(page.messages)
+        view.show_message("nobody hears this")
+        assert len(page.messages) == frames
 
 
-def test_what_is_sent_is_what_is_new():
+def test_updates_contain_only_changes():
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
         page = Page(view)
         page.press("run 1 s")
-        page.told.clear()
+        page.messages.clear()
         page.press("pause")
-        grown = [each for each in page.told if "frames" in each]
+        grown = [each for each in page.messages if "frames" in each]
         assert [each["add"][0]["kind"] for g in grown if (each := g.get("events"))] == ["pause"]
         assert all("cuts" not in frame["state"] for each in grown for frame in each["frames"])
 
@@ -122,30 +122,30 @@ def test_what_is_sent_is_what_is_new():
         ({"type": "set", "control": "yes", "value": 1}, "yes cannot be 1"),
     ],
 )
-def test_a_command_that_makes_no_sense_is_refused(command, words):
+def test_invalid_command_is_rejected(command, words):
     panel = Panel(
         [
             [Control("choice", "node", options=["redis-1", "redis-2"])],
-            [Control("number", "many", value=1, least=1, most=9), Control("check", "yes")],
+            [Control("number", "many", value=1, minimum=1, maximum=9), Control("check", "yes")],
         ]
     )
     before = panel.to_plain()
     with pytest.raises(ValueError, match=words):
-        panel.obey(command)
+        panel.handle_command(command)
     assert panel.to_plain() == before
 
 
-def test_a_field_takes_what_fits_and_keeps_what_is_chosen():
+def test_field_clamps_numbers_and_keeps_its_selection():
     done = []
-    many = Control("number", "many", lambda: done.append(many.value), value=1, least=1, most=9)
+    many = Control("number", "many", lambda: done.append(many.value), value=1, minimum=1, maximum=9)
     node = Control("choice", "node", options=["a", "b"], value="b")
     panel = Panel([[many, node]])
-    for told in (20, 20, 3.0):
-        panel.obey({"type": "set", "control": "many", "value": told})
+    for value in (20, 20, 3.0):
+        panel.handle_command({"type": "set", "control": "many", "value": value})
     assert done == [9, 3]
-    node.offer(["b", "c"])
+    node.set_options(["b", "c"])
     assert node.value == "b"
-    node.offer(["c", "d"])
+    node.set_options(["c", "d"])
     assert node.value == "c"
     with pytest.raises(ValueError, match="two controls are called 'node'"):
         Panel([[node], [Control("button", "node")]])

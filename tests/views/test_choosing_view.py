@@ -10,7 +10,7 @@ from redislab.views.recording import Recording
 from redislab.views.static import page_html, recording_html
 
 
-def test_a_page_without_scripts_has_the_plans_as_a_table():
+def test_fallback_shows_the_plans_as_a_table():
     view = ChoosingView(outage_s=3600)
     again = Recording.from_json(view.recording.to_json())
     page = recording_html(again)
@@ -18,7 +18,7 @@ def test_a_page_without_scripts_has_the_plans_as_a_table():
     assert "Sentinel" in view.text()
 
 
-def test_the_sliders_tell_python():
+def test_slider_message_updates_the_choice():
     view = ChoosingView()
     view.receive({"type": "needs", "needs": {**view.needs, "outage_s": 3}})
     assert view.choice == choose(outage_s=3)
@@ -27,7 +27,7 @@ def test_the_sliders_tell_python():
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_a_page_plans_while_its_reader_moves_a_slider(show):
+def test_page_replans_when_a_slider_moves(show):
     from selenium.webdriver.common.keys import Keys
 
     view = ChoosingView()
@@ -52,5 +52,5 @@ def test_a_page_plans_while_its_reader_moves_a_slider(show):
     lost.send_keys(Keys.END)
     assert lost.get_attribute("aria-valuetext") == "any number of writes"
     fits = choose(outage_s=86_400, lost_writes=1e12)
-    told = ", ".join(plan.name for plan in fits.plans if plan.fits)
-    assert driver.find_element("css selector", "[role=status]").text.endswith(f": {told}.")
+    names = ", ".join(plan.name for plan in fits.plans if plan.fits)
+    assert driver.find_element("css selector", "[role=status]").text.endswith(f": {names}.")

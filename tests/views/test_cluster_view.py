@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from redislab import ClusterLab
-from redislab.labs.clusterstate import in_shares, read_sights
+from redislab.labs.clusterstate import parse_cluster_nodes, to_slot_ranges
 from redislab.views import slot_migration
 from redislab.views.fallback import fallback_html
 from redislab.views.static import page_html
@@ -36,7 +36,7 @@ def node(frame, name):
     return next(each for each in frame.state["nodes"] if each["name"] == name)
 
 
-def test_the_map_changes_hands(run):
+def test_slot_map_follows_failover_and_resharding(run):
     frames = run["recording"].frames
     assert frames[0].state["shares"] == [
         [0, 5460, "redis-1"],
@@ -48,60 +48,60 @@ def test_the_map_changes_hands(run):
     assert node(frames[-1], "redis-2")["slots"] == 5462 + 300
 
 
-def test_a_dead_node_is_suspected_first_and_failed_then(run):
+def test_dead_node_is_marked_failed_by_all_peers(run):
     seen = [node(frame, "redis-1") for frame in run["recording"].frames]
     assert any(len(each["failed_by"]) == 5 for each in seen)
     assert seen[-1]["state"] == "killed"
     assert seen[0]["failed_by"] == ()
 
 
-def test_the_clients_table_grows_stale(run):
+def test_client_slot_map_becomes_stale(run):
     state = run["recording"].frames[-1].state
     assert state["client"]["table"] != state["shares"]
     assert state["client"]["lost"] == len(run["lost"]) == 0
 
 
-def test_a_page_without_scripts_has_the_nodes(run):
+def test_fallback_lists_the_nodes(run):
     text = fallback_html(run["recording"])
     assert "redis-4" in text
     assert "killed" in text
 
 
-def test_nodes_are_read_off_the_reply():
+def test_cluster_nodes_reply_is_parsed():
     one, other = "a" * 40, "b" * 40
     text = (
         f"{one} 127.0.0.1:1@2 myself,master - 0 0 3 connected 0-5 7 [7->-{other}]\n"
         f"{other} 127.0.0.1:3@4,db.example slave,fail? {one} 1 0 3 disconnected\n"
     )
-    sights = read_sights(text, {"127.0.0.1:1": "redis-1", "127.0.0.1:3": "redis-2"})
-    assert sights["redis-1"].slots == ((0, 5), (7, 7))
-    assert sights["redis-1"].migrating == ((7, "redis-2"),)
-    assert sights["redis-2"].master == "redis-1"
-    assert sights["redis-2"].suspected
-    assert not sights["redis-2"].linked
+    views = parse_cluster_nodes(text, {"127.0.0.1:1": "redis-1", "127.0.0.1:3": "redis-2"})
+    assert views["redis-1"].slots == ((0, 5), (7, 7))
+    assert views["redis-1"].migrating == ((7, "redis-2"),)
+    assert views["redis-2"].master == "redis-1"
+    assert views["redis-2"].suspected
+    assert not views["redis-2"].linked
 
 
-def test_a_table_of_slots_is_told_in_shares():
-    assert in_shares({3: "a", 1: "a", 2: "a", 5: "a", 6: "b"}) == (
+def test_slot_map_is_grouped_into_ranges():
+    assert to_slot_ranges({3: "a", 1: "a", 2: "a", 5: "a", 6: "b"}) == (
         (1, 3, "a"),
         (5, 5, "a"),
         (6, 6, "b"),
     )
 
 
-def test_a_slot_is_on_its_way_as_soon_as_one_end_says_so():
+def test_slot_is_shown_as_migrating_once_either_end_reports_it():
     with ClusterLab(replicas=0) as lab:
         view = lab.view()
         for name, form, other in (
             ("redis-2", "IMPORTING", "redis-1"),
             ("redis-1", "MIGRATING", "redis-2"),
         ):
-            lab.tell(name, "SETSLOT", 7, form, lab.id_of(other))
+            lab.cluster_command(name, "SETSLOT", 7, form, lab.id_of(other))
             view.watch.sample()
             assert view.recording.frames[-1].state["moving"] == [[7, "redis-1", "redis-2"]]
 
 
-def test_the_picture_of_a_move_has_the_ways_of_one_end():
+def test_slot_migration_diagram_has_the_transitions_of_one_end():
     assert slot_migration("target").recording.meta["edges"] == [
         ["elsewhere", "IMPORTING", "importing"],
         ["importing", "NODE itself", "owned"],
@@ -111,7 +111,7 @@ def test_the_picture_of_a_move_has_the_ways_of_one_end():
         slot_migration("old")
 
 
-def test_no_write_is_called_safe_before_somebody_has_looked():
+def test_lost_count_is_hidden_until_find_lost_is_called():
     with ClusterLab(replicas=0) as lab:
         view = lab.view()
         view.watch.start_writer()
@@ -121,7 +121,7 @@ def test_no_write_is_called_safe_before_somebody_has_looked():
         assert "0 found lost" in fallback_html(view.recording)
 
 
-def words_at_the_end(show, view):
+def last_frame_texts(show, view):
     """Return the drawing's texts at phone width, and the caption under it."""
     view.open_at(view.recording.frames[-1].time)
     driver = show(page_html(view.recording), width=340)
@@ -131,25 +131,25 @@ def words_at_the_end(show, view):
 
 
 @in_browser
-def test_the_picture_names_who_suspects_whom(show):
+def test_drawing_shows_which_node_suspects_which(show):
     with ClusterLab(masters=2, replicas=0, node_timeout_ms=1000) as lab:
         view = lab.view()
         view.watch.start_writer()
         view.watch.kill("redis-1")
         view.watch.run_for(3)
-        texts, sentence = words_at_the_end(show, view)
+        texts, sentence = last_frame_texts(show, view)
     assert sentence == "redis-2 suspects redis-1 (PFAIL)."
     assert {"PFAIL at 1 node", "says: cluster down"} <= set(texts)
     assert "up to date" not in texts
 
 
 @in_browser
-def test_a_shard_stays_in_its_place_through_a_failover(show):
+def test_shard_keeps_its_position_through_a_failover(show):
     with ClusterLab() as lab:
         view = lab.view()
         view.watch.failover("redis-4")
         view.watch.run_for(2)
-        texts, _ = words_at_the_end(show, view)
+        texts, _ = last_frame_texts(show, view)
     assert [text for text in texts if text.startswith("follows")] == [
         "follows redis-4",
         "follows redis-2",
@@ -157,7 +157,7 @@ def test_a_shard_stays_in_its_place_through_a_failover(show):
     ]
 
 
-def test_the_cluster_that_opens_lesson_4_1_can_be_taken_over():
+def test_opening_cluster_of_lesson_4_1_can_be_resumed():
     notebook = json.loads((ROOT / "notebooks/04-cluster/build-a-cluster.ipynb").read_text())
     names = {"seed": 1}
     exec("".join(notebook["cells"][2]["source"]), names)

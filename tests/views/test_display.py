@@ -21,11 +21,11 @@ LINE = "One Redis node: redis-6379: 1 frame; a notebook shows it as a picture"
 def shell() -> Iterator[Any]:
     """A plain IPython, as in a terminal."""
     quiet = Config({"HistoryManager": {"enabled": False}})
-    made: Any = InteractiveShell.instance(config=quiet, colors="nocolor")
+    ipython: Any = InteractiveShell.instance(config=quiet, colors="nocolor")
     hook = sys.displayhook
     with SingleLab() as lab:
-        made.user_ns["lab"] = lab
-        yield made
+        ipython.user_ns["lab"] = lab
+        yield ipython
     sys.displayhook = hook
     InteractiveShell.clear_instance()
 
@@ -36,7 +36,7 @@ def test_a_terminal_shows_a_view_once(shell: Any, capsys: pytest.CaptureFixture[
     assert capsys.readouterr().out.count("redis-6379") == 1
 
 
-def test_a_notebook_has_the_whole_run(shell: Any) -> None:
+def test_notebook_output_is_updated_with_the_whole_run(shell: Any) -> None:
     """A notebook's publisher can update displayed output, and so can IPython's capturing one."""
     shell.display_pub = publisher = CapturingDisplayPublisher()
     for cell in CELLS:
@@ -61,6 +61,6 @@ def test_without_widgets_the_page_says_what_to_install(
     assert "%pip install anywidget ipywidgets" in bundle["text/html"]
 
 
-def test_plain_python_prints_what_it_is() -> None:
+def test_repr_summarizes_the_view() -> None:
     with SingleLab() as lab:
         assert repr(lab.view()) == f"<ServerView: {LINE}>"

@@ -9,7 +9,7 @@ from redislab.views.channel import Channel
 from redislab.views.errors import UNEXPECTED, describe, without_class_name
 
 
-def test_a_refusal_keeps_its_type_and_message(caplog):
+def test_refusal_keeps_its_type_and_message(caplog):
     with ReplicationLab(replicas=1) as lab:
         lab.kill(lab.master)
         with pytest.raises(LookupError, match="no node of this lab says") as caught:
@@ -33,7 +33,7 @@ def test_an_error_reply_is_shown_as_redis_cli_shows_it():
         assert describe(caught.value) == f"Redis replies: {lab.cli('SET a 1', replica).strip()}"
 
 
-def test_a_dead_server_is_described():
+def test_connection_error_is_described_as_unreachable_server():
     with SingleLab() as lab:
         lab.kill()
         with pytest.raises(redis.ConnectionError) as caught:
@@ -44,12 +44,12 @@ def test_a_dead_server_is_described():
 def test_a_button_shows_the_reply_without_the_labs_advice():
     with ClusterLab(replicas=0) as lab:
         panel = lab.view().panel
-        panel.obey({"type": "press", "control": "failover"})
+        panel.handle_command({"type": "press", "control": "failover"})
     reply = "Redis replies: (error) ERR You should send CLUSTER FAILOVER to a replica"
-    assert panel.complaint == ("failover", reply)
+    assert panel.last_error == ("failover", reply)
 
 
-def test_a_field_returns_to_its_value_when_another_is_not_accepted():
+def test_field_is_reset_when_its_value_is_rejected():
     sent = []
     channel = Channel(RingView(sample=10), sent.append)
     channel.take({"type": "set", "control": "weight", "value": -5})
@@ -69,5 +69,5 @@ def test_a_field_returns_to_its_value_when_another_is_not_accepted():
         ("Connection refused", "Connection refused"),
     ],
 )
-def test_drawings_leave_out_the_class_of_a_clients_error(recorded, drawn):
+def test_exception_class_name_is_stripped_from_client_errors(recorded, drawn):
     assert without_class_name(recorded) == drawn

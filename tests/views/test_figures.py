@@ -19,11 +19,11 @@ def result(clients: int = 50) -> Result:
     return Result(settings_for("SET", clients=clients), 12, 1.5, whole, windows)
 
 
-def test_buckets_are_tenths_of_a_power_of_ten():
+def test_histogram_has_ten_buckets_per_decade():
     assert coarse_buckets(Histogram.of([100, 100, 1000])) == [(20, 2), (30, 1)]
 
 
-def test_runs_follow_each_other_and_stand_side_by_side():
+def test_runs_are_recorded_consecutively_with_their_labels():
     recording = runs_recording([result(), result(200)])
     assert [frame.time for frame in recording.frames] == [0.5, 1.0, 1.5, 2.0, 2.5, 3.0]
     last = recording.frames[-1].state
@@ -39,7 +39,7 @@ def test_runs_follow_each_other_and_stand_side_by_side():
         RunsRecorder().add(result().windows[0])
 
 
-def test_every_figure_has_a_title_and_words():
+def test_every_figure_has_a_title_and_alt_text():
     runs = {"one": result(), "two": result(200)}
     plans = {"mine": figures.plan_capacity(peak_qps=2e7, node_qps=1e5, data_bytes=7e13,
                                            node_bytes=6.4e10)}  # fmt: skip
@@ -63,20 +63,20 @@ def test_the_latency_curve_rises_and_ends_at_the_maximum():
     assert curve[-1][1] == pytest.approx(5.0, rel=0.02)
 
 
-def test_a_logarithmic_axis_is_marked_where_people_count():
+def test_log_axis_has_ticks_at_round_numbers():
     wide = figures._log_axis([0.1, 900.0])
     assert wide["ticktext"] == ["0.1", "1", "10", "100", "1000"]
     short = figures._log_axis([0.4, 0.0, 1.2])
     assert short["ticktext"] == ["0.1", "0.2", "0.5", "1", "2", "5", "10", "20", "50"]
 
 
-def test_the_words_of_a_figure_say_how_many_waited():
+def test_alt_text_reports_the_peak_of_waiting_requests():
     window = Window(0.0, 0.5, 4, Histogram.of([100] * 4, digits=2), waiting=17)
     one = Result(settings_for("GET"), 4, 0.5, window.histogram, (window,))
     assert "open loop: at most 17" in figures.waiting({"open loop": one}).layout.meta["alt"]
 
 
-def test_a_plan_is_as_large_as_its_largest_need():
+def test_capacity_plan_uses_the_largest_requirement():
     plan = figures.plan_capacity(
         peak_qps=1e6, node_qps=1e5, data_bytes=1e12, node_bytes=1e11, headroom=0.5
     )
@@ -86,7 +86,7 @@ def test_a_plan_is_as_large_as_its_largest_need():
         figures.plan_capacity(peak_qps=1, node_qps=1, data_bytes=1, node_bytes=1, headroom=0)
 
 
-def test_writes_set_the_limit_of_replicas():
+def test_read_scaling_is_capped_by_the_write_share():
     figure = figures.read_scaling(1000, measured={0.2: {1: 1240, 8: 4900}}, shares=(0.2,))
     line, points = figure.data
     assert (line.y[0], line.y[-1]) == (1250, 5000)
@@ -94,7 +94,7 @@ def test_writes_set_the_limit_of_replicas():
     assert "1,250 with one replica, 5,000 with 8" in figure.layout.meta["alt"]
 
 
-def test_the_map_of_outages_shows_each_where_the_rule_has_it():
+def test_outage_map_plots_each_outage_and_the_predicted_boundary():
     outages = [
         Outage(2, 50_000, 100_000, "not noticed", 100_000, 0.1),
         Outage(10, 50_000, 575_000, "partial", 575_000, 1.5),

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from redislab.labs.gossip import settled
+from redislab.labs.gossip import warmed_up_bus
 from redislab.views import GossipView
 from redislab.views.gossip import NODES_MAX
 from redislab.views.recording import Recording
@@ -19,7 +19,7 @@ def kinds(view):
     return [event.kind for event in view.recording.events]
 
 
-def test_a_frame_says_what_each_node_knows_of_each_other_one():
+def test_frame_has_the_pong_age_and_source_for_each_node_pair():
     view = GossipView(8, 4.0, seed=3)
     view.run_for(5)
     state = last(view)
@@ -34,11 +34,11 @@ def test_a_frame_says_what_each_node_knows_of_each_other_one():
     # Every sent message appears in some frame.
     sent = [one for frame in view.recording.frames for one in frame.state["sent"]]
     assert all(why in "rd" and answered for _, _, why, answered in sent)
-    whole = settled(8, 4.0, seed=3)
+    whole = warmed_up_bus(8, 4.0, seed=3)
     assert len(sent) == view.bus.pings - whole.pings
 
 
-def test_who_stops_believing_has_its_pongs_itself_and_sends_more():
+def test_distrusting_gossip_uses_only_direct_pongs_and_sends_more_messages():
     view = GossipView(12, 5.0)
     view.run_for(8)
     believing = [frame.state["rate"] for frame in view.recording.frames[1:]]
@@ -53,7 +53,7 @@ def test_who_stops_believing_has_its_pongs_itself_and_sends_more():
     assert kinds(view) == ["believe nobody"]
 
 
-def test_a_node_joins_and_is_heard_of_and_one_falls_silent_and_is_given_up():
+def test_new_node_is_discovered_and_silent_node_is_marked_failed():
     view = GossipView(6, 2.0)
     assert view.add() == "n7"
     assert [letters[6] for letters in last(view)["how"]] == list("p.....-")
@@ -73,7 +73,7 @@ def test_a_node_joins_and_is_heard_of_and_one_falls_silent_and_is_given_up():
     assert kinds(view).count("n2: well") == 6
 
 
-def test_time_runs_in_looks_and_keeps_what_is_less_than_one():
+def test_time_advances_in_whole_ticks_and_carries_the_remainder():
     view = GossipView(5, 2.0)
     view.play()
     for turn in range(1, 9):
@@ -87,16 +87,16 @@ def test_time_runs_in_looks_and_keeps_what_is_less_than_one():
     assert view.now == pytest.approx(0.9)
 
 
-def test_what_cannot_be_drawn_is_refused():
-    for wrong, said in (
+def test_invalid_cluster_parameters_are_rejected():
+    for invalid_call, message in (
         (lambda: GossipView(2), "3 to 16 nodes can be drawn, not 2"),
         (lambda: GossipView(17), "3 to 16 nodes can be drawn, not 17"),
         (lambda: GossipView(5, 0), "the timeout must be above zero, not 0 s"),
         (lambda: GossipView(5).silence("n9"), "no node 'n9'; there are n1, n2, n3, n4, n5"),
         (lambda: GossipView(5).restart(40, 1.0), "not 40"),
     ):
-        with pytest.raises(ValueError, match=said):
-            wrong()
+        with pytest.raises(ValueError, match=message):
+            invalid_call()
     view = GossipView(NODES_MAX, 1.0)
     view.add()
     with pytest.raises(ValueError, match="17 nodes are as many as can be drawn"):
@@ -108,7 +108,7 @@ def test_what_cannot_be_drawn_is_refused():
         view.add()
 
 
-def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
+def test_buttons_perform_their_actions_and_report_errors():
     pytest.importorskip("ipywidgets")
     view = GossipView(4, 1.0)
     rows = view.controls()
@@ -123,7 +123,7 @@ def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
     widgets["wake"].click()
     assert last(view)["silent"] == []
     widgets["believe gossip (Redis 4)"].value = False
-    assert not view.bus.trusts
+    assert not view.bus.trust_gossip
     widgets["play time"].click()
     assert widgets["play time"].description == "pause time"
     widgets["nodes"].value = 9
@@ -131,14 +131,14 @@ def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
     widgets["new cluster"].click()
     assert len(last(view)["how"]) == 9
     assert view.recording.meta["timeout"] == 2.0
-    assert not view.bus.trusts
+    assert not view.bus.trust_gossip
     assert widgets["play time"].description == "play time"
     for _ in range(NODES_MAX - 9 + 2):
         widgets["add a node"].click()
     assert "as many as can be drawn" in rows[-1].value
 
 
-def test_the_largest_recording_is_of_moderate_size_and_stands_for_itself():
+def test_largest_recording_is_small_and_self_contained():
     view = GossipView(NODES_MAX, 5.0)
     view.add()
     view.silence("n3")
@@ -153,7 +153,7 @@ def test_the_largest_recording_is_of_moderate_size_and_stands_for_itself():
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_a_page_says_and_shows_who_knows_what(show):
+def test_page_shows_each_nodes_knowledge_of_the_others(show):
     view = GossipView(6, 2.0)
     view.run_for(2)
     view.add()
@@ -171,21 +171,21 @@ def test_a_page_says_and_shows_who_knows_what(show):
             time,
         )
 
-    def drawn():
+    def aria_label():
         return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
     def titles():
         found = driver.find_elements("css selector", ".rl-stage svg title")
         return [one.get_attribute("textContent") for one in found]
 
-    assert "n2 is silent. 6 of 6 say fail of n2" in drawn()
+    assert "n2 is silent. 6 of 6 say fail of n2" in aria_label()
     assert "n3 of n2: last knew of a PONG" in " ".join(titles())
     seek(2.0)
-    assert "1 of 6 know n7" in drawn()
+    assert "1 of 6 know n7" in aria_label()
     assert "n2 does not know n7" in titles()
     verdict = next(event for event in recording.events if event.kind == "n2: fail")
     seek(next(frame.time for frame in recording.frames if frame.time >= verdict.time))
-    assert f"{verdict.node} has a majority, and tells 5 others at once" in drawn()
+    assert f"{verdict.node} has a majority, and tells 5 others at once" in aria_label()
     assert sum("FAIL (a verdict)" in one for one in titles()) == 5
     seek(0)
-    assert drawn().startswith("6 nodes, timeout 2 s, gossip is believed.")
+    assert aria_label().startswith("6 nodes, timeout 2 s, gossip is believed.")

@@ -13,7 +13,7 @@ from tests.servers import WORLDS
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_the_server_view_sees_what_is_done_to_the_node(world):
+def test_server_view_reflects_faults_applied_to_the_node(world):
     with SingleLab(world=world, seed=7) as lab:
         view = lab.view()
         view.watch.write_keys(100)
@@ -48,16 +48,16 @@ def test_a_conversation_keeps_its_connection(world):
         assert view.say("GET b") == b"_\r\n"
         assert view.say_bytes(b"PING\r\nPING\r\n") == b"+PONG\r\n+PONG\r\n"
         assert len(view.recording.frames) == 8
-        told = []
-        view.tell = told.append
+        messages = []
+        view.show_message = messages.append
         view.receive({"command": "GET b"})
     view.receive({"command": "GET b"})  # typed after the lab was closed
-    assert told == ["", "The lab is closed: run its cell again."]
+    assert messages == ["", "The lab is closed: run its cell again."]
     assert len(view.recording.frames) == 10
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_the_dashboard_runs_and_keeps_the_runs_side_by_side(world):
+def test_dashboard_records_multiple_runs(world):
     with SingleLab(world=world, seed=7) as lab:
         dashboard = BenchmarkDashboard.of(lab, seconds=0.6)
         for clients in (2, 4):
@@ -75,7 +75,7 @@ def test_the_dashboard_runs_and_keeps_the_runs_side_by_side(world):
 @pytest.mark.parametrize(
     ("test", "reply_bytes"), [("GET", 8192 + 9), ("LRANGE_100", 100 * (8192 + 9))]
 )
-def test_a_reading_test_reads_values_of_the_size_that_was_chosen(test, each):
+def test_read_benchmark_uses_the_selected_payload_size(test, each):
     with SingleLab(world="sim", seed=1) as lab:
         dashboard = BenchmarkDashboard.of(lab, seconds=0.1)
         dashboard.start(test, clients=1, payload=8192)
@@ -111,25 +111,28 @@ def every_widget(widget):
         (SingleLab, WireView, None),
     ],
 )
-def test_what_a_reader_asks_of_a_simulation_is_done_in_the_thread_of_the_cells(lab, make, label):
+def test_simulation_commands_run_in_the_cell_thread(lab, make, label):
     """JupyterLab delivers widget messages in a separate thread while a cell runs."""
-    where = []
+    thread_ids = []
 
     async def notebook(simulation):
         view = make(simulation)
         found = every_widget(view.widget)
         if label is None:
-            act, words = view._replay._on_message, (None, {"command": "PING"}, [])
+            act, args = view._replay._on_message, (None, {"command": "PING"}, [])
         else:
             buttons = {getattr(one, "description", ""): one for one in found}
-            act, words = buttons[label].click, ()
-        run = simulation.place.loop.run_forever
-        simulation.place.loop.run_forever = lambda: (where.append(threading.get_ident()), run())
-        await asyncio.to_thread(act, *words)
+            act, args = buttons[label].click, ()
+        run = simulation.backend.loop.run_forever
+        simulation.backend.loop.run_forever = lambda: (
+            thread_ids.append(threading.get_ident()),
+            run(),
+        )
+        await asyncio.to_thread(act, *args)
         await asyncio.sleep(0)
         view.close()
 
     with lab(world="sim") as simulation:
         asyncio.run(notebook(simulation))
-    assert where
-    assert set(where) == {threading.get_ident()}
+    assert thread_ids
+    assert set(thread_ids) == {threading.get_ident()}

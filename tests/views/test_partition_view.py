@@ -13,7 +13,7 @@ from redislab.views.partition import (
     PartitionWatch,
     Rules,
     Side,
-    foretell,
+    expected_answers,
 )
 from redislab.views.recording import Recording
 from redislab.views.static import page_html
@@ -50,12 +50,14 @@ def answers(*given):
         (Side(2, 1, True, True), Side(2, 1, False, True), Rules(4, 2), "both neither neither A"),
     ],
 )
-def test_what_must_come_of_a_partition_follows_from_its_sides(a, b, rules, expected):
+def test_expected_outcome_follows_from_the_sides(a, b, rules, expected):
     words = {"A": "side A", "B": "side B"}
-    assert foretell(a, b, rules) == answers(*(words.get(one, one) for one in expected.split()))
+    assert expected_answers(a, b, rules) == answers(
+        *(words.get(one, one) for one in expected.split())
+    )
     back = {"side A": "side B", "side B": "side A"}
-    assert foretell(b, a, rules) == {
-        key: back.get(one, one) for key, one in foretell(a, b, rules).items()
+    assert expected_answers(b, a, rules) == {
+        key: back.get(one, one) for key, one in expected_answers(a, b, rules).items()
     }
 
 
@@ -63,7 +65,7 @@ def test_what_must_come_of_a_partition_follows_from_its_sides(a, b, rules, expec
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_what_the_rules_foretell_is_what_happens(world):
+def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
     with SentinelLab(world=world, seed=7, **QUICK) as lab:
         watch = PartitionWatch(lab)
         watch.put("B", *watch.hosts)
@@ -75,7 +77,7 @@ def test_what_the_rules_foretell_is_what_happens(world):
         assert len(set(lab.snapshot().masters)) == 2
 
 
-@pytest.mark.turns(3)
+@pytest.mark.tick_order(3)
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
@@ -88,7 +90,7 @@ def test_what_the_rules_foretell_is_what_happens(world):
         (2, 3, {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}, ["redis-2", "client-2"]),
     ],
 )
-def test_so_it_is_with_other_partitions(quorum, sentinels, config, side_a):
+def test_expected_outcome_matches_the_lab_for_other_partitions(quorum, sentinels, config, side_a):
     with SentinelLab(seed=7, quorum=quorum, sentinels=sentinels, config=config, **QUICK) as lab:
         watch = PartitionWatch(lab)
         watch.put("B", *watch.hosts)
@@ -97,7 +99,7 @@ def test_so_it_is_with_other_partitions(quorum, sentinels, config, side_a):
         assert tried.outcome == tried.foretold
 
 
-def test_one_partition_after_another_each_with_its_own_losses():
+def test_consecutive_partitions_report_separate_losses():
     with SentinelLab(seed=7, **QUICK) as lab:
         watch = PartitionWatch(lab)
         first = watch.split()
@@ -117,7 +119,7 @@ def test_one_partition_after_another_each_with_its_own_losses():
         assert rounds == {1, 2}
 
 
-def test_what_cannot_be_done_is_refused_with_its_reason():
+def test_invalid_moves_are_rejected_with_a_reason():
     with SentinelLab(seed=7, **QUICK) as lab:
         watch = PartitionWatch(lab)
         with pytest.raises(ValueError, match="no side 'C'"):
@@ -183,7 +185,7 @@ def recording():
         return view.recording
 
 
-def test_the_recording_is_plain_and_has_a_form_without_scripts(recording):
+def test_recording_round_trips_through_json_and_has_a_fallback(recording):
     assert Recording.from_json(recording.to_json()).to_json() == recording.to_json()
     page = fallback_html(recording)
     assert "Side A: redis-1, sentinel-1, client-1" in page
@@ -192,7 +194,7 @@ def test_the_recording_is_plain_and_has_a_form_without_scripts(recording):
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_a_page_tells_nothing_before_the_reader_has_answered(show, recording):
+def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
     from selenium.webdriver.support.ui import WebDriverWait
 
     for width in (360, 900):
@@ -237,5 +239,5 @@ def test_a_page_tells_nothing_before_the_reader_has_answered(show, recording):
         assert "what happened" in text()
         driver.find_elements("css selector", ".rl-tabs button")[1].click()
         assert "what happened" not in text()
-        told = driver.find_elements("css selector", ".rl-sides section")[0].text
-        assert [line for line in told.split("\n") if "-" in line] == HALVES
+        side_text = driver.find_elements("css selector", ".rl-sides section")[0].text
+        assert [line for line in side_text.split("\n") if "-" in line] == HALVES

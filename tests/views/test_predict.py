@@ -7,7 +7,7 @@ from redislab.views.predictions import check, predict
 from redislab.views.tables import Table
 
 
-def test_without_a_reader_the_check_says_so_and_tells_the_answer():
+def test_unanswered_check_shows_the_answer():
     verdict = check(predict("How many?", unit="bytes"), 14, why="Count them.")
     assert verdict.outcome == "not answered"
     assert str(verdict) == "Not answered. The answer is 14 bytes. Count them."
@@ -18,7 +18,7 @@ def test_without_a_reader_the_check_says_so_and_tells_the_answer():
     ("unit", "one"),
     [("bytes", "1 byte"), ("writes a second", "1 write a second"), ("ms", "1 ms"), ("", "1")],
 )
-def test_one_of_something_is_not_called_many(unit, one):
+def test_unit_is_singular_for_a_value_of_one(unit, one):
     assert predict("How many?", unit=unit).question.show(1) == one
 
 
@@ -42,14 +42,14 @@ def test_an_answer_is_locked_and_must_be_one_of_the_choices():
         check(prediction, "z")
 
 
-def test_questions_that_cannot_be_asked_are_refused():
+def test_invalid_questions_are_rejected():
     with pytest.raises(ValueError, match="two different choices"):
         predict("Which?", ["a"])
     with pytest.raises(ValueError, match="tolerance"):
         predict("How many?", tolerance=-1)
 
 
-def test_the_live_form_is_told_to_python():
+def test_form_submission_sets_the_guess():
     prediction = predict("Which?", ["a", "b"])
     prediction.receive({"type": "commit", "guess": "b"})
     assert prediction.guess == "b"
@@ -58,7 +58,7 @@ def test_the_live_form_is_told_to_python():
     assert bundle["text/plain"] == "Which?\n  - a\n  - b"
 
 
-def test_tables_read_well_as_text_and_as_html():
+def test_table_renders_as_text_and_html():
     table = Table(("name", "count"), (("a<b", 1200), ("c", 7)))
     assert str(table) == "name  count\n----  -----\na<b   1,200\nc         7"
     assert "a&lt;b" in table._repr_html_()
@@ -71,11 +71,11 @@ def test_no_module_hides_a_public_name():
     import redislab.views.predictions
 
     assert callable(redislab.views.predict)
-    modules = set(redislab.views._HOMES.values())
+    modules = set(redislab.views._MODULE_OF.values())
     assert modules.isdisjoint(redislab.views.__all__)
 
 
-def test_what_a_run_gave_stands_beside_the_answer_of_the_rule():
+def test_verdict_shows_the_runs_result_beside_the_answer():
     question = predict("How many times as much?", ["as much", "twice", "ten times"])
     same = check(question, "twice", "There are two.", seen="twice")
     assert same.agrees
@@ -91,7 +91,7 @@ def test_what_a_run_gave_stands_beside_the_answer_of_the_rule():
         check(question, "twice", seen="thrice")
 
 
-def test_a_finding_says_whether_the_run_shows_it():
+def test_finding_reports_whether_the_run_supports_it():
     assert str(Finding("It levels off.", True)) == "This run shows it: It levels off."
-    told = Finding("It levels off.", False, "Close the other programs.")._repr_html_()
-    assert "does not show what it should: It levels off. Close the other programs." in told
+    rendered = Finding("It levels off.", False, "Close the other programs.")._repr_html_()
+    assert "does not show what it should: It levels off. Close the other programs." in rendered

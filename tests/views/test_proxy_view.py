@@ -42,7 +42,7 @@ def named(listed, name):
     return found
 
 
-def test_requests_a_second_add_up_and_go_elsewhere_while_a_shard_is_ejected(run):
+def test_request_rates_add_up_and_shift_while_a_shard_is_ejected(run):
     recording, *_ = run
     before, dead = frame_at(recording, 2.0), frame_at(recording, 3.6)
     assert named(before["proxies"], "proxy-1")["rate"] == pytest.approx(200, rel=0.1)
@@ -58,7 +58,7 @@ def test_requests_a_second_add_up_and_go_elsewhere_while_a_shard_is_ejected(run)
     assert named(after["shards"], "redis-2")["rate"] > 20
 
 
-def test_what_the_clients_saw_is_counted_once(run):
+def test_client_outcomes_are_counted_exactly_once(run):
     recording, errors, answered, cut = run
     last = recording.frames[-1].state
     assert (last["answered"], last["failed"]) == (answered, sum(errors.values()))
@@ -66,18 +66,18 @@ def test_what_the_clients_saw_is_counted_once(run):
     assert load["name"] == "set-1"
     buckets = load["buckets"]
     assert sum(count for _, count, *_ in buckets) == answered
-    told = dict.fromkeys(recording.meta["errors"], 0)
+    error_counts = dict.fromkeys(recording.meta["errors"], 0)
     for _, _, failed, _ in buckets:
         for error, count in failed:
-            told[recording.meta["errors"][error]] += count
-    assert told == errors
+            error_counts[recording.meta["errors"][error]] += count
+    assert error_counts == errors
     assert "Connection timed out" in errors
     assert ["proxy-1", "redis-1"] in cut.state["cuts"]
     kinds = [event.kind for event in recording.events]
     assert kinds.count("eject") == kinds.count("return") >= 2
 
 
-def test_the_buttons_are_those_of_a_lab_and_one_for_a_client():
+def test_buttons_control_nodes_links_and_a_client():
     pytest.importorskip("ipywidgets")
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
@@ -110,12 +110,12 @@ def test_the_buttons_are_those_of_a_lab_and_one_for_a_client():
         lab.close()
         for button in ("kill -9", "run 1 s", "play time", "start a client"):
             buttons[button].click()
-            said = f"<b>{button}</b>: The lab is closed; run its cell again"
-            assert said in rows[-1].value
+            message = f"<b>{button}</b>: The lab is closed; run its cell again"
+            assert message in rows[-1].value
         assert view.recording.frames[-1].state == state
 
 
-def test_the_recording_stands_for_itself(run):
+def test_recording_is_small_and_self_contained(run):
     recording, errors, answered, _ = run
     again = Recording.from_json(recording.to_json())
     assert again.frames[-1].state == Recording.from_json(again.to_json()).frames[-1].state
@@ -125,7 +125,7 @@ def test_the_recording_stands_for_itself(run):
     assert len(recording.to_json()) < 100_000
 
 
-COVERED = """
+OVERLAPPING_TEXTS_JS = """
 const boxes = [...document.querySelectorAll(".rl-stage svg text")]
   .map((text) => [text.textContent, text.getBoundingClientRect()]);
 return boxes.flatMap(([one, a], at) => boxes.slice(at + 1)
@@ -138,12 +138,12 @@ return boxes.flatMap(([one, a], at) => boxes.slice(at + 1)
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize("width", [390, 540, 900])
-def test_a_page_says_and_shows_what_happened(run, show, width):
+def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
     recording, errors, answered, _ = run
     driver = show(page_html(recording), width=width, dark=width == 390)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= width
 
-    def drawn():
+    def aria_label():
         return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
     def seek(time):
@@ -153,16 +153,16 @@ def test_a_page_says_and_shows_what_happened(run, show, width):
             time - recording.frames[0].time,
         )
 
-    told = f"The clients saw {answered:,} answers and {sum(errors.values())} errors"
-    assert drawn().endswith(told)
+    summary = f"The clients saw {answered:,} answers and {sum(errors.values())} errors"
+    assert aria_label().endswith(summary)
     texts = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
     assert {"Connection timed out", "Requests a second to each shard", "set-1"} <= set(texts)
     seek(3.6)
-    assert "redis-2: killed, ejected by proxy-1, 0 keys, 0/s" in drawn()
-    assert driver.execute_script(COVERED) == []
-    assert "Cut" not in drawn()
+    assert "redis-2: killed, ejected by proxy-1, 0 keys, 0/s" in aria_label()
+    assert driver.execute_script(OVERLAPPING_TEXTS_JS) == []
+    assert "Cut" not in aria_label()
     seek(8.6)
-    assert "Cut: proxy-1 - redis-1" in drawn()
+    assert "Cut: proxy-1 - redis-1" in aria_label()
     assert "Cut: proxy-1 - redis-1." in driver.find_element("css selector", "p[aria-live]").text
     bands = driver.find_elements("css selector", ".rl-stage svg rect > title")
     left_out = [one.get_attribute("textContent") for one in bands]
@@ -170,7 +170,7 @@ def test_a_page_says_and_shows_what_happened(run, show, width):
 
 
 @pytest.fixture(scope="module")
-def grown():
+def resized_run():
     """A run in which one shard is added and another removed while a client reads."""
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
@@ -189,19 +189,19 @@ def grown():
         return view.recording, added, removed
 
 
-def missed(recording, since, until):
+def miss_rate(recording, since, until):
     """Return the share of replies that were cache misses in a time interval."""
     (load,) = recording.meta["loads"]
     found = [each for each in load["buckets"] if since <= each[0] * 0.25 < until]
     return sum(each[3] for each in found) / sum(each[1] for each in found)
 
 
-def test_hits_fall_when_a_shard_comes_and_come_back(grown):
-    recording, added, removed = grown
-    assert missed(recording, added - 1, added - 0.25) == 0
-    assert 0.1 < missed(recording, added + 0.25, added + 1) < 0.4
-    assert missed(recording, removed - 1, removed - 0.5) < 0.1
-    assert missed(recording, removed + 0.25, removed + 1) > 0.1
+def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
+    recording, added, removed = resized_run
+    assert miss_rate(recording, added - 1, added - 0.25) == 0
+    assert 0.1 < miss_rate(recording, added + 0.25, added + 1) < 0.4
+    assert miss_rate(recording, removed - 1, removed - 0.5) < 0.1
+    assert miss_rate(recording, removed + 0.25, removed + 1) > 0.1
     before, between, last = (
         frame_at(recording, added - 0.5),
         frame_at(recording, removed - 0.5),
@@ -257,8 +257,8 @@ def test_a_shard_can_be_added_and_removed_by_buttons():
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_a_page_shows_who_has_come_and_what_was_missed(grown, show):
-    recording, added, _ = grown
+def test_page_shows_the_new_shard_and_the_cache_misses(resized_run, show):
+    recording, added, _ = resized_run
     driver = show(page_html(recording), width=390)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
 

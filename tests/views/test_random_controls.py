@@ -8,7 +8,7 @@ import pytest
 
 import redislab
 from redislab import ReplicationLab, SingleLab
-from redislab.attached.views import _Calm
+from redislab.attached.views import _SafeControlsView
 from redislab.views import BenchmarkDashboard, WireView, labview
 from redislab.views.display import View
 from redislab.views.labview import LabView
@@ -17,13 +17,15 @@ from redislab.views.scenarios import ScenarioView
 from redislab.views.timed import TimedView
 from redislab.views.writers import WriterView
 from tests.views.monkey import Monkey, exercise
-from tests.views.specimens import SPECIMENS
+from tests.views.specimens import VIEW_FACTORIES
 
-BASE_CLASSES = {TimedView, LabView, ScenarioView, WriterView, _ReplicationView, _Calm}
+BASE_CLASSES = {TimedView, LabView, ScenarioView, WriterView, _ReplicationView, _SafeControlsView}
 """Views that exist only through their subclasses."""
 
 WITH_NODE_BUTTONS = [
-    kind for kind in SPECIMENS if issubclass(kind, ScenarioView) and not issubclass(kind, _Calm)
+    kind
+    for kind in VIEW_FACTORIES
+    if issubclass(kind, ScenarioView) and not issubclass(kind, _SafeControlsView)
 ]
 MOVES = 40
 
@@ -42,46 +44,46 @@ def name_of(kind):
     return kind.__name__
 
 
-def test_every_kind_of_view_has_a_specimen():
+def test_every_view_class_has_a_factory():
     for module in pkgutil.walk_packages(redislab.__path__, "redislab."):
         if not module.name.endswith("__main__"):
             import_module(module.name)
     kinds = {each for each in descendants(View) if each.__module__.startswith("redislab.")}
-    assert kinds - BASE_CLASSES == set(SPECIMENS)
+    assert kinds - BASE_CLASSES == set(VIEW_FACTORIES)
 
 
-@pytest.mark.parametrize("kind", SPECIMENS, ids=name_of)
+@pytest.mark.parametrize("kind", VIEW_FACTORIES, ids=name_of)
 def test_random_controls(kind):
-    in_real_time = kind.__module__ == _Calm.__module__
+    in_real_time = kind.__module__ == _SafeControlsView.__module__
     for seed in (1,) if in_real_time else (1, 2):
-        assert type(exercise(SPECIMENS[kind], seed, MOVES).view) is kind
+        assert type(exercise(VIEW_FACTORIES[kind], seed, MOVES).view) is kind
 
 
 @pytest.mark.parametrize("button", ["kill -9", "pause"])
 @pytest.mark.parametrize("kind", WITH_NODE_BUTTONS, ids=name_of)
 def test_time_passes_with_every_node_down(kind, button):
     with ExitStack() as labs:
-        monkey = Monkey(SPECIMENS[kind](labs.enter_context, 2), seed=2)
+        monkey = Monkey(VIEW_FACTORIES[kind](labs.enter_context, 2), seed=2)
         if "start a client" in monkey.view.panel:
             monkey.press("start a client")
         monkey.press_on_every_node(button)
         lab = monkey.view.lab
-        assert "running" not in {lab.place.state(name) for name in lab.nodes}
+        assert "running" not in {lab.backend.state(name) for name in lab.nodes}
         monkey.press_every_button()
 
 
-def test_writes_wait_for_a_killed_master_while_time_passes():
+def test_writes_report_a_killed_master_until_it_is_restarted():
     with ReplicationLab(replicas=1) as lab:
         monkey = Monkey(lab.view(), seed=0)
         monkey.press("kill -9")
         monkey.check_clock()
-        assert monkey.view.panel.complaint == (
+        assert monkey.view.panel.last_error == (
             "writes",
             "No master is running, so writes fail. Restart or resume the master.",
         )
         monkey.press("restart")
         monkey.check_clock()
-        assert monkey.view.panel.complaint == ("", "")
+        assert monkey.view.panel.last_error == ("", "")
         assert lab.client().dbsize() > 0
 
 
@@ -91,7 +93,7 @@ def test_the_dashboard_refuses_a_load_that_would_fill_the_memory():
         monkey.send(type="set", control="test", value="LRANGE_100")
         monkey.send(type="set", control="payload (bytes)", value=65536)
         monkey.press("Start")
-    assert "would keep 328 MB in flight" in monkey.view.panel.complaint[1]
+    assert "would keep 328 MB in flight" in monkey.view.panel.last_error[1]
     assert monkey.view.runs.totals == ()
 
 
@@ -107,7 +109,7 @@ def test_a_conversation_recovers_from_a_replication_stream(commands, answer):
         monkey = Monkey(WireView(lab), seed=0)
         for command in commands:
             monkey.send(type="command", command=command)
-        assert answer in monkey.said[-1]
+        assert answer in monkey.messages[-1]
         assert monkey.view.say("PING") == b"+PONG\r\n"
 
 

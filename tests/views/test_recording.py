@@ -17,7 +17,7 @@ def sample() -> Recording:
     )
 
 
-def test_a_recording_survives_json_and_is_the_same_text_each_time():
+def test_recording_round_trips_through_deterministic_json():
     one = sample()
     again = Recording.from_json(one.to_json())
     assert again == one
@@ -26,12 +26,12 @@ def test_a_recording_survives_json_and_is_the_same_text_each_time():
 
 
 @pytest.mark.parametrize("text", ["[]", '{"version": 99}', '{"version": 1, "kind": "server"}'])
-def test_what_is_no_recording_is_refused(text):
+def test_invalid_recording_json_is_rejected(text):
     with pytest.raises(ValueError, match="not a redislab recording"):
         Recording.from_json(text)
 
 
-def test_a_full_recorder_keeps_its_ends_and_halves_its_detail():
+def test_full_recorder_keeps_first_and_last_frames_and_halves_the_detail():
     clock = iter(range(100))
     recorder = Recorder("server", "t", now=lambda: next(clock), sample=dict, frames_max=10)
     for _ in range(10):
@@ -50,7 +50,7 @@ def test_time_does_not_run_backwards():
         recorder.add(Frame(1.0, {}))
 
 
-def test_a_fragment_carries_its_data_safely_and_reads_without_scripts():
+def test_fragment_escapes_its_data_and_has_a_fallback():
     fragment = recording_html(sample())
     data = fragment.partition('<script type="application/json">')[2].partition("</script>")[0]
     assert Recording.from_json(data) == sample()  # the event's "</script>" did not end the script
@@ -62,7 +62,7 @@ def test_a_fragment_carries_its_data_safely_and_reads_without_scripts():
     )
 
 
-def test_the_site_gets_html_in_the_place_of_widgets():
+def test_for_site_replaces_widgets_with_html():
     widget = "application/vnd.jupyter.widget-view+json"
     lean = recording_html(sample(), inline=False)
     data = {widget: {"model_id": "1"}, "text/html": recording_html(sample())}

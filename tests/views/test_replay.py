@@ -39,31 +39,31 @@ def clock(driver):
     return driver.find_element("css selector", ".rl-clock").text
 
 
-def drawn(driver):
+def aria_label(driver):
     return driver.find_element("css selector", ".rl-stage > svg").get_attribute("aria-label")
 
 
-def test_the_keys_step_through_a_run_and_the_events_follow(show):
+def test_arrow_keys_step_through_frames_and_events(show):
     from selenium.webdriver.common.keys import Keys
 
     driver = show(page_html(server_recording()))
     assert clock(driver) == "4 s / 4 s"
     slider = driver.find_element("css selector", "input[type=range]")
     slider.send_keys(Keys.HOME)
-    assert drawn(driver).startswith("redis-6379 is up: 0 clients, 0 keys")
+    assert aria_label(driver).startswith("redis-6379 is up: 0 clients, 0 keys")
     assert "nothing yet" in driver.find_element("css selector", ".rl-event-list").text
     slider.send_keys(Keys.ARROW_RIGHT)
-    assert "100 keys" in drawn(driver)
+    assert "100 keys" in aria_label(driver)
     assert "frame 2 of 9" in slider.get_attribute("aria-valuetext")
     for _ in range(4):
         slider.send_keys(Keys.ARROW_RIGHT)
-    assert "is down" in drawn(driver)
+    assert "is down" in aria_label(driver)
     assert "kill" in driver.find_element("css selector", ".rl-event-list").text
     slider.send_keys(Keys.END)
-    assert "800 keys" in drawn(driver)
+    assert "800 keys" in aria_label(driver)
 
 
-def test_it_plays_to_the_end_and_the_slider_moves_it(show):
+def test_player_seeks_with_the_slider_and_plays_to_the_end(show):
     from selenium.webdriver.support.ui import Select, WebDriverWait
 
     driver = show(page_html(server_recording()))
@@ -71,7 +71,7 @@ def test_it_plays_to_the_end_and_the_slider_moves_it(show):
         "const s = document.querySelector('.rl-slider'); s.value = 1.6;"
         "s.dispatchEvent(new Event('input'))"
     )
-    assert "300 keys" in drawn(driver)
+    assert "300 keys" in aria_label(driver)
     Select(driver.find_element("css selector", ".rl-speed select")).select_by_value("10")
     driver.find_element("css selector", ".rl-play").click()
     WebDriverWait(driver, 20).until(lambda d: clock(d) == "4 s / 4 s")
@@ -85,7 +85,7 @@ def test_it_plays_to_the_end_and_the_slider_moves_it(show):
 
 
 @pytest.mark.parametrize("dark", [False, True])
-def test_it_follows_the_theme_and_fits_a_phone(show, dark):
+def test_player_follows_the_theme_and_fits_a_phone(show, dark):
     driver = show(page_html(server_recording()), width=360, dark=dark)
     color = "return getComputedStyle(document.querySelector('.redislab-view')).backgroundColor"
     light_surface, dark_surface = "rgb(255, 255, 255)", "rgb(20, 25, 31)"
@@ -121,7 +121,7 @@ def test_a_prediction_on_the_page_is_locked_and_checked(show):
     assert "not committed" in driver.find_element("css selector", ".rl-verdict").text
     driver.find_elements("css selector", "input[type=radio]")[1].click()
     driver.find_element("css selector", ".rl-commit").click()
-    told = driver.find_element("css selector", ".rl-verdict").text
-    assert "You said that: right" in told
-    assert "Because." in told
+    verdict_text = driver.find_element("css selector", ".rl-verdict").text
+    assert "You said that: right" in verdict_text
+    assert "Because." in verdict_text
     assert not driver.find_elements("css selector", "input[type=radio]")[0].is_enabled()

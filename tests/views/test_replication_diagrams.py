@@ -3,19 +3,19 @@
 import pytest
 
 from redislab import ReplicationLab
-from redislab.labs.staleness import law, stale_reads
-from redislab.server.replication.handshake import TABLE, Answer, Step
+from redislab.labs.staleness import expected_stale_fraction, stale_reads
+from redislab.server.replication.handshake import TRANSITIONS, HandshakeEvent, ReplState
 from redislab.views.fallback import fallback_html
 from redislab.views.messages import Label, SpaceTimeView, describe, entries, spacetime
 from redislab.views.staleness import StaleReadMeter
-from redislab.views.states import handshake, walk_handshake
+from redislab.views.states import handshake, trace_handshake
 from redislab.worlds.base import Event
 from redislab.worlds.sim.journal import Message
 from tests.servers import WORLDS
 
 EDGES = {
     (step.value, answer.value, target.value)
-    for step, answers in TABLE.items()
+    for step, answers in TRANSITIONS.items()
     for answer, target in answers.items()
 }
 
@@ -51,27 +51,27 @@ def message(data, *, kind="data", sent=0.0, source="a", target="b", arrives=True
         (b"RCmb\x00\x01", "data", "data"),
     ],
 )
-def test_a_message_is_described_by_what_it_says(data, text, tone):
+def test_message_is_labeled_by_its_resp_content(data, text, tone):
     assert describe(message(data)) == Label(text, tone)
 
 
 @pytest.mark.parametrize("kind", ["open", "fin", "rst"])
-def test_the_ends_of_a_connection_are_described(kind):
+def test_connection_open_and_close_messages_have_labels(kind):
     assert describe(message(b"", kind=kind)).text
 
 
-def test_greetings_of_clients_are_left_out_with_their_replies():
-    talk = [
+def test_client_handshakes_and_their_replies_are_omitted():
+    journal = [
         message(b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n", sent=0.1),
         message(b"%1\r\n+a\r\n:1\r\n", sent=0.2, source="b", target="a"),
         message(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", sent=0.3),
         message(b"$1\r\nv\r\n", sent=0.4, source="b", target="a"),
     ]
-    assert [one.text for one in entries(talk)] == ["GET k", "v"]
-    assert len(list(entries(talk, greetings=True))) == 4
+    assert [one.text for one in entries(journal)] == ["GET k", "v"]
+    assert len(list(entries(journal, greetings=True))) == 4
 
 
-def test_pieces_of_data_that_leave_together_are_one_arrow():
+def test_data_chunks_sent_together_become_one_arrow():
     pieces = [message(b"REDIS0010", sent=1.0), message(b"xyz", sent=1.0), message(b"+OK\r\n")]
     pieces[2] = message(b"+OK\r\n", sent=1.5)
     drawn = [frame.state for frame in SpaceTimeView(entries(pieces)).recording.frames]
@@ -79,22 +79,22 @@ def test_pieces_of_data_that_leave_together_are_one_arrow():
     assert drawn[0]["size"] == 12
 
 
-def test_hosts_times_and_a_describer_choose_what_is_drawn():
-    talk = [
+def test_entries_are_filtered_by_host_time_and_describe_function():
+    journal = [
         message(b"+1\r\n", sent=1.0),
         Event(1.5, "c", "kill"),
         message(b"+2\r\n", sent=2.0, source="b", target="c"),
         Event(2.5, "", "cut", "a -> b"),
         message(b"+3\r\n", sent=3.0, arrives=False),
     ]
-    assert [one.text for one in entries(talk)] == ["+1", "kill", "+2", "cut a -> b", "+3"]
-    assert [one.text for one in entries(talk, hosts=["a", "b"])] == ["+1", "cut a -> b", "+3"]
-    assert [one.text for one in entries(talk, since=1.2, until=2.2)] == ["kill", "+2"]
-    assert [one.text for one in entries(talk, events=False, describe=lambda _: None)] == []
-    assert next(entries(talk, since=3.0)).delivered is None
+    assert [one.text for one in entries(journal)] == ["+1", "kill", "+2", "cut a -> b", "+3"]
+    assert [one.text for one in entries(journal, hosts=["a", "b"])] == ["+1", "cut a -> b", "+3"]
+    assert [one.text for one in entries(journal, since=1.2, until=2.2)] == ["kill", "+2"]
+    assert [one.text for one in entries(journal, events=False, describe=lambda _: None)] == []
+    assert next(entries(journal, since=3.0)).delivered is None
 
 
-def test_there_must_be_something_to_draw_and_not_too_much():
+def test_empty_or_oversized_diagram_is_rejected():
     with pytest.raises(ValueError, match="no messages"):
         SpaceTimeView([])
     many = [message(b"+1\r\n", sent=float(at)) for at in range(401)]
@@ -117,14 +117,16 @@ def test_the_handshake_is_drawn_from_its_table():
     meta = handshake().recording.meta
     edges = [tuple(edge) for edge in meta["edges"]]
     table = {
-        (s.value, a.value, t.value) for s, answers in TABLE.items() for a, t in answers.items()
+        (s.value, a.value, t.value)
+        for s, answers in TRANSITIONS.items()
+        for a, t in answers.items()
     }
     assert set(edges) == table
-    assert meta["states"] == [step.value for step in TABLE]
+    assert meta["states"] == [step.value for step in TRANSITIONS]
     assert handshake().recording.frames[0].state["state"] == ""
 
 
-def test_a_real_handshake_walks_through_the_table():
+def test_real_handshake_follows_the_transition_table():
     config = {"repl-timeout": "3", "repl-ping-replica-period": "1"}
     with ReplicationLab("sim", replicas=1, seed=4, config=config) as lab:
         master, replica = lab.nodes
@@ -134,17 +136,19 @@ def test_a_real_handshake_walks_through_the_table():
         lab.heal()
         lab.run_for(5)
         assert lab.snapshot().linked
-        walk = walk_handshake(lab.journal.messages, replica)
+        walk = trace_handshake(lab.journal.messages, replica)
         title = handshake(lab, replica).recording.title
     states = [step.state for step in walk]
-    assert states[0] == Step.CONNECTING.value
-    assert states.count(Step.CONNECTED.value) == 2
-    assert Step.TRANSFER.value in states
+    assert states[0] == ReplState.CONNECTING.value
+    assert states.count(ReplState.CONNECTED.value) == 2
+    assert ReplState.TRANSFER.value in states
     answers = [step.answer for step in walk]
-    assert answers.index(Answer.FULL.value) < answers.index(Answer.LOST.value)
-    assert answers.index(Answer.LOST.value) < answers.index(Answer.CONTINUE.value)
+    assert answers.index(HandshakeEvent.FULL.value) < answers.index(HandshakeEvent.LOST.value)
+    assert answers.index(HandshakeEvent.LOST.value) < answers.index(HandshakeEvent.CONTINUE.value)
     edges = {
-        (s.value, a.value, t.value) for s, answers in TABLE.items() for a, t in answers.items()
+        (s.value, a.value, t.value)
+        for s, answers in TRANSITIONS.items()
+        for a, t in answers.items()
     }
     assert all((step.before, step.answer, step.state) in edges for step in walk)
     assert title == f"How {replica} meets its master"
@@ -152,13 +156,13 @@ def test_a_real_handshake_walks_through_the_table():
 
 def test_a_password_shows_in_the_handshake():
     with ReplicationLab("sim", replicas=1, config={"requirepass": "secret"}) as lab:
-        walk = walk_handshake(lab.journal.messages, list(lab.nodes)[1])
-    after_auth = next(step for step in walk if step.before == Step.RECEIVE_AUTH.value)
+        walk = trace_handshake(lab.journal.messages, list(lab.nodes)[1])
+    after_auth = next(step for step in walk if step.before == ReplState.RECEIVE_AUTH.value)
     assert after_auth.detail == "+OK"
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_lag_makes_reads_stale_as_the_law_says(world):
+def test_replication_lag_causes_the_predicted_share_of_stale_reads(world):
     with ReplicationLab(world, replicas=1, seed=4) as lab:
         master, replica = lab.nodes
         prompt = stale_reads(lab, seconds=1.0, write_rate=100, keys=5)
@@ -172,13 +176,17 @@ def test_lag_makes_reads_stale_as_the_law_says(world):
         # In real time, the share and age of stale reads also depend on the machine's load.
         assert prompt.reads > 300
         assert prompt.share < 0.1
-        assert law(10, 0.1) - 0.2 < late.share < law(10, 0.1) + 0.1
+        assert (
+            expected_stale_fraction(10, 0.1) - 0.2
+            < late.share
+            < expected_stale_fraction(10, 0.1) + 0.1
+        )
         assert max(late.ages) < 0.2
     assert waited.stale == 0
     assert waited.writes > 0
 
 
-def test_the_meter_keeps_its_runs_and_says_what_is_expected():
+def test_meter_keeps_its_runs_and_shows_the_expected_share():
     with ReplicationLab("sim", replicas=1, seed=4) as lab:
         meter = StaleReadMeter(lab, seconds=1.0)
         assert meter.measure(0.0).reads.stale == 0
@@ -198,7 +206,7 @@ def test_the_meter_keeps_its_runs_and_says_what_is_expected():
     assert "expected (%)" in fallback_html(meter.recording)
 
 
-def test_diagrams_have_words_without_scripts():
+def test_diagrams_have_a_text_fallback():
     with ReplicationLab("sim", replicas=1) as lab:
         page = fallback_html(spacetime(lab).recording)
     assert "PSYNC ? -1" in page

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from redislab import ReplicationLab
-from redislab.labs.plug import modes
+from redislab.labs.plug import persistence_modes
 from redislab.views.durability import DurabilityView
 from redislab.views.messages import spacetime
 from redislab.views.staleness import StaleReadMeter
@@ -33,7 +33,7 @@ def recordings():
         watch.heal()
         watch.resume(first)
         watch.run_for(3)
-        made = {
+        by_view = {
             "topology": view.recording,
             "backlog": ring.recording,
             "spacetime": spacetime(lab, hosts=[master, first], until=1.5).recording,
@@ -41,12 +41,12 @@ def recordings():
         }
         meter = StaleReadMeter(lab, seconds=1.0)
         meter.measure(0.1)
-        everysec = modes()[3]
-        plug = DurabilityView(everysec, "power failure", 5.9, rate=40, kept=0.0)
-        return made | {"stale": meter.recording, "durability": plug.recording}
+        everysec = persistence_modes()[3]
+        plug = DurabilityView(everysec, "power failure", 5.9, rate=40, unsynced_fraction=0.0)
+        return by_view | {"stale": meter.recording, "durability": plug.recording}
 
 
-def drawn(driver):
+def aria_label(driver):
     return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
 
@@ -62,67 +62,69 @@ def seek(driver, time):
     )
 
 
-def test_the_topology_tells_of_a_cut_that_nobody_has_noticed(show, recordings):
+def test_topology_shows_a_cut_before_and_after_it_is_detected(show, recordings):
     driver = show(page_html(recordings["topology"]))
     seek(driver, 0)
-    assert "redis-6380: replica, follows redis-6379, link up, in step" in drawn(driver)
+    assert "redis-6380: replica, follows redis-6379, link up, in step" in aria_label(driver)
     seek(driver, 2.5)
-    assert "redis-6381: replica, follows redis-6379, link cut, not noticed yet" in drawn(driver)
-    assert "bytes behind" in drawn(driver)
+    assert "redis-6381: replica, follows redis-6379, link cut, not noticed yet" in aria_label(
+        driver
+    )
+    assert "bytes behind" in aria_label(driver)
     seek(driver, 6.5)
-    assert "link cut," in drawn(driver)
-    assert "not noticed" not in drawn(driver)
+    assert "link cut," in aria_label(driver)
+    assert "not noticed" not in aria_label(driver)
     seek(driver, 99)
-    assert "redis-6381: replica, follows redis-6379, link up, in step" in drawn(driver)
+    assert "redis-6381: replica, follows redis-6379, link up, in step" in aria_label(driver)
 
 
-def test_the_ring_tells_when_it_is_too_late(show, recordings):
+def test_backlog_shows_when_partial_resync_is_no_longer_possible(show, recordings):
     driver = show(page_html(recordings["backlog"]))
     seek(driver, 2)
-    assert "redis-6381 needs byte" in drawn(driver)
-    assert "cut off, can still go on" in drawn(driver)
+    assert "redis-6381 needs byte" in aria_label(driver)
+    assert "cut off, can still go on" in aria_label(driver)
     seek(driver, 6.5)
-    assert "overwritten: needs everything" in drawn(driver)
+    assert "overwritten: needs everything" in aria_label(driver)
     seek(driver, 99)
-    assert drawn(driver).count("follows") == 2
+    assert aria_label(driver).count("follows") == 2
 
 
-def test_the_diagram_of_messages_steps_from_one_to_the_next(show, recordings):
+def test_spacetime_diagram_steps_through_messages(show, recordings):
     from selenium.webdriver.common.keys import Keys
 
     driver = show(page_html(recordings["spacetime"]))
     slider(driver).send_keys(Keys.HOME)
-    assert "Step 1 of" in drawn(driver)
+    assert "Step 1 of" in aria_label(driver)
     first = len(driver.find_elements("css selector", ".rl-timeline svg g"))
     slider(driver).send_keys(Keys.ARROW_RIGHT)
     slider(driver).send_keys(Keys.ARROW_RIGHT)
-    assert "Step 3 of" in drawn(driver)
+    assert "Step 3 of" in aria_label(driver)
     assert len(driver.find_elements("css selector", ".rl-timeline svg g")) == first + 2
-    said = driver.find_element("css selector", ".rl-explain").text
-    assert "redis-6380" in said
-    assert "on the way for" in said
+    explanation = driver.find_element("css selector", ".rl-explain").text
+    assert "redis-6380" in explanation
+    assert "on the way for" in explanation
 
 
-def test_the_picture_of_states_follows_a_run(show, recordings):
+def test_state_diagram_follows_a_run(show, recordings):
     driver = show(page_html(recordings["states"]))
     seek(driver, 7)
-    assert "+FULLRESYNC" in drawn(driver)
+    assert "+FULLRESYNC" in aria_label(driver)
     assert "transfer" in driver.find_element("css selector", ".rl-explain").text
     seek(driver, 99)
-    assert "→ connected" in drawn(driver)
+    assert "→ connected" in aria_label(driver)
 
 
-def test_the_meter_says_what_was_stale_and_what_was_expected(show, recordings):
+def test_stale_read_meter_shows_the_lag_and_the_expected_share(show, recordings):
     driver = show(page_html(recordings["stale"]))
-    assert "redis-6380 is 100 ms late" in drawn(driver)
-    assert "the law says 63%" in drawn(driver)
+    assert "redis-6380 is 100 ms late" in aria_label(driver)
+    assert "the law says 63%" in aria_label(driver)
 
 
-def test_the_way_to_the_disk_says_what_a_fault_would_take(show, recordings):
+def test_durability_view_shows_what_each_fault_would_lose(show, recordings):
     driver = show(page_html(recordings["durability"]))
-    assert "acknowledged writes are lost" in drawn(driver)
+    assert "acknowledged writes are lost" in aria_label(driver)
     seek(driver, 3.8)
-    assert "Now a kill -9 would lose 0, a power failure up to" in drawn(driver)
+    assert "Now a kill -9 would lose 0, a power failure up to" in aria_label(driver)
 
 
 NAMES = ["topology", "backlog", "spacetime", "states", "stale", "durability"]
@@ -145,7 +147,7 @@ def test_every_view_fits_a_phone_and_a_screen(show, recordings, name, dark):
 
 
 @pytest.mark.parametrize("width", [390, 900])
-def test_words_of_the_handshake_keep_off_its_lines(show, recordings, width):
+def test_handshake_labels_do_not_touch_the_lines(show, recordings, width):
     """No vertical line beside the boxes is closer than three pixels to a label."""
     driver = show(page_html(recordings["states"]), width=width)
     close = driver.execute_script(

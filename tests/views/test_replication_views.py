@@ -3,10 +3,10 @@
 import pytest
 
 from redislab import ReplicationLab
-from redislab.labs.replication import Follower, ReplicationSnapshot
+from redislab.labs.replication import ReplicaStatus, ReplicationSnapshot
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.views.fallback import fallback_html
-from redislab.views.replication import node_states, ring_state
+from redislab.views.replication import backlog_state, node_states
 from tests.servers import WORLDS
 
 
@@ -15,7 +15,7 @@ def node(frame, name):
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_the_view_sees_what_is_done_to_nodes_and_links(world):
+def test_view_reflects_faults_applied_to_nodes_and_links(world):
     with ReplicationLab(world, seed=7, replicas=2) as lab:
         master, first, second = lab.nodes
         view, ring = lab.view(), lab.view("backlog")
@@ -24,11 +24,11 @@ def test_the_view_sees_what_is_done_to_nodes_and_links(world):
         watch.write_keys(100)
         lab.wait_until(lambda now: now.in_sync, timeout=10)
         watch.sample()
-        in_step = view.recording.frames[-1]
+        in_sync = view.recording.frames[-1]
         watch.cut(master, first)
         watch.run_for(0.3, bytes_per_second=50_000)
-        apart = view.recording.frames[-1]
-        apart_ring = ring.recording.frames[-1]
+        cut_off = view.recording.frames[-1]
+        cut_off_ring = ring.recording.frames[-1]
         watch.heal()
         watch.pause(second)
         watch.run_for(0.2, bytes_per_second=50_000)
@@ -40,16 +40,16 @@ def test_the_view_sees_what_is_done_to_nodes_and_links(world):
         lab.wait_until(lambda now: now.linked, timeout=20)
         view.close()
         ring.close()
-    assert node(in_step, master)["keys"] == node(in_step, first)["keys"] == 100
-    assert node(in_step, first)["behind"] == 0
-    assert node(in_step, first)["follows"] == master
-    assert sorted(apart.state["cuts"]) == sorted([[master, first], [first, master]])
-    assert node(apart, first)["behind"] > 10_000
-    place = next(each for each in apart_ring.state["replicas"] if each["name"] == first)
+    assert node(in_sync, master)["keys"] == node(in_sync, first)["keys"] == 100
+    assert node(in_sync, first)["behind"] == 0
+    assert node(in_sync, first)["follows"] == master
+    assert sorted(cut_off.state["cuts"]) == sorted([[master, first], [first, master]])
+    assert node(cut_off, first)["behind"] > 10_000
+    place = next(each for each in cut_off_ring.state["replicas"] if each["name"] == first)
     assert place["cut"]
-    assert place["room"] == apart_ring.state["size"] - node(apart, first)["behind"]
+    assert place["room"] == cut_off_ring.state["size"] - node(cut_off, first)["behind"]
     assert node(paused, second)["state"] == "paused"
-    assert node(paused, second)["offset"] >= node(in_step, second)["offset"]
+    assert node(paused, second)["offset"] >= node(in_sync, second)["offset"]
     assert node(paused, second)["behind"] > 5_000
     assert node(killed, first)["state"] == "killed"
     assert node(killed, first)["behind"] is None
@@ -62,14 +62,14 @@ def test_the_view_sees_what_is_done_to_nodes_and_links(world):
     ]
 
 
-def test_a_chain_shows_who_follows_whom():
+def test_chained_replicas_show_their_own_master():
     with ReplicationLab("sim", replicas=2, chain=True) as lab:
         first, second, third = lab.nodes
         frame = lab.view().recording.frames[-1]
     assert [node(frame, name)["follows"] for name in (first, second, third)] == ["", first, second]
 
 
-def test_a_lab_has_no_other_view():
+def test_unknown_view_name_is_rejected():
     with (
         ReplicationLab("sim", replicas=1) as lab,
         pytest.raises(ValueError, match="topology, backlog"),
@@ -77,7 +77,7 @@ def test_a_lab_has_no_other_view():
         lab.view("clouds")
 
 
-def test_the_buttons_do_what_they_say_and_tell_what_goes_wrong():
+def test_buttons_perform_their_actions_and_report_errors():
     with ReplicationLab("sim", replicas=1) as lab:
         master, replica = lab.nodes
         view = lab.view()
@@ -123,7 +123,7 @@ def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
         NodeSnapshot("a", "127.0.0.1", 1, up=True, state="running", role="master", info=info),
         NodeSnapshot("b", "127.0.0.1", 2, up=True, state="running", role="slave"),
     )
-    follower = Follower("b", "a", "up", at, offset - at, lag, syncing=False)
+    follower = ReplicaStatus("b", "a", "up", at, offset - at, lag, syncing=False)
     return ReplicationSnapshot(1.0, nodes, "a", (follower,), cuts)
 
 
@@ -139,14 +139,14 @@ def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
         ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 3990}, -10),
     ],
 )
-def test_the_room_of_a_replica_is_what_may_still_be_written(case, room):
+def test_room_is_the_bytes_writable_before_the_replicas_position_is_overwritten(case, room):
     shot = snapshot(**case)
-    ring = ring_state(shot, node_states(shot, {}))
+    ring = backlog_state(shot, node_states(shot, {}))
     assert [place.room for place in ring.replicas] == [room]
     assert ring.master == "a"
 
 
-def test_a_lab_without_a_master_has_an_empty_ring():
+def test_lab_without_a_master_has_an_empty_backlog():
     with ReplicationLab("sim", replicas=1) as lab:
         lab.kill(lab.master)
         ring = lab.view("backlog").recording.frames[-1].state
@@ -154,7 +154,7 @@ def test_a_lab_without_a_master_has_an_empty_ring():
     assert not ring["active"]
 
 
-def test_a_view_of_a_closed_lab_has_no_buttons_and_no_frames_where_nothing_changes():
+def test_unchanged_state_adds_no_frame_and_closed_view_has_no_buttons():
     with ReplicationLab("sim", replicas=1) as lab:
         view = lab.view()
         view.refresh()
@@ -173,7 +173,7 @@ def test_a_view_of_a_closed_lab_has_no_buttons_and_no_frames_where_nothing_chang
     assert view.controls() == []
 
 
-def test_without_scripts_there_is_a_table_and_a_chart():
+def test_fallback_has_a_table_and_a_chart():
     with ReplicationLab("sim", replicas=1) as lab:
         view, ring = lab.view(), lab.view("backlog")
         view.watch.run_for(0.5, bytes_per_second=10_000)

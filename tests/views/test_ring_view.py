@@ -6,7 +6,7 @@ from bisect import bisect_left
 import pytest
 
 from redislab.ring.distributions import points_of
-from redislab.ring.hashes import hash_named
+from redislab.ring.hashes import get_hash_function
 from redislab.ring.ring import Ring
 from redislab.views import RingView
 from redislab.views.recording import Recording
@@ -17,20 +17,20 @@ def last(view):
     return view.recording.frames[-1].state
 
 
-def owners_by_hand(nodes, keys, points=1, hash_name="md5"):
+def reference_owners(nodes, keys, points=1, hash_name="md5"):
     """Return each key's owner on an unweighted ring, using a naive reference implementation."""
     circle = sorted((at, node) for node in nodes for at in points_of(node.encode(), points))
     places = [at for at, _ in circle]
-    find = hash_named(hash_name)
+    find = get_hash_function(hash_name)
     return [
         circle[bisect_left(places, find(key.encode())) % len(circle)][1] for key in keys
     ]  # fmt: skip
 
 
-def test_a_node_that_comes_takes_keys_from_others_and_nobody_else_gets_any():
+def test_added_node_is_the_only_one_that_gains_keys():
     view = RingView("ABC", sample=2000, points_per_weight=20)
     keys = [f"key:{number}" for number in range(2000)]
-    before, after = owners_by_hand("ABC", keys, 20), owners_by_hand("ABCD", keys, 20)
+    before, after = reference_owners("ABC", keys, 20), reference_owners("ABCD", keys, 20)
     step = view.add("D")
     moved = [new for old, new in zip(before, after, strict=True) if old != new]
     assert step.ring_moved == len(moved)
@@ -40,12 +40,12 @@ def test_a_node_that_comes_takes_keys_from_others_and_nobody_else_gets_any():
     assert counted["D"] == step.ring_moved
     assert last(view)["moved"]["to"] == ["D"]
     # Under modulo, a key stays only if its hash has the same remainder mod 3 and mod 4: 3 of 12.
-    values = [hash_named("md5")(key.encode()) for key in keys]
+    values = [get_hash_function("md5")(key.encode()) for key in keys]
     assert step.modulo_moved == sum(value % 3 != value % 4 for value in values)
     assert 0.7 < step.modulo_moved / step.keys < 0.8
 
 
-def test_a_node_that_goes_leaves_its_keys_to_others_and_theirs_stay():
+def test_removing_a_node_moves_only_its_own_keys():
     view = RingView(list("ABCD"), points_per_weight=3, keys=["one", "two", "three", "four", "five"])
     before = dict(zip(["one", "two", "three", "four", "five"], last(view)["owners"], strict=True))
     view.remove("B")
@@ -76,7 +76,7 @@ def test_weights_and_points_change_the_shares():
     assert [row[0] for row in view.table.rows] == [each.what for each in view.steps]
 
 
-def test_a_ring_that_is_given_keeps_its_points_until_there_are_others():
+def test_custom_ring_keeps_its_points_until_set_points_is_called():
     view = RingView(Ring.placed({"A": 0.25, "D": [0.0, 0.5]}, hash="md5"))
     assert view.recording.meta["points"] == {"A 1": [2**30], "D 2": [0, 2**31]}
     shares = {node["name"]: node["keys"] / 10_000 for node in last(view)["nodes"]}
@@ -90,20 +90,20 @@ def test_a_ring_that_is_given_keeps_its_points_until_there_are_others():
     assert view.recording.meta["points"]["A 1'"] == list(points_of(b"A", 1))
 
 
-def test_a_key_is_shown_on_its_way_and_that_counts_as_no_change():
+def test_key_lookup_is_shown_and_does_not_count_as_a_step():
     view = RingView("ABC")
-    assert view.find("user:7") == owners_by_hand("ABC", ["user:7"])[0]
+    assert view.find("user:7") == reference_owners("ABC", ["user:7"])[0]
     looked = last(view)["looked"]
-    assert looked["hash"] == hash_named("md5")(b"user:7")
+    assert looked["hash"] == get_hash_function("md5")(b"user:7")
     assert [looked["point"]] == list(points_of(looked["node"].encode(), 1))
     assert last(view)["moved"] is None
     assert view.steps == []
 
 
-def test_what_cannot_be_is_refused_and_nothing_changes():
+def test_invalid_changes_are_rejected_and_change_nothing():
     view = RingView("A")
     frames = len(view.recording.frames)
-    for wrong, said in (
+    for invalid_call, message in (
         (lambda: view.add("A"), "'A' is there already"),
         (lambda: view.add("  "), "a node needs a name"),
         (lambda: view.add("x" * 65), "a name is limited to 64 characters, not 65"),
@@ -115,13 +115,13 @@ def test_what_cannot_be_is_refused_and_nothing_changes():
         (lambda: RingView([]), "there has to be a node"),
         (lambda: RingView("AB", hash="sha1"), "sha1"),
     ):
-        with pytest.raises(ValueError, match=said):
-            wrong()
+        with pytest.raises(ValueError, match=message):
+            invalid_call()
     assert list(view.ring.nodes) == ["A"]
     assert len(view.recording.frames) == frames
 
 
-def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
+def test_buttons_perform_their_actions_and_report_errors():
     pytest.importorskip("ipywidgets")
     view = RingView("AB")
     rows = view.controls()
@@ -149,13 +149,13 @@ def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
     assert widgets["points"].value == 7
 
 
-def test_a_button_means_what_stood_in_its_fields_when_it_was_pressed():
+def test_queued_button_press_uses_the_field_values_at_press_time():
     pytest.importorskip("ipywidgets")
     view = RingView("AB")
     rows = view.controls()
     widgets = {one.description: one for row in rows[:2] for one in row.children}
     waiting = []
-    view.hand_home = waiting.append  # as while a cell runs
+    view.call_in_cell_thread = waiting.append  # as while a cell runs
     for name in ("first", "second"):
         widgets["node"].value = name
         widgets["add"].click()
@@ -164,14 +164,14 @@ def test_a_button_means_what_stood_in_its_fields_when_it_was_pressed():
     assert list(view.ring.nodes) == ["A", "B", "first", "second"]
 
 
-def test_there_is_room_for_many_nodes_but_not_for_any_number():
+def test_number_of_nodes_is_limited_to_64():
     view = RingView([f"n{number}" for number in range(63)], sample=100)
     view.add("last")
     with pytest.raises(ValueError, match="there is room for 64 nodes"):
         view.add("one more")
 
 
-def test_the_recording_stands_for_itself():
+def test_recording_is_self_contained():
     view = RingView("ABC")
     view.add("D")
     again = Recording.from_json(view.recording.to_json())
@@ -181,7 +181,7 @@ def test_the_recording_stands_for_itself():
     assert f"{view.steps[0].ring_moved / 10_000:.1%}" in page
 
 
-def test_modulo_is_no_comparison_where_only_points_change():
+def test_modulo_is_not_compared_when_only_points_change():
     view = RingView("AB")
     view.set_points(8)
     assert last(view)["moved"]["modulo"] is None
@@ -192,7 +192,7 @@ def test_modulo_is_no_comparison_where_only_points_change():
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_a_page_says_and_shows_what_moved(show):
+def test_page_shows_the_moved_keys(show):
     from selenium.webdriver.common.keys import Keys
 
     view = RingView("ABC", points_per_weight=2)
@@ -201,26 +201,26 @@ def test_a_page_says_and_shows_what_moved(show):
     driver = show(page_html(view.recording), width=390, dark=True)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
 
-    def drawn():
+    def aria_label():
         return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
     slider = driver.find_element("css selector", "input[type=range]")
     slider.send_keys(Keys.END)
-    assert f"of {last(view)['looked']['node']}; by modulo" in drawn()
+    assert f"of {last(view)['looked']['node']}; by modulo" in aria_label()
     slider.send_keys(Keys.ARROW_LEFT)
-    assert f"on the ring {step.ring_moved:,} of 10,000 keys moved" in drawn()
-    assert f"({step.ring_moved / 10_000:.1%}, all to D)" in drawn()
+    assert f"on the ring {step.ring_moved:,} of 10,000 keys moved" in aria_label()
+    assert f"({step.ring_moved / 10_000:.1%}, all to D)" in aria_label()
     note = driver.find_element("css selector", "p[aria-live=polite]").text
     assert f"by modulo {step.modulo_moved:,}" in note
     ringed = driver.find_elements("css selector", 'circle[style*="stroke: var(--rl-red)"] title')
-    told = [one.get_attribute("textContent") for one in ringed]
+    titles = [one.get_attribute("textContent") for one in ringed]
     state = view.recording.frames[1].state
-    assert len([one for one in told if ": hash " in one]) == len(state["ring_moved"])
+    assert len([one for one in titles if ": hash " in one]) == len(state["ring_moved"])
     slider.send_keys(Keys.HOME)
-    assert drawn().startswith("at first: A, B and C. A: 2 points")
+    assert aria_label().startswith("at first: A, B and C. A: 2 points")
 
 
-def test_points_can_be_put_by_hand_while_a_node_has_one():
+def test_explicit_places_apply_while_each_node_has_one_point():
     quarters = {name: at / 4 for at, name in enumerate("ABCD")}
     view = RingView("ABCD", places=quarters)
     view.remove("B")

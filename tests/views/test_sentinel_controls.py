@@ -23,34 +23,34 @@ def controls(view):
     return {each.description: each for row in rows for each in row.children}, status
 
 
-def ask(view, turn=None):
+def request_step(view, turn=None):
     """Request a time step, as the drawing does."""
     view.receive({"type": "step", "turn": view.greeting()["turn"] if turn is None else turn})
 
 
-def told(view):
+def capture_messages(view):
     """Return a list that collects the messages that the view shows under its drawing."""
-    said = []
-    view.tell = said.append
-    return said
+    messages = []
+    view.show_message = messages.append
+    return messages
 
 
 def expect_refused(lab, text, words):
     """Assert that a lab's view rejects an import with a one-line error and stays unchanged."""
     view = lab.view()
-    said = told(view)
+    messages = capture_messages(view)
     before = view.recording.to_json()
     view.receive({"type": "load", "text": text})
-    assert len(said) == 1
-    assert said[0].startswith("Import scenario: ")
-    assert words in said[0]
-    assert "\n" not in said[0]
+    assert len(messages) == 1
+    assert messages[0].startswith("Import scenario: ")
+    assert words in messages[0]
+    assert "\n" not in messages[0]
     assert view.lab is lab
     assert view.recording.to_json() == before
 
 
 @pytest.fixture(scope="module")
-def lived():
+def played_view():
     """The view of a run in which the master dies while a client writes, and is restarted."""
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
@@ -68,65 +68,65 @@ def lived():
 
 
 @pytest.mark.parametrize("make", [SentinelLab, ReplicationLab])
-def test_time_runs_step_by_step_while_somebody_looks(make):
+def test_playback_advances_time_one_requested_step_at_a_time(make):
     with make(seed=7) as lab:
         view = lab.view()
         widgets, status = controls(view)
         began = lab.now
-        ask(view, 1)
+        request_step(view, 1)
         assert lab.now == began
         widgets["play time"].click()
         for speed in SPEEDS:
             widgets["speed"].value = speed
             before, frames = lab.now, len(view.recording.frames)
-            ask(view)
+            request_step(view)
             # A busy machine may cut a long step short.
             assert speed * TICK_SECONDS / 4 - 1e-9 <= lab.now - before <= speed * TICK_SECONDS + 0.1
             assert len(view.recording.frames) - frames <= 4
         turn = view.greeting()["turn"]
-        ask(view)
+        request_step(view)
         at = lab.now
-        ask(view, turn)
-        ask(view, "x")
+        request_step(view, turn)
+        request_step(view, "x")
         assert lab.now == at
         assert widgets["play time"].description == "pause time"
         widgets["play time"].click()
         assert view.greeting() == {"type": "clock", "turn": None}
-        ask(view, turn + 1)
+        request_step(view, turn + 1)
         assert lab.now == at
         with pytest.raises(ValueError, match=r"the speed must be one of 0\.25, 0\.5, 1, 2"):
             view.play(3.0)
         view.play()
         assert status.value == ""
-    ask(view)
+    request_step(view)
     assert view.greeting()["turn"] is None
     with pytest.raises(RuntimeError, match="cannot let time run"):
         view.play()
 
 
-def test_a_step_that_fails_stops_time_and_says_why(caplog):
+def test_failed_step_pauses_playback_and_shows_an_error(caplog):
     with SentinelLab(**QUICK) as lab:
         view = lab.view()
         _, status = controls(view)
         view.play()
         view.pass_time = lambda _seconds: lab.kill("redis-9")
-        ask(view)
+        request_step(view)
         assert view.greeting()["turn"] is None
         assert UNEXPECTED in status.value
         assert "no node 'redis-9'" in caplog.text
         assert 'role="alert"' in status.value
 
 
-def test_a_fork_goes_on_from_the_sliders_time(lived):
-    with SentinelLab.from_scenario(lived.watch.lab.scenario()) as lab:
+def test_fork_continues_from_the_slider_time(played_view):
+    with SentinelLab.from_scenario(played_view.watch.lab.scenario()) as lab:
         view = lab.view()
         widgets, _ = controls(view)
-        said = told(view)
+        messages = capture_messages(view)
         before = view.recording
         kill = next(event for event in lab.events if event.kind == "kill")
         view.receive({"type": "fork", "time": kill.time + 0.5})
         fork = view.lab
-        assert said == [f"Forked at {fork.now:.2f} s. The controls now act on the fork."]
+        assert messages == [f"Forked at {fork.now:.2f} s. The controls now act on the fork."]
         assert fork is not lab
         assert fork.now == pytest.approx(kill.time + 0.5, abs=0.01)
         until = view.recording.events[-1].time
@@ -136,7 +136,7 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
         then = lab.now
         widgets["restart"].click()
         widgets["run 10 s"].click()
-        assert fork.place.state("redis-1") == "running"
+        assert fork.backend.state("redis-1") == "running"
         assert view.recording.frames[-1].state["master"] == "redis-1"
         assert lab.now == then
         assert lab.master.name != "redis-1"
@@ -147,9 +147,9 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
     assert fork.closed
 
 
-def test_what_was_exported_is_imported_with_all_its_pictures(lived):
-    exported = lived.recording.meta["scenario"]
-    assert Scenario.from_json(exported) == lived.lab.scenario().until(
+def test_exported_scenario_is_imported_with_identical_frames(played_view):
+    exported = played_view.recording.meta["scenario"]
+    assert Scenario.from_json(exported) == played_view.lab.scenario().until(
         json.loads(exported)["seconds"]
     )
     with SentinelLab(replicas=1, sentinels=1, quorum=1, **QUICK) as lab:
@@ -157,15 +157,15 @@ def test_what_was_exported_is_imported_with_all_its_pictures(lived):
         widgets, _ = controls(view)
         assert len(widgets["node"].options) == 3
         view.load(exported)
-        assert list(widgets["node"].options) == list(lived.lab.nodes)
-        assert view.recording.events == lived.recording.events
-        before = [frame for frame in lived.recording.frames if frame.time > 4]
+        assert list(widgets["node"].options) == list(played_view.lab.nodes)
+        assert view.recording.events == played_view.recording.events
+        before = [frame for frame in played_view.recording.frames if frame.time > 4]
         same = {frame.time: frame for frame in view.recording.frames}
         assert [same.get(frame.time) for frame in before] == before
-        assert view.recording.meta["writes"] == lived.recording.meta["writes"]
+        assert view.recording.meta["writes"] == played_view.recording.meta["writes"]
 
 
-def test_a_scenario_without_looks_is_watched_all_the_same():
+def test_scenario_without_look_actions_still_gets_frames():
     text = json.dumps({"version": 1, "seed": 3, "seconds": 12, "setup": QUICK, "actions": [
         {"at": 4, "do": "write", "rate": 5}, {"at": 5, "do": "kill", "a": "redis-1"}]})  # fmt: skip
     with SentinelLab(**QUICK) as lab:
@@ -187,22 +187,22 @@ def test_a_scenario_without_looks_is_watched_all_the_same():
         ('{"version": 1, "setup": {"config": {"nonsense": "1"}}}', "nonsense"),
     ],
 )
-def test_what_cannot_be_imported_is_told_in_a_line_and_changes_nothing(text, words):
+def test_invalid_import_shows_a_one_line_error_and_changes_nothing(text, words):
     with SentinelLab(**QUICK) as lab:
         expect_refused(lab, text, words)
 
 
-def test_a_simulation_is_touched_by_the_thread_of_the_cells_alone():
+def test_simulation_is_accessed_only_from_the_cell_thread():
     """JupyterLab delivers widget messages in a separate thread while a cell runs."""
     lab = SentinelLab(**QUICK)
     view = lab.view()
-    where = []
+    thread_ids = []
 
     async def notebook():
         assert view.widget is not None
         buttons, status = controls(view)
         run = view.pass_time
-        view.pass_time = lambda seconds: (where.append(threading.get_ident()), run(seconds))
+        view.pass_time = lambda seconds: (thread_ids.append(threading.get_ident()), run(seconds))
         await asyncio.to_thread(buttons["play time"].click)
         await asyncio.sleep(0)
         for _ in range(3):
@@ -216,16 +216,16 @@ def test_a_simulation_is_touched_by_the_thread_of_the_cells_alone():
 
     with lab:
         asyncio.run(notebook())
-        assert where == [threading.get_ident()] * 3
-        assert lab.place.state("redis-1") == "killed"
+        assert thread_ids == [threading.get_ident()] * 3
+        assert lab.backend.state("redis-1") == "killed"
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_where_time_goes_by_itself_it_has_no_controls(world):
+def test_real_time_worlds_have_no_playback_fork_or_import(world):
     with SentinelLab(world=world, replicas=1, sentinels=1, quorum=1, **QUICK) as lab:
         view = lab.view()
         widgets, status = controls(view)
-        said = told(view)
+        messages = capture_messages(view)
         shown = {"play time", "speed"} & widgets.keys()
         assert len(shown) == (2 if world == "sim" else 0)
         widgets["drop"].click()
@@ -235,8 +235,8 @@ def test_where_time_goes_by_itself_it_has_no_controls(world):
         words = (
             ("Forked at", "Imported") if world == "sim" else ("Fork from here: A run in real",) * 2
         )
-        assert said[0].startswith(words[0])
-        assert words[1].replace("Fork from here", "Import scenario") in said[1]
+        assert messages[0].startswith(words[0])
+        assert words[1].replace("Fork from here", "Import scenario") in messages[1]
         assert view.recording.meta["world"] == world
         assert "drop" in [each.do for each in lab.scenario().actions]
         view.close()
@@ -244,14 +244,14 @@ def test_where_time_goes_by_itself_it_has_no_controls(world):
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-def test_the_page_gives_the_scenario_as_a_file_and_as_code(show, lived, tmp_path):
+def test_page_exports_the_scenario_as_a_file_and_as_code(show, played_view, tmp_path):
     from selenium.webdriver.common.by import By
     from selenium.webdriver.common.keys import Keys
     from selenium.webdriver.support.ui import WebDriverWait
 
-    meta = lived.recording.meta
+    meta = played_view.recording.meta
     for width, dark in ((390, True), (1280, False)):
-        driver = show(page_html(lived.recording), width=width, dark=dark)
+        driver = show(page_html(played_view.recording), width=width, dark=dark)
         assert driver.execute_script("return document.documentElement.scrollWidth") <= width
         bar = driver.find_element(By.CSS_SELECTOR, ".rl-tools")
         names = [each.text for each in bar.find_elements(By.TAG_NAME, "button")]

@@ -6,20 +6,20 @@ import pytest
 
 from redislab import SentinelLab
 from redislab.labs.numbered import Write
-from redislab.sentinel.failover import TABLE
+from redislab.sentinel.failover import STATES
 from redislab.views.fallback import fallback_html
 from redislab.views.recording import Recording
-from redislab.views.sentinel import Stretch, stretches
-from redislab.views.states import failover, walk_failover
+from redislab.views.sentinel import WriteSpan, write_spans
+from redislab.views.states import failover, trace_failover
 from redislab.views.static import page_html
 from redislab.worlds.base import Event
 from tests.servers import WORLDS
 
 QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 EDGES = {
-    (state.value, outcome.value, way.target.value)
-    for state, stage in TABLE.items()
-    for outcome, way in stage.ways.items()
+    (state.value, outcome.value, transition.target.value)
+    for state, stage in STATES.items()
+    for outcome, transition in stage.transitions.items()
 }
 
 
@@ -32,7 +32,7 @@ def hosts(lab):
 
 
 @pytest.fixture(scope="module")
-def split():
+def split_brain():
     """A run in which the master and its client are cut off, followed by a check for lost writes."""
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
@@ -56,18 +56,20 @@ def split():
         }
 
 
-def test_the_view_tells_a_split_brain_from_both_sides(split):
-    frames = split["view"].frames
-    apart = [frame.state for frame in frames if frame.state["cuts"]]
-    masters = [{n["name"] for n in state["nodes"] if n["role"] == "master"} for state in apart]
+def test_view_shows_both_sides_of_a_split_brain(split_brain):
+    frames = split_brain["view"].frames
+    partitioned = [frame.state for frame in frames if frame.state["cuts"]]
+    masters = [
+        {n["name"] for n in state["nodes"] if n["role"] == "master"} for state in partitioned
+    ]
     assert {"redis-1"} in masters
     assert max(masters, key=len) > {"redis-1"}
-    thinks = [each for state in apart for each in state["sentinels"]]
-    assert any(each["s_down"] and each["o_down"] for each in thinks)
-    assert any(each["s_down"] and not each["o_down"] for each in thinks)
-    leading = {each["name"] for each in thinks if each["failover"]}
+    sentinel_states = [each for state in partitioned for each in state["sentinels"]]
+    assert any(each["s_down"] and each["o_down"] for each in sentinel_states)
+    assert any(each["s_down"] and not each["o_down"] for each in sentinel_states)
+    leading = {each["name"] for each in sentinel_states if each["failover"]}
     assert len(leading) == 1
-    assert {each["leader"] for each in thinks if each["leader"]} == leading
+    assert {each["leader"] for each in sentinel_states if each["leader"]} == leading
     last = frames[-1].state
     assert last["master"] != "redis-1"
     assert {each["master"] for each in last["sentinels"]} == {last["master"]}
@@ -76,23 +78,26 @@ def test_the_view_tells_a_split_brain_from_both_sides(split):
     ] * 2
 
 
-def test_what_was_lost_is_known_when_it_was_looked_for(split):
-    writer, lost, before = split["writer"], split["lost"], split["before"]
-    after = split["view"].frames[-1].state["writes"]
+def test_lost_writes_are_shown_only_after_find_lost(split_brain):
+    writer, lost, before = split_brain["writer"], split_brain["lost"], split_brain["before"]
+    after = split_brain["view"].frames[-1].state["writes"]
     assert lost
     assert before == {
         "acknowledged": len(writer.acknowledged), "failed": len(writer.failed), "lost": 0,
     }  # fmt: skip
     assert after["lost"] == len(lost)
     assert after["acknowledged"] == before["acknowledged"] - len(lost)
-    drawn = [each for each in split["view"].meta["writes"] if each["outcome"] == "lost"]
+    drawn = [each for each in split_brain["view"].meta["writes"] if each["outcome"] == "lost"]
     assert sum(each["count"] for each in drawn) == len(lost)
     assert {each["detail"] for each in drawn} == {each.reason for each in lost}
     assert {each["node"] for each in drawn} == {"redis-1"}
-    assert Recording.from_json(split["view"].to_json()).to_json() == split["view"].to_json()
+    assert (
+        Recording.from_json(split_brain["view"].to_json()).to_json()
+        == split_brain["view"].to_json()
+    )
 
 
-def test_writes_that_ended_alike_are_one_stretch():
+def test_consecutive_writes_with_the_same_outcome_form_one_span():
     writes = [
         Write("w:0", 0, 0.0, 0.1, acknowledged=True, node="a"),
         Write("w:1", 1, 0.2, 0.3, acknowledged=True, node="a"),
@@ -102,17 +107,17 @@ def test_writes_that_ended_alike_are_one_stretch():
         Write("w:5", 5, 4.0, 4.1, acknowledged=True, node="b"),
         Write("w:6", 6, 4.2),
     ]
-    assert stretches("w", writes, {"w:2": (9.0, "split brain")}) == [
-        Stretch("w", 0.0, 0.3, "acknowledged", 2, "a"),
-        Stretch("w", 0.4, 0.5, "lost", 1, "a", "split brain", 9.0),
-        Stretch("w", 0.6, 1.6, "failed", 1, "", "TimeoutError: late"),
-        Stretch("w", 1.7, 1.8, "acknowledged", 1, "b"),
-        Stretch("w", 4.0, 4.1, "acknowledged", 1, "b"),
+    assert write_spans("w", writes, {"w:2": (9.0, "split brain")}) == [
+        WriteSpan("w", 0.0, 0.3, "acknowledged", 2, "a"),
+        WriteSpan("w", 0.4, 0.5, "lost", 1, "a", "split brain", 9.0),
+        WriteSpan("w", 0.6, 1.6, "failed", 1, "", "TimeoutError: late"),
+        WriteSpan("w", 1.7, 1.8, "acknowledged", 1, "b"),
+        WriteSpan("w", 4.0, 4.1, "acknowledged", 1, "b"),
     ]
 
 
 @pytest.mark.parametrize("world", WORLDS)
-def test_the_view_sees_what_is_done_to_sentinels_and_servers(world):
+def test_view_reflects_faults_applied_to_sentinels_and_servers(world):
     with SentinelLab(world=world, seed=7, replicas=1, **QUICK) as lab:
         view = lab.view()
         assert lab.view().watch is view.watch
@@ -125,7 +130,7 @@ def test_the_view_sees_what_is_done_to_sentinels_and_servers(world):
         watch.restart("sentinel-2")
         lab.wait_until(lambda now: now.agreed, timeout=30)
         watch.failover("sentinel-1")
-        lab.wait_until(lambda now: now.named == "redis-2", timeout=60)
+        lab.wait_until(lambda now: now.master_name == "redis-2", timeout=60)
         watch.sample()
         view.close()
     assert sentinel(paused, "sentinel-3")["state"] == "paused"
@@ -137,7 +142,7 @@ def test_the_view_sees_what_is_done_to_sentinels_and_servers(world):
     assert view.controls() == []
 
 
-def test_the_buttons_do_what_they_say_and_tell_what_goes_wrong():
+def test_buttons_perform_their_actions_and_report_errors():
     with SentinelLab(seed=7, replicas=1, **QUICK) as lab:
         view = lab.view()
         *rows, status = view.controls()
@@ -172,16 +177,16 @@ def test_the_buttons_do_what_they_say_and_tell_what_goes_wrong():
     assert next(each for each in state["nodes"] if each["name"] == "redis-2")["state"] == "running"
 
 
-def test_a_failover_is_drawn_from_its_table_and_walked_through(split):
+def test_failover_diagram_matches_its_table_and_traces_a_run(split_brain):
     bare = failover().recording
     assert {tuple(edge) for edge in bare.meta["edges"]} == EDGES
-    assert bare.meta["states"] == [state.value for state in TABLE]
-    assert bare.meta["says"] == {state.value: stage.does for state, stage in TABLE.items()}
-    steps = [frame.state for frame in split["states"].frames]
+    assert bare.meta["states"] == [state.value for state in STATES]
+    assert bare.meta["says"] == {state.value: stage.does for state, stage in STATES.items()}
+    steps = [frame.state for frame in split_brain["states"].frames]
     assert {(step["before"], step["answer"], step["state"]) for step in steps} <= EDGES
     assert [step["state"] for step in steps] == [*bare.meta["states"][1:], "none"]
     assert steps[-1]["detail"].startswith("+switch-master mymaster")
-    assert split["states"].title.startswith("How sentinel-")
+    assert split_brain["states"].title.startswith("How sentinel-")
 
 
 @pytest.mark.parametrize(
@@ -194,30 +199,30 @@ def test_a_failover_is_drawn_from_its_table_and_walked_through(split):
         (["+try-failover", "kill", "+try-failover"], ["wait_start", "none", "wait_start"]),
     ],
 )
-def test_a_failover_that_comes_to_nothing_is_walked_back(kinds, states):
+def test_aborted_failover_returns_to_state_none(kinds, states):
     events = [Event(float(at), "s", kind) for at, kind in enumerate(kinds)]
-    strange = [Event(0.5, "other", "+try-failover")]
-    assert [step.state for step in walk_failover([*events, *strange], "s")] == states
+    unrelated = [Event(0.5, "other", "+try-failover")]
+    assert [step.state for step in trace_failover([*events, *unrelated], "s")] == states
 
 
-def test_a_failover_that_runs_out_of_time_ends_all_the_same():
+def test_timed_out_failover_still_completes():
     kinds = ["+try-failover", "+elected-leader", "+failover-state-select-slave", "+selected-slave"]
     kinds += ["+failover-state-send-slaveof-noone", "+failover-state-wait-promotion"]
     kinds += ["+promoted-slave", "+failover-end-for-timeout", "+failover-end", "+switch-master"]
-    walk = walk_failover([Event(float(at), "s", kind) for at, kind in enumerate(kinds)], "s")
+    walk = trace_failover([Event(float(at), "s", kind) for at, kind in enumerate(kinds)], "s")
     assert [step.state for step in walk][-3:] == ["reconf_slaves", "update_config", "none"]
     assert {(step.before, step.answer, step.state) for step in walk} <= EDGES
 
 
-def test_without_scripts_there_are_tables(split):
-    page = fallback_html(split["view"])
-    assert f"{len(split['lost'])} found lost" in page
+def test_fallback_has_tables(split_brain):
+    page = fallback_html(split_brain["view"])
+    assert f"{len(split_brain['lost'])} found lost" in page
     assert "<td>sentinel-3</td>" in page
     assert "<td>redis-3</td>" in page
-    assert "elected" in fallback_html(split["states"])
+    assert "elected" in fallback_html(split_brain["states"])
 
 
-def drawn(driver):
+def aria_label(driver):
     return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
 
 
@@ -232,9 +237,9 @@ def seek(driver, time):
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize("name", ["view", "states"])
-def test_the_replay_says_what_happened_and_fits_a_phone_and_a_screen(show, split, name):
+def test_replay_describes_the_failover_and_fits_phone_and_desktop_widths(show, split_brain, name):
     for width, dark in ((360, False), (900, True)):
-        driver = show(page_html(split[name]), width=width, dark=dark)
+        driver = show(page_html(split_brain[name]), width=width, dark=dark)
         assert driver.execute_script("return document.documentElement.scrollWidth") <= width
         outside = driver.execute_script(
             "const box = document.querySelector('.redislab-view').getBoundingClientRect();"
@@ -245,14 +250,14 @@ def test_the_replay_says_what_happened_and_fits_a_phone_and_a_screen(show, split
         )
         assert outside == []
     if name == "states":
-        assert "→ none" in drawn(driver)
+        assert "→ none" in aria_label(driver)
         return
-    assert f"{len(split['lost'])} found lost" in drawn(driver)
+    assert f"{len(split_brain['lost'])} found lost" in aria_label(driver)
     seek(driver, 0)
-    assert "The Sentinels name redis-1. " in drawn(driver)
+    assert "The Sentinels name redis-1. " in aria_label(driver)
     seek(driver, 6)
-    assert "Cut: redis-1 - redis-2, redis-1 - redis-3, redis-1 - sentinel-1" in drawn(driver)
-    assert ", 0 found lost" in drawn(driver)
+    assert "Cut: redis-1 - redis-2, redis-1 - redis-3, redis-1 - sentinel-1" in aria_label(driver)
+    assert ", 0 found lost" in aria_label(driver)
     strips = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
     assert {"cut redis-1 - redis-2", "write-1"} <= set(strips)
     order = [text.split(" ")[0] for text in strips if text.startswith("+")]

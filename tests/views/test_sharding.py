@@ -3,7 +3,7 @@
 import pytest
 
 from redislab.labs import gossip
-from redislab.labs.bigkey import Stall
+from redislab.labs.bigkey import MigrationStall
 from redislab.ring import Placement, Server
 from redislab.views import sharding
 
@@ -12,7 +12,7 @@ def lines(figure):
     return {trace.name: list(zip(trace.x, trace.y, strict=True)) for trace in figure.data}
 
 
-def test_hits_are_counted_by_stretches_of_time():
+def test_hit_rate_is_grouped_into_time_buckets():
     reads = {"ring": [(0.1, True), (0.2, False), (0.7, True)], "modulo": [(0.1, False)]}
     theory = {"ring": [(0.0, 0.75), (8.0, 0.9)], "modulo": [(0.0, 0.25), (8.0, 0.8)]}
     figure = sharding.hit_rates(reads, theory)
@@ -21,19 +21,19 @@ def test_hits_are_counted_by_stretches_of_time():
     assert "75% with ring, 25% with modulo" in figure.layout.meta["alt"]
 
 
-def test_the_deviation_falls_with_the_root_of_the_points():
+def test_ring_deviation_falls_with_the_square_root_of_the_points():
     assert sharding.deviation_of_ring(10, 100) == pytest.approx(0.095, abs=0.001)
     figure = sharding.evenness({1: [0.9, 1.1], 100: [0.1]}, nodes=10)
     assert lines(figure)["a ring"] == [(1, 90.0), (1, 110.0), (100, 10.0)]
     assert lines(figure)["theory"][1] == (100, 9.48)
 
 
-def test_keys_lie_at_their_hash_in_the_color_of_their_server():
+def test_keys_are_plotted_at_their_hash_and_grouped_by_server():
     rule = Placement([Server("a", 1, 1), Server("b", 1, 1)], hash="md5")
     drawn = lines(sharding.places_of_keys({"md5": (rule, ["home", "news", "shop"])}))
-    places = sorted(x for mine in drawn.values() for x, _ in mine)
+    places = sorted(x for points in drawn.values() for x, _ in points)
     assert places == pytest.approx([0.611084816, 3.321058555, 3.363146832], abs=1e-6)
-    assert {row for mine in drawn.values() for _, row in mine} == {"md5"}
+    assert {row for points in drawn.values() for _, row in points} == {"md5"}
 
 
 def test_messages_are_drawn_for_each_timeout_and_for_real_clusters():
@@ -43,8 +43,8 @@ def test_messages_are_drawn_for_each_timeout_and_for_real_clusters():
     assert drawn["1 s, measured"] == drawn["1 s"][:1]
 
 
-def test_waits_are_drawn_for_both_ends():
-    stall = Stall("live", "list", 20_000, 1, 0.3, 0.2, 0.1)
+def test_migration_waits_are_plotted_for_source_and_target():
+    stall = MigrationStall("live", "list", 20_000, 1, 0.3, 0.2, 0.1)
     figure = sharding.waits([stall])
     assert lines(figure) == {
         "list, source": [(20_000, 200.0)],

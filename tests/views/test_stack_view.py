@@ -6,7 +6,7 @@ from redislab import StackLab
 from redislab.labs.scenarios.scenario import Scenario
 
 
-def test_a_frame_tells_who_is_what_and_a_run_can_be_had_again():
+def test_frame_shows_each_nodes_role_and_the_run_is_reproducible():
     with StackLab(seed=5, shards=2, sentinels=1, quorum=1, down_after_ms=1000) as lab:
         view = lab.view()
         view.watch.start_load()

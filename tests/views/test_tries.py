@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import redislab
-from redislab.views.partition import Rules, Side, foretell
+from redislab.views.partition import Rules, Side, expected_answers
 
 STATIC = Path(redislab.__file__).parent / "views" / "static"
 SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]
@@ -45,7 +45,7 @@ def run(kind, script, data):
 
 
 def side_of(sides, side):
-    here = {host for host, its in sides.items() if its == side}
+    here = {host for host, host_side in sides.items() if host_side == side}
     return Side(
         sentinels=len(here & set(SENTINELS)),
         replicas=len(here & set(SERVERS[1:])),
@@ -54,21 +54,21 @@ def side_of(sides, side):
     )
 
 
-def test_every_partition_is_foretold_by_the_same_rules():
+def test_javascript_predicts_every_partition_like_python():
     kinds = ["replica"] * 3 + ["Sentinel"] * 3 + ["client"]
     hosts = [{"name": name, "kind": kind} for name, kind in zip(HOSTS, kinds, strict=True)]
     cases, expected = [], []
     for sides in product("AB", repeat=len(HOSTS)):
         placed = dict(zip(HOSTS, sides, strict=True))
-        for quorum, least in ((1, 0), (2, 1), (3, 0)):
-            cases.append([placed, {"voters": 3, "quorum": quorum, "min_replicas": least}])
-            rules = Rules(voters=3, quorum=quorum, min_replicas=least)
-            expected.append(foretell(side_of(placed, "A"), side_of(placed, "B"), rules))
+        for quorum, min_replicas in ((1, 0), (2, 1), (3, 0)):
+            cases.append([placed, {"voters": 3, "quorum": quorum, "min_replicas": min_replicas}])
+            rules = Rules(voters=3, quorum=quorum, min_replicas=min_replicas)
+            expected.append(expected_answers(side_of(placed, "A"), side_of(placed, "B"), rules))
     script = "say(data.cases.map(([s, r]) => kind.foretell(data.hosts, s, 'redis-1', r)))"
     assert run("partition", script, {"hosts": hosts, "cases": cases}) == expected
 
 
-def test_a_replica_goes_on_as_long_as_the_backlog_has_what_it_missed():
+def test_javascript_backlog_has_room_until_the_missed_bytes_exceed_its_size():
     place = {"name": "redis-2", "offset": 500, "room": 1000, "cut": False, "connected": True}
     state = {"active": True, "size": 1000, "first": 1, "length": 500, "offset": 500}
     script = "say(data.missed.map((bytes) => kind.afterOutage(data.state, bytes)))"

@@ -9,7 +9,7 @@ from redislab.worlds.sim.journal import Message
 QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
-def told(recording):
+def diagram_lines(recording):
     """Return (source, target, text) for every entry of the diagram."""
     return [(f.state["source"], f.state["target"], f.state["text"]) for f in recording.frames]
 
@@ -22,17 +22,23 @@ def election(one_way=0.0, seconds=8.0, **options):
         began = lab.now
         lab.kill("redis-1")
         lab.run_for(seconds)
-        return told(votes(lab, since=began).recording), lab.told()
+        return diagram_lines(votes(lab, since=began).recording), lab.log_events()
 
 
-def test_an_election_is_told_in_the_order_in_which_it_happens():
+def test_election_is_shown_in_chronological_order():
     lines, events = election()
     (leader,) = [event.node for event in events if event.kind == "+elected-leader"]
     others = [f"sentinel-{number}" for number in (1, 2, 3) if f"sentinel-{number}" != leader]
-    asked = [(leader, other, f"is it down? Vote for {leader} in epoch 1") for other in others]
-    given = [(other, leader, f"down; my vote of epoch 1: {leader}") for other in others]
+    requests = [(leader, other, f"is it down? Vote for {leader} in epoch 1") for other in others]
+    replies = [(other, leader, f"down; my vote of epoch 1: {leader}") for other in others]
     own = (leader, "", f"+vote-for-leader {leader} 1")
-    story = [(leader, "", "+try-failover"), *asked, own, *given, (leader, "", "+elected-leader")]
+    story = [
+        (leader, "", "+try-failover"),
+        *requests,
+        own,
+        *replies,
+        (leader, "", "+elected-leader"),
+    ]
     places = [lines.index(line) for line in story]
     assert places[0] < min(places[1:3])
     assert max(places[1:3]) < places[3] < min(places[4:6])
@@ -45,7 +51,7 @@ def test_an_election_is_told_in_the_order_in_which_it_happens():
     assert len(set(lines)) == len(lines)
 
 
-def test_a_split_vote_has_one_ballot_for_each_and_a_second_epoch():
+def test_split_vote_gives_each_sentinel_one_vote_and_starts_a_second_epoch():
     lines, events = election(one_way=0.15, seconds=20.0)
     ballots = [text.split()[1:] for _, _, text in lines if text.startswith("+vote-for-leader")]
     assert sorted(ballots[:3]) == [[f"sentinel-{number}", "1"] for number in (1, 2, 3)]
@@ -79,12 +85,12 @@ QUESTION = b"*6\r\n$8\r\nSENTINEL\r\n$22\r\nis-master-down-by-addr\r\n$1\r\nh\r\
         (b"\xff\xfe", None),
     ],
 )
-def test_what_stands_on_an_arrow(data, text):
+def test_vote_requests_and_replies_are_labeled(data, text):
     label = describe_vote(message(data), {"id": "sentinel-9"})
     assert (label and label.text) == text
     assert describe_vote(message(data, "fin"), {}) is None
 
 
-def test_there_is_nothing_to_draw_where_nobody_asks():
+def test_diagram_without_vote_messages_is_rejected():
     with SentinelLab(seed=7, **QUICK) as lab, pytest.raises(ValueError, match="no messages"):
         votes(lab)

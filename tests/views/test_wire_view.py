@@ -36,7 +36,7 @@ def test_a_whole_reply_is_explained_to_the_last_byte(data):
 
 
 @pytest.mark.parametrize("data", REPLIES)
-def test_half_a_reply_ends_in_a_rest_and_loses_no_byte(data):
+def test_partial_reply_ends_in_a_rest_segment_and_loses_no_byte(data):
     for cut in range(1, len(data)):
         segments = explain(data[:cut])
         assert b"".join(one.data for one in segments) == data[:cut]
@@ -44,7 +44,7 @@ def test_half_a_reply_ends_in_a_rest_and_loses_no_byte(data):
         assert segments[-1].role == "rest" or whole_lines
 
 
-def test_a_request_names_its_words():
+def test_request_segments_name_the_command_and_its_arguments():
     segments = explain(b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", request=True)
     values = [one for one in segments if one.role == "value"]
     assert [one.data for one in values] == [b"GET", b"a"]
@@ -72,15 +72,15 @@ def test_printable_escapes_what_cannot_be_shown():
 
 
 def test_a_conversation_records_both_sides():
-    said = []
+    sent = []
 
     def talk(data: bytes) -> bytes:
-        said.append(data)
+        sent.append(data)
         return b"+PONG\r\n"
 
     conversation = Conversation(talk, now=lambda: 0.5, node="redis-1")
     assert conversation.say('ECHO "a b"') == b"+PONG\r\n"
-    assert said == [b"*2\r\n$4\r\nECHO\r\n$3\r\na b\r\n"]
+    assert sent == [b"*2\r\n$4\r\nECHO\r\n$3\r\na b\r\n"]
     frames = conversation.recorder.recording.frames
     assert [frame.state["side"] for frame in frames] == ["request", "reply"]
     assert frames[0].state["label"] == 'ECHO "a b"'

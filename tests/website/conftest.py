@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from tests.book.conftest import address, chromium, reader, site, start_chromium, unavailable
+from tests.book.conftest import address, chromium, reader, site, skip_or_fail, start_chromium
 from tests.website.hosting import Nginx
 
 __all__ = ["address", "chromium", "reader", "site"]
@@ -17,10 +17,10 @@ __all__ = ["address", "chromium", "reader", "site"]
 @pytest.fixture(scope="session")
 def labs(site):
     """Return the content of alive.json, which lists the files that run labs and cells."""
-    about = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
-    if not about:
-        unavailable("the website was built without labs")
-    return about
+    index = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
+    if not index:
+        skip_or_fail("the website was built without labs")
+    return index
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from book.tools import manifest
 from redislab.worlds.ports import free_port
-from tests.book.conftest import SECURE_HOST, unavailable
+from tests.book.conftest import SECURE_HOST, skip_or_fail
 from tests.patience import until
 
 FOLDER = "course"
@@ -47,7 +47,7 @@ class Nginx:
         search_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin"])
         self._program = shutil.which("nginx", path=search_path)
         if not self._program:
-            unavailable("nginx is not installed (apt install nginx)")
+            skip_or_fail("nginx is not installed (apt install nginx)")
         self._home = home
         self._process = None
         self.port = free_port()

@@ -2,17 +2,17 @@
 
 from selenium.webdriver.support.ui import WebDriverWait
 
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
 RUN_SECONDS = 300
 
-HELPERS = """
+HELPERS_SCRIPT = """
 window.cells = [...document.querySelectorAll('.bd-article .cell:has(.lab-cell-bar)')];
 window.button = (cell, words) => [...cell.querySelectorAll('.lab-cell-bar button')]
   .find((one) => one.textContent === words && !one.hidden);
 """
 
-READ_CELLS = """
+READ_CELLS_SCRIPT = """
 return cells.map((cell) => {
   const text = (selector) => cell.querySelector(selector)?.textContent ?? '';
   const stale = cell.querySelector('.lab-stale');
@@ -41,10 +41,10 @@ class LessonPage:
         self.browser = browser
         self.run = browser.execute_script
         self.wait("return document.querySelector('.lab-cell-bar')")
-        self.run(HELPERS)
+        self.run(HELPERS_SCRIPT)
 
     def wait(self, script, *arguments, seconds=60):
-        waiting = WebDriverWait(self.browser, seconds * PATIENCE, poll_frequency=0.1)
+        waiting = WebDriverWait(self.browser, seconds * TIMEOUT_SCALE, poll_frequency=0.1)
         return waiting.until(lambda _: self.run(script, *arguments), script)
 
     def reload(self):
@@ -53,21 +53,21 @@ class LessonPage:
 
     def cells(self):
         """Return what a reader sees of each cell."""
-        return self.run(READ_CELLS)
+        return self.run(READ_CELLS_SCRIPT)
 
     def find(self, code):
         """Return the number of the first cell whose code contains this text."""
-        return next(at for at, cell in enumerate(self.cells()) if code in cell["code"])
+        return next(index for index, cell in enumerate(self.cells()) if code in cell["code"])
 
     def first_answer(self):
-        return next(at for at, cell in enumerate(self.cells()) if cell["answer"])
+        return next(index for index, cell in enumerate(self.cells()) if cell["answer"])
 
-    def press(self, cell, words):
+    def press(self, cell, label):
         self.run(
             "const found = button(cells[arguments[0]], arguments[1]);"
             "found.scrollIntoView({block: 'center', behavior: 'instant'}); found.click()",
             cell,
-            words,
+            label,
         )
 
     def run_cell(self, cell):

@@ -5,18 +5,18 @@ import json
 from selenium.webdriver.common.keys import Keys
 
 from tests.patience import until
-from tests.website.visitor import HELPERS, Visitor
+from tests.website.visitor import HELPERS_SCRIPT, Visitor
 
 PAGE = "book/solve-a-sheet.html"
 RUN_SECONDS = 120
 
-PASTE = """
+PASTE_SCRIPT = """
 const clipboardData = new DataTransfer();
 clipboardData.setData('text/plain', arguments[1]);
 arguments[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData}));
 """
 
-DROP = """
+DROP_FILE_SCRIPT = """
 const dataTransfer = new DataTransfer();
 dataTransfer.items.add(new File([arguments[1]], arguments[0]));
 document.querySelector('article h1')
@@ -55,7 +55,7 @@ class SheetPage(Visitor):
         self.find("#sheet-page input[type=file]").send_keys(str(path))
 
     def drop(self, path):
-        self.run(DROP, path.name, path.read_text(encoding="utf-8"))
+        self.run(DROP_FILE_SCRIPT, path.name, path.read_text(encoding="utf-8"))
 
     def open_sheet(self, path):
         self.choose(path)
@@ -72,7 +72,7 @@ class SheetPage(Visitor):
         """Replace the code of a cell. It is pasted, because the editor indents what is typed."""
         editor = self._editor(cell)
         editor.send_keys(Keys.CONTROL, "a")
-        self.run(PASTE, editor, code)
+        self.run(PASTE_SCRIPT, editor, code)
 
     def finish(self):
         """Wait until no cell is running."""
@@ -130,4 +130,4 @@ class SheetPage(Visitor):
 
     def _wait_for_page(self):
         self.wait("return document.querySelector('.sheet-start')")
-        self.run(HELPERS)
+        self.run(HELPERS_SCRIPT)

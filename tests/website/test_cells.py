@@ -12,7 +12,7 @@ from tests.website.lesson_page import LessonPage
 pytestmark = pytest.mark.timeout(300)
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
-ASKS = "GET city"  # identifies the cell that sends a GET to each node
+GET_CELL_CODE = "GET city"  # identifies the cell that sends a GET to each node
 RELEASED_STORAGE = Path(__file__).with_name("storage-c9c7d44.json")
 
 
@@ -28,7 +28,7 @@ def count(page, cell, selector):
 
 
 def test_an_edited_cell_runs_after_those_above_it_and_survives_a_reload(page, reader):
-    cell = page.find(ASKS)
+    cell = page.find(GET_CELL_CODE)
     published = page.cells()[cell]
     page.press(cell, "Edit")
     page.wait("return document.activeElement.classList.contains('cm-content')")
@@ -62,7 +62,7 @@ def test_an_edited_cell_runs_after_those_above_it_and_survives_a_reload(page, re
     page.press(cell, "Reset")
     assert page.cells()[cell] == published
     assert page.reload().cells()[cell] == published
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
 def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
@@ -96,23 +96,23 @@ def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
     reset = page.cells()[cell]
     assert (reset["code"], reset["report"], reset["stale"]) == (code, "", "")
     assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
-def test_a_lab_that_was_taken_over_outlasts_the_cells_below_and_says_when_it_waits(page):
-    viewing = page.find(".view()")
-    page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", viewing).send_keys(
+def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page):
+    view_cell = page.find(".view()")
+    page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", view_cell).send_keys(
         Keys.ENTER
     )
     lab = page.wait("return document.querySelector('[hidden] + .lab-living')")
-    cell = page.find(ASKS)
+    cell = page.find(GET_CELL_CODE)
     page.edit(cell, "print('waiting')\nwhile True: pass")
     page.press(cell, "Run")
     page.wait("return cells[arguments[0]].querySelector('[data-stream]')", cell)
     assert lab.is_displayed()
     page.run("arguments[0].querySelector('.lab-controls button').click()", lab)
-    said = page.run("return arguments[0].querySelector('.lab-complaint').textContent", lab)
-    assert said.startswith("A cell is running.")
+    message = page.run("return arguments[0].querySelector('.lab-complaint').textContent", lab)
+    assert message.startswith("A cell is running.")
 
 
 def test_input_is_refused_with_a_reason(page):
@@ -120,7 +120,7 @@ def test_input_is_refused_with_a_reason(page):
     assert "cannot ask for input" in page.run_cell(cell)["error"]
 
 
-def test_the_books_cells_print_the_same_in_any_order(page):
+def test_lesson_cells_print_the_same_in_any_order(page):
     published = page.cells()
     printing = [at for at, cell in enumerate(published) if cell["text"]]
     for cell in (printing[2], printing[0], printing[0], printing[1]):
@@ -130,7 +130,7 @@ def test_the_books_cells_print_the_same_in_any_order(page):
 
 
 def test_endless_output_is_capped_and_can_be_stopped(page):
-    page.run_cell(viewing := page.find(".view()"))
+    page.run_cell(view_cell := page.find(".view()"))
     cell = page.first_answer()
     page.edit(cell, "while True: print('x')")
     page.press(cell, "Run")
@@ -139,14 +139,14 @@ def test_endless_output_is_capped_and_can_be_stopped(page):
     page.press(cell, "Stop")
     assert page.finish(cell)["error"] == "You stopped this cell."
     # The live view stopped with the Python worker, so its recording is shown again.
-    assert count(page, viewing, ".lab-living") == 0
-    assert count(page, viewing, ".rl-stage") == 1
+    assert count(page, view_cell, ".lab-living") == 0
+    assert count(page, view_cell, ".rl-stage") == 1
 
     page.edit(cell, "print(seed, 'again')")
     assert page.run_cell(cell)["text"].endswith(" again\n")
 
 
-def test_code_that_needs_a_machine_gets_one_sentence(page):
+def test_code_that_needs_a_real_machine_shows_only_a_notice(page):
     cell = page.first_answer()
     for code in (
         "from redislab import SingleLab\nSingleLab('live')",
@@ -161,7 +161,7 @@ def test_code_that_needs_a_machine_gets_one_sentence(page):
         assert ran["report"] == ran["needs_machine"] != "", code
 
 
-VIEW = """from book.alive import host
+VIEW_CELL_CODE = """from book.alive import host
 runs = globals().get('runs', 0) + 1
 print('run', runs, 'finds', len(host._channels))
 from redislab import SingleLab
@@ -170,14 +170,14 @@ SingleLab('sim').view()"""
 
 def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
     cell = page.first_answer()
-    page.edit(cell, VIEW)
+    page.edit(cell, VIEW_CELL_CODE)
     page.run_cell(cell)
     others = int(page.cells()[cell]["text"].split()[3])  # views of the answer's dependencies
     # The previous run's view is closed once the next run has succeeded.
     for run in (2, 3):
         assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
         assert count(page, cell, ".lab-living .rl-stage svg")
-    assert reader.complaints() == []
+    assert reader.browser_errors() == []
 
 
 def test_two_tabs_keep_their_edits_of_different_cells(page):
@@ -190,7 +190,7 @@ def test_two_tabs_keep_their_edits_of_different_cells(page):
     finally:
         browser.close()
         browser.switch_to.window(first_tab)
-    page.edit(page.find(ASKS), "from_the_first_tab")
+    page.edit(page.find(GET_CELL_CODE), "from_the_first_tab")
     codes = [cell["code"] for cell in page.reload().cells()]
     assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)
 
@@ -214,7 +214,7 @@ def test_progress_and_edits_of_the_released_site_survive(page):
         assert old[field]
 
 
-def test_an_edit_of_code_that_has_left_the_lesson_is_still_shown(page):
+def test_edit_of_a_cell_removed_from_the_lesson_is_still_shown(page):
     stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
     page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
     page = page.reload()

@@ -16,8 +16,8 @@ from tests.book.conftest import ROOT
 
 pytestmark = pytest.mark.site
 
-KNOWN = Catalog(ROOT).known
-GRANT = re.compile(
+CREDITS_CONFIG = Catalog(ROOT).known
+LICENSE_GRANT = re.compile(
     r"permission is (hereby )?granted|redistribution and use|hereby grants"
     r"|public domain|disclaims copyright",
     re.IGNORECASE,
@@ -42,7 +42,7 @@ def test_every_credit_links_to_the_terms_of_its_license(rows, labs):
     assert list(rows) == [credit.name for credit in credited]
     assert len({credit.path for credit in credited}) == len(credited)
     for name, (_, terms, text) in rows.items():
-        assert GRANT.search(" ".join(text.split())), name
+        assert LICENSE_GRANT.search(" ".join(text.split())), name
         assert terms != "see the text", f"add {name} to [licenses] in credits.toml"
 
 
@@ -74,29 +74,31 @@ def test_every_python_distribution_in_the_bundle_is_credited(site, rows, labs):
 
 
 def test_every_asset_of_the_pages_is_ours_or_credited(site, rows):
-    owners = KNOWN["theme"] | {entry["name"]: entry["files"] for entry in KNOWN["bundled"]}
+    owners = CREDITS_CONFIG["theme"] | {
+        entry["name"]: entry["files"] for entry in CREDITS_CONFIG["bundled"]
+    }
     assert set(owners) <= set(rows)
     ours = {f"_static/{path.name}" for path in (ROOT / "book" / "static").iterdir()}
     ours |= {f"_static/redislab/{path.name}" for path in (ROOT / "redislab/views/static").iterdir()}
     paths = [path for folder in ("_static", "assets") for path in (site / folder).rglob("*")]
-    foreign = {path.relative_to(site).as_posix() for path in paths if path.is_file()} - ours
+    third_party = {path.relative_to(site).as_posix() for path in paths if path.is_file()} - ours
     claimed = set()
     for owner, patterns in owners.items():
         for pattern in patterns:
-            matches = {name for name in foreign if fnmatchcase(name, pattern)}
+            matches = {name for name in third_party if fnmatchcase(name, pattern)}
             assert matches, f"{owner} no longer ships {pattern}"
             claimed |= matches
-    assert foreign - claimed == set()
+    assert third_party - claimed == set()
 
 
-def test_the_committed_lists_are_for_the_versions_that_ship(site, rows, labs):
-    for name, version in KNOWN["reviewed"].items():
+def test_credits_toml_matches_the_shipped_versions(site, rows, labs):
+    for name, version in CREDITS_CONFIG["reviewed"].items():
         shipped = rows[name][0] if name == "pyodide" else metadata.version(name)
         assert shipped == version, f"review credits.toml for {name} {shipped}"
     built = labs["lock"]["info"]
     assert rows["CPython"][0] == built["python"]
     assert f"emscripten_{rows['Emscripten'][0].replace('.', '_')}" == built["platform"]
-    for entry in KNOWN["bundled"]:
+    for entry in CREDITS_CONFIG["bundled"]:
         if "version" in entry:
             script = site / entry["files"][0].rstrip("*")
             notice = script.with_name(f"{script.name}.LICENSE.txt")
@@ -104,7 +106,7 @@ def test_the_committed_lists_are_for_the_versions_that_ship(site, rows, labs):
             assert entry["version"] in banner, entry["name"]
 
 
-def test_every_committed_text_is_published(rows):
+def test_every_committed_license_text_is_published(rows):
     published = "".join(text for _, _, text in rows.values())
     texts = sorted((ROOT / "book" / "licenses").glob("*.txt"))
     assert texts

@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.site, pytest.mark.browser]
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection.html"
 
 
-def start_taken(nginx, labs):
+def startup_files_downloaded(nginx, labs):
     """Return which startup files were downloaded: the memory snapshot or the minimal library."""
     downloads = nginx.downloads()
     names = ("memory", "first-library")
@@ -28,14 +28,14 @@ def start_taken(nginx, labs):
     [({"downlink": 10}, "memory"), ({"saveData": True}, "first-library")],
     ids=["fast", "data-saver"],
 )
-def test_the_welcome_lab_runs_with_the_start_that_suits_the_connection(
+def test_welcome_lab_uses_the_startup_mode_that_suits_the_connection(
     nginx, new_browser, labs, connection, start
 ):
     visitor = Visitor(new_browser, nginx.address(), **connection)
     visitor.go(WELCOME)
     visitor.kill_the_master()
-    assert start_taken(nginx, labs) == [start]
-    assert visitor.complaints() == []
+    assert startup_files_downloaded(nginx, labs) == [start]
+    assert visitor.browser_errors() == []
 
 
 def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
@@ -53,11 +53,11 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     # Use a fresh page, so that the cell does not benefit from what the lab has loaded.
     visitor.go(CLUSTER_LESSON)
     visitor.run_cell(visitor.cell_with(".output.stream"))
-    assert start_taken(nginx, labs) == ["first-library"]
-    assert visitor.complaints() == []
+    assert startup_files_downloaded(nginx, labs) == ["first-library"]
+    assert visitor.browser_errors() == []
 
 
-def test_plain_http_runs_labs_and_explains_why_the_book_cannot_be_kept(nginx, new_browser, labs):
+def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address(INSECURE_HOST))
     visitor.go(WELCOME)
     assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
@@ -67,10 +67,10 @@ def test_plain_http_runs_labs_and_explains_why_the_book_cannot_be_kept(nginx, ne
     visitor.go(HOW_TO_RUN)
     visitor.wait_for_text("only from an https address", ".lab-keep")
     assert visitor.run("return document.querySelector('.lab-keep button').disabled")
-    assert visitor.complaints() == []
+    assert visitor.browser_errors() == []
 
 
-def test_every_folder_address_leads_to_its_first_page(nginx):
+def test_every_folder_url_redirects_to_its_first_page(nginx):
     first_pages = {}
     for page in pages(ROOT):
         for folder in PurePosixPath(page).parents:
@@ -82,5 +82,5 @@ def test_every_folder_address_leads_to_its_first_page(nginx):
         assert (nginx.folder / folder / link).resolve() == (nginx.folder / page).resolve()
 
 
-def test_github_pages_is_told_not_to_drop_folders_with_an_underscore(site):
+def test_site_has_a_nojekyll_file_for_github_pages(site):
     assert (site / ".nojekyll").is_file()

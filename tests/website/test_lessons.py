@@ -26,7 +26,7 @@ NEEDS_MACHINE = "needs-machine"
 
 # A page replaces each recording's data with its drawing, so collect the recordings as they are
 # drawn. Also collect the progress texts, and remember which outputs were there before the run.
-OBSERVE = """
+OBSERVE_SCRIPT = """
 window.progress = new Set();
 new MutationObserver((changes) => {
   for (const { target } of changes) progress.add(target.textContent);
@@ -75,7 +75,7 @@ def open_lesson(request, address, labs):
             return LessonPage(browser), list
         reader = request.getfixturevalue("reader")
         reader.open(f"{name}.html")
-        return LessonPage(reader.browser), reader.complaints
+        return LessonPage(reader.browser), reader.browser_errors
 
     return open_lesson
 
@@ -88,7 +88,7 @@ def code_cells(notebook):
     return [cell for cell in notebook.cells if cell.cell_type == "code"]
 
 
-def reference(lesson, site, folder, processors):
+def reference_run(lesson, site, folder, processors):
     """Return the page's notebook with the outputs of a Jupyter kernel in the world `sim`."""
     notebook = nbformat.read(site / "_sources" / f"{lesson.name}.ipynb", as_version=4)
     settings = [cell for cell in notebook.cells if "parameters" in " ".join(tags(cell))]
@@ -167,8 +167,8 @@ def test_the_site_has_every_lesson_of_the_table_of_contents(site):
 def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesson, tmp_path):
     page, complaints = open_lesson(lesson.name)
     before = page.cells()
-    last = max(at for at, cell in enumerate(before) if not cell["answer"])
-    page.run(OBSERVE, last)
+    last = max(index for index, cell in enumerate(before) if not cell["answer"])
+    page.run(OBSERVE_SCRIPT, last)
     page.run_cell(last)
 
     cells = [cell for cell in page.cells() if not cell["answer"]]
@@ -180,17 +180,17 @@ def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesso
 
     shown = page.run(READ_OUTPUTS)
     processors = page.run("return navigator.hardwareConcurrency")
-    expected = code_cells(reference(lesson, site, tmp_path, processors))
+    expected = code_cells(reference_run(lesson, site, tmp_path, processors))
     published = [cell for cell in before if not cell["answer"]]
     differences = []
-    for cell, outputs, model, old in zip(cells, shown, expected, published, strict=True):
-        if NEEDS_MACHINE in tags(model):
+    for cell, outputs, reference_cell, old in zip(cells, shown, expected, published, strict=True):
+        if NEEDS_MACHINE in tags(reference_cell):
             assert "needs real ports or programs" in cell["needs_machine"], cell["code"]
             assert all(kind == "published" for kind, _ in outputs), cell["code"]
             assert (cell["text"], bool(cell["html"])) == (old["text"], bool(old["html"]))
             continue
         assert not cell["needs_machine"], f"this cell lacks the tag {NEEDS_MACHINE}: {cell['code']}"
-        in_page, in_jupyter = comparable(outputs), comparable(outputs_of(model))
+        in_page, in_jupyter = comparable(outputs), comparable(outputs_of(reference_cell))
         if in_page != in_jupyter:
             differences.append(f"{cell['code']}\npage:    {in_page}\nJupyter: {in_jupyter}")
     assert not differences, "\n\n".join(differences)

@@ -9,14 +9,14 @@ from selenium.webdriver.common.keys import Keys
 from book.tools.lessons import pages
 from tests.book.conftest import ROOT
 from tests.patience import until
-from tests.website.visitor import COMPLETE, HOW_TO_RUN, LAB_SECONDS, WELCOME, Visitor
+from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN, LAB_SECONDS, WELCOME, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 CHART_LESSON = "notebooks/03-sentinel/clients-and-passwords"
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
 
-STORED_BYTES = """
+STORED_BYTES_SCRIPT = """
 return (async () => {
   let bytes = 0;
   for (const name of (await caches.keys()).filter((each) => each.startsWith("redislab-kept"))) {
@@ -38,7 +38,7 @@ def disconnect(visitor, nginx):
     visitor.browser.get("about:blank")
     nginx.stop()
     visitor.clear_http_cache()
-    visitor.complaints()
+    visitor.browser_errors()
 
 
 def test_the_manifest_lists_every_file_of_the_labs(site, labs):
@@ -49,23 +49,23 @@ def test_the_manifest_lists_every_file_of_the_labs(site, labs):
 
 
 @pytest.mark.timeout(300)
-def test_the_kept_book_works_without_the_server(visitor, nginx, tmp_path):
+def test_saved_book_works_without_the_server(visitor, nginx, tmp_path):
     visitor.go(HOW_TO_RUN)
     label = visitor.button("Keep the book").text
     visitor.keep_the_book()
     stated = int(label.rpartition("(")[2].removesuffix(" MB)"))
-    assert abs(visitor.run(STORED_BYTES) / 1e6 - stated) < 0.7
+    assert abs(visitor.run(STORED_BYTES_SCRIPT) / 1e6 - stated) < 0.7
     disconnect(visitor, nginx)
 
     check_addresses_open(visitor)
     check_every_page_opens(visitor)
     check_search(visitor)
-    check_both_starts(visitor)
+    check_both_startup_modes(visitor)
     check_chart(visitor)
     check_editing(visitor, tmp_path / "downloads")
     visitor.go(HOW_TO_RUN)
-    visitor.wait_for_text(COMPLETE, ".lab-keep")
-    assert visitor.complaints() == []
+    visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
+    assert visitor.browser_errors() == []
 
 
 def check_addresses_open(visitor):
@@ -82,7 +82,7 @@ def check_every_page_opens(visitor):
     for page in pages(ROOT):
         visitor.open(f"{page}.html")  # waits for its charts and recordings
         assert visitor.text("article h1"), page
-        assert visitor.complaints() == [], page
+        assert visitor.browser_errors() == [], page
 
 
 def check_search(visitor):
@@ -90,7 +90,7 @@ def check_search(visitor):
     visitor.wait("return document.querySelectorAll('#search-results .context').length > 3")
 
 
-def check_both_starts(visitor):
+def check_both_startup_modes(visitor):
     visitor.connect(downlink=4)
     visitor.go(WELCOME)
     visitor.kill_the_master()
@@ -126,7 +126,7 @@ def check_editing(visitor, downloads):
     until(lambda: "seed.bit_length" in notebook.read_text(encoding="utf-8"), "the edit is missing")
 
 
-def test_files_that_fail_are_named_and_a_retry_fetches_only_those(visitor, nginx, labs):
+def test_failed_downloads_are_listed_and_a_retry_fetches_only_those(visitor, nginx, labs):
     missing, damaged = f"alive/{labs['files']['charts']}", "_static/redislab/kind-ring.js"
     originals = {name: (nginx.folder / name).read_bytes() for name in (missing, damaged)}
     (nginx.folder / missing).unlink()
@@ -138,7 +138,7 @@ def test_files_that_fail_are_named_and_a_retry_fetches_only_those(visitor, nginx
     assert f"2 of {len(nginx.manifest()['files'])} files" in status
     assert f"{missing} (HTTP 404)" in status
     assert f"{damaged} (the server sent a different version)" in status
-    assert COMPLETE not in status
+    assert DOWNLOAD_COMPLETE_TEXT not in status
 
     nginx.stop()
     visitor.press("Keep the book: try again")
@@ -149,13 +149,13 @@ def test_files_that_fail_are_named_and_a_retry_fetches_only_those(visitor, nginx
     nginx.start()
     before = len(nginx.downloads())
     visitor.press("Keep the book: try again")
-    visitor.wait_for_text(COMPLETE, ".lab-keep")
+    visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
     assert set(nginx.downloads()[before:]) - {"offline.js"} == {"book.json", missing, damaged}
 
     visitor.press("Remove it")
     visitor.button("Keep the book on this device")
-    assert visitor.run(STORED_BYTES) == 0
-    assert COMPLETE not in visitor.text(".lab-keep")
+    assert visitor.run(STORED_BYTES_SCRIPT) == 0
+    assert DOWNLOAD_COMPLETE_TEXT not in visitor.text(".lab-keep")
 
 
 def test_a_full_disk_is_reported_and_ends_the_download(visitor, nginx):
@@ -165,7 +165,7 @@ def test_a_full_disk_is_reported_and_ends_the_download(visitor, nginx):
     visitor.go(HOW_TO_RUN)
     visitor.press("Keep the book")
     visitor.wait_for_text("no room on this device", ".lab-keep")
-    assert COMPLETE not in visitor.text(".lab-keep")
+    assert DOWNLOAD_COMPLETE_TEXT not in visitor.text(".lab-keep")
     assert nginx.manifest()["files"][-2] not in nginx.downloads()
 
     visitor.go(HOW_TO_RUN)

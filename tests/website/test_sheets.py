@@ -23,7 +23,7 @@ from tests.website.sheet_page import PAGE, SheetPage
 
 pytestmark = pytest.mark.timeout(600)
 
-KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
+COURSE_KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
 STUDENT = "4711"
 
 
@@ -38,12 +38,22 @@ def shared_page(chromium, address, labs, tmp_path_factory):
 def page(shared_page):
     shared_page.clear()
     yield shared_page
-    assert shared_page.complaints() == []
+    assert shared_page.browser_errors() == []
 
 
-def make(folder, name, *options):
+def make_sheet(folder, name, *options):
     """Make a student's notebook as an instructor does."""
-    arguments = ["make", name, "--student", STUDENT, "--key", KEY, "--out", str(folder), *options]
+    arguments = [
+        "make",
+        name,
+        "--student",
+        STUDENT,
+        "--key",
+        COURSE_KEY,
+        "--out",
+        str(folder),
+        *options,
+    ]
     assert command.main(arguments) == 0
     return folder / f"sheet-{name}-{STUDENT}.ipynb"
 
@@ -51,8 +61,8 @@ def make(folder, name, *options):
 def grade(folder):
     """Grade a folder with the real command, and return the rows of its table by sheet."""
     table = folder.with_name("grades.csv")
-    words = ["sheets", "grade", folder, "--key", KEY, "--out", table]
-    subprocess.run([sys.executable, "-m", "redislab", *words], cwd=folder.parent, check=True)
+    arguments = ["sheets", "grade", folder, "--key", COURSE_KEY, "--out", table]
+    subprocess.run([sys.executable, "-m", "redislab", *arguments], cwd=folder.parent, check=True)
     rows = csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines())
     return {row["sheet"]: row for row in rows}
 
@@ -73,8 +83,10 @@ def cell_for(notebook, question):
 
 
 def sheet_of(path):
-    about = read(path)["metadata"]["redislab"]
-    return Sheet(about["sheet"], **{name: about[name] for name in ("student", "seed", "edition")})
+    metadata = read(path)["metadata"]["redislab"]
+    return Sheet(
+        metadata["sheet"], **{name: metadata[name] for name in ("student", "seed", "edition")}
+    )
 
 
 def solve(page, sheet):
@@ -96,7 +108,7 @@ def without_answers(notebook):
     ("name", "edition"), [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)]
 )
 def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name, edition):
-    given = make(tmp_path, name, "--edition", str(edition))
+    given = make_sheet(tmp_path, name, "--edition", str(edition))
     sheet = sheet_of(given)
     page.open_sheet(given)
     assert page.count(".sheet-text h3") == page.count(".sheet-answer") == len(sheet.questions)
@@ -113,7 +125,7 @@ def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name
     # The page gets this file and the website's. The fixture checks that it asks for no others.
     assert sheet.seed in page.storage()
     for text in (given.read_text("utf-8"), page.browser.page_source, page.storage()):
-        assert KEY not in text
+        assert COURSE_KEY not in text
 
 
 def test_the_website_has_neither_the_key_nor_the_code_of_solutions(site, labs):
@@ -121,7 +133,7 @@ def test_the_website_has_neither_the_key_nor_the_code_of_solutions(site, labs):
     for path in files:
         content = path.read_bytes()
         content = gzip.decompress(content) if path.suffix == ".bin" else content
-        assert KEY.encode() not in content, path.name
+        assert COURSE_KEY.encode() not in content, path.name
     templates = read(site / "alive" / labs["sheetTemplates"])
     assert [template["name"] for template in templates] == list(SHEETS)
     assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
@@ -148,12 +160,12 @@ def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page
     assert solution in page.text("[data-question=received] .sheet-solution")
 
     page.press("Close")
-    page.open_sheet(make(tmp_path, "1"))
+    page.open_sheet(make_sheet(tmp_path, "1"))
     assert "Show the solution" not in page.text()
 
 
 def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
-    given = make(tmp_path, "1")
+    given = make_sheet(tmp_path, "1")
     page.drop(given)
     page.write(page.add_scratch("received"), "half = 21")
     page.write(page.answer_cell("received"), "received = 2 * ")
@@ -169,7 +181,7 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
     nbformat.validate(read(downloaded))
     assert "half = 21" in map(notebooks.text_of, read(downloaded)["cells"])
 
-    page.drop(make(tmp_path, "6"))
+    page.drop(make_sheet(tmp_path, "6"))
     page.wait_for_text("Exercise Sheet 6")
     page.drop(given)
     page.press("Keep the saved answers")
@@ -182,7 +194,7 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
 
 
 def test_a_second_tab_does_not_overwrite_newer_answers(page, tmp_path):
-    page.open_sheet(make(tmp_path, "1"))
+    page.open_sheet(make_sheet(tmp_path, "1"))
     # A frame shares the page's storage as a tab does, and needs no second Python.
     page.run("""
         const frame = document.body.appendChild(document.createElement('iframe'));
@@ -197,7 +209,7 @@ def test_a_second_tab_does_not_overwrite_newer_answers(page, tmp_path):
 
 
 def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path):
-    given = make(tmp_path, "1")
+    given = make_sheet(tmp_path, "1")
     page.open_sheet(given)
     page.run("""
         for (let size = 2 ** 23; size >= 1; size /= 2) {
@@ -211,8 +223,8 @@ def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path)
     assert cell_for(downloaded, "received")["source"] == [code]
 
 
-def test_an_endless_loop_is_stopped_and_holds_up_no_other_question(page, tmp_path):
-    page.open_sheet(make(tmp_path, "1"))
+def test_endless_loop_can_be_stopped_and_does_not_block_other_questions(page, tmp_path):
+    page.open_sheet(make_sheet(tmp_path, "1"))
     endless = "print('looping')\nwhile True:\n    request = None"
     cell = page.answer_cell("request")
     page.write(cell, endless)
@@ -225,7 +237,7 @@ def test_an_endless_loop_is_stopped_and_holds_up_no_other_question(page, tmp_pat
 
 
 def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_path):
-    page.open_sheet(make(tmp_path, "1"))
+    page.open_sheet(make_sheet(tmp_path, "1"))
     scratch = page.add_scratch("received")
     page.write(scratch, "total = 1")
     assert page.answer("received", "received = total").startswith("received: ")
@@ -241,7 +253,7 @@ def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_
 
 
 def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
-    given = make(tmp_path, "3")
+    given = make_sheet(tmp_path, "3")
     page.open_sheet(given)
     steps = [line.split()[1:] for line in sheet_of(given).solved("drill").answer.splitlines()]
     board, record = page.browser.find_elements("css selector", ".sheet-provided")
@@ -273,7 +285,7 @@ def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
 
 
 def test_an_endless_function_is_stopped_by_its_check(page, tmp_path):
-    page.open_sheet(make(tmp_path, "3"))
+    page.open_sheet(make_sheet(tmp_path, "3"))
     code = "from time import sleep\ndef survivor(a, b, c):\n    while True:\n        sleep(30)"
     assert "endless loop" in page.answer("survivor", code)
 
@@ -285,7 +297,7 @@ def test_a_half_solved_file_without_metadata_keeps_its_answers(page, tmp_path):
         for cell in notebook["cells"]:
             cell["metadata"] = {}
 
-    path = edit(make(tmp_path, "1", "--edition", "1"), resave)
+    path = edit(make_sheet(tmp_path, "1", "--edition", "1"), resave)
     path.write_text(json.dumps(read(path), ensure_ascii=False), encoding="utf-16")
     page.open_sheet(path)
     cell = page.answer_cell("received")
@@ -294,8 +306,8 @@ def test_a_half_solved_file_without_metadata_keeps_its_answers(page, tmp_path):
     assert re.match("received: (noted|wrong)\\.", page.verdict("received"))
 
 
-def test_a_wrong_file_gets_a_sentence_that_names_the_cause(page, tmp_path):
-    good = make(tmp_path, "1").read_bytes()
+def test_invalid_file_is_rejected_with_the_reason(page, tmp_path):
+    good = make_sheet(tmp_path, "1").read_bytes()
     notebook = json.loads(good)
     lesson = (ROOT / "notebooks/01-measure/first-server.ipynb").read_bytes()
     cases = [
@@ -339,7 +351,7 @@ def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
         f"**bold** and [the book]({page.address}/)",
     ]
 
-    def plant(notebook):
+    def inject_payloads(notebook):
         answer = cell_for(notebook, "received")
         answer["outputs"] = [{"output_type": "display_data", "data": {"text/html": image}}]
         for cell in notebook["cells"]:
@@ -351,7 +363,7 @@ def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
             for text in texts
         ]
 
-    page.open_sheet(edit(make(tmp_path, "1"), plant))
+    page.open_sheet(edit(make_sheet(tmp_path, "1"), inject_payloads))
     page.wait_for_text("Python is ready", ".sheet-toolbar", seconds=120)
     assert page.count(".sheet :is(script, img, svg, style, iframe), .sheet-text [id]") == 0
     links = page.run("return [...document.querySelectorAll('.sheet a')].map((one) => one.href)")

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.book.conftest import INSECURE_HOST, SECURE_HOST
-from tests.website.visitor import COMPLETE, HOW_TO_RUN, WELCOME, Visitor
+from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN, WELCOME, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
@@ -84,7 +84,7 @@ def test_navigation_shows_new_pages_and_scripts(nginx, new_browser, labs, host):
     check_new_edition(visitor)
 
 
-def test_a_kept_book_stays_whole_until_its_update_is_complete(nginx, new_browser, labs):
+def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address())
     visitor.keep_the_book()
     new_file = nginx.folder / update(nginx)
@@ -93,7 +93,7 @@ def test_a_kept_book_stays_whole_until_its_update_is_complete(nginx, new_browser
     visitor.go(HOW_TO_RUN)
     visitor.wait_for_text(f"{new_file.name} (HTTP 404)", ".lab-keep")
     assert "earlier version" in visitor.text(".lab-keep")
-    assert COMPLETE not in visitor.text(".lab-keep")
+    assert DOWNLOAD_COMPLETE_TEXT not in visitor.text(".lab-keep")
 
     disconnect(visitor, nginx)
     visitor.go(WELCOME)
@@ -126,7 +126,7 @@ def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs
     assert "earlier version" in visitor.text(".lab-keep")
     assert new_file not in nginx.downloads()
     visitor.press("Keep the book up to date")
-    visitor.wait_for_text(COMPLETE, ".lab-keep")
+    visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
 
     # A hanging connection counts as offline: this port accepts connections but never responds.
     disconnect(visitor, nginx)
@@ -135,7 +135,7 @@ def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs
         assert NEW in visitor.text()
 
 
-def test_a_visitor_with_the_first_worker_gets_the_new_site_and_a_whole_book(
+def test_visitor_with_the_first_service_worker_gets_the_update_and_a_complete_book(
     site, nginx, new_browser, labs
 ):
     shutil.copyfile(FIRST_WORKER, nginx.folder / "offline.js")
@@ -153,5 +153,5 @@ def test_a_visitor_with_the_first_worker_gets_the_new_site_and_a_whole_book(
     update(nginx)
     check_new_edition(visitor)
     visitor.go(HOW_TO_RUN)
-    visitor.wait_for_text(COMPLETE, ".lab-keep")
+    visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
     assert "redislab-book" not in visitor.run("return caches.keys()")

@@ -7,10 +7,10 @@ from tests.patience import until
 
 WELCOME = "book/welcome.html"
 HOW_TO_RUN = "book/how-to-run.html"
-COMPLETE = "All of it is here"
+DOWNLOAD_COMPLETE_TEXT = "All of it is here"
 LAB_SECONDS = 60
 
-HELPERS = """
+HELPERS_SCRIPT = """
 window.findButton = (label, within) => [...(within ?? document).querySelectorAll("article button")]
   .find((button) => !button.hidden && !button.disabled && button.textContent.startsWith(label));
 """
@@ -21,7 +21,7 @@ class Visitor(Reader):
 
     def __init__(self, browser, address, **connection):
         super().__init__(browser, address)
-        self.on_each_page(HELPERS)
+        self.on_each_page(HELPERS_SCRIPT)
         self.connect(**{"downlink": 10, "saveData": False, **connection})
 
     def on_each_page(self, script):
@@ -46,10 +46,10 @@ class Visitor(Reader):
     def text(self, selector="article"):
         return self.run("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
 
-    def wait_for_text(self, words, selector="article", seconds=LAB_SECONDS):
+    def wait_for_text(self, expected, selector="article", seconds=LAB_SECONDS):
         until(
-            lambda: words in self.text(selector),
-            lambda: f"{words!r} is not in {self.text(selector)[-600:]!r}",
+            lambda: expected in self.text(selector),
+            lambda: f"{expected!r} is not in {self.text(selector)[-600:]!r}",
             seconds,
         )
 
@@ -71,7 +71,7 @@ class Visitor(Reader):
     def keep_the_book(self):
         self.go(HOW_TO_RUN)
         self.press("Keep the book")
-        self.wait_for_text(COMPLETE, ".lab-keep")
+        self.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
 
     def kill_the_master(self):
         """Click "Kill the master" on the first page, and wait until the lab shows the result."""

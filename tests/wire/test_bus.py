@@ -11,10 +11,10 @@ from redislab.wire.bus import (
     Flag,
     Gossip,
     Header,
-    InvalidError,
+    InvalidMessageError,
     Kind,
-    Mark,
     Message,
+    MessageFlag,
     Update,
     decode,
     encode,
@@ -37,12 +37,15 @@ MESSAGES = [
     Message(Kind.PING, HEADER, gossip=(GOSSIP, GOSSIP._replace(name="c" * 40))),
     Message(Kind.PONG, HEADER),
     Message(
-        Kind.MEET, HEADER._replace(marks=Mark.EXTENSIONS), gossip=(GOSSIP,), hostname="db.example"
+        Kind.MEET,
+        HEADER._replace(marks=MessageFlag.EXTENSIONS),
+        gossip=(GOSSIP,),
+        hostname="db.example",
     ),
     Message(Kind.FAIL, HEADER, about="d" * 40),
     Message(Kind.PUBLISH, HEADER, channel=b"news", payload=b"\0\r\n"),
     Message(Kind.PUBLISHSHARD, HEADER, channel=b"", payload=b"x"),
-    Message(Kind.AUTH_REQUEST, HEADER._replace(marks=Mark.FORCE_ACK, master="e" * 40)),
+    Message(Kind.AUTH_REQUEST, HEADER._replace(marks=MessageFlag.FORCE_ACK, master="e" * 40)),
     Message(Kind.AUTH_ACK, HEADER),
     Message(Kind.MFSTART, HEADER),
     Message(Kind.UPDATE, HEADER, update=Update("f" * 40, 9, 1 << 100)),
@@ -50,11 +53,11 @@ MESSAGES = [
 
 
 @pytest.mark.parametrize("message", MESSAGES, ids=lambda message: Kind(message.kind).label)
-def test_a_message_is_read_as_it_was_written(message):
+def test_message_round_trips(message):
     assert decode(encode(message)) == message
 
 
-def test_a_stream_is_taken_apart_wherever_it_is_cut():
+def test_stream_is_split_into_messages_regardless_of_chunking():
     raw = [encode(message) for message in MESSAGES]
     stream, random = b"".join(raw), Random(1)
     reader, found = BusReader(), []
@@ -68,7 +71,7 @@ def test_a_stream_is_taken_apart_wherever_it_is_cut():
 @pytest.mark.parametrize(
     "data", [b"PING\r\n\r\n", b"RCmb\0\0\0\x10", b"RCmb\xff\xff\xff\xff", b"RCmc" + b"\0" * 9]
 )
-def test_what_is_no_bus_ends_the_connection(data):
+def test_bad_signature_or_length_raises_bus_error(data):
     with pytest.raises(BusError):
         BusReader().feed(data)
 
@@ -91,9 +94,9 @@ def altered(message, at, data):
         (altered(MESSAGES[2], len(encode(MESSAGES[2])) - 8, b"x" * 8), "missing null terminator"),
     ],
 )
-def test_a_damaged_message_is_refused(data, why):
+def test_corrupt_message_is_rejected(data, why):
     length = len(data).to_bytes(4, "big")
-    with pytest.raises(InvalidError, match=why.replace("(", r"\(")):
+    with pytest.raises(InvalidMessageError, match=why.replace("(", r"\(")):
         decode(data[:4] + length + data[8:])
 
 
@@ -108,12 +111,12 @@ def test_a_damaged_message_is_refused(data, why):
         (HEADER_BYTES + 48, b"\n", "names a host"),
     ],
 )
-def test_what_no_node_says_is_refused(at, data, why):
-    with pytest.raises(InvalidError, match=why):
+def test_invalid_version_name_or_host_is_rejected(at, data, why):
+    with pytest.raises(InvalidMessageError, match=why):
         decode(altered(MESSAGES[0], at, data))
 
 
-def test_a_message_that_claims_to_be_endless_is_not_waited_for():
+def test_oversized_length_is_rejected_early_except_for_publish():
     for message in MESSAGES:
         raw = altered(message, 4, b"\x3f\xff\xff\xff")
         if message.kind in {Kind.PUBLISH, Kind.PUBLISHSHARD}:

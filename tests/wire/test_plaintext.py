@@ -8,7 +8,7 @@ import codecs
 
 import pytest
 
-from redislab.wire.plaintext import TextError, odd_quote, odd_quotes, plain_text
+from redislab.wire.plaintext import TextError, find_smart_quotes, first_smart_quote, normalize_text
 
 TEXT = "# Übergröße, 上\nport 7000\nrequirepass gehéim\n"
 PLAIN = TEXT.encode()
@@ -41,20 +41,20 @@ UTF16 = TEXT.encode("utf-16-le")
     ],
     ids=repr,
 )
-def test_a_text_is_the_same_however_it_was_saved(data: bytes | str) -> None:
-    assert plain_text(data).replace(b"?", "上".encode()) == PLAIN
+def test_all_encodings_normalize_to_the_same_text(data: bytes | str) -> None:
+    assert normalize_text(data).replace(b"?", "上".encode()) == PLAIN
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
-def test_a_file_that_a_browser_took_for_utf_8_is_read(encoding: str) -> None:
+def test_utf16_misread_as_utf8_by_a_browser_is_recovered(encoding: str) -> None:
     file = "\ufeff{}\r\n".encode(encoding)
-    assert plain_text(file.decode("utf-8", "replace")) == b"{}\n"
+    assert normalize_text(file.decode("utf-8", "replace")) == b"{}\n"
 
 
-def test_what_stands_in_straight_quotes_stays_as_it_is() -> None:
+def test_text_in_straight_quotes_is_unchanged() -> None:
     text = "a '\u3000“' \"\\\"\u00a0\" it's \u00a0x"
-    assert plain_text(text).decode() == "a '\u3000“' \"\\\"\u00a0\" it's  x"
-    assert plain_text(b"requirepass \xff\xe9") == b"requirepass \xff\xe9"
+    assert normalize_text(text).decode() == "a '\u3000“' \"\\\"\u00a0\" it's  x"
+    assert normalize_text(b"requirepass \xff\xe9") == b"requirepass \xff\xe9"
 
 
 @pytest.mark.parametrize(
@@ -66,10 +66,10 @@ def test_what_stands_in_straight_quotes_stays_as_it_is() -> None:
         (b"REDIS0011\xfa\x00\x00\x00\xd8\xd8", 1),
     ],
 )
-def test_another_encoding_in_the_middle_is_refused(data: bytes, line: int) -> None:
-    with pytest.raises(TextError, match="save the file again, with the encoding UTF-8") as wrong:
-        plain_text(data)
-    assert wrong.value.line == line
+def test_mixed_encodings_are_rejected_with_the_line(data: bytes, line: int) -> None:
+    with pytest.raises(TextError, match="save the file again, with the encoding UTF-8") as caught:
+        normalize_text(data)
+    assert caught.value.line == line
 
 
 @pytest.mark.parametrize(
@@ -85,18 +85,18 @@ def test_another_encoding_in_the_middle_is_refused(data: bytes, line: int) -> No
         ("user 'x' on >“pw” ~*", "pw", "“"),
     ],
 )
-def test_quotes_that_are_none_are_found(line: str, value: str, char: str) -> None:
-    found = odd_quotes(line.encode())
+def test_smart_quotes_around_a_value_are_found(line: str, value: str, char: str) -> None:
+    found = find_smart_quotes(line.encode())
     assert found is not None
     assert (found.value, found.reason[0]) == (value, char)
     assert line[found.column - 1] in "“„‘«'"
     assert f"(U+{ord(char):04X})" in found.reason
-    assert odd_quote(line)
+    assert first_smart_quote(line)
 
 
 @pytest.mark.parametrize(
     "line",
     ['requirepass "“secret”"', "requirepass it’s", "requirepass ’tis", "a \"b\" 'c'", "a é b"],
 )
-def test_other_quotes_are_part_of_a_word(line: str) -> None:
-    assert odd_quotes(line.encode()) is None
+def test_other_smart_quotes_are_not_reported(line: str) -> None:
+    assert find_smart_quotes(line.encode()) is None

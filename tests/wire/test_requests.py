@@ -22,19 +22,19 @@ def outcome(parser: RequestParser, pieces: list[bytes]) -> tuple[list[list[bytes
     try:
         for piece in pieces:
             commands += parser.feed(piece)
-    except ProtocolError as broken:
-        message, before = broken.args
+    except ProtocolError as error:
+        message, before = error.args
         return commands + before, message
     return commands, ""
 
 
-class WithoutShortcuts(RequestParser):
+class PythonOnlyParser(RequestParser):
     feed = RequestParser._feed_slowly
 
 
-def by_hand(data: bytes) -> tuple[list[list[bytes]], str]:
+def parse_in_python(data: bytes) -> tuple[list[list[bytes]], str]:
     """Return the outcome of the pure Python parser."""
-    return outcome(WithoutShortcuts(), [data])
+    return outcome(PythonOnlyParser(), [data])
 
 
 def random_word(random: Random) -> bytes:
@@ -47,25 +47,25 @@ def random_word(random: Random) -> bytes:
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_pieces_and_parsers_make_no_difference(seed):
+def test_chunking_and_parser_choice_do_not_change_the_commands(seed):
     random = Random(seed)
     commands = [
         [random_word(random) for _ in range(random.randrange(1, 6))]
         for _ in range(random.randrange(1, 20))
     ]
     data = b"".join(encoded(*words) for words in commands)
-    places = sorted(random.randrange(len(data)) for _ in range(random.randrange(6)))
-    pieces = [data[a:b] for a, b in zip([0, *places], [*places, len(data)], strict=True)]
+    cuts = sorted(random.randrange(len(data)) for _ in range(random.randrange(6)))
+    pieces = [data[a:b] for a, b in zip([0, *cuts], [*cuts, len(data)], strict=True)]
     expected = (commands, "")
-    assert by_hand(data) == expected
+    assert parse_in_python(data) == expected
     assert outcome(RequestParser(), [data]) == expected
     assert outcome(RequestParser(), pieces) == expected
     assert outcome(RequestParser(), [data[i : i + 1] for i in range(len(data))]) == expected
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.parametrize("seed", range(20))
-def test_a_large_pipeline_in_pieces(seed):
+def test_large_pipeline_is_parsed_in_chunks(seed):
     random = Random(seed)
     commands = [
         [random_word(random) if random.random() < 0.02 else b"x" * random.randrange(60)] * 3
@@ -82,7 +82,7 @@ def test_a_large_pipeline_in_pieces(seed):
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_it_counts_the_bytes_of_what_is_not_whole(seed):
+def test_unfinished_counts_the_bytes_of_a_partial_command(seed):
     random = Random(seed)
     commands = [[random_word(random)] * random.randrange(1, 4) for _ in range(50)]
     data = b"".join(encoded(*words) for words in commands)
@@ -133,8 +133,8 @@ CRAFTED = [
 
 
 @pytest.mark.parametrize("data", CRAFTED)
-def test_no_other_type_passes_for_a_bulk_string(data):
-    assert outcome(RequestParser(), [data]) == by_hand(data)
+def test_other_resp_types_are_not_accepted_as_bulk_strings(data):
+    assert outcome(RequestParser(), [data]) == parse_in_python(data)
 
 
 # Fragments that hiredis parses, or skips without checking.
@@ -172,17 +172,17 @@ def random_parts(random: Random) -> bytes:
     )
 
 
-@pytest.mark.turns(4)
+@pytest.mark.tick_order(4)
 @pytest.mark.parametrize("seed", range(4))
-def test_values_of_all_types_are_read_alike(seed):
+def test_random_resp_values_match_the_python_parser(seed):
     random = Random(seed)
     for _ in range(5000):
         data = random_parts(random)
-        assert outcome(RequestParser(), [data]) == by_hand(data), data
+        assert outcome(RequestParser(), [data]) == parse_in_python(data), data
 
 
 # Non-canonical encodings of commands, some of which the parser rejects.
-OTHER_FORMS = [
+NONCANONICAL_FORMS = [
     b"PING\r\n",
     b"*01\r\n$4\r\nPING\r\n",
     b"*+1\r\n$4\r\nPING\r\n",
@@ -198,14 +198,14 @@ OTHER_FORMS = [
 
 
 @pytest.mark.parametrize("start", [b"", b"*0\r\n", b"*0\r", b"*1\r\n$4\r\nPI", b"SET a"])
-def test_what_is_called_canonical_is(start):
+def test_canonical_flag_has_no_false_positives(start):
     canonical = encoded(b"SET", b"key", b"") + encoded(b"GET", b"key")
     big = encoded(b"SET", b"key", b"x" * 20_000) + b"*1\r\n$4\r\nPI"
-    for chunk in [canonical, big, *CRAFTED, *OTHER_FORMS]:
+    for chunk in [canonical, big, *CRAFTED, *NONCANONICAL_FORMS]:
         parser = RequestParser()
         outcome(parser, [start] if start else [])
-        commands, broken = outcome(parser, [chunk])
-        assert not parser.canonical or (b"".join(map(request, commands)), broken) == (chunk, "")
+        commands, error = outcome(parser, [chunk])
+        assert not parser.canonical or (b"".join(map(request, commands)), error) == (chunk, "")
         if requests.Reader is not None:
             whole_before = start in {b"", b"*0\r\n"}
             assert parser.canonical == (whole_before and chunk == canonical)
@@ -216,7 +216,7 @@ def test_what_is_called_canonical_is(start):
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_damaged_requests_are_read_alike(seed):
+def test_corrupted_requests_match_the_python_parser(seed):
     random = Random(seed)
     whole = b"".join(
         encoded(*(random_word(random) for _ in range(random.randrange(1, 4)))) for _ in range(5)
@@ -225,7 +225,7 @@ def test_damaged_requests_are_read_alike(seed):
         data = bytearray(whole)
         for _ in range(random.randrange(1, 4)):
             data[random.randrange(len(data))] = random.choice(b"*$+-:\r\n0123456789a")
-        assert outcome(RequestParser(), [bytes(data)]) == by_hand(bytes(data)), bytes(data)
+        assert outcome(RequestParser(), [bytes(data)]) == parse_in_python(bytes(data)), bytes(data)
 
 
 @pytest.mark.parametrize(
@@ -250,7 +250,7 @@ def test_an_inline_request_and_an_array_in_one_chunk():
 
 
 @pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
-def test_the_reader_goes_on_after_a_chunk_it_could_not_read():
+def test_parser_recovers_after_a_chunk_that_hiredis_could_not_read():
     parser = RequestParser()
     first = encoded(b"SET", b"a", b"\r\n")
     assert parser.feed(first) == [[b"SET", b"a", b"\r\n"]]
@@ -260,17 +260,17 @@ def test_the_reader_goes_on_after_a_chunk_it_could_not_read():
 
 
 @pytest.mark.parametrize("value", [b"", b"v", b"\r", b"\n", b"\r\n", b"a\r\n$1\r\nb"])
-def test_a_short_command_is_read_alike_with_any_byte_changed_added_or_missing(value):
+def test_mutated_short_command_matches_the_python_parser(value):
     whole = encoded(b"SET", b"k", value)
     for at in range(len(whole) + 1):
         for new in (b"", b"\r", b"\n", b"\r\n", b"$", b"*", b"0", b"1", b"4", b"-"):
             for rest in (whole[at:], whole[at + 1 :], b""):
                 data, parser = whole[:at] + new + rest, RequestParser()
                 found = outcome(parser, [data])
-                assert found == by_hand(data), data
+                assert found == parse_in_python(data), data
                 assert not parser.canonical or b"".join(map(request, found[0])) == data
 
 
-def test_commands_on_both_sides_of_what_counts_as_short():
+def test_commands_around_the_short_chunk_limits_are_parsed():
     for words in [[b"x" * size] for size in range(300)] + [[b""] * n for n in range(1, 50)]:
         assert RequestParser().feed(encoded(*words)) == [words]

@@ -9,7 +9,7 @@ from redislab import ClusterLab
 STRATEGY = {"load_balancing_strategy": LoadBalancingStrategy.RANDOM_REPLICA}
 
 
-def test_the_blocking_client_leaves_the_global_source_alone():
+def test_blocking_client_does_not_use_global_random():
     with ClusterLab(seed=3, replicas=2) as lab:
         before = random.getstate()
         client = lab.client(**STRATEGY)
@@ -21,7 +21,7 @@ def test_the_blocking_client_leaves_the_global_source_alone():
         assert random.getstate() == before
 
 
-def test_the_asyncio_client_leaves_the_global_source_alone():
+def test_asyncio_client_does_not_use_global_random():
     async def use(client):
         await client.initialize()
         assert len({client.get_random_node().name for _ in range(20)}) > 1

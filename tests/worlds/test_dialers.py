@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
-from redislab.worlds.dialers import finder, socket_inode
+from redislab.worlds.dialers import make_owner_finder, socket_inode
 
-DIAL = (
+CONNECT_SCRIPT = (
     "import socket, sys\n"
     "dialed = socket.create_connection(('127.0.0.1', int(sys.argv[1])))\n"
     "sys.stdin.read()\n"
@@ -18,7 +18,7 @@ DIAL = (
 
 
 @pytest.fixture(params=["system", "psutil"])
-def way(request, monkeypatch):
+def lookup_method(request, monkeypatch):
     """Run the test with Linux's netlink lookup and with the psutil fallback."""
     if request.param == "psutil":
         pytest.importorskip("psutil")
@@ -26,35 +26,35 @@ def way(request, monkeypatch):
 
 
 @contextlib.contextmanager
-def dialed_by_another_process():
+def connection_from_subprocess():
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
         with subprocess.Popen(
-            [sys.executable, "-c", DIAL, str(port)], stdin=subprocess.PIPE
+            [sys.executable, "-c", CONNECT_SCRIPT, str(port)], stdin=subprocess.PIPE
         ) as process:
-            taken, peer = server.accept()
-            with taken:
-                yield process.pid, peer, taken.getsockname()
+            accepted, peer = server.accept()
+            with accepted:
+                yield process.pid, peer, accepted.getsockname()
                 process.stdin.close()
 
 
 @pytest.mark.usefixtures("lookup_method")
-def test_a_connection_belongs_to_the_process_that_has_it_open():
-    with dialed_by_another_process() as (pid, peer, here):
-        find = finder(lambda: [("gone", 2**22 - 1), ("other", pid), ("me", os.getpid())])
+def test_connection_owner_is_the_process_that_opened_it():
+    with connection_from_subprocess() as (pid, peer, here):
+        find = make_owner_finder(lambda: [("gone", 2**22 - 1), ("other", pid), ("me", os.getpid())])
         assert find(peer, here) == "other"
 
 
 @pytest.mark.usefixtures("lookup_method")
-def test_a_connection_of_nobody_known_is_nobodys():
-    with dialed_by_another_process() as (_, peer, here):
-        assert finder(lambda: [("me", os.getpid())])(peer, here) is None
-        assert finder(list)(peer, here) is None
-        assert finder(lambda: [("me", os.getpid())])(("127.0.0.1", 1), here) is None
+def test_connection_of_unknown_process_has_no_owner():
+    with connection_from_subprocess() as (_, peer, here):
+        assert make_owner_finder(lambda: [("me", os.getpid())])(peer, here) is None
+        assert make_owner_finder(list)(peer, here) is None
+        assert make_owner_finder(lambda: [("me", os.getpid())])(("127.0.0.1", 1), here) is None
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="netlink requires Linux")
-def test_linux_names_the_one_socket_that_is_meant():
+def test_socket_inode_matches_each_end_of_a_connection():
     with socket.create_server(("127.0.0.1", 0)) as server:
         with socket.create_connection(server.getsockname()) as near, server.accept()[0] as far:
             ends = near.getsockname(), far.getsockname()

@@ -13,7 +13,7 @@ def disk():
     return FileSystem()
 
 
-def test_what_is_written_is_read_back(disk, tmp_path):
+def test_written_data_is_read_back(disk, tmp_path):
     path = str(tmp_path / "a")
     file = disk.open(path, "append")
     assert [file.write(b"one"), file.write(bytearray(b" two")), file.size()] == [3, 4, 7]
@@ -29,7 +29,7 @@ def test_what_is_written_is_read_back(disk, tmp_path):
     reading.close()
 
 
-def test_names_are_the_kernels(disk, tmp_path):
+def test_mkdir_listdir_rename_and_unlink(disk, tmp_path):
     for name in "ba":
         disk.open(str(tmp_path / name), "create").close()
     disk.mkdir(str(tmp_path / "sub"))
@@ -42,7 +42,7 @@ def test_names_are_the_kernels(disk, tmp_path):
     assert [disk.size(str(tmp_path / name)) for name in ("a", "sub", "sub/x")] == [None] * 3
 
 
-def test_a_file_is_overwritten_in_one_step_or_stays_as_it_was(disk, tmp_path):
+def test_overwrite_is_atomic_and_failure_leaves_file_unchanged(disk, tmp_path):
     path = tmp_path / "a.conf"
     for content in (b"one", b"two\n" * 10_000, b""):
         disk.overwrite(str(path), content)
@@ -60,7 +60,7 @@ def test_a_file_is_overwritten_in_one_step_or_stays_as_it_was(disk, tmp_path):
     assert path.read_bytes() == b""
 
 
-def test_a_sync_is_awaited_and_survives_the_close(disk, tmp_path):
+def test_sync_in_progress_completes_after_close(disk, tmp_path):
     async def work():
         file = disk.open(str(tmp_path / "a"), "append")
         file.write(b"bytes")
@@ -78,7 +78,7 @@ def test_a_sync_is_awaited_and_survives_the_close(disk, tmp_path):
     assert asyncio.run(work()) == 5
 
 
-def test_the_directory_is_made_before_the_first_write_and_not_by_looking(tmp_path):
+def test_directory_is_created_on_first_write_not_on_read(tmp_path):
     home = tmp_path / "home"
     disk = FileSystem(home.mkdir)
     assert disk.size(str(home / "dump.rdb")) is None
@@ -89,7 +89,7 @@ def test_the_directory_is_made_before_the_first_write_and_not_by_looking(tmp_pat
     assert disk.listdir(str(home)) == ["dump.rdb"]
 
 
-def test_a_dead_programs_code_touches_nothing(disk, tmp_path):
+def test_detached_disk_rejects_all_operations(disk, tmp_path):
     file = disk.open(str(tmp_path / "a"), "append")
     disk.detach()
     for call in (

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from redislab.worlds import ports
-from redislab.worlds.ports import BUS_PORT_OFFSET, LOCALHOST, Blocks, Walk
+from redislab.worlds.ports import BUS_PORT_OFFSET, LOCALHOST, PortAllocator, PortBlocks
 
-PROCESSES, DRAWS = 8, 250
+PROCESSES, ALLOCATIONS = 8, 250
 PORTS_USED = 6
-DRAW = """
+ALLOCATE_SCRIPT = """
 import sys
 from redislab.worlds.ports import free_port, source_port
 print("ready", flush=True)
@@ -28,7 +28,7 @@ sys.stdin.readline()
 
 
 @pytest.fixture
-def make_walk():
+def make_allocator():
     """A factory for a `PortAllocator` whose small blocks lie inside one reserved block.
 
     A block that was just released may still have connections closing, so such blocks are skipped.
@@ -37,17 +37,17 @@ def make_walk():
         block = stack.enter_context(ports.port_block())
         while not all(ports.can_bind(port) for port in block[:PORTS_USED]):
             block = stack.enter_context(ports.port_block())
-        made = []
+        allocators = []
 
         def make(size, count):
-            made.append(Walk(Blocks(block[0], size, count), 1))
-            return made[0], block[0]
+            allocators.append(PortAllocator(PortBlocks(block[0], size, count), 1))
+            return allocators[0], block[0]
 
         yield make
-        made[0].forget()
+        allocators[0].reset()
 
 
-def ports_of_connections():
+def ephemeral_ports():
     """Return the kernel's port range for outgoing connections."""
     setting = Path("/proc/sys/net/ipv4/ip_local_port_range")
     if setting.exists():
@@ -56,41 +56,41 @@ def ports_of_connections():
     return range(32_768, 65_536)
 
 
-def test_of_many_processes_that_draw_at_once_no_two_draw_the_same_port():
+def test_concurrent_processes_never_allocate_the_same_port():
     started = [
         subprocess.Popen(
-            [sys.executable, "-c", DRAW, str(DRAWS)],
+            [sys.executable, "-c", ALLOCATE_SCRIPT, str(ALLOCATIONS)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
         )
         for _ in range(PROCESSES)
     ]
-    drawn = []
+    allocated = []
     for process in started:
         assert process.stdout.readline() == "ready\n"
     for process in started:
         process.stdin.write("go\n")
         process.stdin.flush()
     for process in started:
-        drawn += [int(line) for line in iter(process.stdout.readline, "done\n")]
+        allocated += [int(line) for line in iter(process.stdout.readline, "done\n")]
     for process in started:
         process.communicate("end\n")
         assert process.returncode == 0
-    buses = [port + BUS_PORT_OFFSET for port in drawn]
-    assert len({*drawn, *buses}) == 2 * PROCESSES * DRAWS
-    assert not {*drawn, *buses} & {*ports_of_connections()}
+    buses = [port + BUS_PORT_OFFSET for port in allocated]
+    assert len({*allocated, *buses}) == 2 * PROCESSES * ALLOCATIONS
+    assert not {*allocated, *buses} & {*ephemeral_ports()}
 
 
-def draw_into(queue):
+def allocate_into(queue):
     queue.put([ports.free_port() for _ in range(150)])
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork")
-def test_a_child_does_not_draw_what_its_parent_draws():
+def test_forked_child_allocates_different_ports_than_parent():
     context = multiprocessing.get_context("fork")
     before, queue = ports.free_port(), context.Queue()
-    child = context.Process(target=draw_into, args=(queue,))
+    child = context.Process(target=allocate_into, args=(queue,))
     child.start()
     here = [before, *(ports.free_port() for _ in range(150))]
     there = queue.get(timeout=30)
@@ -102,31 +102,31 @@ def listening(port):
     return socket.create_server((LOCALHOST, port))
 
 
-def test_a_port_that_somebody_has_is_not_drawn(make_walk):
-    walk, first = make_walk(5, 1)
+def test_port_in_use_is_skipped(make_allocator):
+    allocator, first = make_allocator(5, 1)
     with listening(first + 2):
-        assert [walk.draw() - first for _ in range(3)] == [1, 3, 4]
-    assert [walk.draw() - first for _ in range(2)] == [1, 2]
+        assert [allocator.draw() - first for _ in range(3)] == [1, 3, 4]
+    assert [allocator.draw() - first for _ in range(2)] == [1, 2]
     with listening(first + 3 + BUS_PORT_OFFSET):
-        assert walk.draw(with_bus=True) - first == 4
+        assert allocator.draw(with_bus=True) - first == 4
 
 
-def test_more_blocks_than_usual_are_claimed_only_if_all_ports_are_in_use(make_walk):
-    walk, first = make_walk(3, 2)
+def test_extra_blocks_are_claimed_only_if_all_ports_are_in_use(make_allocator):
+    allocator, first = make_allocator(3, 2)
     with contextlib.ExitStack() as stack:
-        drawn = [walk.draw() for _ in range(4)]
-        assert drawn[:2] == drawn[2:]
-        for port in drawn[:2]:
+        allocated = [allocator.draw() for _ in range(4)]
+        assert allocated[:2] == allocated[2:]
+        for port in allocated[:2]:
             stack.enter_context(listening(port))
-        more = [walk.draw() for _ in range(2)]
-        assert {*drawn, *more} == {first + at for at in (1, 2, 4, 5)}
+        more = [allocator.draw() for _ in range(2)]
+        assert {*allocated, *more} == {first + at for at in (1, 2, 4, 5)}
         stack.enter_context(listening(more[0]))
         with listening(more[1]), pytest.raises(OSError, match="in use"):
-            walk.draw()
-        assert walk.draw() == more[1]
+            allocator.draw()
+        assert allocator.draw() == more[1]
 
 
-def test_a_block_is_somebody_elses_once_it_was_given_back():
+def test_released_block_can_be_claimed_again():
     with ports.port_block() as block:
         assert len(block) == 99
         with pytest.raises(OSError, match="in use"), socket.socket() as probe:

@@ -8,11 +8,11 @@ import time
 
 import pytest
 
-from redislab.worlds.background import Background, OwnedLoop, Owner
+from redislab.worlds.background import LoopThread, OwnedLoop, Owner
 
 
 @pytest.mark.parametrize("owner", [None, Owner("redis-1")])
-def test_what_lies_in_the_socket_of_a_busy_program_is_no_timeout(owner: Owner | None) -> None:
+def test_reply_received_during_a_stall_is_not_a_timeout(owner: Owner | None) -> None:
     """This applies to a lab's queries to its nodes, and to queries between nodes."""
 
     async def ask() -> bytes:
@@ -21,26 +21,26 @@ def test_what_lies_in_the_socket_of_a_busy_program_is_no_timeout(owner: Owner | 
         with there:
             asyncio.get_running_loop().call_soon(answer, there)
             async with asyncio.timeout(0.05):
-                said = await reader.read(9)
+                reply = await reader.read(9)
         writer.close()
-        return said
+        return reply
 
     def answer(there: socket.socket) -> None:
         there.sendall(b"+PONG\r\n")
         time.sleep(0.15)
 
-    background = Background("test")
+    background = LoopThread("test")
     try:
         assert background.call(ask(), owner) == b"+PONG\r\n"
     finally:
         background.close()
 
 
-def test_a_timer_that_is_cancelled_late_does_not_go_off() -> None:
+def test_overdue_timer_can_still_be_canceled() -> None:
     loop = OwnedLoop()
     called: list[str] = []
 
-    async def tell() -> None:
+    async def stall_then_cancel() -> None:
         timer = loop.call_later(0.01, called.append, "timer")
         time.sleep(0.1)  # noqa: ASYNC251 - stall the loop on purpose
         await asyncio.sleep(0)
@@ -48,6 +48,6 @@ def test_a_timer_that_is_cancelled_late_does_not_go_off() -> None:
         timer.cancel()
         await asyncio.sleep(0.05)
 
-    loop.run_until_complete(tell())
+    loop.run_until_complete(stall_then_cancel())
     loop.close()
     assert not called

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from redislab.labs.writer import Reign, reigns_of
+from redislab.labs.writer import MasterTerm, master_history_from_logs
 from redislab.worlds import datafiles
 from redislab.worlds.base import LogLine, WorldError
 from redislab.worlds.datafiles import read_files
-from redislab.worlds.logs import written_at
+from redislab.worlds.logs import parse_log_time
 
 GERMAN = ["", *["Jan", "Feb", "Mär", "Apr", "Mai", "Jun", "Jul", "Aug", "Sep", "Okt", "Nov", "Dez"]]
 ENGLISH = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
@@ -25,16 +25,16 @@ def test_logs_are_read_in_any_locale(monkeypatch, month):
     with pytest.raises(ValueError, match="Dec"):
         datetime.strptime("Dec", "%b")  # noqa: DTZ007 - checks that strptime uses the locale
     line = f"4711:M 23 {ENGLISH[month - 1]} 2026 09:00:00.125 * Ready to accept connections"
-    assert written_at(line) == datetime(2026, month, 23, 9, 0, 0, 125_000).timestamp()  # noqa: DTZ001
+    assert parse_log_time(line) == datetime(2026, month, 23, 9, 0, 0, 125_000).timestamp()  # noqa: DTZ001
 
 
-def test_lines_without_a_time_are_known():
-    assert written_at("[2026-11-23 09:00:00.125] nc.c:187 nutcracker-0.5.0 built") is not None
+def test_line_without_timestamp_parses_as_none():
+    assert parse_log_time("[2026-11-23 09:00:00.125] nc.c:187 nutcracker-0.5.0 built") is not None
     for line in ("", "# Server initialized", "4711:M 23 Mär 2026 09:00:00.125 * Ready", "  _._  "):
-        assert written_at(line) is None
+        assert parse_log_time(line) is None
 
 
-def test_files_that_come_and_go_are_read_as_they_are_together(tmp_path, monkeypatch):
+def test_files_are_reread_if_one_is_deleted_during_the_read(tmp_path, monkeypatch):
     (tmp_path / "sub").mkdir()
     for name in ("sub/1.aof", "manifest", "redis.log"):
         (tmp_path / name).write_text(name, encoding="utf-8")
@@ -55,7 +55,7 @@ def test_files_that_come_and_go_are_read_as_they_are_together(tmp_path, monkeypa
     assert read_files(tmp_path / "none", ()) == {}
 
 
-def test_what_is_no_file_is_left_out(tmp_path):
+def test_non_regular_files_are_skipped(tmp_path):
     (tmp_path / "dangling").symlink_to(tmp_path / "nowhere")
     (tmp_path / "dump.rdb").write_bytes(b"REDIS")
     with socket.socket(socket.AF_UNIX) as listener:
@@ -63,7 +63,7 @@ def test_what_is_no_file_is_left_out(tmp_path):
         assert read_files(tmp_path, ()) == {"dump.rdb": b"REDIS"}
 
 
-def test_files_that_never_stand_still_are_given_up(tmp_path, monkeypatch):
+def test_constantly_changing_files_raise_an_error(tmp_path, monkeypatch):
     (tmp_path / "a").touch()
     monkeypatch.setattr(Path, "lstat", lambda path: path.with_name("gone").stat())
     monkeypatch.setattr(datafiles, "TRIES_MAX", 3)
@@ -72,11 +72,11 @@ def test_files_that_never_stand_still_are_given_up(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("word", ["MASTER", "PRIMARY"])
-def test_a_promotion_is_found_in_the_words_of_redis_and_of_valkey(word):
+def test_promotion_is_detected_in_redis_and_valkey_logs(word):
     stamp = "23 Nov 2026 09:00:00.125"
     logs = {
         "redis-1": [LogLine(9.0, f"1:S {stamp} * REPLICAOF 127.0.0.1:2 enabled (user request)")],
         "redis-2": [LogLine(5.0, f"2:M {stamp} * {word} MODE enabled (user request from 'id=3')")],
     }
-    found = reigns_of("redis-1", logs, [], {"127.0.0.1:2": "redis-2"})
-    assert found == [Reign(0.0, "redis-1", 9.0, "redis-2"), Reign(5.0, "redis-2")]
+    found = master_history_from_logs("redis-1", logs, [], {"127.0.0.1:2": "redis-2"})
+    assert found == [MasterTerm(0.0, "redis-1", 9.0, "redis-2"), MasterTerm(5.0, "redis-2")]

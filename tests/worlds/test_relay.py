@@ -11,7 +11,7 @@ import pytest
 
 from redislab.worlds import relay as relays
 from redislab.worlds.background import OwnedLoop
-from redislab.worlds.relay import Relay, Way
+from redislab.worlds.relay import Link, Relay
 
 LOCALHOST = "127.0.0.1"
 LOOPS = {
@@ -21,17 +21,17 @@ LOOPS = {
 
 
 @pytest.fixture(params=LOOPS)
-def on_stage(request):
+def run_with_relay(request):
     """A function that runs a test coroutine with a new `RelayRig`, on each kind of loop."""
 
-    def perform(play, timeout=20):
+    def perform(scenario, timeout=20):
         async def run():
-            stage = await Stage().open()
+            rig = await RelayRig().open()
             try:
                 async with asyncio.timeout(timeout):
-                    return await play(stage)
+                    return await scenario(rig)
             finally:
-                await stage.close()
+                await rig.close()
 
         with asyncio.Runner(loop_factory=LOOPS[request.param]) as runner:
             return runner.run(run())
@@ -39,12 +39,12 @@ def on_stage(request):
     return perform
 
 
-class Stage:
+class RelayRig:
     """A server behind a relay, which records the relay's callbacks."""
 
     def __init__(self):
-        self.there = Way(Random(1))
-        self.back = Way(Random(2))
+        self.there = Link(Random(1))
+        self.back = Link(Random(2))
         self.peers = []
         self.refusals = 0
         self.accepted = asyncio.Queue()
@@ -53,7 +53,7 @@ class Stage:
     async def open(self):
         self.server = await asyncio.start_server(self.serve, LOCALHOST, 0)
         target = self.server.sockets[0].getsockname()
-        self.relay = Relay(target, self.ways, refused=self.refused)
+        self.relay = Relay(target, self.find_path, on_refused=self.on_refused)
         await self.relay.listen()
         return self
 
@@ -64,11 +64,11 @@ class Stage:
             writer.transport.abort()
         await asyncio.sleep(0.01)
 
-    def ways(self, peer):
+    def find_path(self, peer):
         self.peers.append(peer)
         return self.there, self.back
 
-    def refused(self):
+    def on_refused(self):
         self.refusals += 1
 
     async def serve(self, reader, writer):
@@ -81,7 +81,7 @@ class Stage:
         return reader, writer
 
 
-async def silent(reader, seconds=0.1):
+async def stays_silent(reader, seconds=0.1):
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             return await reader.read(1) == "never"
@@ -95,30 +95,30 @@ def reset(writer):
     writer.transport.abort()
 
 
-def test_bytes_pass_both_ways_in_order(on_stage):
-    async def play(stage):
-        near_reader, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
+def test_bytes_pass_both_ways_in_order(run_with_relay):
+    async def scenario(rig):
+        near_reader, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
         sent = bytes(range(256)) * 8000
 
-        async def pour(writer):
+        async def send_all(writer):
             writer.write(sent)
             await writer.drain()
 
-        await asyncio.gather(pour(near), pour(far))
+        await asyncio.gather(send_all(near), send_all(far))
         return [
             sent == await far_reader.readexactly(len(sent)),
             sent == await near_reader.readexactly(len(sent)),
-            stage.peers == [near.get_extra_info("sockname")],
+            rig.peers == [near.get_extra_info("sockname")],
         ]
 
-    assert on_stage(play) == [True, True, True]
+    assert run_with_relay(scenario) == [True, True, True]
 
 
-def test_half_close_leaves_the_other_direction_open(on_stage):
-    async def play(stage):
-        near_reader, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
+def test_half_close_leaves_the_other_direction_open(run_with_relay):
+    async def scenario(rig):
+        near_reader, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
         near.write(b"question")
         near.write_eof()
         question = await far_reader.read()
@@ -126,16 +126,16 @@ def test_half_close_leaves_the_other_direction_open(on_stage):
         far.close()
         answer = await near_reader.read()
         await asyncio.sleep(0.05)
-        return answer, len(stage.relay.connections)
+        return answer, len(rig.relay.connections)
 
-    assert on_stage(play) == (b"QUESTION", 0)
+    assert run_with_relay(scenario) == (b"QUESTION", 0)
 
 
 @pytest.mark.parametrize("who", ["near", "far"])
-def test_a_break_on_one_side_is_a_break_on_the_other(on_stage, who):
-    async def play(stage):
-        near_reader, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
+def test_reset_is_forwarded_to_the_other_side(run_with_relay, who):
+    async def scenario(rig):
+        near_reader, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
         near.write(b"x")
         await far_reader.readexactly(1)
         breaks, hears = (near, far_reader) if who == "near" else (far, near_reader)
@@ -143,79 +143,79 @@ def test_a_break_on_one_side_is_a_break_on_the_other(on_stage, who):
         with pytest.raises(ConnectionResetError):
             await hears.read(1)
         await asyncio.sleep(0.05)
-        return len(stage.relay.connections)
+        return len(rig.relay.connections)
 
-    assert on_stage(play) == 0
+    assert run_with_relay(scenario) == 0
 
 
-def test_a_cut_is_silence_and_after_it_everything_comes_in_order(on_stage):
-    async def play(stage):
-        near_reader, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
-        stage.there.cut()
-        stage.back.cut()
+def test_cut_blocks_data_and_heal_delivers_it_in_order(run_with_relay):
+    async def scenario(rig):
+        near_reader, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
+        rig.there.cut()
+        rig.back.cut()
         near.write(b"one")
         far.write(b"two")
-        quiet = [await silent(far_reader), await silent(near_reader)]
+        quiet = [await stays_silent(far_reader), await stays_silent(near_reader)]
         near.write(b" more")
         near.write_eof()
-        stage.there.heal()
-        stage.back.heal()
+        rig.there.heal()
+        rig.back.heal()
         return quiet, await far_reader.read(), await near_reader.readexactly(3)
 
-    assert on_stage(play) == ([True, True], b"one more", b"two")
+    assert run_with_relay(scenario) == ([True, True], b"one more", b"two")
 
 
-def test_a_one_way_cut_lets_the_other_way_through(on_stage):
-    async def play(stage):
-        near_reader, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
-        stage.back.cut()
+def test_one_way_cut_leaves_the_other_direction_open(run_with_relay):
+    async def scenario(rig):
+        near_reader, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
+        rig.back.cut()
         near.write(b"question")
         question = await far_reader.readexactly(8)
         far.write(b"answer")
-        quiet = await silent(near_reader)
-        stage.back.heal()
+        quiet = await stays_silent(near_reader)
+        rig.back.heal()
         return question, quiet, await near_reader.readexactly(6)
 
-    assert on_stage(play) == (b"question", True, b"answer")
+    assert run_with_relay(scenario) == (b"question", True, b"answer")
 
 
-def test_nobody_hears_of_a_broken_connection_through_a_cut(on_stage):
-    async def play(stage):
-        near_reader, _ = await stage.connect()
-        _, far = await stage.accepted.get()
-        stage.back.cut()
+def test_reset_is_not_delivered_through_a_cut(run_with_relay):
+    async def scenario(rig):
+        near_reader, _ = await rig.connect()
+        _, far = await rig.accepted.get()
+        rig.back.cut()
         reset(far)
-        quiet = await silent(near_reader, 0.2)
-        stage.back.heal()
+        quiet = await stays_silent(near_reader, 0.2)
+        rig.back.heal()
         with pytest.raises(ConnectionResetError):
             await near_reader.read(1)
         return quiet
 
-    assert on_stage(play)
+    assert run_with_relay(scenario)
 
 
 @pytest.mark.parametrize("way", ["there", "back"])
-def test_a_connection_opened_through_a_cut_reaches_the_node_when_it_heals(on_stage, way):
-    async def play(stage):
-        getattr(stage, way).cut()
-        _, near = await stage.connect()
+def test_a_connection_opened_through_a_cut_reaches_the_node_when_it_heals(run_with_relay, way):
+    async def scenario(rig):
+        getattr(rig, way).cut()
+        _, near = await rig.connect()
         near.write(b"early")
         await asyncio.sleep(0.1)
-        before = stage.accepted.qsize()
-        getattr(stage, way).heal()
-        far_reader, _ = await stage.accepted.get()
+        before = rig.accepted.qsize()
+        getattr(rig, way).heal()
+        far_reader, _ = await rig.accepted.get()
         return before, await far_reader.readexactly(5)
 
-    assert on_stage(play) == (0, b"early")
+    assert run_with_relay(scenario) == (0, b"early")
 
 
-def test_a_delay_holds_each_byte_and_jitter_does_not_reorder(on_stage):
-    async def play(stage):
-        _, near = await stage.connect()
-        far_reader, _ = await stage.accepted.get()
-        stage.there.delay_seconds, stage.there.jitter_seconds = 0.05, 0.05
+def test_delay_applies_to_all_data_and_jitter_does_not_reorder(run_with_relay):
+    async def scenario(rig):
+        _, near = await rig.connect()
+        far_reader, _ = await rig.accepted.get()
+        rig.there.delay_seconds, rig.there.jitter_seconds = 0.05, 0.05
         began = time.monotonic()
         for number in range(50):
             near.write(b"%02d" % number)
@@ -225,39 +225,39 @@ def test_a_delay_holds_each_byte_and_jitter_does_not_reorder(on_stage):
         took = time.monotonic() - began
         return first + await far_reader.read(), took
 
-    received, took = on_stage(play)
+    received, took = run_with_relay(scenario)
     assert received == b"".join(b"%02d" % number for number in range(50))
     assert took >= 0.05
 
 
-def test_a_delay_that_ends_lets_the_rest_pass_at_once(on_stage):
-    async def play(stage):
-        _, near = await stage.connect()
-        far_reader, _ = await stage.accepted.get()
-        stage.there.delay_seconds = 0.2
+def test_data_sent_after_heal_waits_for_delayed_data(run_with_relay):
+    async def scenario(rig):
+        _, near = await rig.connect()
+        far_reader, _ = await rig.accepted.get()
+        rig.there.delay_seconds = 0.2
         began = time.monotonic()
         near.write(b"slow")
         await asyncio.sleep(0.05)
-        stage.there.heal()
+        rig.there.heal()
         near.write(b"fast")
         received = await far_reader.readexactly(8)
         return received, time.monotonic() - began
 
-    received, took = on_stage(play)
+    received, took = run_with_relay(scenario)
     assert received == b"slowfast"
     assert took >= 0.2  # data in flight keeps its delay, and later data waits for it
 
 
 @pytest.mark.parametrize("is_cut", [True, False])
-def test_who_does_not_read_makes_the_writer_wait(on_stage, is_cut, monkeypatch):
+def test_blocked_reader_applies_backpressure(run_with_relay, is_cut, monkeypatch):
     """The relay queues a bounded number of bytes behind a cut or a stalled reader."""
     monkeypatch.setattr(relays, "HELD_BYTES_MAX", 64 * 1024)
 
-    async def play(stage):
-        _, near = await stage.connect()
-        far_reader, far = await stage.accepted.get()
+    async def scenario(rig):
+        _, near = await rig.connect()
+        far_reader, far = await rig.accepted.get()
         if is_cut:
-            stage.there.cut()
+            rig.there.cut()
         else:
             far.transport.pause_reading()
         size = 64 * 1024 * 1024
@@ -265,10 +265,10 @@ def test_who_does_not_read_makes_the_writer_wait(on_stage, is_cut, monkeypatch):
         with pytest.raises(TimeoutError):
             async with asyncio.timeout(0.5):
                 await near.drain()
-        (connection,) = stage.relay.connections
-        held = connection.near.out._held
+        (connection,) = rig.relay.connections
+        held = connection.client_end.out._queued_bytes
         if is_cut:
-            stage.there.heal()
+            rig.there.heal()
         else:
             far.transport.resume_reading()
         received = 0
@@ -277,77 +277,77 @@ def test_who_does_not_read_makes_the_writer_wait(on_stage, is_cut, monkeypatch):
         await near.drain()
         return held, received == size
 
-    held, is_all = on_stage(play, timeout=60)
+    held, is_all = run_with_relay(scenario, timeout=60)
     assert is_all
     assert held < 1024 * 1024
 
 
-def test_a_node_that_refuses_breaks_the_connection_and_is_told_of(on_stage):
-    async def play(stage):
-        stage.server.close()
-        await stage.server.wait_closed()
-        near_reader, _ = await stage.connect()
+def test_refusal_by_the_node_resets_the_client_and_calls_back(run_with_relay):
+    async def scenario(rig):
+        rig.server.close()
+        await rig.server.wait_closed()
+        near_reader, _ = await rig.connect()
         with pytest.raises(ConnectionResetError):
             await near_reader.read(1)
-        return stage.refusals, len(stage.relay.connections)
+        return rig.refusals, len(rig.relay.connections)
 
-    assert on_stage(play) == (1, 0)
+    assert run_with_relay(scenario) == (1, 0)
 
 
-def test_a_relay_that_refuses_keeps_its_port_and_its_connections(on_stage):
-    async def play(stage):
-        _, near = await stage.connect()
-        far_reader, _ = await stage.accepted.get()
-        before = stage.relay.address
-        stage.relay.refuse()
+def test_a_relay_that_refuses_keeps_its_port_and_its_connections(run_with_relay):
+    async def scenario(rig):
+        _, near = await rig.connect()
+        far_reader, _ = await rig.accepted.get()
+        before = rig.relay.address
+        rig.relay.refuse()
         with pytest.raises(ConnectionRefusedError):
-            await stage.connect()
+            await rig.connect()
         near.write(b"still here")
         still = await far_reader.readexactly(10)
-        await stage.relay.listen()
-        await stage.connect()
-        return still, stage.relay.address == before
+        await rig.relay.listen()
+        await rig.connect()
+        return still, rig.relay.address == before
 
-    assert on_stage(play) == (b"still here", True)
+    assert run_with_relay(scenario) == (b"still here", True)
 
 
-def test_a_port_in_use_is_said(on_stage):
-    async def play(stage):
-        taken = Relay(("127.0.0.1", 1), stage.ways, address=stage.relay.address)
+def test_listening_on_a_port_in_use_raises(run_with_relay):
+    async def scenario(rig):
+        taken = Relay(("127.0.0.1", 1), rig.transitions, address=rig.relay.address)
         with pytest.raises(OSError, match="in use"):
             await taken.listen()
         taken.stop()
         return True
 
-    assert on_stage(play)
+    assert run_with_relay(scenario)
 
 
-def test_a_stopped_relay_has_no_port_and_no_connection(on_stage):
-    async def play(stage):
-        near_reader, _ = await stage.connect()
-        far_reader, _ = await stage.accepted.get()
-        stage.there.cut()
-        await stage.connect()
-        stage.relay.stop()
+def test_stop_closes_the_port_and_all_connections(run_with_relay):
+    async def scenario(rig):
+        near_reader, _ = await rig.connect()
+        far_reader, _ = await rig.accepted.get()
+        rig.there.cut()
+        await rig.connect()
+        rig.relay.stop()
         with contextlib.suppress(ConnectionResetError):
             assert await near_reader.read(1) == b""
         with contextlib.suppress(ConnectionResetError):
             assert await far_reader.read(1) == b""
         with pytest.raises(ConnectionRefusedError):
-            await stage.connect()
-        return len(stage.relay.connections)
+            await rig.connect()
+        return len(rig.relay.connections)
 
-    assert on_stage(play) == 0
+    assert run_with_relay(scenario) == 0
 
 
-def test_who_comes_at_the_moment_when_a_relay_is_stopped_is_hung_up_on(on_stage):
-    async def play(stage):
-        with socket.create_connection(stage.relay.address) as client:
+def test_connection_accepted_during_stop_is_closed(run_with_relay):
+    async def scenario(rig):
+        with socket.create_connection(rig.relay.address) as client:
             await asyncio.sleep(0)  # uvloop has accepted it, and notifies the relay next
-            stage.relay.stop()
+            rig.relay.stop()
             client.setblocking(False)
             with contextlib.suppress(ConnectionResetError):
                 assert await asyncio.get_running_loop().sock_recv(client, 1) == b""
-        assert not stage.relay.connections
+        assert not rig.relay.connections
 
-    on_stage(play, timeout=5)
+    run_with_relay(scenario, timeout=5)

@@ -10,17 +10,17 @@ from redislab.worlds.sim.hosts import HostClock
 from redislab.worlds.sim.world import EPOCH
 
 
-def test_who_waits_again_for_the_rest_of_a_time_comes_to_its_end():
+def test_waiting_for_the_remaining_time_reaches_the_deadline():
     random = Random(1)
     for _ in range(2000):
         clock, now = HostClock(), random.uniform(0, 600)
         clock.adjust(now, rate=random.uniform(0.95, 1.05), jump=random.uniform(-60, 60))
-        due = clock.local(now) + random.uniform(0, 10)
-        now = clock.due(due, clock.due(due, now))
-        assert 0 <= clock.local(now) - due < 1e-6
+        due = clock.to_local(now) + random.uniform(0, 10)
+        now = clock.timer_deadline(due, clock.timer_deadline(due, now))
+        assert 0 <= clock.to_local(now) - due < 1e-6
 
 
-def test_a_node_starts_on_a_clock_that_was_set_back_before_the_beginning():
+def test_node_starts_with_its_clock_set_before_the_lab_began():
     with SingleLab(world="sim") as lab:
         (node,) = lab.nodes
         lab.kill(node)
@@ -31,7 +31,7 @@ def test_a_node_starts_on_a_clock_that_was_set_back_before_the_beginning():
 
 @pytest.mark.parametrize("ahead", [True, False])
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
-def test_nodes_run_at_the_limit_of_jumps_and_no_jump_passes_it(make, ahead, caplog):
+def test_nodes_run_at_the_jump_limit_and_larger_jumps_are_rejected(make, ahead, caplog):
     furthest = MAX_CLUSTER_JUMP_AHEAD if make is ClusterLab else MAX_JUMP_AHEAD
     limit = furthest if ahead else -MAX_JUMP_BACK
     with make() as lab:

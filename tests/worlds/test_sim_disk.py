@@ -15,7 +15,7 @@ class Machine:
     def __init__(self, seed=1):
         self.loop = SimLoop(seed=seed)
         self.notes = []
-        self.disk = SimDisk(Random(f"disk/{seed}"), self.later, note=self.notes.append)
+        self.disk = SimDisk(Random(f"disk/{seed}"), self.later, on_fault=self.notes.append)
         self.mount = self.disk.mount()
 
     def later(self, seconds, call):
@@ -24,8 +24,8 @@ class Machine:
     def run(self, coroutine):
         return self.loop.run_until_complete(coroutine)
 
-    def reboot(self, kept=None):
-        self.disk.lose_power(kept)
+    def reboot(self, unsynced_fraction=None):
+        self.disk.lose_power(unsynced_fraction)
         self.mount = self.disk.mount()
 
     def read(self, path):
@@ -40,12 +40,12 @@ class Machine:
 
 @pytest.fixture
 def machine():
-    made = Machine()
-    yield made
-    made.loop.close()
+    instance = Machine()
+    yield instance
+    instance.loop.close()
 
 
-def test_what_is_written_is_read_back(machine):
+def test_written_data_is_read_back(machine):
     file = machine.write("/data/a", b"one")
     file.write(bytearray(b" two"))
     file.write(memoryview(b" three"))
@@ -59,7 +59,7 @@ def test_what_is_written_is_read_back(machine):
     assert machine.read("/data/a") == b"anew"
 
 
-def test_names_are_those_of_a_file_system(machine):
+def test_mkdir_listdir_rename_and_unlink(machine):
     mount = machine.mount
     machine.write("/data/b", b"b")
     machine.write("/data/a", b"a")
@@ -90,13 +90,13 @@ def test_names_are_those_of_a_file_system(machine):
         (lambda m: m.open("/data/x", "create").truncate(9), errno.EINVAL),
     ],
 )
-def test_errors_are_the_kernels(machine, call, code):
+def test_errno_matches_the_kernel(machine, call, code):
     with pytest.raises(OSError, match=r"\w") as failure:
         call(machine.mount)
     assert failure.value.errno == code
 
 
-def test_a_killed_program_leaves_the_page_cache_and_writes_no_more(machine):
+def test_killed_program_keeps_page_cache_and_cannot_write(machine):
     file = machine.write("/data/a", b"unsynced")
     machine.disk.detach()
     for call in (lambda: file.write(b"x"), lambda: machine.mount.open("/data/a", "read")):
@@ -106,13 +106,13 @@ def test_a_killed_program_leaves_the_page_cache_and_writes_no_more(machine):
     assert machine.read("/data/a") == b"unsynced"
 
 
-def test_a_power_failure_takes_what_was_not_synced_and_nothing_else(machine):
+def test_power_failure_loses_only_unsynced_data(machine):
     file = machine.write("/data/a", b"durable")
     machine.run(file.sync())
     machine.run(machine.mount.sync_directory("/data"))
     file.write(b" lost")
     assert machine.read("/data/a") == b"durable lost"
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"durable"
 
 
@@ -132,7 +132,7 @@ def test_any_prefix_of_the_unsynced_tail_may_have_reached_the_medium():
 
 
 def test_the_same_seed_loses_the_same_bytes():
-    def what_is_left(seed):
+    def surviving_sizes(seed):
         machine = Machine(seed)
         for name in "abc":
             machine.write(f"/data/{name}", bytes(1000))
@@ -141,18 +141,18 @@ def test_the_same_seed_loses_the_same_bytes():
         machine.loop.close()
         return {path: len(data) for path, data in machine.disk.files().items()}
 
-    assert what_is_left(5) == what_is_left(5) != what_is_left(6)
+    assert surviving_sizes(5) == surviving_sizes(5) != surviving_sizes(6)
 
 
-def test_a_new_name_survives_once_its_directory_is_synced(machine):
+def test_new_file_survives_once_its_directory_is_synced(machine):
     file = machine.write("/data/a", b"bytes")
     machine.run(file.sync())
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.mount.listdir("/data") == []
     file = machine.write("/data/a", b"bytes")
     machine.run(file.sync())
     machine.run(machine.mount.sync_directory("/data"))
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"bytes"
 
 
@@ -164,11 +164,11 @@ def test_a_rename_without_a_sync_of_the_directory_may_be_undone(machine, names_s
     machine.mount.rename("/data/temp", "/data/rdb")
     assert machine.read("/data/rdb") == b"new"
     machine.disk.names_survive = names_survive
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.disk.files() == {"/data/rdb": b"new" if names_survive else b"old"}
 
 
-def test_names_are_lost_from_the_last_one_back():
+def test_surviving_directory_operations_are_a_prefix():
     """As in a journaling file system, an operation is never lost while a later one survives."""
     found = set()
     for seed in range(100):
@@ -184,33 +184,33 @@ def test_names_are_lost_from_the_last_one_back():
     assert found == {("old",), ("new", "old"), ("newer", "old"), ("newer",)}
 
 
-def test_a_sync_of_one_directory_keeps_what_was_done_before_it_elsewhere(machine):
+def test_directory_sync_also_persists_earlier_operations_elsewhere(machine):
     mount = machine.mount
     mount.mkdir("/data/sub")
     machine.run(machine.write("/data/sub/first", b"1").sync())
     machine.run(machine.write("/data/second", b"2").sync())
     machine.write("/data/sub/third", b"3")
     machine.run(mount.sync_directory("/data"))
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.disk.files() == {"/data/second": b"2", "/data/sub/first": b"1"}
 
 
-def test_a_truncation_is_lost_with_what_follows_it(machine):
+def test_unsynced_truncation_is_lost_with_later_writes(machine):
     machine.disk.put({"/data/a": b"0123456789"})
     file = machine.mount.open("/data/a", "append")
     file.truncate(5)
     file.write(b"xyz")
     assert machine.read("/data/a") == b"01234xyz"
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"0123456789"
     file = machine.mount.open("/data/a", "append")
     file.truncate(5)
     machine.run(file.sync())
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"01234"
 
 
-def test_a_sync_covers_what_was_written_before_it_began(machine):
+def test_sync_covers_only_data_written_before_it_began(machine):
     file = machine.write("/data/a", b"before")
     machine.run(machine.mount.sync_directory("/data"))
 
@@ -223,7 +223,7 @@ def test_a_sync_covers_what_was_written_before_it_began(machine):
     began = machine.loop.now
     machine.run(write_meanwhile())
     assert machine.loop.now - began == pytest.approx(SYNC_SECONDS)
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"before"
 
 
@@ -233,41 +233,41 @@ async def asyncio_sleep(machine, seconds):
     await future
 
 
-def test_the_power_fails_while_a_sync_is_under_way(machine):
+def test_power_failure_during_sync_loses_the_data(machine):
     machine.disk.put({"/data/a": b""})
     file = machine.write("/data/a", b"bytes")
     task = machine.loop.create_task(file.sync())
     machine.loop.run_for(SYNC_SECONDS / 2)
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     file = machine.write("/data/a", b"after")
     machine.loop.run_for(1)
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     task.cancel()
     assert machine.read("/data/a") == b""
 
 
-def test_what_waits_for_half_a_minute_gets_there_by_itself(machine):
+def test_dirty_data_is_written_back_after_30_seconds(machine):
     file = machine.write("/data/a", b"old")
     machine.loop.run_for(20)
     file.write(b" young")
     machine.loop.run_for(20)
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"old"
 
 
 @pytest.mark.parametrize("writes_back", [True, False])
-def test_a_program_that_never_syncs_loses_half_a_minute_or_everything(machine, writes_back):
+def test_unsynced_loss_is_bounded_only_with_writeback(machine, writes_back):
     machine.disk.writes_back = writes_back
     file = machine.write("/data/a", b"")
     for _ in range(100):
         file.write(b"x")
         machine.loop.run_for(1)
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     files = machine.disk.files()
     assert 65 <= len(files["/data/a"]) <= 70 if writes_back else files == {}
 
 
-def test_a_write_fails_where_it_is_told_to_and_no_other(machine):
+def test_injected_write_error_affects_only_matching_calls(machine):
     machine.disk.inject("write", "*.aof", error=errno.EIO, skip=1, times=2)
     rdb, aof = machine.write("/data/dump.rdb", b"r"), machine.write("/data/a.aof", b"1")
     for _ in range(2):
@@ -288,7 +288,7 @@ def test_a_write_may_be_short(machine):
     assert machine.read("/data/a") == b"12345"
 
 
-def test_a_full_disk_takes_what_fits_and_then_nothing(machine):
+def test_full_disk_gives_short_write_then_enospc(machine):
     machine.disk.capacity_bytes = 10
     file = machine.write("/data/a", b"1234567")
     assert file.write(b"89abcd") == 3
@@ -316,7 +316,7 @@ def test_every_call_can_fail(machine, operation):
     calls[operation]()
 
 
-def test_a_slow_sync_takes_that_long(machine):
+def test_injected_sync_delay_is_applied(machine):
     machine.disk.inject("sync", seconds=2.0, times=None)
     file = machine.write("/data/a", b"x")
     for _ in range(2):
@@ -325,7 +325,7 @@ def test_a_slow_sync_takes_that_long(machine):
         assert machine.loop.now - began == pytest.approx(2.0 + SYNC_SECONDS)
 
 
-def test_what_a_failed_sync_was_to_write_is_lost_for_good(machine):
+def test_data_of_a_failed_sync_is_lost_permanently(machine):
     """Linux marks the pages clean anyway, so a later successful sync does not cover them."""
     file = machine.write("/data/a", b"good ")
     machine.run(machine.mount.sync_directory("/data"))
@@ -337,23 +337,23 @@ def test_what_a_failed_sync_was_to_write_is_lost_for_good(machine):
     file.write(b"good")
     machine.run(file.sync())
     assert machine.read("/data/a") == b"good bad good"
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.read("/data/a") == b"good \0\0\0\0good"
 
 
-def test_a_failed_sync_of_a_directory_keeps_no_name(machine):
+def test_failed_directory_sync_persists_no_entry(machine):
     machine.write("/data/a", b"x")
     machine.disk.inject("sync_directory", error=errno.EIO)
     with pytest.raises(OSError, match="Input/output error"):
         machine.run(machine.mount.sync_directory("/data"))
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.mount.listdir("/data") == []
 
 
-def test_files_laid_on_the_disk_are_durable_and_so_is_what_was_named_before(machine):
+def test_put_makes_files_and_earlier_entries_durable(machine):
     machine.write("/data/mine", b"x")
     machine.disk.put({"/data/deep/er/dump.rdb": b"REDIS"})
-    machine.reboot(kept=0.0)
+    machine.reboot(unsynced_fraction=0.0)
     assert machine.disk.files() == {"/data/deep/er/dump.rdb": b"REDIS", "/data/mine": b""}
     assert machine.mount.listdir("/data") == ["deep", "mine"]
 

@@ -5,21 +5,21 @@ import redis
 
 from redislab import SingleLab
 from redislab.worlds.sim import Faults, Work
-from redislab.worlds.sim.work import commands_in
+from redislab.worlds.sim.work import count_commands
 
-NEAR = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
+LOW_LATENCY = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
 SLOW = Work(read_seconds=0.5, command_seconds=0.0, byte_seconds=0.0)
 
 
 def busy_lab(work=None):
-    return SingleLab(world="sim", seed=1, faults=NEAR, work=work or Work())
+    return SingleLab(world="sim", seed=1, faults=LOW_LATENCY, work=work or Work())
 
 
 def load(lab, test="GET", seconds=0.05, **options):
     return lab.measure(test, requests=None, duration_s=seconds, **options)
 
 
-def test_the_throughput_is_that_of_the_course():
+def test_default_costs_match_the_course_benchmark():
     with busy_lab() as lab:
         load(lab, "SET", clients=50)
         assert load(lab, clients=50).throughput == pytest.approx(52_110, rel=0.01)
@@ -27,7 +27,7 @@ def test_the_throughput_is_that_of_the_course():
         assert load(lab, clients=100, payload=2048).throughput == pytest.approx(42_955, rel=0.01)
 
 
-def test_more_clients_than_keep_it_busy_only_wait():
+def test_clients_beyond_saturation_only_add_latency():
     with busy_lab() as lab:
         ten, hundred = load(lab, clients=10), load(lab, clients=100)
     assert hundred.throughput == pytest.approx(ten.throughput, rel=0.01)
@@ -35,15 +35,15 @@ def test_more_clients_than_keep_it_busy_only_wait():
     assert hundred.max_ms < 1.1 * hundred.p50_ms  # first come, first served
 
 
-def test_a_pipeline_shares_the_read():
+def test_pipeline_amortizes_the_read_cost():
     work = Work(read_seconds=100e-6, command_seconds=1e-6, byte_seconds=0.0)
     with busy_lab(work) as lab:
         assert load(lab, clients=10).throughput == pytest.approx(1e6 / 101, rel=0.02)
         assert load(lab, clients=10, pipeline=20).throughput == pytest.approx(20e6 / 120, rel=0.02)
 
 
-def test_nothing_is_slow_unless_it_is_told_so():
-    with SingleLab(world="sim", seed=1, faults=NEAR) as lab:
+def test_commands_take_no_time_by_default():
+    with SingleLab(world="sim", seed=1, faults=LOW_LATENCY) as lab:
         assert load(lab, seconds=0.005, clients=100).throughput > 1e6
 
 
@@ -56,7 +56,7 @@ def test_the_same_seed_gives_the_same_history():
     assert list(history()) == list(history())
 
 
-def test_a_pause_in_the_middle_of_a_command_only_makes_it_late():
+def test_pause_during_a_command_only_delays_it():
     with busy_lab(SLOW) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
@@ -68,7 +68,7 @@ def test_a_pause_in_the_middle_of_a_command_only_makes_it_late():
         assert client.get("a") == b"1"
 
 
-def test_a_node_that_stood_still_while_idle_serves_what_came_meanwhile():
+def test_node_paused_while_idle_serves_pending_requests_on_resume():
     with busy_lab(SLOW) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
@@ -79,7 +79,7 @@ def test_a_node_that_stood_still_while_idle_serves_what_came_meanwhile():
         assert lab.now - before == pytest.approx(1.5, abs=0.01)
 
 
-def test_a_kill_in_the_middle_of_a_command_is_heard_and_survived():
+def test_kill_during_a_command_raises_and_node_can_restart():
     with busy_lab(SLOW) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
@@ -90,29 +90,29 @@ def test_a_kill_in_the_middle_of_a_command_is_heard_and_survived():
         assert client.get("a") is None
 
 
-def test_a_client_that_leaves_while_it_waits_is_skipped():
+def test_client_that_disconnects_while_queued_is_skipped():
     with busy_lab(SLOW) as lab:
-        patient, hasty = lab.client(socket_timeout=None), lab.client(socket_timeout=0.1)
-        patient.ping()
+        no_timeout, short_timeout = lab.client(socket_timeout=None), lab.client(socket_timeout=0.1)
+        no_timeout.ping()
         with pytest.raises(redis.TimeoutError):
-            hasty.set("a", 1)
-        assert patient.ping()
+            short_timeout.set("a", 1)
+        assert no_timeout.ping()
 
 
 @pytest.mark.parametrize(
     ("data", "commands"),
     [(b"*1\r\n$4\r\nPING\r\n" * 3, 3), (b"PING\r\nPING\r\n", 2), (b"PIN", 1), (b"*2\r\n$3\r\n", 1)],
 )
-def test_commands_are_counted_by_how_they_begin(data, commands):
-    assert commands_in(data) == commands
+def test_count_commands_handles_arrays_and_inline_commands(data, commands):
+    assert count_commands(data) == commands
 
 
-def test_work_takes_time_or_none():
+def test_negative_cost_is_rejected():
     with pytest.raises(ValueError, match="byte_seconds cannot be negative"):
         Work(byte_seconds=-1.0)
 
 
-def test_the_report_of_a_simulated_node_is_redis_benchmarks():
+def test_simulated_benchmark_report_has_redis_benchmark_format():
     with busy_lab() as lab:
         report = lab.benchmark("-t", "get", "-n", "2000", "-c", "20")
         assert "====== GET ======\n  2000 requests completed in 0.04 seconds" in report

@@ -4,66 +4,66 @@ import asyncio
 
 import pytest
 
-from redislab.worlds.tasks import end_task, end_tasks
+from redislab.worlds.tasks import cancel_task, cancel_tasks
 
 
-async def misses_the_first_word(came, told):
+async def swallows_first_cancel(future, cancellations):
     try:
-        await came
+        await future
     except asyncio.CancelledError:
-        told.append("first")
+        cancellations.append("first")
     try:
         await asyncio.sleep(3600)
     except asyncio.CancelledError:
-        told.append("second")
+        cancellations.append("second")
         raise
 
 
-async def waits_for_what_comes_as_it_is_told(came, told):
-    await asyncio.wait_for(came, 3600)
+async def gets_result_during_cancel(future, cancellations):
+    await asyncio.wait_for(future, 3600)
     await asyncio.sleep(3600)
 
 
-@pytest.mark.parametrize("work", [misses_the_first_word, waits_for_what_comes_as_it_is_told])
-def test_a_task_that_misses_a_word_is_told_again(work):
-    async def scene():
-        came = asyncio.get_running_loop().create_future()
-        told = []
-        task = asyncio.create_task(work(came, told))
+@pytest.mark.parametrize("work", [swallows_first_cancel, gets_result_during_cancel])
+def test_task_that_misses_a_cancellation_is_canceled_again(work):
+    async def main():
+        future = asyncio.get_running_loop().create_future()
+        cancellations = []
+        task = asyncio.create_task(work(future, cancellations))
         for _ in range(3):
             await asyncio.sleep(0)
-        if work is waits_for_what_comes_as_it_is_told:
-            came.set_result(None)
-        await end_task(task)
+        if work is gets_result_during_cancel:
+            future.set_result(None)
+        await cancel_task(task)
         assert task.cancelled()
-        return told
+        return cancellations
 
-    told = asyncio.run(asyncio.wait_for(scene(), 10))
-    assert told == (["first", "second"] if work is misses_the_first_word else [])
+    cancellations = asyncio.run(asyncio.wait_for(main(), 10))
+    assert cancellations == (["first", "second"] if work is swallows_first_cancel else [])
 
 
-async def fails():
+async def raises_on_cancel():
     try:
         await asyncio.sleep(3600)
     finally:
         raise OSError("the peer has gone")
 
 
-def test_what_a_task_ends_of_instead_is_told():
-    async def scene():
-        task = asyncio.create_task(fails())
+def test_exception_raised_during_cancellation_propagates():
+    async def main():
+        task = asyncio.create_task(raises_on_cancel())
         await asyncio.sleep(0)
         with pytest.raises(OSError, match="the peer has gone"):
-            await end_task(task)
+            await cancel_task(task)
 
-    asyncio.run(asyncio.wait_for(scene(), 10))
+    asyncio.run(asyncio.wait_for(main(), 10))
 
 
-def test_of_many_tasks_each_is_over_whatever_it_ends_of():
-    async def scene():
-        tasks = {asyncio.create_task(work) for work in (fails(), asyncio.sleep(3600))}
+def test_cancel_tasks_ends_all_tasks_and_ignores_exceptions():
+    async def main():
+        tasks = {asyncio.create_task(work) for work in (raises_on_cancel(), asyncio.sleep(3600))}
         await asyncio.sleep(0)
-        await end_tasks(tasks)
+        await cancel_tasks(tasks)
         assert sorted(task.cancelled() for task in tasks) == [False, True]
 
-    asyncio.run(asyncio.wait_for(scene(), 10))
+    asyncio.run(asyncio.wait_for(main(), 10))

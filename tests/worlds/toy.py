@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Iterator
 
 
-class Toy:
+class ToyServer:
     """Enough of Redis for a client's handshake, strings, a counter and pub/sub."""
 
     def __init__(self, file, environment):
@@ -31,8 +31,8 @@ class Toy:
         self.servers.append(server)
         self.file = f"{self.environment.directory}/toy.data"
         if self.environment.disk.size(self.file) is not None:
-            kept = self.environment.disk.open(self.file, "read").read(65536)
-            self.data = dict(line.split(b" ", 1) for line in kept.splitlines())
+            saved = self.environment.disk.open(self.file, "read").read(65536)
+            self.data = dict(line.split(b" ", 1) for line in saved.splitlines())
         self.environment.log("ready")
         self.cron = asyncio.create_task(self.tick())
 
@@ -41,7 +41,7 @@ class Toy:
             await asyncio.sleep(0.1)
             self.ticks += 1
 
-    async def ask(self, session, seconds, host, port, words):
+    async def forward_command(self, session, seconds, host, port, words):
         try:
             async with asyncio.timeout(float(seconds)):
                 reader, writer = await asyncio.open_connection(host.decode(), int(port))
@@ -57,7 +57,7 @@ class Toy:
             answer = b"-ERR %s\r\n" % type(failure).__name__.encode()
         session.transport.write(answer)
 
-    async def keep(self, session):
+    async def save(self, session):
         file = self.environment.disk.open(self.file, "create")
         file.write(b"".join(b"%b %b\n" % item for item in self.data.items()))
         await file.sync()
@@ -95,13 +95,13 @@ class Session(asyncio.Protocol):
         for args in self.commands():
             name = args[0].upper()
             if name == b"ASK":
-                self.later(self.toy.ask(self, *args[1:4], args[4:]))
+                self.spawn(self.toy.forward_command(self, *args[1:4], args[4:]))
             elif name == b"KEEP":
-                self.later(self.toy.keep(self))
+                self.spawn(self.toy.save(self))
             else:
                 self.transport.write(self.reply(args))
 
-    def later(self, coroutine):
+    def spawn(self, coroutine):
         task = asyncio.get_running_loop().create_task(coroutine)
         self.toy.tasks.add(task)
         task.add_done_callback(self.toy.tasks.discard)

@@ -24,62 +24,62 @@ from typing import Any
 HERE = str(Path(__file__).resolve().parent)
 
 
-def watch(folder: str, root: str) -> None:
+def install_hooks(folder: str, root: str) -> None:
     """Start logging the files, modules and programs that this process uses."""
-    notes = os.open(
+    log_fd = os.open(
         f"{folder}/{os.getpid()}-{os.urandom(4).hex()}",
         os.O_WRONLY | os.O_CREAT | os.O_APPEND | getattr(os, "O_CLOEXEC", 0),
     )
-    inside = root + os.sep
+    root_prefix = root + os.sep
     seen = set()
 
-    def note(word: str, value: str) -> None:
-        line = f"{word} {value}\n"
+    def log(kind: str, value: str) -> None:
+        line = f"{kind} {value}\n"
         if line not in seen:
             seen.add(line)
-            os.write(notes, line.encode("utf-8", "surrogateescape"))
+            os.write(log_fd, line.encode("utf-8", "surrogateescape"))
 
-    def note_file(path: Any, word: str) -> None:
+    def log_file(path: Any, kind: str) -> None:
         path = os.path.abspath(os.fsdecode(path))  # noqa: PTH100 a Path costs ten times as much
-        if path.startswith(inside):
-            note(word, path)
+        if path.startswith(root_prefix):
+            log(kind, path)
 
-    def hear(event: str, arguments: tuple[Any, ...]) -> None:
+    def audit_hook(event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":
             path, mode, flags = arguments
             # No mode means `os.open`, whose relative paths may refer to any folder (`dir_fd`).
             if not isinstance(path, int) and (mode or os.path.isabs(path)):  # noqa: PTH117
                 writes = flags & (os.O_WRONLY | os.O_RDWR)
-                note_file(path, "wrote" if writes else "read")
+                log_file(path, "wrote" if writes else "read")
         elif event == "subprocess.Popen":
-            program, words = arguments[:2]
-            note("program", os.fsdecode(program))
-            for word in [words] if isinstance(words, str | bytes) else words or ():
-                if os.path.isfile(word):  # noqa: PTH113 as above
-                    note_file(word, "read")
+            program, argv = arguments[:2]
+            log("program", os.fsdecode(program))
+            for argument in [argv] if isinstance(argv, str | bytes) else argv or ():
+                if os.path.isfile(argument):  # noqa: PTH113 as above
+                    log_file(argument, "read")
 
-    class Finder:
+    class ImportLogger:
         """A meta path finder that logs each top-level import and never finds a module."""
 
         @staticmethod
         def find_spec(name: str, *_: Any) -> ModuleSpec | None:
             if "." not in name:
-                note("import", name)
+                log("import", name)
             return None
 
     which = shutil.which
 
-    def noted_which(cmd: Any, mode: int = os.F_OK | os.X_OK, path: Any = None) -> Any:
-        for place in [""] if path is None else os.fsdecode(path).split(os.pathsep):
-            note("program", os.path.join(place, os.fsdecode(cmd)))  # noqa: PTH118 as above
+    def logging_which(cmd: Any, mode: int = os.F_OK | os.X_OK, path: Any = None) -> Any:
+        for directory in [""] if path is None else os.fsdecode(path).split(os.pathsep):
+            log("program", os.path.join(directory, os.fsdecode(cmd)))  # noqa: PTH118 as above
         return which(cmd, mode, path)
 
-    shutil.which = noted_which
-    sys.meta_path.insert(0, Finder)
-    sys.addaudithook(hear)
+    shutil.which = logging_which
+    sys.meta_path.insert(0, ImportLogger)
+    sys.addaudithook(audit_hook)
 
 
-def import_the_one_behind() -> None:
+def import_shadowed_sitecustomize() -> None:
     """Import the system's own `sitecustomize`, which this module shadows."""
     sys.path[:] = [folder for folder in sys.path if folder != HERE]
     spec = PathFinder.find_spec("sitecustomize", sys.path)
@@ -87,6 +87,6 @@ def import_the_one_behind() -> None:
         spec.loader.exec_module(module_from_spec(spec))
 
 
-import_the_one_behind()
+import_shadowed_sitecustomize()
 if "LESSON_NOTES" in os.environ:
-    watch(os.environ["LESSON_NOTES"], os.environ["LESSON_ROOT"])
+    install_hooks(os.environ["LESSON_NOTES"], os.environ["LESSON_ROOT"])

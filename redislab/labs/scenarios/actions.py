@@ -18,13 +18,13 @@ from dataclasses import asdict, dataclass, field, replace
 from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any, Literal
 
-from redislab.labs.scenarios.spoken import code_lines
+from redislab.labs.scenarios.spoken import traffic_code
 from redislab.worlds.base import BOTH, CLIENT
 
 if TYPE_CHECKING:
     from redislab.labs.scenarios.recorded import RecordedLab
 
-Do = Literal[
+ActionName = Literal[
     "kill",
     "power_off",
     "restart",
@@ -60,7 +60,7 @@ Do = Literal[
     "follow",
 ]
 
-FAULTS: tuple[Do, ...] = (
+FAULTS: tuple[ActionName, ...] = (
     "kill",
     "power_off",
     "restart",
@@ -74,12 +74,12 @@ FAULTS: tuple[Do, ...] = (
     "drop",
 )
 # The lab's own queries to its nodes. They send messages and take time, so they are recorded too.
-LOOKS: tuple[Do, ...] = ("look", "ask")
+POLL_ACTIONS: tuple[ActionName, ...] = ("look", "ask")
 
 # Actions that only the simulation supports.
-OF_SIM_ONLY = frozenset({"power_off", "drift", "jump"})
+SIM_ONLY_ACTIONS = frozenset({"power_off", "drift", "jump"})
 # The node that a "host" action creates a client for, in order to register the new host.
-_FIRST = "redis-1"
+_FIRST_NODE = "redis-1"
 
 Sides = tuple[tuple[str, ...], ...]
 
@@ -112,7 +112,7 @@ class Action:
     """
 
     at: float
-    do: Do
+    do: ActionName
     a: str = ""
     b: str = ""
     direction: str = BOTH
@@ -134,7 +134,7 @@ class Action:
         Raises:
             redis.RedisError: A Sentinel returns an error, or the master does not respond.
         """
-        its: Any = lab  # some methods exist only in subclasses
+        any_lab: Any = lab  # some methods exist only in subclasses
         match self.do:
             case "heal":
                 lab.heal(self.a or None, self.b or None)
@@ -151,43 +151,43 @@ class Action:
             case "partition":
                 lab.partition(*self.sides, between=self.between)
             case "write":
-                its.writer(rate=self.rate, at=self.a or CLIENT, **self.options)
+                any_lab.writer(rate=self.rate, at=self.a or CLIENT, **self.options)
             case "stop":
-                its.writer_of(self.a).stop()
+                any_lab.writer_of(self.a).stop()
             case "find_lost":
-                its.writer_of(self.a).missing()
+                any_lab.writer_of(self.a).missing()
             case "host":
-                lab.client(_FIRST, at=self.a)
+                lab.client(_FIRST_NODE, at=self.a)
             case "look":
-                (lab.glance if self.options.get("brief") else lab.snapshot)()
+                (lab.brief_snapshot if self.options.get("brief") else lab.snapshot)()
             case "say":
-                lab.say_again(self.a, self.b or CLIENT, self.options)
+                lab._replay_bytes(self.a, self.b or CLIENT, self.options)
             case "cli":
                 lab.cli(self.options["command"], self.a, password=self.options.get("password"))
             case "follow":
-                its.follow(self.a, self.b)
+                any_lab.follow(self.a, self.b)
             case "restart":
                 lab.restart(self.a, wipe=self.wipe)
             case "power_off":
                 # Applies to a dead process too: its last writes may not be on disk yet.
-                lab.power_off(self.a, kept=self.kept)
+                lab.power_off(self.a, unsynced_fraction=self.kept)
             case "kill" | "pause" | "resume":
-                if lab.place.state(self.a) in {"running", "paused"}:
+                if lab.backend.state(self.a) in {"running", "paused"}:
                     getattr(lab, self.do)(self.a)
             case _:
-                getattr(its, self.do)(*([self.a] if self.a else []), **self.options)
+                getattr(any_lab, self.do)(*([self.a] if self.a else []), **self.options)
 
     def renamed(self, names: Mapping[str, str]) -> Action:
         """Return a copy with host names replaced according to a mapping."""
         if not names:
             return self
 
-        def anew(*hosts: str) -> tuple[str, ...]:
+        def rename(*hosts: str) -> tuple[str, ...]:
             return tuple(names.get(host, host) for host in hosts)
 
-        a, b = anew(self.a, self.b)
-        sides = tuple(anew(*side) for side in self.sides)
-        return replace(self, a=a, b=b, sides=sides, between=anew(*self.between))
+        a, b = rename(self.a, self.b)
+        sides = tuple(rename(*side) for side in self.sides)
+        return replace(self, a=a, b=b, sides=sides, between=rename(*self.between))
 
     def code(self) -> str:
         """Return the action as Python code: empty for a poll, and a comment if it was rejected."""
@@ -214,9 +214,9 @@ class Action:
             case "find_lost":
                 return f"print(lab.writer_of({self.a!r}).lost())"
             case "host":
-                return f"lab.client({_FIRST!r}, at={self.a!r})"
+                return f"lab.client({_FIRST_NODE!r}, at={self.a!r})"
             case "say":
-                return code_lines(self.a, self.options)
+                return traffic_code(self.a, self.options)
             case "cli":
                 return f"print(lab.cli({self.options['command']!r}, {self.a!r}))"
         words = [repr(each) for each in (self.a, self.b) if each]
@@ -232,11 +232,11 @@ class Action:
     def to_dict(self) -> dict[str, Any]:
         """Return the action as a dict, omitting the fields that have their default values."""
         default = Action(0.0, self.do)
-        told = asdict(self).items()
-        return {k: v for k, v in told if k in {"at", "do"} or v != getattr(default, k)}
+        items = asdict(self).items()
+        return {k: v for k, v in items if k in {"at", "do"} or v != getattr(default, k)}
 
 
-def program(actions: Iterable[Action], begin: float, end: float) -> list[str]:
+def code_with_delays(actions: Iterable[Action], begin: float, end: float) -> list[str]:
     """Return Python lines that perform actions on `lab`, with `run_for` calls between them.
 
     Args:
@@ -250,13 +250,13 @@ def program(actions: Iterable[Action], begin: float, end: float) -> list[str]:
         line = action.code()
         if not line:
             continue
-        lines += _wait(action.at - before)
+        lines += _run_for_line(action.at - before)
         before = max(before, action.at)
         lines.append(line)
-    return [*lines, *_wait(end - before)]
+    return [*lines, *_run_for_line(end - before)]
 
 
-def clocked(actions: Iterable[Action], end: float) -> list[str]:
+def code_with_timestamps(actions: Iterable[Action], end: float) -> list[str]:
     """Like `code_with_delays`, but with `run_until` calls at absolute lab times."""
     lines = []
     now = "lab.run_until(0.0)"
@@ -269,13 +269,13 @@ def clocked(actions: Iterable[Action], end: float) -> list[str]:
     return lines
 
 
-def _wait(seconds: float) -> list[str]:
+def _run_for_line(seconds: float) -> list[str]:
     """Return the `run_for` line for a gap, or no line if it rounds to zero milliseconds."""
     text = f"{seconds:.3f}".rstrip("0").rstrip(".")
     return [] if seconds <= 0 or text == "0" else [f"lab.run_for({text})"]
 
 
-def builtin(number: object) -> int | float:
+def builtin_number(number: object) -> int | float:
     """Convert a number, such as a numpy scalar, to int or float; raise TypeError otherwise."""
     if isinstance(number, Integral):
         return int(number)
@@ -286,5 +286,5 @@ def builtin(number: object) -> int | float:
 
 def actions_json(head: Mapping[str, Any], actions: Iterable[Action]) -> str:
     """Serialize header fields and actions as a JSON object, with one action per line."""
-    lines = ",\n  ".join(json.dumps(each.to_dict(), default=builtin) for each in actions)
-    return f'{json.dumps(head, default=builtin)[:-1]},\n "actions": [\n  {lines}]}}\n'
+    lines = ",\n  ".join(json.dumps(each.to_dict(), default=builtin_number) for each in actions)
+    return f'{json.dumps(head, default=builtin_number)[:-1]},\n "actions": [\n  {lines}]}}\n'

@@ -11,12 +11,12 @@ from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any
 
-from redislab.labs.scenarios.actions import Action, Do
-from redislab.labs.scenarios.spoken import SPOKEN_BYTES_MAX, SPOKEN_TIMES_MAX
+from redislab.labs.scenarios.actions import Action, ActionName
+from redislab.labs.scenarios.spoken import TRAFFIC_BYTES_MAX, TRAFFIC_SENDS_MAX
 
 # Whether the current operation is nested in one that is recorded as a whole. A scheduled call
 # (`Lab.after`) that fires meanwhile has its own context, so it is still recorded.
-_IS_PART: ContextVar[bool] = ContextVar("redislab_is_part", default=False)
+_IS_NESTED: ContextVar[bool] = ContextVar("redislab_is_part", default=False)
 
 
 class History:
@@ -30,61 +30,66 @@ class History:
 
     def __init__(self) -> None:
         self.actions: list[Action] = []
-        self.is_open = False
-        self.is_whole = True
-        self._spoken = [0, 0]  # bytes, and number of sends
+        self.is_started = False
+        self.is_complete = True
+        self._traffic_totals = [0, 0]  # bytes, and number of sends
         # The end time of the last poll, and the single run duration since then. Any other activity
         # resets the end time to None.
-        self._looked: float | None = None
+        self._last_poll_end: float | None = None
         self._span: float | None = None
 
     @property
-    def is_writing(self) -> bool:
+    def is_recording(self) -> bool:
         """Whether the current operation gets its own entry."""
-        return self.is_open and not _IS_PART.get()
+        return self.is_started and not _IS_NESTED.get()
 
     def add(self, action: Action) -> None:
         """Record an action that has finished or is starting."""
-        if self.is_writing:
+        if self.is_recording:
             self._insert(action)
-            self._looked = None
+            self._last_poll_end = None
 
-    def spoke(self, at: float, node: str, host: str, line: int, said: bytes | None) -> None:
+    def add_traffic(
+        self, at: float, node: str, host: str, connection_id: int, data: bytes | None
+    ) -> None:
         """Record bytes that a cell's own client sent; see `client_traffic.py`."""
-        if not self.is_whole or not self.is_writing:
+        if not self.is_complete or not self.is_recording:
             return
-        self._spoken[0] += len(said or b"")
-        self._spoken[1] += 1
-        if self._spoken[0] > SPOKEN_BYTES_MAX or self._spoken[1] > SPOKEN_TIMES_MAX:
-            self.is_whole = False
+        self._traffic_totals[0] += len(data or b"")
+        self._traffic_totals[1] += 1
+        if (
+            self._traffic_totals[0] > TRAFFIC_BYTES_MAX
+            or self._traffic_totals[1] > TRAFFIC_SENDS_MAX
+        ):
+            self.is_complete = False
             self.actions = [each for each in self.actions if each.do != "say"]
             return
-        self.add(Action(at, "say", node, host, options={"line": line, "said": said}))
+        self.add(Action(at, "say", node, host, options={"line": connection_id, "said": data}))
 
-    def correct(self, action: Action, *put: Action) -> None:
+    def amend(self, action: Action, *replacements: Action) -> None:
         """Replace a recorded action, or remove it if no replacement is given."""
-        for place, each in enumerate(self.actions):
+        for index, each in enumerate(self.actions):
             if each is action:
-                self.actions[place : place + 1] = put
+                self.actions[index : index + 1] = replacements
                 return
 
-    def passed(self, seconds: float) -> None:
+    def add_elapsed(self, seconds: float) -> None:
         """Note that the lab has run for some seconds, to detect evenly spaced polls."""
         if self._span is None:
             self._span = seconds
         else:
-            self._looked = None
+            self._last_poll_end = None
 
-    def looked(self, do: Do, began: float, ended: float, *, briefly: bool = False) -> None:
+    def add_poll(self, do: ActionName, began: float, ended: float, *, brief: bool = False) -> None:
         """Record a poll, merging evenly spaced ones. A `brief` poll requests less of INFO."""
-        if not self.is_writing:
+        if not self.is_recording:
             return
-        options = {"brief": True} if briefly else {}
+        options = {"brief": True} if brief else {}
         last = self.actions[-1] if self.actions else None
         if last is not None and last.options != options:
             last = None
-        looked, span = self._looked, self._span
-        if looked is None or span is None or looked + span != began or last is None:
+        last_end, span = self._last_poll_end, self._span
+        if last_end is None or span is None or last_end + span != began or last is None:
             last = None
         if last is not None and span is not None and last.do == do and last.times == 1:
             self.actions[-1] = replace(last, times=2, every=span)
@@ -92,28 +97,28 @@ class History:
             self.actions[-1] = replace(last, times=last.times + 1)
         else:
             self._insert(Action(began, do, options=options))
-        self._looked, self._span = ended, None
+        self._last_poll_end, self._span = ended, None
 
     def _insert(self, action: Action) -> None:
         """Insert an action in time order; actions that started during it are already recorded."""
-        place = len(self.actions)
-        while place and self.actions[place - 1].at > action.at:
-            place -= 1
-        self.actions.insert(place, action)
+        index = len(self.actions)
+        while index and self.actions[index - 1].at > action.at:
+            index -= 1
+        self.actions.insert(index, action)
 
 
-def as_it_is(value: Any) -> Any:
+def copy_containers(value: Any) -> Any:
     """Copy nested dicts and lists, so that the caller's later changes do not affect the record."""
     if isinstance(value, Mapping):
-        return {name: as_it_is(each) for name, each in value.items()}
-    return [as_it_is(each) for each in value] if isinstance(value, list) else value
+        return {name: copy_containers(each) for name, each in value.items()}
+    return [copy_containers(each) for each in value] if isinstance(value, list) else value
 
 
 @contextmanager
-def whole_thing() -> Iterator[None]:
+def suppress_recording() -> Iterator[None]:
     """Do not record the operations in this block, which are part of one recorded action."""
-    token = _IS_PART.set(True)
+    token = _IS_NESTED.set(True)
     try:
         yield
     finally:
-        _IS_PART.reset(token)
+        _IS_NESTED.reset(token)

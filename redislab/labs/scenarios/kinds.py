@@ -17,22 +17,22 @@ from numbers import Real
 from types import UnionType
 from typing import Any, Literal, Union, Unpack, get_args, get_origin, get_type_hints
 
-from redislab.labs.arguments import meant
+from redislab.labs.arguments import did_you_mean
 from redislab.labs.limits import check_config
-from redislab.labs.scenarios.actions import FAULTS, Do, builtin
-from redislab.labs.scenarios.reading import require, whole
+from redislab.labs.scenarios.actions import FAULTS, ActionName, builtin_number
+from redislab.labs.scenarios.reading import require, require_int
 
 NODES_MAX = 50
 FIRST_PORT = 6379
-_MS = (1, 86_400_000)
-_MANY = (1, NODES_MAX)
+_MILLISECONDS_BOUNDS = (1, 86_400_000)
+_COUNT_BOUNDS = (1, NODES_MAX)
 # Arguments whose values are dataclasses, with the module and name of each class.
-OBJECTS = {
+DATACLASS_ARGUMENTS = {
     "faults": ("redislab.worlds.sim.faults", "Faults"),
     "work": ("redislab.worlds.sim.work", "Work"),
 }
 # The other world options that a scenario may contain, with their types.
-OPTIONS: dict[str, Any] = {
+WORLD_OPTION_TYPES: dict[str, Any] = {
     "messages_max": int | None,
     "bytes_max": int | None,
     "patience_seconds": float | int,
@@ -41,7 +41,7 @@ OPTIONS: dict[str, Any] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class LabKind:
     """The description of a type of lab that scenarios need.
 
     Attributes:
@@ -58,49 +58,52 @@ class Kind:
     module: str
     lab: str
     nodes: Callable[[Mapping[str, Any]], list[str]]
-    own: tuple[Do, ...]
+    extra_actions: tuple[ActionName, ...]
     bounds: Mapping[str, tuple[int, int]]
-    learns_by_looking: bool = False
+    needs_polling: bool = False
     named_by_port: bool = False
 
     @property
-    def can(self) -> tuple[Do, ...]:
+    def supported_actions(self) -> tuple[ActionName, ...]:
         """The names of all actions that this type of lab supports."""
-        return (*FAULTS, "partition", "host", "look", "ask", *self.own, "cli")
+        return (*FAULTS, "partition", "host", "look", "ask", *self.extra_actions, "cli")
 
     @property
-    def made_by(self) -> Any:
+    def lab_class(self) -> Any:
         """The lab class, imported on first use."""
         return getattr(import_module(self.module), self.lab)
 
-    def usual(self) -> dict[str, Any]:
+    def default_arguments(self) -> dict[str, Any]:
         """Return the default constructor arguments, except the seed."""
-        return {k: v for k, v in defaults(self.made_by.__init__).items() if k != "seed"}
+        return {k: v for k, v in defaults(self.lab_class.__init__).items() if k != "seed"}
 
-    def names_by_place(self, setup: Mapping[str, Any], many: int) -> list[str]:
+    def canonical_names(self, setup: Mapping[str, Any], count: int) -> list[str]:
         """Return the names that a scenario uses for servers named after ports, or an empty list.
 
         These are the names from "sim", in start order, regardless of the actual ports.
         """
-        return _ports(setup, many) if self.named_by_port else []
+        return _port_names(setup, count) if self.named_by_port else []
 
-    def setup_of(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
+    def serialize_setup(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
         """Return the non-default constructor arguments as JSON-serializable data.
 
         Raises:
             ValueError: An argument cannot be serialized.
         """
-        return {k: plain(k, v) for k, v in unusual(self.made_by.__init__, arguments).items()}
+        return {
+            k: serialize_argument(k, v)
+            for k, v in non_default_arguments(self.lab_class.__init__, arguments).items()
+        }
 
-    def checked(self, told: object) -> dict[str, Any]:
+    def validate_setup(self, data: object) -> dict[str, Any]:
         """Return a scenario file's "setup" object as a dict; raise ValueError if it is invalid."""
-        require(isinstance(told, Mapping), f"setup is an object with the arguments of {self.lab}")
-        setup: dict[str, Any] = dict(told)  # type: ignore[call-overload]
-        known = [*self.usual(), *OBJECTS, *OPTIONS]
-        strangers = [name for name in setup if name not in known]
-        require(not strangers, f"{', '.join(strangers)}: {self.lab} takes {', '.join(known)}")
+        require(isinstance(data, Mapping), f"setup is an object with the arguments of {self.lab}")
+        setup: dict[str, Any] = dict(data)  # type: ignore[call-overload]
+        known = [*self.default_arguments(), *DATACLASS_ARGUMENTS, *WORLD_OPTION_TYPES]
+        unknown = [name for name in setup if name not in known]
+        require(not unknown, f"{', '.join(unknown)}: {self.lab} takes {', '.join(known)}")
         self.check(setup)
-        for name in OBJECTS:
+        for name in DATACLASS_ARGUMENTS:
             if name in setup:
                 require(isinstance(setup[name], Mapping), f"{name} is an object with names")
                 try:
@@ -111,141 +114,150 @@ class Kind:
 
     def check(self, arguments: Mapping[str, Any]) -> None:
         """Raise ValueError if a constructor argument has the wrong type or is out of range."""
-        types = get_type_hints(self.made_by.__init__) | OPTIONS
+        types = get_type_hints(self.lab_class.__init__) | WORLD_OPTION_TYPES
         bounds = {"seed": (-(2**63), 2**63), **self.bounds}
         for name, value in arguments.items():
-            wanted = types.get(name, Any)
-            if name in bounds and not (value is None and _fits(None, wanted)):
-                whole(value, name, *bounds[name])
+            annotation = types.get(name, Any)
+            if name in bounds and not (value is None and _matches_type(None, annotation)):
+                require_int(value, name, *bounds[name])
                 continue
-            if get_origin(wanted) is Literal and isinstance(value, str):
-                known = get_args(wanted)
-                there = f"there is no {name} {value!r}, only {', '.join(known)}"
-                require(value in known, there + meant(value, known))
+            if get_origin(annotation) is Literal and isinstance(value, str):
+                known = get_args(annotation)
+                message = f"there is no {name} {value!r}, only {', '.join(known)}"
+                require(value in known, message + did_you_mean(value, known))
             else:
-                fits = _fits(value, wanted)
+                fits = _matches_type(value, annotation)
                 require(fits, f"{name} of {self.lab} cannot be {value!r}")
         check_config(arguments.get("config") or {})
 
 
-def _numbered(name: str, many: int) -> list[str]:
-    return [f"{name}-{place + 1}" for place in range(many)]
+def _numbered(name: str, count: int) -> list[str]:
+    return [f"{name}-{index + 1}" for index in range(count)]
 
 
-def _ports(given: Mapping[str, Any], many: int) -> list[str]:
+def _port_names(arguments: Mapping[str, Any], count: int) -> list[str]:
     """Return server names for consecutive ports, as a simulation assigns them."""
-    first = given.get("port") or FIRST_PORT
-    return [f"redis-{first + place}" for place in range(many)]
+    first = arguments.get("port") or FIRST_PORT
+    return [f"redis-{first + index}" for index in range(count)]
 
 
-SINGLE = Kind(
+SINGLE = LabKind(
     "single",
     "redislab.labs.single",
     "SingleLab",
-    lambda given: _ports(given, 1),
-    own=("say",),
+    lambda arguments: _port_names(arguments, 1),
+    extra_actions=("say",),
     bounds={"port": (0, 65_535)},
     named_by_port=True,
 )
-REPLICATION = Kind(
+REPLICATION = LabKind(
     "replication",
     "redislab.labs.replication",
     "ReplicationLab",
-    lambda given: _ports(given, given["replicas"] + 1),
-    own=("say", "write_for", "promote", "follow", "add_replica"),
+    lambda arguments: _port_names(arguments, arguments["replicas"] + 1),
+    extra_actions=("say", "write_for", "promote", "follow", "add_replica"),
     bounds={"replicas": (0, NODES_MAX)},
     named_by_port=True,
 )
-SENTINEL = Kind(
+SENTINEL = LabKind(
     "sentinel",
     "redislab.labs.sentinel",
     "SentinelLab",
-    lambda given: [
-        *_numbered("redis", given["replicas"] + 1),
-        *_numbered("sentinel", given["sentinels"]),
+    lambda arguments: [
+        *_numbered("redis", arguments["replicas"] + 1),
+        *_numbered("sentinel", arguments["sentinels"]),
     ],
-    own=("failover", "write", "stop", "find_lost"),
+    extra_actions=("failover", "write", "stop", "find_lost"),
     bounds={
         "replicas": (0, NODES_MAX),
-        "sentinels": _MANY,
-        "quorum": _MANY,
-        "down_after_ms": _MS,
-        "failover_timeout_ms": _MS,
-        "parallel_syncs": _MANY,
+        "sentinels": _COUNT_BOUNDS,
+        "quorum": _COUNT_BOUNDS,
+        "down_after_ms": _MILLISECONDS_BOUNDS,
+        "failover_timeout_ms": _MILLISECONDS_BOUNDS,
+        "parallel_syncs": _COUNT_BOUNDS,
     },
 )
-RING = Kind(
+RING = LabKind(
     "ring",
     "redislab.labs.ring",
     "RingLab",
-    lambda given: [*_numbered("redis", given["shards"]), *_numbered("proxy", given["proxies"])],
-    own=("load", "stop_load", "find_lost", "add_shard", "remove_shard", "reload"),
+    lambda arguments: [
+        *_numbered("redis", arguments["shards"]),
+        *_numbered("proxy", arguments["proxies"]),
+    ],
+    extra_actions=("load", "stop_load", "find_lost", "add_shard", "remove_shard", "reload"),
     bounds={
-        "shards": _MANY,
-        "proxies": _MANY,
+        "shards": _COUNT_BOUNDS,
+        "proxies": _COUNT_BOUNDS,
         # nutcracker accepts 0 for each of these.
         "server_failure_limit": (0, 1_000_000),
-        "server_retry_timeout_ms": (0, _MS[1]),
-        "timeout_ms": (0, _MS[1]),
+        "server_retry_timeout_ms": (0, _MILLISECONDS_BOUNDS[1]),
+        "timeout_ms": (0, _MILLISECONDS_BOUNDS[1]),
     },
-    learns_by_looking=True,
+    needs_polling=True,
 )
-CLUSTER = Kind(
+CLUSTER = LabKind(
     "cluster",
     "redislab.labs.cluster",
     "ClusterLab",
-    lambda given: _numbered("redis", given["masters"] * (1 + given["replicas"])),
-    own=(
+    lambda arguments: _numbered("redis", arguments["masters"] * (1 + arguments["replicas"])),
+    extra_actions=(
         *("failover", "write", "stop", "find_lost"),
         *("reshard", "add_master", "add_replica", "remove"),
     ),
-    bounds={"masters": _MANY, "replicas": (0, NODES_MAX), "node_timeout_ms": _MS},
+    bounds={
+        "masters": _COUNT_BOUNDS,
+        "replicas": (0, NODES_MAX),
+        "node_timeout_ms": _MILLISECONDS_BOUNDS,
+    },
 )
-STACK = Kind(
+STACK = LabKind(
     "stack",
     "redislab.labs.stack",
     "StackLab",
-    lambda given: [
-        *_numbered("redis", given["shards"] * (1 + given["replicas"])),
-        *_numbered("proxy", given["proxies"]),
-        *_numbered("sentinel", given["sentinels"]),
+    lambda arguments: [
+        *_numbered("redis", arguments["shards"] * (1 + arguments["replicas"])),
+        *_numbered("proxy", arguments["proxies"]),
+        *_numbered("sentinel", arguments["sentinels"]),
     ],
-    own=("load", "stop_load", "find_lost"),
+    extra_actions=("load", "stop_load", "find_lost"),
     bounds={
         **RING.bounds,
         **{name: SENTINEL.bounds[name] for name in ("replicas", "sentinels", "quorum")},
-        "down_after_ms": _MS,
-        "failover_timeout_ms": _MS,
+        "down_after_ms": _MILLISECONDS_BOUNDS,
+        "failover_timeout_ms": _MILLISECONDS_BOUNDS,
         "garp_refresh_s": (0, 86_400),
     },
-    learns_by_looking=True,
+    needs_polling=True,
 )
 KINDS = {each.name: each for each in (SENTINEL, RING, CLUSTER, STACK, SINGLE, REPLICATION)}
 
 
-def defaults(call: Callable[..., Any]) -> dict[str, Any]:
+def defaults(function: Callable[..., Any]) -> dict[str, Any]:
     """Return the default values of a function's optional parameters."""
-    known = signature(call).parameters.items()
+    known = signature(function).parameters.items()
     return {name: each.default for name, each in known if each.default is not each.empty}
 
 
-def unusual(call: Callable[..., Any], arguments: Mapping[str, Any]) -> dict[str, Any]:
+def non_default_arguments(
+    function: Callable[..., Any], arguments: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return the arguments of a call that differ from their defaults.
 
     Args:
-        call: The called function.
+        function: The called function.
         arguments: Its `locals()` on entry, merged with its extra keyword arguments.
     """
-    usual = defaults(call)
-    nobodys = {"self", "__class__", "seed", "options"}
+    default_values = defaults(function)
+    ignored = {"self", "__class__", "seed", "options"}
     return {
         name: value
         for name, value in arguments.items()
-        if name not in nobodys and (name not in usual or value != usual[name])
+        if name not in ignored and (name not in default_values or value != default_values[name])
     }
 
 
-def plain(name: str, value: Any) -> Any:
+def serialize_argument(name: str, value: Any) -> Any:
     """Convert an argument to JSON-serializable data.
 
     Raises:
@@ -254,55 +266,57 @@ def plain(name: str, value: Any) -> Any:
     if value is None or isinstance(value, bool | int | float | str):
         return value
     if isinstance(value, Real):
-        return builtin(value)
+        return builtin_number(value)
     if isinstance(value, Mapping):
-        return {str(key): plain(name, each) for key, each in value.items()}
+        return {str(key): serialize_argument(name, each) for key, each in value.items()}
     if isinstance(value, set | frozenset):
-        return sorted(plain(name, each) for each in value)  # set order varies between processes
+        return sorted(
+            serialize_argument(name, each) for each in value
+        )  # set order varies between processes
     if isinstance(value, list | tuple | range):
-        return [plain(name, each) for each in value]
-    if name in OBJECTS and is_dataclass(value) and not isinstance(value, type):
-        told = {each.name: getattr(value, each.name) for each in fields(value)}
-        usual = {each.name: each.default for each in fields(value)}
-        return {key: each for key, each in told.items() if each != usual[key]}
+        return [serialize_argument(name, each) for each in value]
+    if name in DATACLASS_ARGUMENTS and is_dataclass(value) and not isinstance(value, type):
+        values = {each.name: getattr(value, each.name) for each in fields(value)}
+        default_values = {each.name: each.default for each in fields(value)}
+        return {key: each for key, each in values.items() if each != default_values[key]}
     raise ValueError(f"a scenario cannot serialize {name}={type(value).__name__}")
 
 
-def unfold(name: str, value: Any) -> Any:
+def deserialize_argument(name: str, value: Any) -> Any:
     """Convert serialized data back into a constructor argument."""
-    if name in OBJECTS:
+    if name in DATACLASS_ARGUMENTS:
         return _class_of(name)(**value)
     if isinstance(value, Mapping):  # directives; a repeated one is a tuple
         return {k: tuple(each) if isinstance(each, list) else each for k, each in value.items()}
     return value
 
 
-def code_of(name: str, value: Any) -> str:
+def argument_source(name: str, value: Any) -> str:
     """Return the Python source for a serialized constructor argument."""
-    if name in OBJECTS:
+    if name in DATACLASS_ARGUMENTS:
         words = ", ".join(f"{key}={each!r}" for key, each in value.items())
-        return f"{OBJECTS[name][1]}({words})"
-    return repr(unfold(name, value))
+        return f"{DATACLASS_ARGUMENTS[name][1]}({words})"
+    return repr(deserialize_argument(name, value))
 
 
 def _class_of(name: str) -> Any:
-    module, kind = OBJECTS[name]
+    module, kind = DATACLASS_ARGUMENTS[name]
     return getattr(import_module(module), kind)
 
 
-def _fits(value: object, wanted: Any) -> bool:
+def _matches_type(value: object, annotation: Any) -> bool:
     """Return whether a value matches a type annotation from a lab's signature."""
-    inner, kind = get_args(wanted), get_origin(wanted) or wanted
+    inner, kind = get_args(annotation), get_origin(annotation) or annotation
     if kind is Literal:
         return value in inner
     if kind in {Any, Unpack}:  # extra options are validated by name
         return True
     if kind in {Union, UnionType}:
-        return any(_fits(value, each) for each in inner)
+        return any(_matches_type(value, each) for each in inner)
     if kind is int:
         return isinstance(value, int) and not isinstance(value, bool)
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping):
         if not isinstance(value, Collection) or isinstance(value, str | Mapping):
             return False
-        return all(_fits(each, inner[0]) for each in value)
+        return all(_matches_type(each, inner[0]) for each in value)
     return isinstance(value, kind)

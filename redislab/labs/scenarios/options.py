@@ -10,14 +10,14 @@ from typing import Any
 import redis.asyncio
 from redis.asyncio.connection import AbstractConnection
 
-from redislab.labs.arguments import meant
-from redislab.labs.ringpool import Changes
+from redislab.labs.arguments import did_you_mean
+from redislab.labs.ringpool import PoolChanges
 from redislab.labs.scenarios.actions import FAULTS, Action
-from redislab.labs.scenarios.kinds import SENTINEL, Kind
-from redislab.labs.scenarios.reading import number, require
+from redislab.labs.scenarios.kinds import SENTINEL, LabKind
+from redislab.labs.scenarios.reading import require, require_number
 
 # The actions whose options are not simply the arguments of the lab's method of the same name.
-_FIXED: dict[str, tuple[str, ...]] = {
+_FIXED_OPTIONS: dict[str, tuple[str, ...]] = {
     **dict.fromkeys((*FAULTS, "partition", "host", "stop", "find_lost", "follow"), ()),
     "look": ("brief",),
     "say": ("line", "begins", "commands", "packed"),
@@ -33,14 +33,14 @@ class IgnoredOptionWarning(UserWarning):
     """An action has an option that makes no difference to it."""
 
 
-def check_options(action: Action, kind: Kind) -> None:
+def check_options(action: Action, kind: LabKind) -> None:
     """Raise ValueError if an option of an action is unknown, given twice, or missing.
 
     An option that the action would only ignore gets a warning, so that stored scenarios still play.
     """
     do, options = action.do, action.options
-    if do in _FIXED:
-        known, required = list(_FIXED[do]), ["line"] if do == "say" else []
+    if do in _FIXED_OPTIONS:
+        known, required = list(_FIXED_OPTIONS[do]), ["line"] if do == "say" else []
     elif do == "write":
         for name, field in _FIELDS_OF_WRITE.items():
             require(name not in options, f"write has no option {name!r}: use its field {field!r}")
@@ -53,22 +53,22 @@ def check_options(action: Action, kind: Kind) -> None:
         listed = f"{listed}{' and ' if listed else ''}the options of a redis-py client"
     for name in options:
         if name not in known:
-            hint = meant(name, known) or f"; it takes {listed or 'none'}"
+            hint = did_you_mean(name, known) or f"; it takes {listed or 'none'}"
             problem = f"{do} has no option {name!r:.60}{hint}"
-            require(do in _FIXED, problem)
+            require(do in _FIXED_OPTIONS, problem)
             warnings.warn(f"{problem} (ignored)", IgnoredOptionWarning, stacklevel=3)
     for name in required:
         require(name in options, f"{do} needs the option {name!r}")
     # redis-py may first use these in a background task, where an error would go unnoticed.
     for name in ("socket_timeout", "socket_connect_timeout"):
         if options.get(name) is not None:
-            number(options[name], f"{name} of {do}")
+            require_number(options[name], f"{name} of {do}")
 
 
-def _arguments(action: Action, kind: Kind) -> tuple[list[str], list[str]]:
+def _arguments(action: Action, kind: LabKind) -> tuple[list[str], list[str]]:
     """Return the names that an action's method takes as options, and those that it requires."""
     do = action.do
-    method = getattr(kind.made_by, do, None)
+    method = getattr(kind.lab_class, do, None)
     if method is None:
         raise ValueError(f"a {kind.lab} cannot {do}")
     parameters = _parameters(method)
@@ -79,18 +79,18 @@ def _arguments(action: Action, kind: Kind) -> tuple[list[str], list[str]]:
         require(first not in action.options, f"the option {first!r} of {do} repeats its field 'a'")
     known = [each.name for each in parameters]
     if do == "reload":
-        known += Changes.__annotations__
+        known += PoolChanges.__annotations__
     return known, [each.name for each in parameters if each.default is each.empty]
 
 
-def _client_options(kind: Kind) -> list[str]:
+def _client_options(kind: LabKind) -> list[str]:
     """Return the options that the lab passes on to redis-py for a writer or a load."""
-    takers: list[Any] = [redis.asyncio.Redis]
+    classes: list[Any] = [redis.asyncio.Redis]
     names = []
     if kind is SENTINEL:  # `Sentinel.master_for` gives them to a pool and its connections
-        takers = [redis.asyncio.Connection, AbstractConnection]
+        classes = [redis.asyncio.Connection, AbstractConnection]
         names = ["max_connections", "check_connection"]
-    names += [each.name for taker in takers for each in _parameters(taker.__init__)]
+    names += [each.name for cls in classes for each in _parameters(cls.__init__)]
     return [name for name in names if name not in _SET_BY_LAB]
 
 

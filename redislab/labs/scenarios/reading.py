@@ -15,19 +15,19 @@ from typing import Any
 
 from redislab.labs.limits import MAX_CLUSTER_NODES, MAX_NODES, MAX_RUN_SECONDS
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.spoken import spoken
-from redislab.wire.plaintext import TextError, check_utf8, odd_quote, plain_text
+from redislab.labs.scenarios.spoken import decode_traffic
+from redislab.wire.plaintext import TextError, check_utf8, first_smart_quote, normalize_text
 from redislab.worlds.base import add_jump, directions
 
-_OF_LINKS = frozenset({"cut", "delay", "heal", "drop", "follow"})
-_OF_CLIENTS = frozenset({"stop", "find_lost", "stop_load"})
+_LINK_ACTIONS = frozenset({"cut", "delay", "heal", "drop", "follow"})
+_CLIENT_ACTIONS = frozenset({"stop", "find_lost", "stop_load"})
 # These actions do not refer to an existing node, host or client.
-_OF_NOBODY = frozenset(
+_UNTARGETED_ACTIONS = frozenset(
     {"write", "host", "look", "ask", "load", "add_shard", "add_master", "reload", "write_for"}
 )
 # Without limits, replaying a scenario with a billion steps would never return.
 ACTIONS_MAX = 20_000
-LOOKS_MAX = 1_000_000
+POLLS_MAX = 1_000_000
 MAX_DEPTH = 20
 """The maximum nesting depth of lists and objects. A recorded scenario needs six levels."""
 _TOO_DEEP = f"lists and objects are nested more than {MAX_DEPTH} deep"
@@ -40,18 +40,18 @@ def read_json(text: str | bytes) -> Any:
         ValueError: The input is not valid JSON, or is nested too deeply.
     """
     try:
-        data = plain_text(text)
+        data = normalize_text(text)
         check_utf8(data)
-    except TextError as wrong:
-        raise ValueError(f"this is not JSON: line {wrong.line}: {wrong}") from None
+    except TextError as error:
+        raise ValueError(f"this is not JSON: line {error.line}: {error}") from None
     plain = data.decode()
     require(plain.strip(), "this is not JSON: the text is empty")
     try:
         document = json.loads(plain)
     except json.JSONDecodeError as failure:
-        odd = odd_quote(plain.split("\n")[failure.lineno - 1])
-        why = f'; {odd} is no quotation mark: write "' if odd else ""
-        raise ValueError(f"this is not JSON: {failure}{why}") from None
+        odd = first_smart_quote(plain.split("\n")[failure.lineno - 1])
+        hint = f'; {odd} is no quotation mark: write "' if odd else ""
+        raise ValueError(f"this is not JSON: {failure}{hint}") from None
     except RecursionError:
         raise ValueError(f"this is not JSON that can be read: {_TOO_DEEP}") from None
     except ValueError:
@@ -68,81 +68,81 @@ def _deeper_than(value: object, levels: int) -> bool:
 
 
 def read_actions(
-    told: object, nodes: Collection[str], clients: Collection[str], can: Collection[str]
+    data: object, nodes: Collection[str], clients: Collection[str], supported: Collection[str]
 ) -> list[Action]:
     """Validate the actions from a JSON document, and return them in time order.
 
     Args:
-        told: The value of "actions".
+        data: The value of "actions".
         nodes: The names of the initial nodes.
         clients: The client hosts that exist from the start.
-        can: The names of the supported actions.
+        supported: The names of the supported actions.
 
     Raises:
         ValueError: An action is invalid or refers to an unknown host. The message says why.
     """
-    require(isinstance(told, list), f"actions are a list, not {_short(told)}")
-    listed: list[object] = told  # type: ignore[assignment]
+    require(isinstance(data, list), f"actions are a list, not {_short_repr(data)}")
+    listed: list[object] = data  # type: ignore[assignment]
     require(len(listed) <= ACTIONS_MAX, f"{len(listed):,} actions are more than {ACTIONS_MAX:,}")
-    found = [_read(each, can) for each in listed]
+    found = [_read_action(each, supported) for each in listed]
     found.sort(key=lambda action: action.at)
-    there = _There(dict.fromkeys(nodes), dict.fromkeys([*nodes, *clients]))
-    looks = 0
+    known_names = _KnownNames(dict.fromkeys(nodes), dict.fromkeys([*nodes, *clients]))
+    polls = 0
     for action in found:
-        _check_names(action, there)
-        there.take(action)
-        looks += action.times
-    require(looks <= LOOKS_MAX, f"{looks:,} looks are more than {LOOKS_MAX:,}")
+        _check_names(action, known_names)
+        known_names.update(action)
+        polls += action.times
+    require(polls <= POLLS_MAX, f"{polls:,} looks are more than {POLLS_MAX:,}")
     return found
 
 
-def require(fits: object, what: str) -> None:
+def require(condition: object, message: str) -> None:
     """Raise ValueError with a message unless the condition is true."""
-    if not fits:
-        raise ValueError(what)
+    if not condition:
+        raise ValueError(message)
 
 
-def made(kind: type[Any], told: object) -> Any:
+def dataclass_from_json(cls: type[Any], data: object) -> Any:
     """Create a dataclass instance from a JSON object.
 
     Raises:
         ValueError: The data is not an object, or its keys do not match the fields.
     """
-    if not isinstance(told, Mapping):
-        wrong = f"{kind.__name__} is an object with names, not {_short(told)}"
-        raise ValueError(wrong)  # noqa: TRY004 - what callers raise for bad JSON
-    known = [each.name for each in fields(kind)]
-    strangers = [name for name in told if name not in known]
-    if strangers:
-        raise ValueError(f"{', '.join(strangers)}: of {kind.__name__} there is {', '.join(known)}")
+    if not isinstance(data, Mapping):
+        error = f"{cls.__name__} is an object with names, not {_short_repr(data)}"
+        raise ValueError(error)  # noqa: TRY004 - what callers raise for bad JSON
+    known = [each.name for each in fields(cls)]
+    unknown = [name for name in data if name not in known]
+    if unknown:
+        raise ValueError(f"{', '.join(unknown)}: of {cls.__name__} there is {', '.join(known)}")
     try:
-        return kind(**told)
+        return cls(**data)
     except TypeError as failure:
-        raise ValueError(f"{kind.__name__}: {failure}") from None
+        raise ValueError(f"{cls.__name__}: {failure}") from None
 
 
-def number(told: object, name: str, least: float = 0.0) -> float:
+def require_number(value: object, name: str, minimum: float = 0.0) -> float:
     """Validate a finite number and return it as a float.
 
     Raises:
         ValueError: The value is not a finite number, or is below the minimum.
     """
-    is_real = isinstance(told, Real) and not isinstance(told, bool)
+    is_real = isinstance(value, Real) and not isinstance(value, bool)
     # Not `isfinite`, which raises for an integer that is too large for a float.
-    fits = is_real and abs(told) <= sys.float_info.max  # type: ignore[arg-type]
-    if not fits or told < least:  # type: ignore[operator]
-        more = "" if least == -math.inf else f", {least:g} or more"
-        raise ValueError(f"{name} is a number{more}, not {_short(told)}")
-    return float(told)  # type: ignore[arg-type]
+    fits = is_real and abs(value) <= sys.float_info.max  # type: ignore[arg-type]
+    if not fits or value < minimum:  # type: ignore[operator]
+        more = "" if minimum == -math.inf else f", {minimum:g} or more"
+        raise ValueError(f"{name} is a number{more}, not {_short_repr(value)}")
+    return float(value)  # type: ignore[arg-type]
 
 
-def duration(value: object, name: str) -> float:
+def require_duration(value: object, name: str) -> float:
     """Validate a duration in lab time and return it as a float.
 
     Raises:
         ValueError: The value is not a number, or is negative or beyond `MAX_RUN_SECONDS`.
     """
-    seconds = number(value, name)
+    seconds = require_number(value, name)
     limit = f"{MAX_RUN_SECONDS:,.0f} ({MAX_RUN_SECONDS / 86_400:g} days)"
     require(seconds <= MAX_RUN_SECONDS, f"{name} is at most {limit}, not {seconds:g}")
     return seconds
@@ -150,9 +150,9 @@ def duration(value: object, name: str) -> float:
 
 def check_size(nodes: Collection[str], *, is_cluster: bool) -> None:
     """Raise ValueError if a setup has more nodes than a lab may have."""
-    limit, what = (MAX_CLUSTER_NODES, "cluster") if is_cluster else (MAX_NODES, "lab")
+    limit, noun = (MAX_CLUSTER_NODES, "cluster") if is_cluster else (MAX_NODES, "lab")
     require(
-        len(nodes) <= limit, f"the setup has {len(nodes):,} nodes; a {what} has {limit} at most"
+        len(nodes) <= limit, f"the setup has {len(nodes):,} nodes; a {noun} has {limit} at most"
     )
 
 
@@ -165,40 +165,47 @@ def check_jumps(actions: Iterable[Action], *, is_cluster: bool) -> None:
             totals[action.a] = add_jump(total, seconds, in_cluster=is_cluster)
 
 
-def whole(told: object, name: str, least: int, most: int) -> int:
+def require_int(value: object, name: str, minimum: int, maximum: int) -> int:
     """Validate an integer within inclusive bounds and return it.
 
     Raises:
         ValueError: The value is not an integer, or is out of bounds.
     """
-    if not isinstance(told, int) or isinstance(told, bool) or not least <= told <= most:
-        raise ValueError(f"{name} is a whole number from {least} to {most:,}, not {_short(told)}")
-    return told
+    if not isinstance(value, int) or isinstance(value, bool) or not minimum <= value <= maximum:
+        raise ValueError(
+            f"{name} is a whole number from {minimum} to {maximum:,}, not {_short_repr(value)}"
+        )
+    return value
 
 
-def _read(told: object, can: Collection[str]) -> Action:
-    action: Action = made(Action, told)
+def _read_action(data: object, supported: Collection[str]) -> Action:
+    action: Action = dataclass_from_json(Action, data)
     do = action.do
     require(
-        isinstance(do, str) and do in can,
-        f"unknown action {_short(do)}; there are {', '.join(can)}",
+        isinstance(do, str) and do in supported,
+        f"unknown action {_short_repr(do)}; there are {', '.join(supported)}",
     )
     for name in ("at", "jitter", "every"):
-        duration(getattr(action, name), f"{name} of {do}")
-    number(action.seconds, f"seconds of {do}", -math.inf if do == "jump" else 0.0)
-    require(number(action.rate, f"rate of {do}") > 0, f"rate of {do} is above 0")
-    whole(action.times, f"times of {do}", 1, LOOKS_MAX)
+        require_duration(getattr(action, name), f"{name} of {do}")
+    require_number(action.seconds, f"seconds of {do}", -math.inf if do == "jump" else 0.0)
+    require(require_number(action.rate, f"rate of {do}") > 0, f"rate of {do} is above 0")
+    require_int(action.times, f"times of {do}", 1, POLLS_MAX)
     for name in ("a", "b", "direction", "refused"):
         value = getattr(action, name)
-        require(isinstance(value, str), f"{name} of {do} is text, not {_short(value)}")
+        require(isinstance(value, str), f"{name} of {do} is text, not {_short_repr(value)}")
     directions(action.a, action.b, action.direction)
     if action.kept is not None:
-        require(number(action.kept, f"kept of {do}") <= 1, f"kept of {do} is a share from 0 to 1")
+        require(
+            require_number(action.kept, f"kept of {do}") <= 1,
+            f"kept of {do} is a share from 0 to 1",
+        )
     require(isinstance(action.wipe, bool), f"wipe of {do} is true or false")
     require(isinstance(action.options, Mapping), f"options of {do} are an object with names")
     _check_options(action)
-    sides = tuple(_names(each, "a side") for each in _list(action.sides, "sides"))
-    between = _names(action.between, "between")
+    sides = tuple(
+        _require_host_names(each, "a side") for each in _require_list(action.sides, "sides")
+    )
+    between = _require_host_names(action.between, "between")
     return replace(action, sides=sides, between=between)
 
 
@@ -206,29 +213,29 @@ def _check_options(action: Action) -> None:
     """Check the options that are used before a lab's own method gets to check them."""
     options = action.options
     if "seconds" in options:
-        duration(options["seconds"], f"seconds of {action.do}")
+        require_duration(options["seconds"], f"seconds of {action.do}")
     if action.do == "say":
-        spoken(options)
-        whole(options.get("line", 1), "line of say", 0, sys.maxsize)
+        decode_traffic(options)
+        require_int(options.get("line", 1), "line of say", 0, sys.maxsize)
     elif action.do == "cli":
         command = options.get("command")
-        require(isinstance(command, str), f"command of cli is text, not {_short(command)}")
+        require(isinstance(command, str), f"command of cli is text, not {_short_repr(command)}")
 
 
-def _list(told: object, name: str) -> list[object]:
-    require(isinstance(told, list | tuple), f"{name} is a list, not {_short(told)}")
-    return list(told)  # type: ignore[call-overload,no-any-return]
+def _require_list(value: object, name: str) -> list[object]:
+    require(isinstance(value, list | tuple), f"{name} is a list, not {_short_repr(value)}")
+    return list(value)  # type: ignore[call-overload,no-any-return]
 
 
-def _names(told: object, name: str) -> tuple[str, ...]:
-    listed = _list(told, name)
+def _require_host_names(value: object, name: str) -> tuple[str, ...]:
+    listed = _require_list(value, name)
     fits = all(isinstance(each, str) for each in listed)
-    require(fits, f"{name} lists hosts by name, not {_short(told)}")
+    require(fits, f"{name} lists hosts by name, not {_short_repr(value)}")
     return tuple(str(each) for each in listed)
 
 
 @dataclass(frozen=True, slots=True)
-class _There:
+class _KnownNames:
     """The names that exist at a point in a scenario. Dicts keep the order for error messages.
 
     Attributes:
@@ -241,7 +248,7 @@ class _There:
     hosts: dict[str, None]
     clients: dict[str, None] = field(default_factory=dict)
 
-    def take(self, action: Action) -> None:
+    def update(self, action: Action) -> None:
         """Add any node, host or client that an action creates, named as the lab will name it."""
         host = {"write": action.a, "host": action.a, "say": action.b}.get(action.do, "")
         if action.do in {"write", "load"}:
@@ -256,27 +263,27 @@ class _There:
             self.hosts[host] = None
 
 
-def _check_names(action: Action, there: _There) -> None:
+def _check_names(action: Action, known_names: _KnownNames) -> None:
     """Raise ValueError if an action refers to a node, host or client that does not exist yet."""
-    known, named = there.nodes, [action.a]
-    if action.do in _OF_NOBODY:
+    known, named = known_names.nodes, [action.a]
+    if action.do in _UNTARGETED_ACTIONS:
         named = []
-    elif action.do in _OF_CLIENTS:
-        known = there.clients
+    elif action.do in _CLIENT_ACTIONS:
+        known = known_names.clients
     elif action.do == "partition":
         sides = [host for side in action.sides for host in side]
-        known, named = there.hosts, [*sides, *action.between]
-    elif action.do in _OF_LINKS:
+        known, named = known_names.hosts, [*sides, *action.between]
+    elif action.do in _LINK_ACTIONS:
         heals_all = action.do == "heal" and not (action.a or action.b)
-        known, named = there.hosts, [] if heals_all else [action.a, action.b]
+        known, named = known_names.hosts, [] if heals_all else [action.a, action.b]
         require(heals_all or action.a != action.b, f"{action.do} of a link with one end")
     for name in named:
         if name not in known:
             names = ", ".join(known) or "none"
-            raise ValueError(f"{action.do} of {_short(name)}: there are only {names}")
+            raise ValueError(f"{action.do} of {_short_repr(name)}: there are only {names}")
 
 
-def _short(told: object) -> str:
+def _short_repr(value: object) -> str:
     """Return a value's repr, truncated to 60 characters."""
-    text = repr(told)
+    text = repr(value)
     return text if len(text) <= 60 else f"{text[:57]}..."

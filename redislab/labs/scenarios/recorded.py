@@ -19,14 +19,20 @@ from weakref import ref
 import redis
 
 from redislab.labs.arguments import check_number
-from redislab.labs.base import Named
-from redislab.labs.network import NetworkLab, Side, names_of
-from redislab.labs.scenarios.actions import Action, Do
-from redislab.labs.scenarios.history import History, as_it_is, whole_thing
-from redislab.labs.scenarios.kinds import Kind
-from redislab.labs.scenarios.reading import number
-from redislab.labs.scenarios.scenario import Scenario, plain_actions
-from redislab.labs.scenarios.spoken import SPOKEN_BYTES_MAX, SPOKEN_TIMES_MAX, Ear, Voice, spoken
+from redislab.labs.base import NodeRef
+from redislab.labs.network import NetworkLab, Side, host_names
+from redislab.labs.scenarios.actions import Action, ActionName
+from redislab.labs.scenarios.history import History, copy_containers, suppress_recording
+from redislab.labs.scenarios.kinds import LabKind
+from redislab.labs.scenarios.reading import require_number
+from redislab.labs.scenarios.scenario import Scenario, serialize_actions
+from redislab.labs.scenarios.spoken import (
+    TRAFFIC_BYTES_MAX,
+    TRAFFIC_SENDS_MAX,
+    TrafficRecorder,
+    TrafficReplayer,
+    decode_traffic,
+)
 from redislab.worlds.base import BOTH, CLIENT, OBSERVER, WorldError, host_name
 
 
@@ -37,27 +43,27 @@ class RecordedLab(NetworkLab):
         kind: The description of this type of lab for scenarios.
     """
 
-    kind: ClassVar[Kind]
+    kind: ClassVar[LabKind]
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
         """Validate and record the constructor arguments, then create the world."""
         # `arguments` is `locals()` at the start of a subclass's `__init__`, plus its extra options.
         # Drop `self`, because the reference cycle would keep an unused lab alive.
-        told = {k: as_it_is(v) for k, v in arguments.items() if v is not self}
-        self.kind.check(told)
-        self._write_down(told)
+        recorded = {k: copy_containers(v) for k, v in arguments.items() if v is not self}
+        self.kind.check(recorded)
+        self._init_recording(recorded)
         super().__init__(arguments["world"], arguments["seed"], **options)
 
-    def _write_down(self, arguments: Mapping[str, Any]) -> None:
+    def _init_recording(self, arguments: Mapping[str, Any]) -> None:
         """Set up the recording state for a lab with these constructor arguments."""
         self._arguments = arguments
         self._history = History()
         # Objects that other modules attach to the lab by key, to share its lifetime.
-        self.beside: dict[str, Any] = {}
+        self.attachments: dict[str, Any] = {}
         self._adopted: list[ref[RecordedLab]] = []
         # During a replay, the lab time at which to stop.
         self.horizon = math.inf
-        self._ear, self._voice = Ear(), Voice()
+        self._traffic_recorder, self._traffic_replayer = TrafficRecorder(), TrafficReplayer()
         self._hosts_known = {CLIENT, OBSERVER}
 
     @property
@@ -67,58 +73,60 @@ class RecordedLab(NetworkLab):
 
     def run_for(self, seconds: float) -> None:
         """Run the lab for a number of seconds. "sim" skips idle time, so it is usually faster."""
-        self.run_silently(seconds)
+        self.run_without_polling(seconds)
 
-    def run_silently(self, seconds: float) -> None:
+    def run_without_polling(self, seconds: float) -> None:
         """Run the lab for a number of seconds, without the automatic polls of a subclass."""
         super().run_for(seconds)
-        self._history.passed(seconds)
+        self._history.add_elapsed(seconds)
 
-    def kill(self, node: Named | None = None) -> None:
+    def kill(self, node: NodeRef | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
-        at, name = self.now, self._one(node)
+        at, name = self.now, self._node_name(node)
         super().kill(name)
         self._history.add(Action(at, "kill", name))
 
-    def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
+    def power_off(
+        self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
+    ) -> None:
         """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
             node: The node.
-            kept: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
                 it at random.
 
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
         """
-        at, name = self.now, self._one(node)
-        super().power_off(name, kept=kept)
-        self._history.add(Action(at, "power_off", name, kept=kept))
+        at, name = self.now, self._node_name(node)
+        super().power_off(name, unsynced_fraction=unsynced_fraction)
+        self._history.add(Action(at, "power_off", name, kept=unsynced_fraction))
 
-    def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
+    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
         """Restart a node at the same address, with its existing files.
 
         Args:
             node: The node.
             wipe: Delete the files first.
         """
-        at, name = self.now, self._one(node)
+        at, name = self.now, self._node_name(node)
         super().restart(name, wipe=wipe)
         self._history.add(Action(at, "restart", name, wipe=wipe))
 
-    def pause(self, node: Named | None = None) -> None:
+    def pause(self, node: NodeRef | None = None) -> None:
         """Suspend a node, like `kill -STOP`. Its connections stay open."""
-        at, name = self.now, self._one(node)
+        at, name = self.now, self._node_name(node)
         super().pause(name)
         self._history.add(Action(at, "pause", name))
 
-    def resume(self, node: Named | None = None) -> None:
+    def resume(self, node: NodeRef | None = None) -> None:
         """Resume a paused node, like `kill -CONT`."""
-        at, name = self.now, self._one(node)
+        at, name = self.now, self._node_name(node)
         super().resume(name)
         self._history.add(Action(at, "resume", name))
 
-    def drift(self, node: Named, rate: float) -> None:
+    def drift(self, node: NodeRef, rate: float) -> None:
         """Make a host's clock run fast or slow.
 
         Args:
@@ -130,10 +138,10 @@ class RecordedLab(NetworkLab):
         """
         check_number(rate, "rate is a number, such as 1.01")
         at = self.now
-        self._clocks().drift(str(node), rate)
+        self._require_sim_clocks().drift(str(node), rate)
         self._history.add(Action(at, "drift", str(node), rate=rate))
 
-    def jump(self, node: Named, seconds: float) -> None:
+    def jump(self, node: NodeRef, seconds: float) -> None:
         """Step a host's clock forward or backward.
 
         Args:
@@ -147,10 +155,10 @@ class RecordedLab(NetworkLab):
         """
         check_number(seconds, "seconds is a number")
         at = self.now
-        self._clocks().jump(str(node), seconds)
+        self._require_sim_clocks().jump(str(node), seconds)
         self._history.add(Action(at, "jump", str(node), seconds=seconds))
 
-    def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
+    def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
         """Block all traffic between two hosts.
 
         Each node runs on its own host, which has the node's name. The lab's clients and all other
@@ -179,11 +187,11 @@ class RecordedLab(NetworkLab):
             ValueError: A host does not exist or is on two sides. Nothing is cut in that case.
         """
         at = self.now
-        named, others = tuple(tuple(names_of(side)) for side in sides), tuple(names_of(between))
+        named, others = tuple(tuple(host_names(side)) for side in sides), tuple(host_names(between))
         super().partition(*named, between=others)
         self._history.add(Action(at, "partition", sides=named, between=others))
 
-    def delay(self, a: Named, b: Named, seconds: float, jitter: float = 0.0) -> None:
+    def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
         """Add latency between two hosts.
 
         Args:
@@ -196,7 +204,7 @@ class RecordedLab(NetworkLab):
         super().delay(a, b, seconds, jitter)
         self._history.add(Action(at, "delay", str(a), str(b), seconds=seconds, jitter=jitter))
 
-    def heal(self, a: Named | None = None, b: Named | None = None) -> None:
+    def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
@@ -204,10 +212,10 @@ class RecordedLab(NetworkLab):
         """
         at = self.now
         super().heal(a, b)
-        one, other = ("" if end is None else str(end) for end in (a, b))
-        self._history.add(Action(at, "heal", one, other))
+        first, second = ("" if end is None else str(end) for end in (a, b))
+        self._history.add(Action(at, "heal", first, second))
 
-    def drop(self, a: Named, b: Named) -> None:
+    def drop(self, a: NodeRef, b: NodeRef) -> None:
         """Reset the open connections between two hosts.
 
         Data in flight is lost, and both ends see a reset. New connections work.
@@ -216,7 +224,7 @@ class RecordedLab(NetworkLab):
         super().drop(a, b)
         self._history.add(Action(at, "drop", str(a), str(b)))
 
-    def _clocks(self) -> Any:
+    def _require_sim_clocks(self) -> Any:
         """Return the world; raise WorldError unless its clocks can be set."""
         world = self._world
         if world.name != "sim":
@@ -247,15 +255,15 @@ class RecordedLab(NetworkLab):
             ValueError: An argument cannot be serialized as JSON, or the cells' clients have sent
                 more traffic than a scenario can hold.
         """
-        if not self._history.is_whole:
+        if not self._history.is_complete:
             raise ValueError(
-                f"clients have sent too much to write it down: {SPOKEN_TIMES_MAX:,} times, or"
-                f" {SPOKEN_BYTES_MAX // 2**20} MB"
+                f"clients have sent too much to write it down: {TRAFFIC_SENDS_MAX:,} times, or"
+                f" {TRAFFIC_BYTES_MAX // 2**20} MB"
             )
-        setup = self.kind.setup_of(self._arguments)
-        called = self.kind.names_by_place(setup, len(self.nodes))
-        names = dict(zip(self.nodes, called, strict=False))
-        actions = plain_actions(each.renamed(names) for each in self.actions)
+        setup = self.kind.serialize_setup(self._arguments)
+        canonical = self.kind.canonical_names(setup, len(self.nodes))
+        names = dict(zip(self.nodes, canonical, strict=False))
+        actions = serialize_actions(each.renamed(names) for each in self.actions)
         return Scenario(self.seed, self.now, setup, actions, self.kind.name)
 
     @classmethod
@@ -302,32 +310,32 @@ class RecordedLab(NetworkLab):
         if self.world != "sim":
             raise WorldError(f"a run in the world {self.world!r} cannot be repeated: use 'sim'")
         scenario = self.scenario()
-        ends = math.inf if at is None else number(at, "a moment", -math.inf)
+        ends = math.inf if at is None else require_number(at, "a moment", -math.inf)
         other = scenario.play(min(ends, scenario.seconds))
         self.adopt(other)
         return cast("Self", other)
 
-    def glance(self) -> Any:
+    def brief_snapshot(self) -> Any:
         """Return a cheaper snapshot: in "sim", `info` has only the replication and keyspace fields.
 
         A view takes four snapshots per second, and the rest of INFO is most of their cost.
         """
-        self._sections = ("replication", "keyspace") if self.world == "sim" else ()
+        self._info_sections = ("replication", "keyspace") if self.world == "sim" else ()
         try:
             return self.snapshot()
         finally:
-            self._sections = ()
+            self._info_sections = ()
 
     # -- recording hooks -------------------------------------------------------------------------
 
     @contextmanager
-    def _making(self) -> Iterator[None]:
+    def _starting_up(self) -> Iterator[None]:
         """Wrap the startup of the nodes, and begin recording actions once it has finished."""
-        with super()._making():
+        with super()._starting_up():
             yield
-        self._history.is_open = True
+        self._history.is_started = True
 
-    def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
+    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return the reply as redis-cli would print it.
 
         Args:
@@ -335,80 +343,80 @@ class RecordedLab(NetworkLab):
             node: The node to send it to.
             password: The password, like `redis-cli -a`.
         """
-        told = {"command": command} | ({} if password is None else {"password": password})
-        with self.done("cli", self._one(node), **told):
+        options = {"command": command} | ({} if password is None else {"password": password})
+        with self._record_after("cli", self._node_name(node), **options):
             return super().cli(command, node, password=password)
 
-    def _heard(self, client: redis.Redis, node: Named, at: str) -> redis.Redis:
+    def _record_traffic(self, client: redis.Redis, node: NodeRef, at: str) -> redis.Redis:
         """Record everything that a cell's client sends, and return the client."""
-        name, host = self._one(node), "" if at == CLIENT else host_name(at)
+        name, host = self._node_name(node), "" if at == CLIENT else host_name(at)
         lab = ref(self)  # weak, because the world keeps the client and this callback alive
 
-        def hear(line: int, said: bytes | None) -> None:
-            speaking = lab()
-            if speaking is not None and not speaking.closed:
-                speaking._history.spoke(speaking.now, name, host, line, said)
+        def on_send(connection_id: int, data: bytes | None) -> None:
+            owner = lab()
+            if owner is not None and not owner.closed:
+                owner._history.add_traffic(owner.now, name, host, connection_id, data)
 
         if at != OBSERVER:
-            self._ear.listen(client, hear)
+            self._traffic_recorder.attach(client, on_send)
         return client
 
-    def say_again(self, node: Named, at: str, told: Mapping[str, Any]) -> None:
+    def _replay_bytes(self, node: NodeRef, at: str, options: Mapping[str, Any]) -> None:
         """Resend recorded client traffic, given the options of a "say" action."""
-        said, name = spoken(told), self._one(node)
-        self._history.spoke(self.now, name, "" if at == CLIENT else at, told["line"], said)
-        with whole_thing():
-            self._voice.say(told["line"], said, lambda: self._line_to(name, at))
+        data, name = decode_traffic(options), self._node_name(node)
+        self._history.add_traffic(self.now, name, "" if at == CLIENT else at, options["line"], data)
+        with suppress_recording():
+            self._traffic_replayer.send(options["line"], data, lambda: self._open_socket(name, at))
 
-    def _line_to(self, node: str, at: str) -> Any:
+    def _open_socket(self, node: str, at: str) -> Any:
         options: dict[str, Any] = {}
-        kind: Any = self._world.connections(at, options)
+        connection_class: Any = self._world.connection_class(at, options)
         handle = self.find(node)
-        return kind(host=handle.host, port=handle.port, **options)._connect()
+        return connection_class(host=handle.host, port=handle.port, **options)._connect()
 
     @contextmanager
-    def done(self, do: Do, a: str = "", **options: Any) -> Iterator[None]:
+    def _record_after(self, do: ActionName, a: str = "", **options: Any) -> Iterator[None]:
         """Record the block as one action after it ends, unless the lab itself raises an error.
 
         Nested operations are not recorded, because a replay repeats them anyway. An action that
         fails with a Redis error is still recorded, because it may have been partly applied.
         """
-        action = Action(self.now, do, a, options=as_it_is(options))
+        action = Action(self.now, do, a, options=copy_containers(options))
         try:
-            with whole_thing():
+            with suppress_recording():
                 yield
         except redis.RedisError as failure:
-            self._history.add(_refused(action, failure))
+            self._history.add(_mark_refused(action, failure))
             raise
         self._history.add(action)
 
     @contextmanager
-    def doing(self, do: Do, a: str, **more: Any) -> Iterator[None]:
+    def _record_before(self, do: ActionName, a: str, **fields: Any) -> Iterator[None]:
         """Record an action before the block; mark it on a Redis error, drop it on other errors."""
-        action = Action(self.now, do, a, **more)
+        action = Action(self.now, do, a, **fields)
         self._history.add(action)
         try:
             yield
         except redis.RedisError as failure:
-            self._history.correct(action, _refused(action, failure))
+            self._history.amend(action, _mark_refused(action, failure))
             raise
         except Exception:
-            self._history.correct(action)
+            self._history.amend(action)
             raise
 
     @contextmanager
-    def looking(self, do: Do) -> Iterator[None]:
+    def _record_poll(self, do: ActionName) -> Iterator[None]:
         """Record the block as one poll of the nodes."""
         began = self.now
         try:
-            with whole_thing():
+            with suppress_recording():
                 yield
         finally:
             # Real-time runs are not reproducible anyway, so their polls are not recorded.
             if self.world == "sim" and not self.closed:
-                self._history.looked(do, began, self.now, briefly=bool(self._sections))
+                self._history.add_poll(do, began, self.now, brief=bool(self._info_sections))
 
-    def settle_at(self, at: str) -> None:
+    def _register_host(self, at: str) -> None:
         """Record a client's host when it is first used, so that later faults can refer to it."""
         at = host_name(at)
         if at not in self._hosts_known:
@@ -434,8 +442,8 @@ class RecordedLab(NetworkLab):
                 other.close()
         super().close()
         if self.world != "sim":  # simulated sockets close with their world
-            self._voice.close()
+            self._traffic_replayer.close()
 
 
-def _refused(action: Action, failure: redis.RedisError) -> Action:
+def _mark_refused(action: Action, failure: redis.RedisError) -> Action:
     return replace(action, refused=str(failure).partition("\n")[0] or "no answer")

@@ -35,28 +35,28 @@ import redis
 
 from redislab.labs.base import Lab
 from redislab.labs.limits import check_sentinels
-from redislab.labs.scenarios.actions import LOOKS, Action, actions_json, clocked
+from redislab.labs.scenarios.actions import POLL_ACTIONS, Action, actions_json, code_with_timestamps
 from redislab.labs.scenarios.kinds import (
     CLUSTER,
+    DATACLASS_ARGUMENTS,
     KINDS,
-    OBJECTS,
     REPLICATION,
     SENTINEL,
     SINGLE,
-    code_of,
-    plain,
-    unfold,
+    argument_source,
+    deserialize_argument,
+    serialize_argument,
 )
 from redislab.labs.scenarios.options import check_options
 from redislab.labs.scenarios.reading import (
     check_jumps,
     check_size,
-    duration,
     read_actions,
     read_json,
     require,
+    require_duration,
 )
-from redislab.labs.scenarios.spoken import plain_words
+from redislab.labs.scenarios.spoken import encode_traffic
 from redislab.worlds import progress
 from redislab.worlds.base import CLIENT
 
@@ -67,8 +67,8 @@ _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
 # as version 1, which older releases can read.
 VERSIONS = (1, 2)
-_OF_VERSION_2 = frozenset({"say", "cli", "write_for", "promote", "follow"})
-_LABS_OF_VERSION_2 = frozenset({SINGLE.name, REPLICATION.name})
+_VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
+_VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,8 +91,8 @@ class Scenario:
 
     def until(self, time: float) -> Scenario:
         """Return the scenario up to and including a lab time, in seconds."""
-        kept = tuple(each for each in self.actions if each.at <= time)
-        return replace(self, seconds=min(self.seconds, time), actions=kept)
+        actions = tuple(each for each in self.actions if each.at <= time)
+        return replace(self, seconds=min(self.seconds, time), actions=actions)
 
     def before(self, time: float) -> Scenario:
         """Return the scenario as it was when a frame was captured, without actions at that time.
@@ -101,10 +101,10 @@ class Scenario:
         """
         if time >= self.seconds - _MICROSECOND:
             return self
-        kept = tuple(each for each in self.actions if each.at < time - _MICROSECOND)
-        return replace(self, seconds=time, actions=kept)
+        actions = tuple(each for each in self.actions if each.at < time - _MICROSECOND)
+        return replace(self, seconds=time, actions=actions)
 
-    def with_looks(self, begin: float, every: float) -> Scenario:
+    def with_polls(self, begin: float, every: float) -> Scenario:
         """Return the scenario with regular snapshots added, unless it already has some.
 
         Args:
@@ -123,17 +123,17 @@ class Scenario:
             before = max(before, moment)
         return replace(self, actions=tuple(found))
 
-    def without_looks(self) -> Scenario:
+    def without_polls(self) -> Scenario:
         """Return the scenario without its polls, which makes it faster to replay.
 
         Every action has an absolute time, so the same things happen, except that the nodes count
         fewer commands. A lab with proxies detects ejections by polling, so it keeps the proxy
         polls.
         """
-        kept = [each for each in self.actions if each.do not in LOOKS]
-        if KINDS[self.lab].learns_by_looking:
-            kept = [replace(e, do="ask") if e.do in LOOKS else e for e in self.actions]
-        return replace(self, actions=tuple(kept))
+        actions = [each for each in self.actions if each.do not in POLL_ACTIONS]
+        if KINDS[self.lab].needs_polling:
+            actions = [replace(e, do="ask") if e.do in POLL_ACTIONS else e for e in self.actions]
+        return replace(self, actions=tuple(actions))
 
     # -- replay ----------------------------------------------------------------------------------
 
@@ -143,10 +143,10 @@ class Scenario:
         Args:
             world: The world to run in. None means the scenario's own.
         """
-        arguments = {name: unfold(name, value) for name, value in self.setup.items()}
+        arguments = {name: deserialize_argument(name, value) for name, value in self.setup.items()}
         if world is not None:
             arguments["world"] = world
-        lab: RecordedLab = KINDS[self.lab].made_by(seed=self.seed, **arguments)
+        lab: RecordedLab = KINDS[self.lab].lab_class(seed=self.seed, **arguments)
         return lab
 
     def play(self, until: float | None = None, *, world: str | None = None) -> RecordedLab:
@@ -158,13 +158,13 @@ class Scenario:
         """
         lab = self.start(world)
         try:
-            self.carry_out(lab, until)
+            self.replay_on(lab, until)
         except BaseException:
             lab.close()
             raise
         return lab
 
-    def carry_out(
+    def replay_on(
         self,
         lab: RecordedLab,
         until: float | None = None,
@@ -183,8 +183,8 @@ class Scenario:
         ends = lab.horizon = self.seconds if until is None else until
         # Some labs poll their nodes automatically while they run. If the scenario has recorded
         # polls, an extra one would change the run.
-        has_looks = any(each.do in LOOKS for each in self.actions)
-        run_until = partial(Lab.run_until, lab) if has_looks else lab.run_until
+        has_polls = any(each.do in POLL_ACTIONS for each in self.actions)
+        run_until = partial(Lab.run_until, lab) if has_polls else lab.run_until
         actions = list(takewhile(lambda each: each.at <= ends, self.actions))
         done, steps = 0, sum(each.times for each in actions)
 
@@ -195,15 +195,15 @@ class Scenario:
         with progress.Progress(describe):
             for action in actions:
                 run_until(action.at)
-                called = lab.kind.names_by_place(self.setup, len(lab.nodes))
-                names = dict(zip(called, lab.nodes, strict=False))
-                one = replace(action, times=1, every=0.0).renamed(names)
-                for place in range(action.times):
-                    if place:
+                canonical = lab.kind.canonical_names(self.setup, len(lab.nodes))
+                names = dict(zip(canonical, lab.nodes, strict=False))
+                single = replace(action, times=1, every=0.0).renamed(names)
+                for repetition in range(action.times):
+                    if repetition:
                         if lab.now + action.every > ends:
                             break
-                        lab.run_silently(action.every)
-                    _do_once(do, one, lab)
+                        lab.run_without_polling(action.every)
+                    _do_once(do, single, lab)
                     done += 1
                     progress.tick()
             run_until(max(ends, lab.now))
@@ -213,18 +213,18 @@ class Scenario:
 
     def code(self) -> str:
         """Return a Python program that repeats the actions at the same times, without polls."""
-        made_by = KINDS[self.lab].lab
-        words = [f"{name}={code_of(name, value)}" for name, value in self.setup.items()]
-        lines = [f"from redislab import {made_by}"]
+        class_name = KINDS[self.lab].lab
+        words = [f"{name}={argument_source(name, value)}" for name, value in self.setup.items()]
+        lines = [f"from redislab import {class_name}"]
         for name in self.setup:
-            if name in OBJECTS:
-                module, kind = OBJECTS[name]
+            if name in DATACLASS_ARGUMENTS:
+                module, kind = DATACLASS_ARGUMENTS[name]
                 lines.append(f"from {module} import {kind}")
-        call = f"{made_by}({', '.join([*words, f'seed={self.seed}'])})"
+        call = f"{class_name}({', '.join([*words, f'seed={self.seed}'])})"
         if len(call) > 72:
             inside = "".join(f"    {word},\n" for word in [*words, f"seed={self.seed}"])
-            call = f"{made_by}(\n{inside})"
-        lines += ["", f"lab = {call}", *clocked(self._actions_in_code(), self.seconds)]
+            call = f"{class_name}(\n{inside})"
+        lines += ["", f"lab = {call}", *code_with_timestamps(self._actions_in_code(), self.seconds)]
         return "\n".join(lines) + "\n"
 
     def _actions_in_code(self) -> Iterable[Action]:
@@ -233,16 +233,16 @@ class Scenario:
         if self.setup.get("world", "sim") == "sim" and "port" not in config:
             return self.actions
         kind = KINDS[self.lab]
-        many = len(kind.nodes(kind.usual() | dict(self.setup)))
-        many += sum(each.do == "add_replica" for each in self.actions)
-        called = enumerate(kind.names_by_place(self.setup, many))
-        names = {name: _Expression(f"list(lab.nodes)[{place}]") for place, name in called}
+        count = len(kind.nodes(kind.default_arguments() | dict(self.setup)))
+        count += sum(each.do == "add_replica" for each in self.actions)
+        canonical = enumerate(kind.canonical_names(self.setup, count))
+        names = {name: _Expression(f"list(lab.nodes)[{index}]") for index, name in canonical}
         return [each.renamed(names) for each in self.actions]
 
     def to_json(self) -> str:
         """Serialize the scenario as JSON, with one action per line."""
-        new_actions = any(each.do in _OF_VERSION_2 for each in self.actions)
-        is_new = new_actions or self.lab in _LABS_OF_VERSION_2
+        new_actions = any(each.do in _VERSION_2_ACTIONS for each in self.actions)
+        is_new = new_actions or self.lab in _VERSION_2_LABS
         head = {
             "version": 2 if is_new else 1,
             "lab": self.lab,
@@ -260,31 +260,33 @@ class Scenario:
             ValueError: The scenario is invalid, has an unsupported version, or refers to an unknown
                 name. The message describes the problem in one line.
         """
-        told = read_json(_checked(text))
-        if not isinstance(told, dict) or "version" not in told:
+        document = read_json(_require_text(text))
+        if not isinstance(document, dict) or "version" not in document:
             raise ValueError("a scenario is an object with version, seed, seconds, setup, actions")
-        version = told["version"]
+        version = document["version"]
         require(version in VERSIONS, f"this is version {version!r}; 1 and 2 are read here")
         known = ("version", "lab", "seed", "seconds", "setup", "actions")
-        strangers = [name for name in told if name not in known]
-        require(not strangers, f"{', '.join(strangers)}: a scenario has {', '.join(known)}")
-        lab = told.get("lab", SENTINEL.name)
+        unknown = [name for name in document if name not in known]
+        require(not unknown, f"{', '.join(unknown)}: a scenario has {', '.join(known)}")
+        lab = document.get("lab", SENTINEL.name)
         known_lab = isinstance(lab, str) and lab in KINDS
         require(known_lab, f"this is a scenario of a lab {lab!r}; there are {', '.join(KINDS)}")
         kind = KINDS[lab]
-        seed = told.get("seed", 0)
+        seed = document.get("seed", 0)
         kind.check({"seed": seed})
-        setup = kind.checked(told.get("setup", {}))
-        nodes = kind.nodes(kind.usual() | setup)
+        setup = kind.validate_setup(document.get("setup", {}))
+        nodes = kind.nodes(kind.default_arguments() | setup)
         check_size(nodes, is_cluster=kind is CLUSTER)
         programs = Counter(name.partition("-")[0] for name in nodes)
         check_sentinels(programs["redis"], programs["sentinel"])
-        actions = read_actions(told.get("actions", []), nodes, (CLIENT,), kind.can)
+        actions = read_actions(
+            document.get("actions", []), nodes, (CLIENT,), kind.supported_actions
+        )
         check_jumps(actions, is_cluster=kind is CLUSTER)
         for action in actions:
             check_options(action, kind)
         last = actions[-1].at if actions else 0.0
-        seconds = duration(told.get("seconds", last), "seconds")
+        seconds = require_duration(document.get("seconds", last), "seconds")
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
 
 
@@ -299,8 +301,10 @@ def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: R
             return  # the action was also rejected when it was recorded
         if not action.options:
             raise
-        what = f"{action.do} at {action.at:g} s with the options {dict(action.options)!r:.200}"
-        raise ValueError(f"{what}: {failure}") from failure
+        description = (
+            f"{action.do} at {action.at:g} s with the options {dict(action.options)!r:.200}"
+        )
+        raise ValueError(f"{description}: {failure}") from failure
 
 
 class _Expression(str):
@@ -312,31 +316,32 @@ class _Expression(str):
         return str(self)
 
 
-def plain_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
+def serialize_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
     """Return the actions with their options converted to JSON-serializable data.
 
     Raises:
         ValueError: An option cannot be serialized.
     """
     return tuple(
-        replace(each, options=_plain_options(each)) if each.options else each for each in actions
+        replace(each, options=_serialize_options(each)) if each.options else each
+        for each in actions
     )
 
 
-def _plain_options(action: Action) -> Mapping[str, Any]:
-    told = action.options
-    if action.do == "say" and "said" in told:
-        return plain_words(told["line"], told["said"])
-    return {name: plain(name, value) for name, value in told.items()}
+def _serialize_options(action: Action) -> Mapping[str, Any]:
+    options = action.options
+    if action.do == "say" and "said" in options:
+        return encode_traffic(options["line"], options["said"])
+    return {name: serialize_argument(name, value) for name, value in options.items()}
 
 
-def _checked(text: str | bytes) -> str | bytes:
-    told: Any = text
-    if isinstance(told, str):
-        return told
-    if isinstance(told, bytes | bytearray):
-        return bytes(told)
+def _require_text(text: str | bytes) -> str | bytes:
+    argument: Any = text
+    if isinstance(argument, str):
+        return argument
+    if isinstance(argument, bytes | bytearray):
+        return bytes(argument)
     raise TypeError(
         "a scenario is what `lab.scenario()` returns, or its JSON as text,"
-        f" `Path('scenario.json').read_text()`, not {told!r}"
+        f" `Path('scenario.json').read_text()`, not {argument!r}"
     )

@@ -22,105 +22,109 @@ if TYPE_CHECKING:
     import redis
 
 # Traffic beyond these limits is most likely a benchmark, and is not recorded.
-SPOKEN_BYTES_MAX = 16 * 1024 * 1024
-SPOKEN_TIMES_MAX = 10_000
-_SHORT_BYTES = 400
+TRAFFIC_BYTES_MAX = 16 * 1024 * 1024
+TRAFFIC_SENDS_MAX = 10_000
+_UNPACKED_BYTES_MAX = 400
 _SHOWN_COMMANDS = 5
-_NOT_PACKED = "packed of say is no deflated text in base64"
+_INVALID_PACKED_MESSAGE = "packed of say is no deflated text in base64"
 
-Hear = Callable[[int, bytes | None], None]
+TrafficCallback = Callable[[int, bytes | None], None]
 """A callback that takes a connection number, counted from 1, and the bytes sent.
 
 The data is b"" when the connection opens, and None when it closes.
 """
 
 
-class Ear:
+class TrafficRecorder:
     """Numbers the connections of clients and reports the bytes that they send."""
 
     def __init__(self) -> None:
-        self._lines = 0
+        self._connection_count = 0
 
-    def listen(self, client: redis.Redis, hear: Hear) -> None:
+    def attach(self, client: redis.Redis, on_send: TrafficCallback) -> None:
         """Report a client's traffic to a callback. The client must not have connected yet."""
         pool: Any = client.connection_pool
-        ear = self
+        recorder = self
 
         def connect(connection: Any) -> Any:
-            ear._lines += 1
-            line = ear._lines
-            hear(line, b"")
-            return _HeardSocket(kind._connect(connection), lambda said: hear(line, said))
+            recorder._connection_count += 1
+            connection_id = recorder._connection_count
+            on_send(connection_id, b"")
+            return _RecordingSocket(
+                base_class._connect(connection), lambda data: on_send(connection_id, data)
+            )
 
-        kind = pool.connection_class
-        pool.connection_class = type(f"Heard{kind.__name__}", (kind,), {"_connect": connect})
+        base_class = pool.connection_class
+        pool.connection_class = type(
+            f"Heard{base_class.__name__}", (base_class,), {"_connect": connect}
+        )
 
 
-class _HeardSocket:
+class _RecordingSocket:
     """A socket wrapper that reports every send, and the close, to a callback."""
 
-    def __init__(self, sock: Any, hear: Callable[[bytes | None], None]) -> None:
+    def __init__(self, sock: Any, on_send: Callable[[bytes | None], None]) -> None:
         self._sock = sock
-        self._hear = hear
+        self._on_send = on_send
 
     def sendall(self, data: bytes) -> None:
-        self._hear(bytes(data))
+        self._on_send(bytes(data))
         self._sock.sendall(data)
 
     def close(self) -> None:
-        self._hear(None)
+        self._on_send(None)
         self._sock.close()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._sock, name)
 
 
-class Voice:
+class TrafficReplayer:
     """Resends recorded client traffic on raw sockets."""
 
     def __init__(self) -> None:
-        self._lines: dict[int, Any] = {}
+        self._sockets: dict[int, Any] = {}
 
-    def say(self, line: int, said: bytes | None, connect: Callable[[], Any]) -> None:
+    def send(self, connection_id: int, data: bytes | None, connect: Callable[[], Any]) -> None:
         """Send bytes on a connection. Empty data opens the connection, and None closes it.
 
         Args:
-            line: The number of the connection.
-            said: The bytes; see `TrafficCallback`.
+            connection_id: The number of the connection.
+            data: The bytes; see `TrafficCallback`.
             connect: Opens a connection and returns its socket.
 
         Raises:
             OSError: The node is unreachable.
         """
-        if said == b"":
-            self._lines[line] = connect()
-        elif line in self._lines and said is None:
-            self._lines.pop(line).close()
-        elif line in self._lines:
-            self._lines[line].sendall(said)
+        if data == b"":
+            self._sockets[connection_id] = connect()
+        elif connection_id in self._sockets and data is None:
+            self._sockets.pop(connection_id).close()
+        elif connection_id in self._sockets:
+            self._sockets[connection_id].sendall(data)
 
     def close(self) -> None:
         """Close the connections that are still open."""
-        while self._lines:
-            self._lines.popitem()[1].close()
+        while self._sockets:
+            self._sockets.popitem()[1].close()
 
 
-def plain_words(line: int, said: bytes | None) -> dict[str, Any]:
+def encode_traffic(connection_id: int, data: bytes | None) -> dict[str, Any]:
     """Encode sent bytes as the JSON options of a "say" action."""
-    if not said:
-        return {"line": line} if said is None else {"line": line, "begins": True}
-    if len(said) <= _SHORT_BYTES:
-        commands = RequestParser().feed(said)
+    if not data:
+        return {"line": connection_id} if data is None else {"line": connection_id, "begins": True}
+    if len(data) <= _UNPACKED_BYTES_MAX:
+        commands = RequestParser().feed(data)
         try:
             words = [[word.decode() for word in command] for command in commands]
         except UnicodeDecodeError:
             words = []
-        if words and b"".join(bulks(command) for command in commands) == said:
-            return {"line": line, "commands": words}
-    return {"line": line, "packed": base64.b64encode(zlib.compress(said, 9)).decode()}
+        if words and b"".join(bulks(command) for command in commands) == data:
+            return {"line": connection_id, "commands": words}
+    return {"line": connection_id, "packed": base64.b64encode(zlib.compress(data, 9)).decode()}
 
 
-def spoken(options: Mapping[str, Any]) -> bytes | None:
+def decode_traffic(options: Mapping[str, Any]) -> bytes | None:
     """Decode the options of a "say" action into bytes; see `TrafficCallback`.
 
     Raises:
@@ -130,14 +134,14 @@ def spoken(options: Mapping[str, Any]) -> bytes | None:
         inflater = zlib.decompressobj()
         try:
             packed = base64.b64decode(options["packed"], validate=True)
-            said = inflater.decompress(packed, SPOKEN_BYTES_MAX + 1)
+            data = inflater.decompress(packed, TRAFFIC_BYTES_MAX + 1)
         except (TypeError, ValueError, zlib.error):
-            raise ValueError(_NOT_PACKED) from None
-        if len(said) > SPOKEN_BYTES_MAX:
-            raise ValueError(f"packed of say unpacks to more than {SPOKEN_BYTES_MAX:,} bytes")
+            raise ValueError(_INVALID_PACKED_MESSAGE) from None
+        if len(data) > TRAFFIC_BYTES_MAX:
+            raise ValueError(f"packed of say unpacks to more than {TRAFFIC_BYTES_MAX:,} bytes")
         if not inflater.eof:
-            raise ValueError(_NOT_PACKED)
-        return said
+            raise ValueError(_INVALID_PACKED_MESSAGE)
+        return data
     if "commands" not in options:
         return b"" if options.get("begins") else None
     commands = options["commands"]
@@ -146,20 +150,20 @@ def spoken(options: Mapping[str, Any]) -> bytes | None:
     return b"".join(bulks([str(word).encode() for word in each]) for each in commands)
 
 
-def code_lines(node: str, options: Mapping[str, Any]) -> str:
+def traffic_code(node: str, options: Mapping[str, Any]) -> str:
     """Return recorded commands as Python code, omitting redis-py's handshake."""
     commands = [
         command
-        for command in RequestParser().feed(spoken(options) or b"")
+        for command in RequestParser().feed(decode_traffic(options) or b"")
         if command[0].upper() not in {b"HELLO", b"CLIENT"}
     ]
-    lines = [
+    source_lines = [
         f"lab.client({node!r}).execute_command({', '.join(repr(_text(word)) for word in command)})"
         for command in commands[:_SHOWN_COMMANDS]
     ]
     if len(commands) > _SHOWN_COMMANDS:
-        lines.append(f"# and {len(commands) - _SHOWN_COMMANDS:,} more commands like these")
-    return "\n".join(lines)
+        source_lines.append(f"# and {len(commands) - _SHOWN_COMMANDS:,} more commands like these")
+    return "\n".join(source_lines)
 
 
 def _text(word: bytes) -> str | bytes:

@@ -22,20 +22,20 @@ if TYPE_CHECKING:
 _CRLF: Final = b"\r\n"
 
 
-class Failure(bytes):
+class ProxyErrorReply(bytes):
     """The proxy's own error reply to a request that no server answered, without the CRLF."""
 
     __slots__ = ()
 
     @classmethod
-    def of(cls, number: int) -> Failure:
+    def from_errno(cls, number: int) -> ProxyErrorReply:
         """Build the reply for an errno value; 0 means an unknown error."""
         return cls(b"-ERR " + (os.strerror(number).encode() if number else b"unknown"))
 
 
-_UNKNOWN: Final = Failure.of(0)
+_UNKNOWN: Final = ProxyErrorReply.from_errno(0)
 # The reply when the replies to a split request cannot be merged.
-INVALID: Final = Failure.of(errno.EINVAL)
+INVALID: Final = ProxyErrorReply.from_errno(errno.EINVAL)
 
 
 class Batch:
@@ -58,27 +58,27 @@ class Batch:
         self.written = 0
         self.size = size
 
-    def answer(self, place: int, reply: bytes) -> None:
+    def answer(self, position: int, reply: bytes) -> None:
         """Store the reply to the request at `position`."""
-        self.replies[place] = reply
+        self.replies[position] = reply
         self.missing -= 1
-        self.touch()
+        self.on_reply()
 
-    def fail(self, place: int, failure: Failure) -> None:
+    def fail(self, position: int, failure: ProxyErrorReply) -> None:
         """Store a proxy error as the reply, and count a forwarding error."""
         self.session.pool.forward_errors += 1
-        self.answer(place, failure)
+        self.answer(position, failure)
 
-    def touch(self) -> None:
+    def on_reply(self) -> None:
         """Schedule the session's replies to be written at the end of this loop iteration."""
         session = self.session
-        if not session.touched:
-            session.touched = True
-            session.pool.turn.sessions.append(session)
-            session.pool.turn.wish()
+        if not session.flush_scheduled:
+            session.flush_scheduled = True
+            session.pool.write_batch.sessions.append(session)
+            session.pool.write_batch.schedule()
 
 
-class Split(Batch):
+class SplitRequest(Batch):
     """A multi-key request that is split into one fragment per server.
 
     Args:
@@ -93,46 +93,46 @@ class Split(Batch):
         targets: For each key, the index of its fragment in `parts`.
     """
 
-    __slots__ = ("command", "owner", "parts", "place", "targets")
+    __slots__ = ("command", "parent", "parts", "position", "targets")
 
     def __init__(
-        self, command: Command, words: list[bytes], owner: Batch, place: int, targets: list[int]
+        self, command: Command, words: list[bytes], parent: Batch, position: int, targets: list[int]
     ) -> None:
         # Sort by server index, the order in which twemproxy sends fragments.
         servers = sorted(set(targets))
-        super().__init__(owner.session, len(servers), 0)
+        super().__init__(parent.session, len(servers), 0)
         self.command = command
-        self.owner = owner
-        self.place = place
-        numbers = {server: number for number, server in enumerate(servers)}
-        self.targets = [numbers[target] for target in targets]
+        self.parent = parent
+        self.position = position
+        part_indexes = {server: number for number, server in enumerate(servers)}
+        self.targets = [part_indexes[target] for target in targets]
         step = command.step
-        words_of = [[command.name] for _ in servers]
+        part_words = [[command.name] for _ in servers]
         for at, number in enumerate(self.targets):
-            words_of[number] += words[1 + at * step : 1 + (at + 1) * step]
-        self.parts = list(zip(servers, map(request, words_of), strict=True))
+            part_words[number] += words[1 + at * step : 1 + (at + 1) * step]
+        self.parts = list(zip(servers, map(request, part_words), strict=True))
 
-    def fail(self, place: int, failure: Failure) -> None:
+    def fail(self, position: int, failure: ProxyErrorReply) -> None:
         """Store a proxy error for a fragment; only the whole request counts as an error."""
-        self.answer(place, failure)
+        self.answer(position, failure)
 
-    def touch(self) -> None:
+    def on_reply(self) -> None:
         """Answer the parent batch once the last fragment's reply has arrived."""
         if self.missing:
             return
-        joined = self._joined()
-        if isinstance(joined, Failure):
-            self.owner.fail(self.place, joined)
+        joined = self._merge_replies()
+        if isinstance(joined, ProxyErrorReply):
+            self.parent.fail(self.position, joined)
         else:
-            self.owner.answer(self.place, joined)
+            self.parent.answer(self.position, joined)
 
-    def _joined(self) -> bytes:
+    def _merge_replies(self) -> bytes:
         replies = [reply or b"" for reply in self.replies]
         join = self.command.join
         # An error reply from a server is not a proxy failure, so the client gets the generic
         # INVALID.
         errors = [
-            reply if isinstance(reply, Failure) else INVALID
+            reply if isinstance(reply, ProxyErrorReply) else INVALID
             for reply in replies
             if reply[:1] == b"-"
         ]
@@ -144,17 +144,17 @@ class Split(Batch):
             if not all(reply[:1] == b":" and reply[1:].isdigit() for reply in replies):
                 return INVALID
             return b":%d" % sum(int(reply[1:]) for reply in replies)
-        values = [_values(reply) for reply in replies]
-        wanted = [0] * len(values)
+        values = [_array_elements(reply) for reply in replies]
+        expected_counts = [0] * len(values)
         for target in self.targets:
-            wanted[target] += 1
-        if [len(each) for each in values] != wanted:
+            expected_counts[target] += 1
+        if [len(each) for each in values] != expected_counts:
             return INVALID
-        turns = [iter(each) for each in values]
-        return _CRLF.join([b"*%d" % len(self.targets), *(next(turns[t]) for t in self.targets)])
+        iterators = [iter(each) for each in values]
+        return _CRLF.join([b"*%d" % len(self.targets), *(next(iterators[t]) for t in self.targets)])
 
 
-def _values(reply: bytes) -> list[bytes]:
+def _array_elements(reply: bytes) -> list[bytes]:
     """Return an array's encoded bulk strings without their final CRLF; [] for other replies."""
     if reply[:1] != b"*":
         return []

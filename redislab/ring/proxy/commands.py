@@ -16,11 +16,11 @@ from typing import Final, Literal
 #   forward  sends it unchanged to its key's server (to NO_KEY's server if it has no key)
 #   split    sends each server its own keys and merges the replies
 #   answer   replies without contacting a server
-How = Literal["forward", "split", "answer"]
+Handling = Literal["forward", "split", "answer"]
 # How the replies to the fragments of a split command are merged.
 Join = Literal["values", "sum", "ok"]
 
-ANY: Final = 2**31 - 1
+UNLIMITED: Final = 2**31 - 1
 # A command without a key goes to this key's server.
 NO_KEY: Final = b"placeholder"
 
@@ -40,9 +40,9 @@ class Command:
     """
 
     name: bytes
-    least: int
-    most: int
-    how: How = "forward"
+    min_arity: int
+    max_arity: int
+    handling: Handling = "forward"
     key: int = 1
     step: int = 0
     join: Join = "ok"
@@ -82,21 +82,21 @@ _SPLIT: Final[tuple[tuple[bytes, int, Join], ...]] = (
 )
 
 
-def _all() -> dict[bytes, Command]:
+def _build_table() -> dict[bytes, Command]:
     commands = [Command(_WITHOUT_KEY, 1, 1, key=0, plain=False)]
-    commands.append(Command(_WITHOUT_KEY_ANY, 1, ANY, key=0, plain=False))
-    for words, least, most in (
+    commands.append(Command(_WITHOUT_KEY_ANY, 1, UNLIMITED, key=0, plain=False))
+    for words, min_arity, max_arity in (
         (_KEY, 2, 2),
         (_KEY_1, 3, 3),
         (_KEY_2, 4, 4),
         (_KEY_3, 5, 5),
-        (_KEY_ANY, 2, ANY),
+        (_KEY_ANY, 2, UNLIMITED),
     ):
-        commands += [Command(name, least, most) for name in words.split()]
+        commands += [Command(name, min_arity, max_arity) for name in words.split()]
     for name, step, join in _SPLIT:
-        commands.append(Command(name, 1 + step, ANY, "split", 1, step, join, plain=False))
+        commands.append(Command(name, 1 + step, UNLIMITED, "split", 1, step, join, plain=False))
     for name in (b"eval", b"evalsha"):
-        commands.append(Command(name, 4, ANY, key=3, plain=False))
+        commands.append(Command(name, 4, UNLIMITED, key=3, plain=False))
     for name, count in ((b"ping", 1), (b"quit", 1)):
         commands.append(Command(name, count, count, "answer", 0, plain=False))
     # The password has the same length limit as a key.
@@ -104,39 +104,41 @@ def _all() -> dict[bytes, Command]:
     return {command.name: command for command in commands}
 
 
-COMMANDS: Final = _all()
+COMMANDS: Final = _build_table()
 # Indexed by both lowercase and uppercase names, the two spellings that clients use.
-SPELLED: Final = COMMANDS | {name.upper(): command for name, command in COMMANDS.items()}
+COMMANDS_BY_SPELLING: Final = COMMANDS | {
+    name.upper(): command for name, command in COMMANDS.items()
+}
 
 
 def find(words: list[bytes]) -> Command | None:
     """Return the command for a request, or None if the proxy refuses it."""
     name = words[0]
-    command = SPELLED.get(name) or COMMANDS.get(name.lower())
-    if command is None or not _takes(command, len(words)):
+    command = COMMANDS_BY_SPELLING.get(name) or COMMANDS.get(name.lower())
+    if command is None or not _arity_matches(command, len(words)):
         return None
     if command.key == 3 and not _is_positive(words[2]):
         return None  # EVAL without keys, which could go to any server
     return command
 
 
-def goes(name: bytes, count: int) -> bool:
+def is_supported(name: bytes, count: int) -> bool:
     """Return whether a command name is supported with `count` arguments, including the name."""
     command = COMMANDS.get(name.lower())
-    return command is not None and _takes(command, count)
+    return command is not None and _arity_matches(command, count)
 
 
-def _takes(command: Command, count: int) -> bool:
+def _arity_matches(command: Command, count: int) -> bool:
     """Return whether `count` arguments are allowed; MSET needs a value for each key."""
-    return command.least <= count <= command.most and (command.step != 2 or count % 2 == 1)
+    return command.min_arity <= count <= command.max_arity and (command.step != 2 or count % 2 == 1)
 
 
-def is_key(name: bytes, place: int) -> bool:
+def is_key(name: bytes, position: int) -> bool:
     """Return whether the argument at `position` is one of the command's `keys`."""
     command = COMMANDS.get(name.lower())
     if command is None:
         return False
-    return (place - 1) % command.step == 0 if command.step else place == command.key
+    return (position - 1) % command.step == 0 if command.step else position == command.key
 
 
 def keys(command: Command, words: list[bytes]) -> list[bytes]:

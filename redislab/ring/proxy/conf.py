@@ -23,12 +23,12 @@ import yaml
 from redislab.ring.distributions import DISTRIBUTIONS
 from redislab.ring.hashes import HASHES
 from redislab.ring.proxy.settings import Listen, PoolConfig, ProxyConfig
-from redislab.ring.servers import INT_MAX, PORT_MAX, Server, decimal, in_order
-from redislab.wire.plaintext import TextError, check_utf8, odd_quotes, plain_text
+from redislab.ring.servers import INT_MAX, PORT_MAX, Server, parse_decimal, sort_servers
+from redislab.wire.plaintext import TextError, check_utf8, find_smart_quotes, normalize_text
 
 _DEPTH_MAX: Final = 2
 # PyYAML composes documents recursively; with the libyaml loader, deep nesting would crash it.
-_COMPOSED_MAX: Final = 50
+_COMPOSE_DEPTH_MAX: Final = 50
 _PERMISSIONS_MAX: Final = 0o777
 _OCTAL: Final = re.compile(r"[+-]?[0-7]+").match
 _COMMENT: Final = re.compile(rb"(?:^|(?<=\s))#.*")
@@ -36,14 +36,14 @@ _INVALID: Final = "has an invalid value"
 # Use libyaml, as nutcracker does, if PyYAML was built with it.
 _LOADER: Final[Any] = getattr(yaml, "CLoader", yaml.Loader)
 # YAML error types with their libyaml error codes, which appear in nutcracker's messages.
-_FAILURES: Final = (
+_YAML_ERROR_CODES: Final = (
     (yaml.reader.ReaderError, 2),
     (yaml.scanner.ScannerError, 3),
     (yaml.parser.ParserError, 4),
     (yaml.composer.ComposerError, 5),
 )
 # Tokens that are not allowed in the file, with their libyaml token numbers.
-_TOKENS: Final = {
+_DISALLOWED_TOKENS: Final = {
     yaml.DirectiveToken: ("directive", 4),
     yaml.DocumentStartToken: ("document start", 5),
     yaml.DocumentEndToken: ("document end", 6),
@@ -73,7 +73,7 @@ class ConfError(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class _Word:
+class _Scalar:
     """A YAML scalar and its location."""
 
     text: str
@@ -81,10 +81,10 @@ class _Word:
 
 
 @dataclass
-class _Pool:
+class _RawPool:
     """A pool as written in the file: its directive values and its servers."""
 
-    name: _Word
+    name: _Scalar
     values: dict[str, Any]
     servers: list[Server]
 
@@ -102,7 +102,7 @@ def read_conf(
     Raises:
         ConfError: nutcracker would reject the file, or a pool uses the memcached protocol.
     """
-    text = _plain(text)
+    text = _normalize_text(text)
     try:
         _check_documents(text, file)
         _check_tokens(text)
@@ -111,37 +111,39 @@ def read_conf(
     except yaml.YAMLError as failure:
         # Every pass reads the whole file, so this is the first error. nutcracker reports only its
         # code.
-        raise _failure(failure, "to get next event") from None
+        raise _from_yaml_error(failure, "to get next event") from None
     if not pools:
         raise ConfError(f"'{file}' has no pools")
-    configs = [_checked(pool) for pool in pools]
-    _check_twins(configs, file)
-    return ProxyConfig(file, tuple(sorted(configs, key=lambda pool: _order(pool.name))))
+    configs = [_validate_pool(pool) for pool in pools]
+    _check_duplicate_pools(configs, file)
+    return ProxyConfig(file, tuple(sorted(configs, key=lambda pool: _sort_key(pool.name))))
 
 
-def _plain(text: bytes) -> bytes:
+def _normalize_text(text: bytes) -> bytes:
     """Normalize the file's encoding; raise ConfError for invalid or look-alike characters."""
     try:
-        text = plain_text(text)
+        text = normalize_text(text)
         for number, line in enumerate(text.split(b"\n"), 1):
-            quotes = odd_quotes(_COMMENT.sub(b"", line))
+            quotes = find_smart_quotes(_COMMENT.sub(b"", line))
             if quotes is not None:
                 mark = yaml.Mark("", 0, number - 1, quotes.column - 1, None, None)
                 raise ConfError(f'{quotes.reason}: write "{quotes.value}"', mark)
         check_utf8(text)
-    except TextError as wrong:
-        mark = yaml.Mark("", 0, wrong.line - 1, 0, None, None)
-        raise ConfError(f"failed (err 2) to get the next yaml document: {wrong}", mark) from None
+    except TextError as error:
+        mark = yaml.Mark("", 0, error.line - 1, 0, None, None)
+        raise ConfError(f"failed (err 2) to get the next yaml document: {error}", mark) from None
     return text
 
 
-def _failure(failure: yaml.YAMLError, what: str, text: bytes = b"") -> ConfError:
-    number = next((number for kind, number in _FAILURES if isinstance(failure, kind)), 1)
+def _from_yaml_error(failure: yaml.YAMLError, action: str, text: bytes = b"") -> ConfError:
+    number = next((number for kind, number in _YAML_ERROR_CODES if isinstance(failure, kind)), 1)
     mark = getattr(failure, "problem_mark", None) or getattr(failure, "context_mark", None)
-    return ConfError(f"failed (err {number}) {what}{_problem(failure)}{_tab(text, mark)}", mark)
+    return ConfError(
+        f"failed (err {number}) {action}{_yaml_detail(failure)}{_tab_hint(text, mark)}", mark
+    )
 
 
-def _tab(text: bytes, mark: yaml.Mark | None) -> str:
+def _tab_hint(text: bytes, mark: yaml.Mark | None) -> str:
     """Return a hint if the error is at a tab, which is easily mistaken for spaces."""
     if mark is None or mark.line >= text.count(b"\n") + 1:
         return ""
@@ -149,7 +151,7 @@ def _tab(text: bytes, mark: yaml.Mark | None) -> str:
     return ", for it is a tab: indent with spaces" if char == "\t" else ""
 
 
-def _problem(failure: yaml.YAMLError) -> str:
+def _yaml_detail(failure: yaml.YAMLError) -> str:
     """Return the YAML parser's own description of the error, which nutcracker omits."""
     problem = getattr(failure, "problem", None) or getattr(failure, "reason", None)
     return f": {problem}" if problem else ""
@@ -161,11 +163,11 @@ def _problem(failure: yaml.YAMLError) -> str:
 def _check_documents(text: bytes, file: str) -> None:
     """Check that there is exactly one document. Later passes reject deeply nested input."""
     try:
-        if _depth(text) > _COMPOSED_MAX:
+        if _depth(text) > _COMPOSE_DEPTH_MAX:
             return
         count = sum(1 for node in yaml.compose_all(text, _LOADER) if node is not None)
     except yaml.YAMLError as failure:
-        raise _failure(failure, "to get the next yaml document", text) from None
+        raise _from_yaml_error(failure, "to get the next yaml document", text) from None
     if count != 1:
         raise ConfError(f"'{file}' must contain only 1 document; found {count} documents")
 
@@ -185,8 +187,8 @@ def _depth(text: bytes) -> int:
 def _check_tokens(text: bytes) -> None:
     """Check that the file has only block-style mappings, lists and scalars."""
     for token in yaml.scan(text, _LOADER):
-        if type(token) in _TOKENS:
-            name, number = _TOKENS[type(token)]
+        if type(token) in _DISALLOWED_TOKENS:
+            name, number = _DISALLOWED_TOKENS[type(token)]
             if isinstance(token, yaml.DirectiveToken) and token.name == "YAML":
                 name, number = "version directive", 3
             elif isinstance(token, yaml.DirectiveToken):
@@ -236,31 +238,33 @@ def _check_structure(text: bytes, file: str) -> None:
             raise ConfError(f"'{file}' {problem}", event.start_mark)
 
 
-def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_Pool]:
+def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_RawPool]:
     """Parse the directives of all pools; raise ConfError at the first invalid one."""
-    pools: list[_Pool] = []
-    for name, directives in _trees(yaml.parse(text, _LOADER)):
+    pools: list[_RawPool] = []
+    for name, directives in _iter_pools(yaml.parse(text, _LOADER)):
         if not name.text:
             raise ConfError("a pool has no name", name.mark)
-        pool = _Pool(name, {}, [])
+        pool = _RawPool(name, {}, [])
         pools.append(pool)
         for key, value in directives:
-            for word in (key, value):
-                if not word.text:
-                    raise ConfError("a directive or its value is empty", word.mark)
+            for scalar in (key, value):
+                if not scalar.text:
+                    raise ConfError("a directive or its value is empty", scalar.mark)
             setter = _DIRECTIVES.get(key.text)
             if setter is None:
                 raise ConfError(f'directive "{key.text}" is unknown', key.mark)
             try:
                 setter(pool, key.text, value.text)
-            except ValueError as wrong:
-                raise ConfError(f'directive "{key.text}" {wrong}', value.mark) from None
+            except ValueError as error:
+                raise ConfError(f'directive "{key.text}" {error}', value.mark) from None
             if key.text == "listen" and not _resolves(pool.values["listen"], resolves):
                 raise ConfError(f'directive "{key.text}" {_INVALID}', value.mark)
     return pools
 
 
-def _trees(events: Iterable[yaml.Event]) -> Iterator[tuple[_Word, Iterator[tuple[_Word, _Word]]]]:
+def _iter_pools(
+    events: Iterable[yaml.Event],
+) -> Iterator[tuple[_Scalar, Iterator[tuple[_Scalar, _Scalar]]]]:
     """Yield each pool's name and (directive, value) pairs from a structurally valid file.
 
     A server list yields one pair per server. Consume a pool's pairs before moving to the next pool.
@@ -269,16 +273,16 @@ def _trees(events: Iterable[yaml.Event]) -> Iterator[tuple[_Word, Iterator[tuple
     for event in rest:
         if isinstance(event, yaml.ScalarEvent):
             next(rest)  # the pool's mapping begins
-            yield _word(event), _pairs(rest)
+            yield _to_scalar(event), _iter_directives(rest)
 
 
-def _word(event: yaml.ScalarEvent) -> _Word:
+def _to_scalar(event: yaml.ScalarEvent) -> _Scalar:
     """Convert a scalar event, truncating it at the first NUL like twemproxy's C strings."""
-    return _Word(event.value.partition("\0")[0], event.start_mark)
+    return _Scalar(event.value.partition("\0")[0], event.start_mark)
 
 
-def _pairs(rest: Iterator[yaml.Event]) -> Iterator[tuple[_Word, _Word]]:
-    key: _Word | None = None
+def _iter_directives(rest: Iterator[yaml.Event]) -> Iterator[tuple[_Scalar, _Scalar]]:
+    key: _Scalar | None = None
     is_list = False
     for event in rest:
         if isinstance(event, yaml.MappingEndEvent):
@@ -288,11 +292,11 @@ def _pairs(rest: Iterator[yaml.Event]) -> Iterator[tuple[_Word, _Word]]:
         elif isinstance(event, yaml.SequenceEndEvent):
             key, is_list = None, False
         elif isinstance(event, yaml.ScalarEvent):
-            word = _word(event)
+            scalar = _to_scalar(event)
             if key is None:
-                key = word
+                key = scalar
                 continue
-            yield key, word
+            yield key, scalar
             if not is_list:
                 key = None
 
@@ -300,57 +304,57 @@ def _pairs(rest: Iterator[yaml.Event]) -> Iterator[tuple[_Word, _Word]]:
 # -- directives ------------------------------------------------------------------------------------
 
 
-def _once(pool: _Pool, key: str) -> None:
+def _reject_duplicate(pool: _RawPool, key: str) -> None:
     if key in pool.values:
         raise ValueError("is a duplicate")
 
 
-def _set_number(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
-    pool.values[key] = number = _number(text)
+def _set_number(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
+    pool.values[key] = number = _parse_int(text)
     if number is None:
         raise ValueError("is not a number")
 
 
-def _set_bool(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
+def _set_bool(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
     if text not in {"true", "false"}:
         raise ValueError('is not "true" or "false"')
     pool.values[key] = text == "true"
 
 
-def _set_password(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
+def _set_password(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
     pool.values[key] = text.encode()
 
 
-def _set_hash(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
+def _set_hash(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
     if text not in HASHES:
         raise ValueError("is not a valid hash")
     pool.values[key] = text
 
 
-def _set_distribution(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
+def _set_distribution(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
     if text not in DISTRIBUTIONS:
         raise ValueError("is not a valid distribution")
     pool.values[key] = text
 
 
-def _set_hash_tag(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
+def _set_hash_tag(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
     if len(text.encode()) != 2:
         raise ValueError("is not a valid hash tag string with two characters")
     pool.values[key] = text
 
 
-def _set_listen(pool: _Pool, key: str, text: str) -> None:
-    _once(pool, key)
-    pool.values[key] = _listen(text)
+def _set_listen(pool: _RawPool, key: str, text: str) -> None:
+    _reject_duplicate(pool, key)
+    pool.values[key] = _parse_listen(text)
 
 
-def _listen(text: str) -> Listen:
+def _parse_listen(text: str) -> Listen:
     if text.startswith("/"):
         path, space, digits = text.rpartition(" ")
         if not space:
@@ -366,7 +370,7 @@ def _listen(text: str) -> Listen:
     host, colon, digits = text.rpartition(":")
     if not colon:
         raise ValueError('has an invalid "hostname:port" format string')
-    port = _number(digits)
+    port = _parse_int(digits)
     if port is None or not 0 < port <= PORT_MAX:
         raise ValueError('has an invalid port in "hostname:port" format string')
     return Listen(text, host, port)
@@ -376,17 +380,17 @@ def _resolves(listen: Listen, resolves: Callable[[str, int], bool]) -> bool:
     return resolves(listen.host, listen.port)
 
 
-def _add_server(pool: _Pool, key: str, text: str) -> None:
+def _add_server(pool: _RawPool, key: str, text: str) -> None:
     pool.servers.append(Server.parse(text))
 
 
-def _number(text: str) -> int | None:
+def _parse_int(text: str) -> int | None:
     """Parse a decimal number that fits in a C int; return None otherwise."""
-    number = decimal(text)
+    number = parse_decimal(text)
     return None if number is None or number > INT_MAX else number
 
 
-_DIRECTIVES: Final[dict[str, Callable[[_Pool, str, str], None]]] = {
+_DIRECTIVES: Final[dict[str, Callable[[_RawPool, str, str], None]]] = {
     "listen": _set_listen,
     "hash": _set_hash,
     "hash_tag": _set_hash_tag,
@@ -411,7 +415,7 @@ _DIRECTIVES: Final[dict[str, Callable[[_Pool, str, str], None]]] = {
 # -- cross-checks ----------------------------------------------------------------------------------
 
 
-def _checked(pool: _Pool) -> PoolConfig:
+def _validate_pool(pool: _RawPool) -> PoolConfig:
     """Build a pool config with defaults; raise ConfError for missing or conflicting values."""
     name, values, mark = pool.name.text, pool.values, pool.name.mark
     if "listen" not in values:
@@ -422,10 +426,10 @@ def _checked(pool: _Pool) -> PoolConfig:
         raise ConfError('directive "redis_auth:" is only valid for a redis pool', mark)
     if not pool.servers:
         raise ConfError(f"pool '{name}' has no servers", mark)
-    servers = in_order(pool.servers)
-    for one, other in pairwise(servers):
-        if one.label == other.label:
-            label = one.label.decode("utf-8", "surrogateescape")
+    servers = sort_servers(pool.servers)
+    for first, second in pairwise(servers):
+        if first.label == second.label:
+            label = first.label.decode("utf-8", "surrogateescape")
             raise ConfError(f"pool '{name}' has servers with same name '{label}'", mark)
     config = PoolConfig(name, values.pop("listen"), servers)
     config = replace(config, **values)
@@ -438,22 +442,22 @@ def _checked(pool: _Pool) -> PoolConfig:
     return config
 
 
-def _check_twins(configs: list[PoolConfig], file: str) -> None:
+def _check_duplicate_pools(configs: list[PoolConfig], file: str) -> None:
     """Check that no two pools share a listen address or a name."""
-    by_address = sorted(configs, key=lambda pool: _order(pool.listen.text))
-    for one, other in pairwise(by_address):
-        if one.listen.text == other.listen.text:
+    by_address = sorted(configs, key=lambda pool: _sort_key(pool.listen.text))
+    for first, second in pairwise(by_address):
+        if first.listen.text == second.listen.text:
             raise ConfError(
-                f"pools '{one.name}' and '{other.name}' have the same listen address "
-                f"'{one.listen.text}'"
+                f"pools '{first.name}' and '{second.name}' have the same listen address "
+                f"'{first.listen.text}'"
             )
-    by_name = sorted(configs, key=lambda pool: _order(pool.name))
-    for one, other in pairwise(by_name):
-        if one.name == other.name:
-            raise ConfError(f"'{file}' has pools with same name {one.name}'")
+    by_name = sorted(configs, key=lambda pool: _sort_key(pool.name))
+    for first, second in pairwise(by_name):
+        if first.name == second.name:
+            raise ConfError(f"'{file}' has pools with same name {first.name}'")
 
 
-def _order(text: str) -> tuple[int, bytes]:
+def _sort_key(text: str) -> tuple[int, bytes]:
     """Return nutcracker's sort key for a string: its length, then its bytes."""
     data = text.encode()
     return len(data), data

@@ -89,7 +89,7 @@ class Health:
         self.state = State.LIVE
         self.failures = 0
 
-    def happened(self, event: Event) -> tuple[Action, ...]:
+    def handle_event(self, event: Event) -> tuple[Action, ...]:
         """Apply the transition for an event.
 
         Args:

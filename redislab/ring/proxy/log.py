@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 ERROR, WARNING, NOTICE, INFO = 3, 4, 5, 6
 DEFAULT: Final = NOTICE
 LOWEST, HIGHEST = 0, 11
-_SHOWN_MAX: Final = 64
+_PRINTABLE_MAX: Final = 64
 
 
 class Log:
@@ -36,7 +36,7 @@ class Log:
         """Write a line regardless of the log level."""
         self.environment.log(f"[{self._time()}] {message}")
 
-    def problem(self, message: str) -> None:
+    def error(self, message: str) -> None:
         """Log an error."""
         if self.level >= ERROR:
             self.always(message)
@@ -62,13 +62,13 @@ class Log:
         return f"{at:%Y-%m-%d %H:%M:%S}.{at.microsecond // 1000:03}"
 
 
-def shown(word: bytes) -> str:
+def printable(word: bytes) -> str:
     """Return a client-supplied argument as short, printable, single-line text."""
-    text = word[:_SHOWN_MAX].decode("utf-8", "replace")
+    text = word[:_PRINTABLE_MAX].decode("utf-8", "replace")
     return "".join(char if char.isprintable() else "." for char in text)
 
 
-def reason(failure: Exception) -> str:
+def error_text(failure: Exception) -> str:
     """Return the operating system's text for an error, without asyncio's additions."""
     if not isinstance(failure, OSError):
         return str(failure)

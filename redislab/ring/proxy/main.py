@@ -18,7 +18,7 @@ from typing import Final
 
 from redislab import __version__
 from redislab.ring.proxy.conf import ConfError, read_conf
-from redislab.ring.proxy.explain import explained
+from redislab.ring.proxy.explain import explain_key
 from redislab.ring.proxy.log import HIGHEST, LOWEST, Log
 from redislab.ring.proxy.node import ProxyNode
 from redislab.ring.proxy.options import OptionError, Options, read_options
@@ -26,9 +26,9 @@ from redislab.ring.proxy.settings import ProxyConfig
 from redislab.ring.proxy.stats import VERSION, describe
 from redislab.server.files import open_text
 from redislab.server.machine import ignore_signals, on_signals, open_files_max, run
-from redislab.server.main import Sink, environment, go_to_background
+from redislab.server.main import LogSink, daemonize, environment
 
-_PATH_ROOM: Final = 108  # bytes in a Unix socket path, including the NUL
+_SOCKET_PATH_MAX: Final = 108  # bytes in a Unix socket path, including the NUL
 
 _USAGE: Final = """\
 Usage: redislab proxy [-?hVdDt] [-v verbosity level] [-o output file]
@@ -108,48 +108,52 @@ def main(argv: list[str]) -> int:
         argv = ["-h"]
     try:
         options = read_options(argv)
-    except OptionError as wrong:
-        _say(f"redislab proxy: {wrong}\n{_USAGE}`redislab proxy --help` lists the options.\n")
+    except OptionError as error:
+        _write_stderr(
+            f"redislab proxy: {error}\n{_USAGE}`redislab proxy --help` lists the options.\n"
+        )
         return 1
     if options.version:
         # Unlike nutcracker, write requested output to stdout so that it can be piped to a pager.
-        told = f"This is redislab-{__version__}, which stands in for nutcracker-{VERSION}\n\n"
-        told += HELP if options.help else ""
-        sys.stdout.write(told + (describe() if options.describe_stats else ""))
+        text = f"This is redislab-{__version__}, which stands in for nutcracker-{VERSION}\n\n"
+        text += HELP if options.help else ""
+        sys.stdout.write(text + (describe() if options.describe_stats else ""))
         return 0
     if options.test_conf or options.explain:
-        return _look(options)
+        return _test_or_explain(options)
     return _serve(options)
 
 
-def _say(text: str) -> None:
+def _write_stderr(text: str) -> None:
     sys.stderr.write(text)
 
 
-def _look(options: Options) -> int:
+def _test_or_explain(options: Options) -> int:
     """Handle -t and --explain, which do not start the proxy."""
     try:
-        config = _read(options)
-    except ConfError as wrong:
-        _say(f"{wrong}\nnutcracker: configuration file '{options.conf_file}' syntax is invalid\n")
+        config = _load_config(options)
+    except ConfError as error:
+        _write_stderr(
+            f"{error}\nnutcracker: configuration file '{options.conf_file}' syntax is invalid\n"
+        )
         return 1
     if options.test_conf:
-        _say(f"nutcracker: configuration file '{options.conf_file}' syntax is ok\n")
+        _write_stderr(f"nutcracker: configuration file '{options.conf_file}' syntax is ok\n")
     for key in options.explain:
         for pool in config.pools:
-            sys.stdout.write(explained(pool, key.encode("utf-8", "surrogateescape")))
+            sys.stdout.write(explain_key(pool, key.encode("utf-8", "surrogateescape")))
     return 0
 
 
-def _read(options: Options) -> ProxyConfig:
+def _load_config(options: Options) -> ProxyConfig:
     """Load the config file; raise ConfError if it is invalid or unreadable."""
     file = options.conf_file
     try:
         text = Path(file).read_bytes()
     except OSError as failure:
         reason = os.strerror(failure.errno or 0)
-        more = "; -c names another" if file == Options.conf_file else ""
-        raise ConfError(f"failed to open configuration '{file}': {reason}{more}") from None
+        hint = "; -c names another" if file == Options.conf_file else ""
+        raise ConfError(f"failed to open configuration '{file}': {reason}{hint}") from None
     config = read_conf(text, file, resolves=_resolves)
     return ProxyConfig(
         file, config.pools, options.mbuf_size, options.stats_addr, options.stats_port
@@ -159,7 +163,7 @@ def _read(options: Options) -> ProxyConfig:
 def _resolves(host: str, port: int) -> bool:
     """Return whether a listen host resolves, or a Unix socket path is short enough."""
     if not port:
-        return len(os.fsencode(host)) < _PATH_ROOM
+        return len(os.fsencode(host)) < _SOCKET_PATH_MAX
     try:
         socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     except (OSError, UnicodeError):
@@ -168,33 +172,35 @@ def _resolves(host: str, port: int) -> bool:
 
 
 def _serve(options: Options) -> int:
-    sink = Sink(sys.stderr)
+    sink = LogSink(sys.stderr)
     try:
         sink.open(options.output)
     except OSError as failure:
         reason = os.strerror(failure.errno or 0)
-        _say(f"opening log file '{options.output}' failed: {reason}\n")
+        _write_stderr(f"opening log file '{options.output}' failed: {reason}\n")
         return 1
     # These signals must not kill the process during startup.
     ignore_signals("SIGHUP", "SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU")
     if options.daemonize and not hasattr(os, "fork"):
-        _say("redislab proxy: cannot daemonize on this system; staying in the foreground\n")
+        _write_stderr(
+            "redislab proxy: cannot daemonize on this system; staying in the foreground\n"
+        )
     elif options.daemonize:
-        go_to_background()
+        daemonize()
         os.umask(0)  # like twemproxy: any user may connect to a pool's socket
-    surroundings = environment(sink, socket.gethostname())
-    log = Log(surroundings, options.verbose)
+    env = environment(sink, socket.gethostname())
+    log = Log(env, options.verbose)
     log.always(
         f"redislab-{__version__}, which stands in for nutcracker-{VERSION}, started on pid "
         f"{os.getpid()}"
     )
     try:
-        config = _read(options)
-        node = ProxyNode(config, surroundings, options.verbose, open_files_max())
+        config = _load_config(options)
+        node = ProxyNode(config, env, options.verbose, open_files_max())
         return run(_run(node, options))
-    except ConfError as wrong:
-        log.problem(str(wrong))
-        _say(f"nutcracker: configuration file '{options.conf_file}' syntax is invalid\n")
+    except ConfError as error:
+        log.error(str(error))
+        _write_stderr(f"nutcracker: configuration file '{options.conf_file}' syntax is invalid\n")
         return 1
     finally:
         log.always("done")
@@ -214,7 +220,7 @@ async def _run(node: ProxyNode, options: Options) -> int:
                 file.write(str(os.getpid()))
         except OSError as failure:
             reason = os.strerror(failure.errno or 0)
-            node.log.problem(f"opening pid file '{pid_file}' failed: {reason}")
+            node.log.error(f"opening pid file '{pid_file}' failed: {reason}")
             node.abort()
             return 1
     try:
@@ -229,49 +235,49 @@ async def _until_stopped(node: ProxyNode, options: Options) -> int:
     # The objects that exist at this point are long-lived, so exempt them from garbage collection.
     gc.freeze()
     code = 0
-    is_hung_up = asyncio.Event()
+    reload_requested = asyncio.Event()
 
-    def received(name: str, what: str = "") -> None:
-        node.log.always(f"signal {getattr(signal, name).value} ({name}) received{what}")
+    def log_signal(name: str, suffix: str = "") -> None:
+        node.log.always(f"signal {getattr(signal, name).value} ({name}) received{suffix}")
 
-    def end(name: str) -> None:
+    def on_exit_signal(name: str) -> None:
         nonlocal code
         code = 0 if name == "SIGTERM" else 1
-        received(name, ", exiting")
+        log_signal(name, ", exiting")
         node.abort()
 
-    def hang_up() -> None:
-        received("SIGHUP", ", reading the configuration again")
-        is_hung_up.set()
+    def on_sighup() -> None:
+        log_signal("SIGHUP", ", reading the configuration again")
+        reload_requested.set()
 
-    def level(name: str, word: str, step: int) -> None:
-        received(name, f", {word} logging level")
+    def change_log_level(name: str, direction: str, step: int) -> None:
+        log_signal(name, f", {direction} logging level")
         if LOWEST <= node.log.level + step <= HIGHEST:
             node.log.level += step
-            node.log.always(f"{word} log level to {node.log.level}")
+            node.log.always(f"{direction} log level to {node.log.level}")
 
-    calls: dict[str, Callable[[], None]] = {
-        "SIGHUP": hang_up,
-        "SIGTTIN": lambda: level("SIGTTIN", "up", 1),
-        "SIGTTOU": lambda: level("SIGTTOU", "down", -1),
+    handlers: dict[str, Callable[[], None]] = {
+        "SIGHUP": on_sighup,
+        "SIGTTIN": lambda: change_log_level("SIGTTIN", "up", 1),
+        "SIGTTOU": lambda: change_log_level("SIGTTOU", "down", -1),
     }
-    calls |= {name: partial(end, name) for name in ("SIGINT", "SIGTERM")}
-    calls |= {name: partial(received, name) for name in ("SIGUSR1", "SIGUSR2")}
-    on_signals(loop, calls)
-    reloading = loop.create_task(_reload_always(node, options, is_hung_up))
+    handlers |= {name: partial(on_exit_signal, name) for name in ("SIGINT", "SIGTERM")}
+    handlers |= {name: partial(log_signal, name) for name in ("SIGUSR1", "SIGUSR2")}
+    on_signals(loop, handlers)
+    reloading = loop.create_task(_reload_loop(node, options, reload_requested))
     await node.stopped.wait()
     reloading.cancel()
     return code
 
 
-async def _reload_always(node: ProxyNode, options: Options, is_hung_up: asyncio.Event) -> None:
+async def _reload_loop(node: ProxyNode, options: Options, reload_requested: asyncio.Event) -> None:
     """Reload the configuration on request, one at a time, never missing the last request."""
     while True:
-        await is_hung_up.wait()
-        is_hung_up.clear()
+        await reload_requested.wait()
+        reload_requested.clear()
         try:
-            config = _read(options)
-        except ConfError as wrong:
-            node.log.problem(f"{wrong}; the present configuration is kept")
+            config = _load_config(options)
+        except ConfError as error:
+            node.log.error(f"{error}; the present configuration is kept")
         else:
             await node.reload(config)

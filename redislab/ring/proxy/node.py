@@ -10,10 +10,10 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from redislab.ring.proxy.log import DEFAULT, Log, reason
-from redislab.ring.proxy.pool import Crowd, Pool, Turn, listen
+from redislab.ring.proxy.log import DEFAULT, Log, error_text
+from redislab.ring.proxy.pool import ClientLimit, Pool, WriteBatch, listen
 from redislab.ring.proxy.session import Session
-from redislab.ring.proxy.settings import KEY_ROOM
+from redislab.ring.proxy.settings import MBUF_HEADER_SIZE
 from redislab.ring.proxy.stats import StatsSession, snapshot
 
 if TYPE_CHECKING:
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from redislab.server.environment import Environment
 
 # File descriptors reserved for uses other than client and server connections.
-OTHER_FILES: Final = 32
+RESERVED_FILES: Final = 32
 # A pool, its new config, and its new listener (None if the address is unchanged).
-_Opened = tuple[Pool, "PoolConfig", asyncio.AbstractServer | None]
+_PendingPool = tuple[Pool, "PoolConfig", asyncio.AbstractServer | None]
 
 
 class ProxyNode:
@@ -49,8 +49,8 @@ class ProxyNode:
         files: int = 0,
     ) -> None:
         self.config = config
-        self._files = files
-        self._crowd = Crowd()
+        self._max_open_files = files
+        self._client_limit = ClientLimit()
         self.environment = environment
         self.log = Log(environment, level)
         self.pools: dict[str, Pool] = {}
@@ -59,7 +59,7 @@ class ProxyNode:
         self._stats: asyncio.AbstractServer | None = None
         self._reloading = asyncio.Lock()
         self._loop: asyncio.AbstractEventLoop
-        self._turn: Turn
+        self._write_batch: WriteBatch
 
     # -- lifecycle -----------------------------------------------------------------------------
 
@@ -70,7 +70,7 @@ class ProxyNode:
             OSError: An address cannot be bound. All listeners are closed in that case.
         """
         self._loop = asyncio.get_running_loop()
-        self._turn = Turn(self._loop)
+        self._write_batch = WriteBatch(self._loop)
         self.stopped = asyncio.Event()
         self.since = self.environment.unix_time()
         config = self.config
@@ -78,7 +78,7 @@ class ProxyNode:
         try:
             # Like twemproxy, bind the stats port first, so that it is up once any pool answers.
             if config.stats_port:
-                await self._show_stats(config.stats_host, config.stats_port)
+                await self._serve_stats(config.stats_host, config.stats_port)
             for pool_config in config.pools:
                 pool = self._new_pool(pool_config)
                 pool.listen_on(await self._listen(pool_config, pool))
@@ -87,36 +87,42 @@ class ProxyNode:
             self.abort()
             raise
         for pool in self.pools.values():
-            pool.begin()
+            pool.preconnect()
 
-    async def _show_stats(self, host: str, port: int) -> None:
+    async def _serve_stats(self, host: str, port: int) -> None:
         try:
             self._stats = await self._loop.create_server(
                 lambda: StatsSession(lambda: snapshot(self)), host, port
             )
         except OSError as failure:
-            self.log.problem(f"stats: bind to '{host}:{port}' failed: {reason(failure)}")
+            self.log.error(f"stats: bind to '{host}:{port}' failed: {error_text(failure)}")
             raise
 
     def _new_pool(self, config: PoolConfig) -> Pool:
-        key_max = self.config.mbuf_size - KEY_ROOM - 1
+        key_max = self.config.mbuf_size - MBUF_HEADER_SIZE - 1
         return Pool(
-            config, self.environment, self._loop, self._turn, self.log, key_max, self._crowd
+            config,
+            self.environment,
+            self._loop,
+            self._write_batch,
+            self.log,
+            key_max,
+            self._client_limit,
         )
 
     def _limit_clients(self) -> None:
         """Limit the clients so that enough file descriptors remain for all server connections."""
-        if self._files:
+        if self._max_open_files:
             pools = self.config.pools
             needed = sum(pool.server_connections * len(pool.servers) + 1 for pool in pools)
-            self._crowd.limit = max(self._files - needed - OTHER_FILES, 1)
+            self._client_limit.limit = max(self._max_open_files - needed - RESERVED_FILES, 1)
 
     async def _listen(self, config: PoolConfig, pool: Pool) -> asyncio.AbstractServer:
         text = config.listen.text
         try:
             listener = await listen(self._loop, config, lambda: Session(pool))
         except OSError as failure:
-            self.log.problem(f"bind to addr '{text}' failed: {reason(failure)}")
+            self.log.error(f"bind to addr '{text}' failed: {error_text(failure)}")
             raise
         self.log.notice(
             f"listening on '{text}' in redis pool '{config.name}' with {len(config.servers)} "
@@ -153,8 +159,8 @@ class ProxyNode:
             return await self._reload(config)
 
     async def _reload(self, config: ProxyConfig) -> bool:
-        matched = self._matched(config)
-        opened: list[_Opened] = []
+        matched = self._match_pools(config)
+        opened: list[_PendingPool] = []
         try:
             for pool_config, old in matched:
                 pool = old if old is not None else self._new_pool(pool_config)
@@ -163,19 +169,19 @@ class ProxyNode:
                     listener = await self._listen(pool_config, pool)
                 opened.append((pool, pool_config, listener))
         except OSError:
-            self._give_up(opened)
-            self.log.problem("the present configuration is kept")
+            self._roll_back(opened)
+            self.log.error("the present configuration is kept")
             return False
         if self.stopped.is_set():
-            self._give_up(opened)
+            self._roll_back(opened)
             return False
-        gone = [
+        removed = [
             pool for pool in self.pools.values() if all(pool is not new for new, _, _ in opened)
         ]
         for pool, pool_config, listener in opened:
-            pool.change(pool_config, listener)
+            pool.reconfigure(pool_config, listener)
         self.pools = {pool_config.name: pool for pool, pool_config, _ in opened}
-        for pool in gone:
+        for pool in removed:
             self.log.notice(f"pool '{pool.config.name}' is gone, with {len(pool.sessions)} clients")
             pool.close()
         self.config = config
@@ -183,7 +189,7 @@ class ProxyNode:
         self.log.notice(f"configuration file '{config.file}' is in force")
         return True
 
-    def _give_up(self, opened: list[_Opened]) -> None:
+    def _roll_back(self, opened: list[_PendingPool]) -> None:
         """Close the listeners and pools that were opened for a rejected configuration."""
         for pool, _, listener in opened:
             if listener is not None:
@@ -191,14 +197,14 @@ class ProxyNode:
             if pool not in self.pools.values():
                 pool.close()  # a client may have connected already
 
-    def _matched(self, config: ProxyConfig) -> list[tuple[PoolConfig, Pool | None]]:
+    def _match_pools(self, config: ProxyConfig) -> list[tuple[PoolConfig, Pool | None]]:
         """Pair each pool of a new configuration with the running pool that it replaces, if any."""
         by_address = {pool.config.listen.text: pool for pool in self.pools.values()}
-        taken = [by_address.get(new.listen.text) for new in config.pools]
+        address_matches = [by_address.get(new.listen.text) for new in config.pools]
         matched: list[tuple[PoolConfig, Pool | None]] = []
-        for new, old in zip(config.pools, taken, strict=True):
+        for new, old in zip(config.pools, address_matches, strict=True):
             same_name = self.pools.get(new.name)
-            if old is None and all(same_name is not other for other in taken):
+            if old is None and all(same_name is not other for other in address_matches):
                 matched.append((new, same_name))
             else:
                 matched.append((new, old))

@@ -13,10 +13,10 @@ from typing import Final
 
 from redislab.ring.proxy import log
 from redislab.ring.proxy.settings import MBUF_SIZE
-from redislab.ring.servers import INT_MAX, PORT_MAX, decimal
+from redislab.ring.servers import INT_MAX, PORT_MAX, parse_decimal
 
 MBUF_MIN, MBUF_MAX = 512, 16777216
-_LONG: Final = {
+_LONG_OPTIONS: Final = {
     "help": "h",
     "version": "V",
     "test-conf": "t",
@@ -32,7 +32,7 @@ _LONG: Final = {
     "mbuf-size=": "m",
     "explain=": "explain",
 }
-_NEEDS: Final = (
+_REQUIRED_VALUES: Final = (
     dict.fromkeys("ocp", "a file name") | dict.fromkeys("mvsi", "a number") | {"a": "a string"}
 )
 
@@ -73,21 +73,21 @@ def read_options(argv: list[str]) -> Options:
     """
     options = Options()
     try:
-        pairs, rest = getopt.gnu_getopt(argv, "hVtdDv:o:c:s:i:a:p:m:", list(_LONG))
-    except getopt.GetoptError as wrong:
-        raise OptionError(_told(wrong)) from None
+        pairs, rest = getopt.gnu_getopt(argv, "hVtdDv:o:c:s:i:a:p:m:", list(_LONG_OPTIONS))
+    except getopt.GetoptError as error:
+        raise OptionError(_getopt_message(error)) from None
     if rest:
         raise OptionError(
             f"unexpected argument '{rest[0]}'; for a configuration file, write -c {rest[0]}"
         )
-    for given, value in pairs:
-        long = given.removeprefix("--")
-        name = given[1:] if long == given else _LONG.get(long) or _LONG[f"{long}="]
-        _take(options, name, value)
+    for flag, value in pairs:
+        long = flag.removeprefix("--")
+        name = flag[1:] if long == flag else _LONG_OPTIONS.get(long) or _LONG_OPTIONS[f"{long}="]
+        _apply_option(options, name, value)
     return options
 
 
-def _take(options: Options, name: str, value: str) -> None:
+def _apply_option(options: Options, name: str, value: str) -> None:
     if name == "h":
         options.help = options.version = True
     elif name == "V":
@@ -99,13 +99,13 @@ def _take(options: Options, name: str, value: str) -> None:
     elif name == "d":
         options.daemonize = True
     elif name == "v":
-        options.verbose = min(max(_number(name, value), log.LOWEST), log.HIGHEST)
+        options.verbose = min(max(_parse_number(name, value), log.LOWEST), log.HIGHEST)
     elif name == "s":
-        options.stats_port = _number(name, value)
+        options.stats_port = _parse_number(name, value)
         if not 0 < options.stats_port <= PORT_MAX:
             raise OptionError(f"option -s value {options.stats_port} is not a valid port")
     elif name == "i":
-        _number(name, value)  # validated but ignored: the stats are always current
+        _parse_number(name, value)  # validated but ignored: the stats are always current
     elif name == "m":
         options.mbuf_size = _mbuf_size(value)
     elif name == "o":
@@ -121,7 +121,7 @@ def _take(options: Options, name: str, value: str) -> None:
 
 
 def _mbuf_size(value: str) -> int:
-    size = decimal(value)
+    size = parse_decimal(value)
     if not size:
         raise OptionError("option -m requires a non-zero number")
     if not MBUF_MIN <= size <= MBUF_MAX:
@@ -129,22 +129,24 @@ def _mbuf_size(value: str) -> int:
     return size
 
 
-def _number(name: str, value: str) -> int:
-    number = decimal(value)
+def _parse_number(name: str, value: str) -> int:
+    number = parse_decimal(value)
     if number is None or number > INT_MAX:
         raise OptionError(f"option -{name} requires a number")
     return number
 
 
-def _told(wrong: getopt.GetoptError) -> str:
-    name = wrong.opt
+def _getopt_message(error: getopt.GetoptError) -> str:
+    name = error.opt
     short = (
         name
         if len(name) == 1
-        else next((letter for long, letter in _LONG.items() if long.removesuffix("=") == name), "")
+        else next(
+            (letter for long, letter in _LONG_OPTIONS.items() if long.removesuffix("=") == name), ""
+        )
     )
-    if "requires argument" in wrong.msg and short in _NEEDS:
-        return f"option -{short} requires {_NEEDS[short]}"
-    if "requires argument" in wrong.msg:
+    if "requires argument" in error.msg and short in _REQUIRED_VALUES:
+        return f"option -{short} requires {_REQUIRED_VALUES[short]}"
+    if "requires argument" in error.msg:
         return f"option --{name} requires a key"
     return f"invalid option -- '{name}'"

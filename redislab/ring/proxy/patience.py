@@ -16,10 +16,10 @@ from typing import Final
 
 from redislab.server.reading import after_reading
 
-_CLOCK_S: Final = 1e-6  # the precision of time differences
+_CLOCK_RESOLUTION_S: Final = 1e-6  # the precision of time differences
 
 
-class Patience:
+class RequestTimeout:
     """The timer for the outstanding requests of one server connection.
 
     Args:
@@ -35,20 +35,20 @@ class Patience:
         self,
         loop: asyncio.AbstractEventLoop,
         clock: Callable[[], float],
-        give_up: Callable[[], None],
+        on_timeout: Callable[[], None],
     ) -> None:
         self.answered = 0
         self._loop = loop
         self._clock = clock
-        self._give_up = give_up
+        self._on_timeout = on_timeout
         self._seconds = 0.0
         # Pairs of (number of the last request, time handed over). Answered entries are dropped when
         # new requests arrive, so there are never more entries than requests in flight.
-        self._asked: deque[tuple[int, float]] = deque()
-        self._prolonged = -1  # the entry whose deadline was extended
+        self._pending: deque[tuple[int, float]] = deque()
+        self._extended = -1  # the entry whose deadline was extended
         self._timer: asyncio.TimerHandle | None = None
 
-    def ask(self, waiting: int, seconds: float) -> None:
+    def track(self, waiting: int, seconds: float) -> None:
         """Record that requests were handed to the connection, and start the timer if needed.
 
         Args:
@@ -57,41 +57,41 @@ class Patience:
         """
         self._seconds = seconds
         self._drop_answered()
-        self._asked.append((self.answered + waiting, self._clock()))
+        self._pending.append((self.answered + waiting, self._clock()))
         if self._timer is None:
-            self._look_in(seconds)
+            self._schedule_check(seconds)
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Drop all pending requests and cancel the timer."""
-        self._asked.clear()
-        self._prolonged = -1
-        self._stop()
+        self._pending.clear()
+        self._extended = -1
+        self._cancel_timer()
 
     def _drop_answered(self) -> None:
-        asked = self._asked
-        while asked and asked[0][0] <= self.answered:
-            asked.popleft()
+        pending = self._pending
+        while pending and pending[0][0] <= self.answered:
+            pending.popleft()
 
-    def _look_in(self, seconds: float) -> None:
-        self._timer = self._loop.call_later(seconds, after_reading, self._loop, self._look)
+    def _schedule_check(self, seconds: float) -> None:
+        self._timer = self._loop.call_later(seconds, after_reading, self._loop, self._check)
 
-    def _stop(self) -> None:
+    def _cancel_timer(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
 
-    def _look(self) -> None:
+    def _check(self) -> None:
         """Time out if the oldest request is overdue; otherwise schedule the next check."""
-        self._stop()
+        self._cancel_timer()
         self._drop_answered()
-        if not self._asked:
+        if not self._pending:
             return
-        last, since = self._asked[0]
+        last, since = self._pending[0]
         late = self._clock() - since - self._seconds
-        if late < -_CLOCK_S:
-            self._look_in(-late)
-        elif self._prolonged != last:
-            self._prolonged = last
-            self._look_in(min(max(late, 0.0), self._seconds))
+        if late < -_CLOCK_RESOLUTION_S:
+            self._schedule_check(-late)
+        elif self._extended != last:
+            self._extended = last
+            self._schedule_check(min(max(late, 0.0), self._seconds))
         else:
-            self._give_up()
+            self._on_timeout()

@@ -12,37 +12,39 @@ from __future__ import annotations
 from typing import Final
 
 from redislab.ring.placement import Placement
-from redislab.ring.proxy.commands import SPELLED
-from redislab.ring.proxy.requests import words_of
+from redislab.ring.proxy.commands import COMMANDS_BY_SPELLING
+from redislab.ring.proxy.requests import parse_piece
 from redislab.ring.proxy.strings import (
-    BEGINNINGS,
     CRLF,
+    LENGTH_PREFIXES,
     NEXT_STRING,
     with_length,
     without_length,
 )
-from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, Remembered
+from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, KeyCache
 
 # The server index for a plain request, or the arguments of a request that needs a closer look.
-Aim = int | list[bytes]
+Route = int | list[bytes]
 
 # Larger chunks take the slow path, because most of them are pipelines.
 _CHUNK_MAX: Final = 4096
 _WORDS_MAX: Final = 16
 
 
-def _names(count: int) -> frozenset[bytes]:
+def _plain_names(count: int) -> frozenset[bytes]:
     """Return the length-prefixed names of the plain commands that allow `count` arguments."""
     return frozenset(
         with_length(name)
-        for name, command in SPELLED.items()
-        if command.plain and command.least <= count <= command.most
+        for name, command in COMMANDS_BY_SPELLING.items()
+        if command.plain and command.min_arity <= count <= command.max_arity
     )
 
 
 # By a request's declared argument count: the number of parts after splitting, and the valid names.
-_KINDS: Final = {b"%d" % count: (count + 1, _names(count)) for count in range(2, _WORDS_MAX + 1)}
-_NO_KIND: Final = (0, frozenset[bytes]())
+_SHAPES: Final = {
+    b"%d" % count: (count + 1, _plain_names(count)) for count in range(2, _WORDS_MAX + 1)
+}
+_NO_SHAPE: Final = (0, frozenset[bytes]())
 
 
 class PlainRoutes:
@@ -56,12 +58,12 @@ class PlainRoutes:
         key_max: The maximum key length in bytes.
     """
 
-    __slots__ = ("_heads", "_key_max", "_placement", "_remembered", "_requests")
+    __slots__ = ("_heads", "_key_cache", "_key_max", "_placement", "_requests")
 
     def __init__(self, placement: Placement, key_max: int) -> None:
         self._placement = placement
         self._key_max = key_max
-        self._remembered = Remembered(self._find)
+        self._key_cache = KeyCache(self._find)
         # Whole name-and-key requests, and the heads (bytes before the value) of requests with a
         # value. They are kept apart so that a head cannot be mistaken for a complete request, or
         # vice versa.
@@ -70,11 +72,11 @@ class PlainRoutes:
 
     def clear(self) -> None:
         """Clear all cached routes, because the placement has changed."""
-        self._remembered.clear()
+        self._key_cache.clear()
         self._requests.clear()
         self._heads.clear()
 
-    def of_chunk(self, data: bytes) -> int | None:
+    def route_chunk(self, data: bytes) -> int | None:
         """Return the server index if a chunk of client input is one plain request, else None."""
         index = self._requests.get(data)
         if index is not None:
@@ -82,50 +84,50 @@ class PlainRoutes:
         head, _, value = data.rpartition(NEXT_STRING)
         index = self._heads.get(head)
         if index is None:
-            return self._learn(data, head)
-        is_whole = value.startswith(BEGINNINGS.get(len(value) - 2, ())) and value[-2:] == CRLF
+            return self._route_uncached(data, head)
+        is_whole = value.startswith(LENGTH_PREFIXES.get(len(value) - 2, ())) and value[-2:] == CRLF
         return index if is_whole else None
 
-    def _learn(self, data: bytes, head: bytes) -> int | None:
+    def _route_uncached(self, data: bytes, head: bytes) -> int | None:
         """Route a chunk that is not in the cache, and cache the result if possible."""
         if len(data) > _CHUNK_MAX or data[-2:] != CRLF or data[:1] != b"*":
             return None
-        index = self.of(data[1:-2])
+        index = self.route_piece(data[1:-2])
         if index is not None:
             if data.startswith(b"*2\r"):
-                _remember(self._requests, data, index)
+                _cache_route(self._requests, data, index)
             elif data.startswith(b"*3\r"):
-                _remember(self._heads, head, index)
+                _cache_route(self._heads, head, index)
         return index
 
-    def of(self, piece: bytes) -> int | None:
+    def route_piece(self, piece: bytes) -> int | None:
         """Return the server index for one piece from `split_requests`, or None if not plain."""
         parts = piece.split(NEXT_STRING)
-        count, names = _KINDS.get(parts[0], _NO_KIND)
+        count, names = _SHAPES.get(parts[0], _NO_SHAPE)
         if len(parts) != count or parts[1] not in names:
             return None
         at = 3  # a loop over a slice would take twice as long for the one value of a SET
         while at < count:
-            if not parts[at].startswith(BEGINNINGS.get(len(parts[at]), ())):
+            if not parts[at].startswith(LENGTH_PREFIXES.get(len(parts[at]), ())):
                 return None
             at += 1
-        return self._remembered[parts[2]]
+        return self._key_cache[parts[2]]
 
-    def aims(self, pieces: list[bytes]) -> list[Aim]:
+    def route_pieces(self, pieces: list[bytes]) -> list[Route]:
         """Return the route of each piece, stopping at the first that is not a valid request."""
-        aims: list[Aim] = []
+        routes: list[Route] = []
         for piece in pieces:
-            aim: Aim | None = self.of(piece)
-            if aim is None:
-                aim = words_of(piece)
-                if aim is None:
+            route: Route | None = self.route_piece(piece)
+            if route is None:
+                route = parse_piece(piece)
+                if route is None:
                     break
-            aims.append(aim)
-        return aims
+            routes.append(route)
+        return routes
 
     def _find(self, string: bytes) -> int | None:
         key = without_length(string)
-        if key is None or len(key) > self._key_max or not self._placement.is_fixed:
+        if key is None or len(key) > self._key_max or not self._placement.is_deterministic:
             return None
         try:
             return self._placement.find(key)
@@ -133,9 +135,9 @@ class PlainRoutes:
             return None
 
 
-def _remember(known: dict[bytes, int], request: bytes, index: int) -> None:
+def _cache_route(cache: dict[bytes, int], request: bytes, index: int) -> None:
     """Store a route with the limits of `KeyCache`, which cannot choose what to cache."""
     if len(request) <= KEY_LENGTH_MAX:
-        if len(known) >= KEYS_MAX:
-            known.clear()
-        known[request] = index
+        if len(cache) >= KEYS_MAX:
+            cache.clear()
+        cache[request] = index

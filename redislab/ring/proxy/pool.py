@@ -15,9 +15,9 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from redislab.ring.placement import Placement
-from redislab.ring.proxy.batches import Failure
-from redislab.ring.proxy.commands import goes, is_key
-from redislab.ring.proxy.log import Log, shown
+from redislab.ring.proxy.batches import ProxyErrorReply
+from redislab.ring.proxy.commands import is_key, is_supported
+from redislab.ring.proxy.log import Log, printable
 from redislab.ring.proxy.plain import PlainRoutes
 from redislab.ring.proxy.servers import Connection, Shard
 from redislab.ring.proxy.session import Session
@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from redislab.ring.servers import Server
     from redislab.server.environment import Environment
 
-_NOBODY: Final = Failure.of(errno.ECONNREFUSED)
+_NO_LIVE_SERVER: Final = ProxyErrorReply.from_errno(errno.ECONNREFUSED)
 
 
-class Turn:
+class WriteBatch:
     """The connections to flush at the end of the current event loop iteration.
 
     Attributes:
@@ -41,26 +41,26 @@ class Turn:
             sent immediately, because a lone client would notice the batching delay.
     """
 
-    __slots__ = ("_is_wished", "_loop", "connections", "is_calm", "sessions")
+    __slots__ = ("_is_scheduled", "_loop", "connections", "is_low_traffic", "sessions")
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
-        self._is_wished = False
-        self.is_calm = True
+        self._is_scheduled = False
+        self.is_low_traffic = True
         self.connections: list[Connection] = []
         self.sessions: list[Session] = []
 
-    def wish(self) -> None:
+    def schedule(self) -> None:
         """Schedule a flush for the end of this loop iteration, unless one is scheduled."""
-        if not self._is_wished:
-            self._is_wished = True
-            self._loop.call_soon(self._end)
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self._loop.call_soon(self._flush)
 
-    def _end(self) -> None:
-        self._is_wished = False
+    def _flush(self) -> None:
+        self._is_scheduled = False
         connections, self.connections = self.connections, []
         sessions, self.sessions = self.sessions, []
-        self.is_calm = sum(len(connection.unsent) for connection in connections) <= 1
+        self.is_low_traffic = sum(len(connection.unsent) for connection in connections) <= 1
         # A bug or a MemoryError in one flush must not block the others.
         for connection in connections:
             connection.try_flush()
@@ -68,10 +68,10 @@ class Turn:
             try:
                 session.flush()
             except Exception:
-                session.give_up()
+                session.close_on_exception()
 
 
-class Crowd:
+class ClientLimit:
     """The process-wide count of, and limit on, the clients of all pools.
 
     Attributes:
@@ -113,15 +113,15 @@ class Pool:
         config: PoolConfig,
         environment: Environment,
         loop: asyncio.AbstractEventLoop,
-        turn: Turn,
+        write_batch: WriteBatch,
         log: Log,
         key_max: int,
-        crowd: Crowd,
+        client_limit: ClientLimit,
     ) -> None:
-        self.crowd = crowd
+        self.client_limit = client_limit
         self.environment = environment
         self.loop = loop
-        self.turn = turn
+        self.write_batch = write_batch
         self.log = log
         self.key_max = key_max
         self.sessions: dict[Session, None] = {}
@@ -133,9 +133,9 @@ class Pool:
         self.shards: list[Shard] = []
         # Servers that were removed from the pool but still owe replies.
         self._retired: list[Shard] = []
-        self._use(config)
+        self._apply_config(config)
 
-    def _use(self, config: PoolConfig) -> None:
+    def _apply_config(self, config: PoolConfig) -> None:
         self.config = config
         self.timeout = config.timeout / 1000 if config.timeout > 0 else None
         self.placement = Placement(
@@ -149,15 +149,15 @@ class Pool:
         self.routes = PlainRoutes(self.placement, self.key_max)
         old = self.shards
         self.shards = [
-            _taken(old, server, index, config) or Shard(self, server, index)
+            _reuse_shard(old, server, index, config) or Shard(self, server, index)
             for index, server in enumerate(self.placement.servers)
         ]
-        self.only = [shard.only for shard in self.shards]
+        self.sole_connections = [shard.sole_connection for shard in self.shards]
         for shard in old:
             shard.retire()
-        self._retired = [shard for shard in (*self._retired, *old) if shard.is_awaited]
+        self._retired = [shard for shard in (*self._retired, *old) if shard.has_pending_requests]
 
-    def change(self, config: PoolConfig, listener: asyncio.AbstractServer | None) -> None:
+    def reconfigure(self, config: PoolConfig, listener: asyncio.AbstractServer | None) -> None:
         """Switch to a new configuration, keeping clients connected and requests in flight.
 
         Authenticated clients stay authenticated if the password changes. If it is removed, all
@@ -172,8 +172,8 @@ class Pool:
         if not config.redis_auth:
             for session in self.sessions:
                 session.authenticated = True
-        self._use(config)
-        self.begin()
+        self._apply_config(config)
+        self.preconnect()
 
     # -- lifecycle -----------------------------------------------------------------------------
 
@@ -183,7 +183,7 @@ class Pool:
             self._listener.close()
         self._listener = listener
 
-    def begin(self) -> None:
+    def preconnect(self) -> None:
         """Connect to the servers ahead of any request if `preconnect` is set."""
         if self.config.preconnect:
             for shard in self.shards:
@@ -200,17 +200,17 @@ class Pool:
 
     # -- clients -------------------------------------------------------------------------------
 
-    def came(self, session: Session, transport: asyncio.Transport) -> None:
+    def add_session(self, session: Session, transport: asyncio.Transport) -> None:
         """Register a new client, or disconnect it if a client limit has been reached."""
-        crowd = self.crowd
+        client_limit = self.client_limit
         limits = [(len(self.sessions), self.config.client_connections or None)]
-        limits.append((crowd.count, crowd.limit))
+        limits.append((client_limit.count, client_limit.limit))
         for count, limit in limits:
             if limit is not None and count >= limit:
                 self.log.warning(f"client connections {count} exceed limit {limit}")
                 transport.abort()
                 return
-        crowd.count += 1
+        client_limit.count += 1
         self.total_clients += 1
         self.sessions[session] = None
         if self.config.tcpkeepalive:
@@ -218,34 +218,34 @@ class Pool:
             if handle is not None:
                 handle.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
 
-    def left(self, session: Session, *, failed: bool) -> None:
+    def remove_session(self, session: Session, *, failed: bool) -> None:
         """Unregister a disconnected client and update the counters."""
         if self.sessions.pop(session, self) is None:
-            self.crowd.count -= 1
+            self.client_limit.count -= 1
             if failed:
                 self.client_errors += 1
             else:
                 self.client_eof += 1
 
-    def nobody(self, batch: Batch, place: int) -> None:
+    def fail_no_server(self, batch: Batch, position: int) -> None:
         """Fail a request because no server is live."""
-        batch.fail(place, _NOBODY)
+        batch.fail(position, _NO_LIVE_SERVER)
 
-    def goes(self, name: bytes, count: int) -> bool:
+    def accepts_command(self, name: bytes, count: int) -> bool:
         """Return whether to keep reading a request, given its name and argument count."""
-        return self.config.explain_refusals or goes(name, count)
+        return self.config.explain_refusals or is_supported(name, count)
 
-    def fits(self, name: bytes, place: int, length: int) -> bool:
+    def accepts_argument(self, name: bytes, position: int, length: int) -> bool:
         """Return whether to read an argument of this length, which may be an oversized key."""
-        return length <= self.key_max or self.config.explain_refusals or not is_key(name, place)
+        return length <= self.key_max or self.config.explain_refusals or not is_key(name, position)
 
-    def refused(self, name: bytes) -> None:
+    def log_unsupported(self, name: bytes) -> None:
         """Log that a client sent an unsupported command."""
-        self.log.problem(f"parsed unsupported command '{shown(name)}'")
+        self.log.error(f"parsed unsupported command '{printable(name)}'")
 
     # -- servers -------------------------------------------------------------------------------
 
-    def ejected(self, shard: Shard) -> None:
+    def on_ejected(self, shard: Shard) -> None:
         """Remove an ejected server from the placement."""
         self.ejects += 1
         seconds = self.config.server_retry_timeout // 1000
@@ -255,7 +255,7 @@ class Pool:
         )
         self._rebuild()
 
-    def returned(self, shard: Shard) -> None:
+    def on_returned(self, shard: Shard) -> None:
         """Put a server back into the placement after its retry timeout."""
         self.log.info(f"update pool '{self.config.name}' to add server '{shard.server}'")
         self._rebuild()
@@ -265,10 +265,12 @@ class Pool:
         self.routes.clear()
 
 
-def _taken(shards: list[Shard], server: Server, index: int, config: PoolConfig) -> Shard | None:
+def _reuse_shard(
+    shards: list[Shard], server: Server, index: int, config: PoolConfig
+) -> Shard | None:
     """Remove and return a shard whose connections can be reused for `server`, if any."""
     for shard in shards:
-        if shard.fits(server, config):
+        if shard.is_reusable_for(server, config):
             shards.remove(shard)
             shard.adopt(server, index, config)
             return shard
@@ -276,13 +278,15 @@ def _taken(shards: list[Shard], server: Server, index: int, config: PoolConfig) 
 
 
 async def listen(
-    loop: asyncio.AbstractEventLoop, config: PoolConfig, session: Callable[[], Session]
+    loop: asyncio.AbstractEventLoop, config: PoolConfig, session_factory: Callable[[], Session]
 ) -> asyncio.AbstractServer:
     """Listen for a pool's clients; raise OSError if the address cannot be bound."""
-    at = config.listen
-    if at.port:
-        return await loop.create_server(session, at.host, at.port, backlog=config.backlog)
-    server = await create_unix_server(loop, session, at.host, config.backlog)
-    if at.permissions:
-        os.chmod(at.host, at.permissions)  # noqa: PTH101
+    address = config.listen
+    if address.port:
+        return await loop.create_server(
+            session_factory, address.host, address.port, backlog=config.backlog
+        )
+    server = await create_unix_server(loop, session_factory, address.host, config.backlog)
+    if address.permissions:
+        os.chmod(address.host, address.permissions)  # noqa: PTH101
     return server

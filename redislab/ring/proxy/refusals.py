@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from redislab.ring.proxy.commands import ANY, COMMANDS
+from redislab.ring.proxy.commands import COMMANDS, UNLIMITED
 from redislab.server.facts import COMMANDS as FACTS
 
 _REASONS: Final = (
@@ -52,11 +52,11 @@ _REASONS: Final = (
         b"bitop lcs lmpop msetnx rename renamenx sintercard zintercard zmpop",
     ),
 )
-_WHY: Final = {name: reason for reason, names in _REASONS for name in names.split()}
+_REASON_BY_COMMAND: Final = {name: reason for reason, names in _REASONS for name in names.split()}
 _NO_KEY_FOUND: Final = "the proxy does not know where its key is"
 
 
-def why(words: list[bytes]) -> str:
+def refusal_message(words: list[bytes]) -> str:
     """Return the error message that explains why a request is refused.
 
     Args:
@@ -66,25 +66,27 @@ def why(words: list[bytes]) -> str:
         The error without its leading "-", such as "ERR 'keys' does not go through this proxy: ...".
     """
     name = words[0].lower()
-    shown = name[:64].decode("utf-8", "replace").replace("\r", " ").replace("\n", " ")
+    printable_name = name[:64].decode("utf-8", "replace").replace("\r", " ").replace("\n", " ")
     command = COMMANDS.get(name)
     if command is None and name not in FACTS:
-        return f"ERR unknown command '{shown}'"
+        return f"ERR unknown command '{printable_name}'"
     if command is None:
-        return f"ERR '{shown}' does not go through this proxy: {_WHY.get(name, _NO_KEY_FOUND)}"
-    if command.key == 3 and len(words) >= command.least:
-        return f"ERR '{shown}' goes through this proxy only with a key, which says to which server"
+        return f"ERR '{printable_name}' does not go through this proxy: {_REASON_BY_COMMAND.get(name, _NO_KEY_FOUND)}"
+    if command.key == 3 and len(words) >= command.min_arity:
+        return f"ERR '{printable_name}' goes through this proxy only with a key, which says to which server"
     if command.step == 2:
-        number = "a value for each key"
-    elif command.most == ANY:
-        number = f"at least {command.least - 1} arguments"
-    elif command.least == 1:
-        number = "no argument"
+        expected = "a value for each key"
+    elif command.max_arity == UNLIMITED:
+        expected = f"at least {command.min_arity - 1} arguments"
+    elif command.min_arity == 1:
+        expected = "no argument"
     else:
-        number = f"{command.least - 1} argument{'s' if command.least > 2 else ''}"
-    return f"ERR wrong number of arguments for '{shown}': this proxy takes it with {number}"
+        expected = f"{command.min_arity - 1} argument{'s' if command.min_arity > 2 else ''}"
+    return (
+        f"ERR wrong number of arguments for '{printable_name}': this proxy takes it with {expected}"
+    )
 
 
-def too_long(words: list[bytes], most: int) -> str:
+def key_too_long_message(words: list[bytes], max_length: int) -> str:
     """Return the error message for a key that exceeds the proxy's length limit."""
-    return f"ERR a key of '{words[0].lower().decode('latin-1')}' has more than {most} bytes"
+    return f"ERR a key of '{words[0].lower().decode('latin-1')}' has more than {max_length} bytes"

@@ -11,23 +11,23 @@ from __future__ import annotations
 
 from typing import Final
 
-from redislab.ring.proxy.strings import BEGINNINGS, CRLF, NEXT_STRING
+from redislab.ring.proxy.strings import CRLF, LENGTH_PREFIXES, NEXT_STRING
 from redislab.wire.requests import parse_length
 
 BULK_MAX: Final = 512 * 1024 * 1024
 # A server that sends a larger reply is considered broken.
 REPLY_MAX: Final = 1024 * 1024 * 1024
 _LINE_MAX: Final = 64 * 1024
-_SMALL: Final = 16 * 1024  # bytes
+_SMALL_CHUNK: Final = 16 * 1024  # bytes
 _NULL: Final = b"$-1"
 _OK: Final = b"+OK"
-_BEGINNINGS: Final = BEGINNINGS | {2: b"-1"}  # "-1" is a null bulk string
+_PREFIXES_WITH_NULL: Final = LENGTH_PREFIXES | {2: b"-1"}  # "-1" is a null bulk string
 _BULK, _ARRAY, _NUMBER = ord("$"), ord("*"), ord(":")
-_LINES: Final = b"+-:"
+_SINGLE_LINE_TYPES: Final = b"+-:"
 _DIGITS: Final = b"-0123456789"
 
 
-class GarbageError(Exception):
+class InvalidReplyError(Exception):
     """The server sent bytes that are not a valid reply, so the connection is unusable.
 
     Attributes:
@@ -42,12 +42,12 @@ class GarbageError(Exception):
 class ReplyReader:
     """An incremental splitter for the replies on one server connection."""
 
-    __slots__ = ("_buffer", "_left", "_position")
+    __slots__ = ("_buffer", "_position", "_values_left")
 
     def __init__(self) -> None:
         self._buffer = bytearray()
         self._position = 0  # where the scan resumes
-        self._left = 1  # values still missing from the current reply
+        self._values_left = 1  # values still missing from the current reply
 
     def feed(self, data: bytes) -> list[bytes]:
         """Add a chunk and return the completed replies, each without its final CRLF.
@@ -55,8 +55,8 @@ class ReplyReader:
         Raises:
             InvalidReplyError: At the first byte that cannot be part of a reply.
         """
-        if not self._buffer and len(data) <= _SMALL:
-            replies = _values(data) or _cut(data)
+        if not self._buffer and len(data) <= _SMALL_CHUNK:
+            replies = _split_bulk_replies(data) or _split_flat_replies(data)
             if replies is not None:
                 return replies
         self._buffer += data
@@ -68,18 +68,18 @@ class ReplyReader:
         begin = 0
         try:
             while self._step():
-                if not self._left:
+                if not self._values_left:
                     replies.append(bytes(memoryview(buffer)[begin : self._position - 2]))
                     begin = self._position
-                    self._left = 1
-        except GarbageError as garbage:
-            garbage.before = replies
+                    self._values_left = 1
+        except InvalidReplyError as error:
+            error.before = replies
             raise
         if begin:
             del buffer[:begin]
             self._position -= begin
         if len(buffer) > REPLY_MAX:
-            raise GarbageError(f"a reply of more than {REPLY_MAX} bytes")
+            raise InvalidReplyError(f"a reply of more than {REPLY_MAX} bytes")
         return replies
 
     def _step(self) -> bool:
@@ -88,35 +88,35 @@ class ReplyReader:
         end = buffer.find(b"\r", begin, begin + _LINE_MAX)
         if end < 0 or end + 1 == len(buffer):
             seen = buffer[begin:] if end < 0 else buffer[begin:end]
-            if len(seen) >= _LINE_MAX or not _may_begin(seen):
-                raise GarbageError("neither a reply nor the beginning of one")
+            if len(seen) >= _LINE_MAX or not _is_reply_prefix(seen):
+                raise InvalidReplyError("neither a reply nor the beginning of one")
             return False
         kind = buffer[begin]
         if buffer[end + 1] != 0x0A or (kind == _NUMBER and not _is_number(buffer[begin + 1 : end])):
-            raise GarbageError("not a reply")
-        if kind in _LINES:
+            raise InvalidReplyError("not a reply")
+        if kind in _SINGLE_LINE_TYPES:
             self._position = end + 2
-            self._left -= 1
+            self._values_left -= 1
             return True
         length = parse_length(bytes(buffer[begin + 1 : end])) if kind in b"$*" else None
         if length is None or length < -1 or length > BULK_MAX:
-            raise GarbageError("not a reply")
+            raise InvalidReplyError("not a reply")
         if kind == _ARRAY:
-            self._left += max(length, 0) - 1
+            self._values_left += max(length, 0) - 1
             self._position = end + 2
             return True
         if length >= 0:
             end += 2 + length
             if not CRLF.startswith(buffer[end : end + 2]):
-                raise GarbageError("a string longer than announced")
+                raise InvalidReplyError("a string longer than announced")
             if len(buffer) < end + 2:
                 return False
         self._position = end + 2
-        self._left -= 1
+        self._values_left -= 1
         return True
 
 
-def _may_begin(data: bytearray) -> bool:
+def _is_reply_prefix(data: bytearray) -> bool:
     """Return whether these bytes could be the start of a reply's first line."""
     if not data:
         return True
@@ -128,19 +128,19 @@ def _is_number(digits: bytes | bytearray) -> bool:
     return not digits.strip(_DIGITS)
 
 
-def _values(data: bytes) -> list[bytes] | None:
+def _split_bulk_replies(data: bytes) -> list[bytes] | None:
     """Split a chunk of only short bulk strings and nulls, as from GET; otherwise return None."""
     if data[:1] != b"$" or data[-2:] != CRLF:
         return None
     replies = []
     for string in data[1:-2].split(NEXT_STRING):
-        if not string.startswith(_BEGINNINGS.get(len(string), ())):
+        if not string.startswith(_PREFIXES_WITH_NULL.get(len(string), ())):
             return None
         replies.append(b"$" + string)
     return replies
 
 
-def _cut(data: bytes) -> list[bytes] | None:
+def _split_flat_replies(data: bytes) -> list[bytes] | None:
     """Split a chunk of complete, non-array replies; otherwise return None."""
     parts = data.split(CRLF)
     if parts.pop() or data.count(b"\r") != len(parts):
@@ -160,7 +160,7 @@ def _cut(data: bytes) -> list[bytes] | None:
             replies.append(b"%b\r\n%b" % (part, text))
         elif kind == _NUMBER and not _is_number(part[1:]):
             return None
-        elif kind in _LINES or kind == _BULK:
+        elif kind in _SINGLE_LINE_TYPES or kind == _BULK:
             replies.append(part)
         else:
             return None

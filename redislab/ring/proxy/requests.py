@@ -28,7 +28,7 @@ _NEXT_REQUEST: Final = b"\r\n*"
 Request = tuple[list[bytes], bytes]
 
 
-class BrokenError(Exception):
+class InvalidRequestError(Exception):
     """The client sent a malformed or unsupported request, so its connection must be closed.
 
     Attributes:
@@ -42,12 +42,12 @@ class BrokenError(Exception):
         self.refused = refused
 
 
-def _any(*_request: object) -> bool:
+def _accept_all(*_request: object) -> bool:
     """Accept every command or argument; the default check of `RequestReader`."""
     return True
 
 
-def cut(data: bytes) -> list[bytes]:
+def split_requests(data: bytes) -> list[bytes]:
     """Split a chunk into pieces, one per request, without the leading "*" and final CRLF.
 
     An argument that looks like the start of a request is split too, so a piece may not be a valid
@@ -58,12 +58,12 @@ def cut(data: bytes) -> list[bytes]:
     return data[1:-2].split(_NEXT_REQUEST)
 
 
-def glued(pieces: list[bytes]) -> bytes:
+def join_requests(pieces: list[bytes]) -> bytes:
     """Join pieces from `split_requests` back into one chunk."""
     return b"*%b\r\n" % _NEXT_REQUEST.join(pieces)
 
 
-def words_of(piece: bytes) -> list[bytes] | None:
+def parse_piece(piece: bytes) -> list[bytes] | None:
     """Return the arguments of a piece, or None if it is not exactly one request."""
     count, *strings = piece.split(NEXT_STRING)
     words = []
@@ -88,23 +88,23 @@ class RequestReader:
     """
 
     __slots__ = (
+        "_accepts_argument",
+        "_accepts_command",
         "_buffer",
-        "_ends",
-        "_fits",
-        "_goes",
         "_missing",
         "_name",
         "_position",
+        "_spans",
         "unfinished",
     )
 
     def __init__(
         self,
-        goes: Callable[[bytes, int], bool] = _any,
-        fits: Callable[[bytes, int, int], bool] = _any,
+        accepts_command: Callable[[bytes, int], bool] = _accept_all,
+        accepts_argument: Callable[[bytes, int, int], bool] = _accept_all,
     ) -> None:
-        self._goes = goes
-        self._fits = fits
+        self._accepts_command = accepts_command
+        self._accepts_argument = accepts_argument
         self.unfinished = False
         # State of the current request: its bytes so far, the parse position, the number of missing
         # arguments (0 before it starts), and the start and end of each argument read.
@@ -112,7 +112,7 @@ class RequestReader:
         self._position = 0
         self._missing = 0
         self._name = b""
-        self._ends: list[tuple[int, int]] = []
+        self._spans: list[tuple[int, int]] = []
 
     def feed(self, data: bytes) -> list[Request]:
         """Add a chunk and return the completed requests.
@@ -125,8 +125,8 @@ class RequestReader:
         try:
             while (request := self._next()) is not None:
                 requests.append(request)
-        except _MalformedError as wrong:
-            raise BrokenError(requests, wrong.refused) from None
+        except _MalformedError as error:
+            raise InvalidRequestError(requests, error.refused) from None
         self.unfinished = bool(self._buffer)
         return requests
 
@@ -146,34 +146,34 @@ class RequestReader:
             if length is None:
                 return None
             begin, end = self._position, self._position + length
-            if length > BULK_MAX or end > REQUEST_MAX or (length == 0 and not self._ends):
+            if length > BULK_MAX or end > REQUEST_MAX or (length == 0 and not self._spans):
                 raise _MalformedError
-            if self._ends and not self._fits(self._name, len(self._ends), length):
+            if self._spans and not self._accepts_argument(self._name, len(self._spans), length):
                 raise _MalformedError(self._name)
             if not CRLF.startswith(buffer[end : end + 2]):
                 raise _MalformedError
             if len(buffer) < end + 2:
                 self._position = position
                 return None
-            if not self._ends:
+            if not self._spans:
                 self._name = bytes(buffer[begin:end])
-                if not self._goes(self._name, self._missing):
+                if not self._accepts_command(self._name, self._missing):
                     raise _MalformedError(self._name)
-            self._ends.append((begin, end))
+            self._spans.append((begin, end))
             self._position = end + 2
             self._missing -= 1
         with memoryview(buffer) as view:
             raw = bytes(view[: self._position])
-            words = [bytes(view[begin:end]) for begin, end in self._ends]
+            words = [bytes(view[begin:end]) for begin, end in self._spans]
         del buffer[: self._position]
         self._position = 0
-        self._ends.clear()
+        self._spans.clear()
         return words, raw
 
-    def _read_length(self, sign: int) -> int | None:
+    def _read_length(self, marker: int) -> int | None:
         """Parse a line with a type marker and a length; return None if it is incomplete."""
         buffer, begin = self._buffer, self._position
-        if begin < len(buffer) and buffer[begin] != sign:
+        if begin < len(buffer) and buffer[begin] != marker:
             raise _MalformedError
         end = buffer.find(b"\r", begin, begin + _LINE_MAX)
         if end < 0:

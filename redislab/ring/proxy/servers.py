@@ -15,11 +15,11 @@ import traceback
 from collections import deque
 from typing import TYPE_CHECKING, Final, cast
 
-from redislab.ring.proxy.batches import Batch, Failure
+from redislab.ring.proxy.batches import Batch, ProxyErrorReply
 from redislab.ring.proxy.ejection import Action, Event, Health
-from redislab.ring.proxy.log import reason
-from redislab.ring.proxy.patience import Patience
-from redislab.ring.proxy.replies import GarbageError, ReplyReader
+from redislab.ring.proxy.log import error_text
+from redislab.ring.proxy.patience import RequestTimeout
+from redislab.ring.proxy.replies import InvalidReplyError, ReplyReader
 from redislab.server.machine import connect_unix
 from redislab.wire.resp import request as encoded
 
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
     from redislab.ring.servers import Server
 
 # Error replies that count as a server failure and are not passed on to the client.
-_FAILURES: Final = frozenset({b"-OOM", b"-BUSY", b"-LOADING"})
+_SERVER_FAILURE_REPLIES: Final = frozenset({b"-OOM", b"-BUSY", b"-LOADING"})
 # Writing to a server pauses once its transport buffers this many bytes.
-_UNSENT_BYTES: Final = 1024 * 1024
+_WRITE_BUFFER_HIGH: Final = 1024 * 1024
 # The limit on requests queued while writing is paused. Clients have their own limits, but requests
 # from disconnected clients must still be sent. Each request also counts a fixed overhead.
 HELD_BYTES: Final = 256 * 1024 * 1024
-_HELD_REQUEST: Final = 256
-UNKNOWN: Final = 0  # used in place of an errno when the server simply closed the connection
+_HELD_REQUEST_OVERHEAD: Final = 256
+NO_ERRNO: Final = 0  # used in place of an errno when the server simply closed the connection
 
 
 class Shard:
@@ -56,23 +56,23 @@ class Shard:
         self.server = server
         self.index = index
         self.config = config = pool.config
-        self.health = _health(config)
+        self.health = _new_health(config)
         self.connections = [Connection(self) for _ in range(config.server_connections)]
-        self.only = self.connections[0] if len(self.connections) == 1 else None
-        self._last = -1
-        self._return: asyncio.TimerHandle | None = None
+        self.sole_connection = self.connections[0] if len(self.connections) == 1 else None
+        self._last_used = -1
+        self._retry_timer: asyncio.TimerHandle | None = None
         self.requests = self.request_bytes = self.responses = self.response_bytes = 0
         self.eof = self.errors = self.timeouts = self.ejected_at = 0
         self.connected = 0
 
-    def fits(self, server: Server, config: PoolConfig) -> bool:
+    def is_reusable_for(self, server: Server, config: PoolConfig) -> bool:
         """Return whether these connections can be reused for a server in a new configuration."""
-        mine = self.config
+        current = self.config
         return (
             (self.server.host, self.server.port) == (server.host, server.port)
-            and mine.redis_auth == config.redis_auth
-            and mine.redis_db == config.redis_db
-            and mine.server_connections == config.server_connections
+            and current.redis_auth == config.redis_auth
+            and current.redis_db == config.redis_db
+            and current.server_connections == config.server_connections
         )
 
     def adopt(self, server: Server, index: int, config: PoolConfig) -> None:
@@ -80,69 +80,69 @@ class Shard:
         self.server = server
         self.index = index
         self.config = config
-        self.health = _health(config)
-        self._forget_return()
+        self.health = _new_health(config)
+        self._cancel_retry_timer()
 
     def retire(self) -> None:
         """Leave the pool: close each connection once its pending requests are answered."""
         self.health = Health(0)
-        self._forget_return()
+        self._cancel_retry_timer()
         for connection in self.connections:
             connection.retire()
 
-    def _forget_return(self) -> None:
-        if self._return is not None:
-            self._return.cancel()
-            self._return = None
+    def _cancel_retry_timer(self) -> None:
+        if self._retry_timer is not None:
+            self._retry_timer.cancel()
+            self._retry_timer = None
 
     def next_connection(self) -> Connection:
         """Return the next connection in round-robin order."""
-        self._last = (self._last + 1) % len(self.connections)
-        return self.connections[self._last]
+        self._last_used = (self._last_used + 1) % len(self.connections)
+        return self.connections[self._last_used]
 
     @property
     def is_live(self) -> bool:
         """Whether the server is not ejected."""
-        return self._return is None
+        return self._retry_timer is None
 
     @property
-    def is_awaited(self) -> bool:
+    def has_pending_requests(self) -> bool:
         """Whether any request is awaiting a reply from this server."""
         return any(connection.waiting for connection in self.connections)
 
-    def failed(self) -> None:
+    def record_failure(self) -> None:
         """Count a closed connection as a failure, which may eject the server."""
         if self.health.limit:
-            self._act(Event.FAILURE)
+            self._handle_event(Event.FAILURE)
 
-    def replied(self) -> None:
+    def record_reply(self) -> None:
         """Reset the failure count because the server replied."""
-        self._act(Event.REPLY)
+        self._handle_event(Event.REPLY)
 
-    def _act(self, event: Event) -> None:
-        actions = self.health.happened(event)
+    def _handle_event(self, event: Event) -> None:
+        actions = self.health.handle_event(event)
         pool = self.pool
         if Action.EJECT in actions:
-            self._forget_return()
+            self._cancel_retry_timer()
             seconds = pool.config.server_retry_timeout / 1000
-            self._return = pool.loop.call_later(seconds, self._time_up)
+            self._retry_timer = pool.loop.call_later(seconds, self._on_retry_timeout)
             self.ejected_at = int(pool.environment.unix_time() * 1e6)
-            pool.ejected(self)
+            pool.on_ejected(self)
         elif Action.RETURN in actions:
-            self._return = None
-            pool.returned(self)
+            self._retry_timer = None
+            pool.on_returned(self)
 
-    def _time_up(self) -> None:
-        self._act(Event.TIME_UP)
+    def _on_retry_timeout(self) -> None:
+        self._handle_event(Event.TIME_UP)
 
     def close(self) -> None:
         """Close all connections without failing their pending requests."""
-        self._forget_return()
+        self._cancel_retry_timer()
         for connection in self.connections:
             connection.close()
 
 
-def _health(config: PoolConfig) -> Health:
+def _new_health(config: PoolConfig) -> Health:
     """Return a new server's health. A limit of 0 ejects at the first failure, like 1."""
     return Health(max(config.server_failure_limit, 1) if config.auto_eject_hosts else 0)
 
@@ -164,13 +164,13 @@ class Connection:
         self.pool = shard.pool
         self.waiting: deque[tuple[Batch | Session, int]] = deque()
         self.unsent: list[bytes] = []
-        self.touched = False
+        self.flush_scheduled = False
         # The protocol of the open connection, or of the connection attempt in progress.
-        self._wire: Wire | None = None
-        self._attempt: asyncio.Task[None] | None = None
-        self._is_full = False
-        self._patience = Patience(
-            self.pool.loop, self.pool.environment.clock, lambda: self._end(errno.ETIMEDOUT)
+        self._protocol: ServerProtocol | None = None
+        self._connect_task: asyncio.Task[None] | None = None
+        self._is_write_paused = False
+        self._request_timeout = RequestTimeout(
+            self.pool.loop, self.pool.environment.clock, lambda: self._fail(errno.ETIMEDOUT)
         )
         self._is_retired = False
         self.sent_bytes = 0
@@ -181,47 +181,47 @@ class Connection:
     @property
     def is_open(self) -> bool:
         """Whether the connection is established."""
-        return self._wire is not None and self._wire.transport is not None
+        return self._protocol is not None and self._protocol.transport is not None
 
     # -- requests ----------------------------------------------------------------------------
 
-    def send(self, request: bytes, batch: Batch, place: int) -> None:
+    def send(self, request: bytes, batch: Batch, position: int) -> None:
         """Queue a request to be sent at the end of the loop iteration."""
-        self.waiting.append((batch, place))
+        self.waiting.append((batch, position))
         self.unsent.append(request)
-        if not self.touched:
-            self.touch()
+        if not self.flush_scheduled:
+            self.schedule_flush()
 
-    def touch(self) -> None:
+    def schedule_flush(self) -> None:
         """Flush at the end of the loop iteration, or immediately if traffic is low."""
-        turn = self.pool.turn
-        if turn.is_calm and len(self.waiting) == 1:
+        write_batch = self.pool.write_batch
+        if write_batch.is_low_traffic and len(self.waiting) == 1:
             self.try_flush()
             return
-        self.touched = True
-        turn.connections.append(self)
-        turn.wish()
+        self.flush_scheduled = True
+        write_batch.connections.append(self)
+        write_batch.schedule()
 
     def try_flush(self) -> None:
         """Call `flush`; an exception closes only this connection."""
         try:
             self.flush()
         except Exception:
-            self.pool.log.problem(traceback.format_exc())
-            self.ended(UNKNOWN)
+            self.pool.log.error(traceback.format_exc())
+            self.on_closed(NO_ERRNO)
 
     def flush(self) -> None:
         """Write the queued requests, or start connecting."""
-        self.touched = False
+        self.flush_scheduled = False
         if self.pool.timeout is not None and self.waiting:
-            self._patience.ask(len(self.waiting), self.pool.timeout)
+            self._request_timeout.track(len(self.waiting), self.pool.timeout)
         # The connection may have closed earlier in this iteration, dropping the queued requests.
         if not self.unsent:
             return
-        wire = self._wire
-        if wire is None:
+        protocol = self._protocol
+        if protocol is None:
             self.connect()
-        elif wire.transport is None or self._is_full:
+        elif protocol.transport is None or self._is_write_paused:
             self._hold()
         else:
             unsent, self.unsent = self.unsent, []
@@ -231,95 +231,97 @@ class Connection:
             self.sent_bytes += len(payload)
             self.shard.requests += len(self.waiting) - self.sent
             self.sent = len(self.waiting)
-            wire.transport.write(payload)
+            protocol.transport.write(payload)
 
     def _hold(self) -> None:
         """Keep the requests queued while writing is blocked; fail if they exceed the limit."""
-        self._held_bytes += sum(len(piece) + _HELD_REQUEST for piece in self.unsent[self._held :])
+        self._held_bytes += sum(
+            len(piece) + _HELD_REQUEST_OVERHEAD for piece in self.unsent[self._held :]
+        )
         self._held = len(self.unsent)
         if self._held_bytes > HELD_BYTES:
             self.pool.log.notice(f"server '{self.shard.server}' takes nothing, and too much waits")
-            self._end(errno.ENOBUFS)
+            self._fail(errno.ENOBUFS)
 
-    def fill(self, *, is_full: bool) -> None:
+    def set_write_paused(self, *, is_paused: bool) -> None:
         """Pause or resume writing, following the transport's flow control."""
-        self._is_full = is_full
-        if not is_full and self.unsent and not self.touched:
-            self.touch()
+        self._is_write_paused = is_paused
+        if not is_paused and self.unsent and not self.flush_scheduled:
+            self.schedule_flush()
 
     # -- connecting ----------------------------------------------------------------------------
 
     def connect(self) -> None:
         """Start connecting, unless already connected or connecting."""
-        if self._wire is None:
-            self._wire = Wire(self)
-            self._attempt = self.pool.loop.create_task(self._connect(self._wire))
+        if self._protocol is None:
+            self._protocol = ServerProtocol(self)
+            self._connect_task = self.pool.loop.create_task(self._connect(self._protocol))
 
-    async def _connect(self, wire: Wire) -> None:
+    async def _connect(self, protocol: ServerProtocol) -> None:
         server, loop = self.shard.server, self.pool.loop
         try:
             if server.port:
-                await loop.create_connection(lambda: wire, server.host, server.port)
+                await loop.create_connection(lambda: protocol, server.host, server.port)
             else:
-                await connect_unix(loop, lambda: wire, server.host)
+                await connect_unix(loop, lambda: protocol, server.host)
         except (OSError, UnicodeError) as failure:  # UnicodeError: an invalid host name
-            self._attempt = None
-            self.pool.log.notice(f"connect to server '{server}' failed: {reason(failure)}")
-            self._end(_number(failure))
+            self._connect_task = None
+            self.pool.log.notice(f"connect to server '{server}' failed: {error_text(failure)}")
+            self._fail(_errno_of(failure))
         else:
-            self._attempt = None
+            self._connect_task = None
 
-    def opened(self) -> None:
+    def on_connected(self) -> None:
         """Send AUTH and SELECT if they are configured, then the queued requests."""
         self.shard.connected += 1
         config = self.shard.config
-        greetings = []
+        handshake = []
         if config.redis_auth:
-            greetings.append((b"AUTH", config.redis_auth))
+            handshake.append((b"AUTH", config.redis_auth))
         if config.redis_db > 0:
-            greetings.append((b"SELECT", b"%d" % config.redis_db))
-        for words in reversed(greetings):
+            handshake.append((b"SELECT", b"%d" % config.redis_db))
+        for words in reversed(handshake):
             request = encoded(words)
             self.unsent.insert(0, request)
             self.shard.request_bytes -= len(request)  # not a client request
-            self.waiting.appendleft((_Greeting(self, words[0]), 0))
-            self._patience.answered -= 1  # the handshake must not extend the timeout
-        self.sent = len(greetings)  # so that they are not counted as requests
+            self.waiting.appendleft((_HandshakeRequest(self, words[0]), 0))
+            self._request_timeout.answered -= 1  # the handshake must not extend the timeout
+        self.sent = len(handshake)  # so that they are not counted as requests
         self.flush()
 
     # -- replies -----------------------------------------------------------------------------
 
-    def received(self, reader: ReplyReader, data: bytes) -> None:
+    def on_data(self, reader: ReplyReader, data: bytes) -> None:
         """Parse bytes from the server and deliver the completed replies."""
-        is_lost = False
+        is_broken = False
         try:
             replies = reader.feed(data)
-        except GarbageError as garbage:
-            self.pool.log.notice(f"server '{self.shard.server}' sends no replies: {garbage}")
-            replies, is_lost = garbage.before, True
+        except InvalidReplyError as error:
+            self.pool.log.notice(f"server '{self.shard.server}' sends no replies: {error}")
+            replies, is_broken = error.before, True
         shard, waiting = self.shard, self.waiting
-        awaited = len(waiting)
-        if len(replies) > awaited:
+        pending_count = len(waiting)
+        if len(replies) > pending_count:
             # After an unsolicited reply, later replies cannot be matched to their requests.
-            is_lost = True
-            del replies[awaited:]
-        take = waiting.popleft
+            is_broken = True
+            del replies[pending_count:]
+        pop_waiting = waiting.popleft
         for reply in replies:
-            if reply[0] == 0x2D and reply.split(b" ", 1)[0] in _FAILURES:  # -
-                is_lost = True
+            if reply[0] == 0x2D and reply.split(b" ", 1)[0] in _SERVER_FAILURE_REPLIES:  # -
+                is_broken = True
                 break
-            asker, place = take()
-            asker.answer(place, reply)
-        if len(waiting) < awaited:
-            self.sent -= awaited - len(waiting)
-            self._patience.answered += awaited - len(waiting)
-            del replies[awaited - len(waiting) :]  # drop the replies that were not delivered
+            requester, position = pop_waiting()
+            requester.answer(position, reply)
+        if len(waiting) < pending_count:
+            self.sent -= pending_count - len(waiting)
+            self._request_timeout.answered += pending_count - len(waiting)
+            del replies[pending_count - len(waiting) :]  # drop the replies that were not delivered
             shard.responses += len(replies)
             shard.response_bytes += sum(map(len, replies)) + 2 * len(replies)
             if shard.health.failures:
-                shard.replied()
-        if is_lost:
-            self._end(errno.EINVAL)
+                shard.record_reply()
+        if is_broken:
+            self._fail(errno.EINVAL)
         elif not waiting:
             self.sent_bytes = 0
             if self._is_retired:
@@ -327,42 +329,42 @@ class Connection:
 
     # -- closing -----------------------------------------------------------------------------
 
-    def ended(self, number: int) -> None:
+    def on_closed(self, error_number: int) -> None:
         """Handle a close by the server, with an errno value or NO_ERRNO."""
-        if number == UNKNOWN:
+        if error_number == NO_ERRNO:
             self.shard.eof += 1
-        self._end(number)
+        self._fail(error_number)
 
-    def _end(self, number: int) -> None:
+    def _fail(self, error_number: int) -> None:
         """Close the connection and fail all of its pending requests."""
         shard = self.shard
-        if number == errno.ETIMEDOUT:
+        if error_number == errno.ETIMEDOUT:
             shard.timeouts += 1
-        elif number != UNKNOWN:
+        elif error_number != NO_ERRNO:
             shard.errors += 1
-        self._hang_up()
+        self._disconnect()
         waiting, self.waiting = self.waiting, deque()
-        reply = Failure.of(number)
-        for asker, place in waiting:
-            asker.fail(place, reply)
-        shard.failed()
+        reply = ProxyErrorReply.from_errno(error_number)
+        for requester, position in waiting:
+            requester.fail(position, reply)
+        shard.record_failure()
 
-    def _hang_up(self) -> None:
+    def _disconnect(self) -> None:
         # Requests that were never written count too.
         self.shard.requests += len(self.waiting) - self.sent
         self.shard.request_bytes += sum(map(len, self.unsent))
         self.sent_bytes = self.sent = self._held_bytes = self._held = 0
         self.unsent.clear()
-        self._is_full = False
-        wire, self._wire = self._wire, None
-        if wire is not None:
-            wire.connection = None
-            if wire.transport is not None:
-                wire.transport.abort()
-        if self._attempt is not None:
-            self._attempt.cancel()
-            self._attempt = None
-        self._patience.forget()
+        self._is_write_paused = False
+        protocol, self._protocol = self._protocol, None
+        if protocol is not None:
+            protocol.connection = None
+            if protocol.transport is not None:
+                protocol.transport.abort()
+        if self._connect_task is not None:
+            self._connect_task.cancel()
+            self._connect_task = None
+        self._request_timeout.reset()
 
     def retire(self) -> None:
         """Close the connection as soon as no requests are pending."""
@@ -372,11 +374,11 @@ class Connection:
 
     def close(self) -> None:
         """Close the connection and drop its pending requests without a reply."""
-        self._hang_up()
+        self._disconnect()
         self.waiting.clear()
 
 
-class Wire(asyncio.Protocol):
+class ServerProtocol(asyncio.Protocol):
     """The asyncio protocol for one TCP connection, or connection attempt, to a server.
 
     Each attempt has its own instance, so late callbacks from an old one cannot affect its
@@ -395,41 +397,41 @@ class Wire(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the transport and start sending."""
         self.transport = cast("asyncio.Transport", transport)
-        self.transport.set_write_buffer_limits(high=_UNSENT_BYTES)
+        self.transport.set_write_buffer_limits(high=_WRITE_BUFFER_HIGH)
         if self.connection is None:
             self.transport.abort()  # closed while connecting
         else:
-            self.connection.opened()
+            self.connection.on_connected()
 
     def data_received(self, data: bytes) -> None:
         """Pass reply bytes to the connection."""
         if self.connection is not None:
-            self.connection.received(self._reader, data)
+            self.connection.on_data(self._reader, data)
 
     def eof_received(self) -> bool:
         """Handle a close by the server, possibly in the middle of a reply."""
         if self.connection is not None:
-            self.connection.ended(UNKNOWN)
+            self.connection.on_closed(NO_ERRNO)
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Handle a connection that was lost without an EOF."""
         if self.connection is not None:
-            number = _number(exc) if isinstance(exc, OSError) else errno.ECONNRESET
-            self.connection.ended(number)
+            number = _errno_of(exc) if isinstance(exc, OSError) else errno.ECONNRESET
+            self.connection.on_closed(number)
 
     def pause_writing(self) -> None:
         """Stop writing because the server is not reading fast enough."""
         if self.connection is not None:
-            self.connection.fill(is_full=True)
+            self.connection.set_write_paused(is_paused=True)
 
     def resume_writing(self) -> None:
         """Resume writing because the buffer has drained."""
         if self.connection is not None:
-            self.connection.fill(is_full=False)
+            self.connection.set_write_paused(is_paused=False)
 
 
-class _Greeting(Batch):
+class _HandshakeRequest(Batch):
     """An AUTH or SELECT sent on a new connection, whose reply goes to no client."""
 
     __slots__ = ("connection", "name")
@@ -439,10 +441,10 @@ class _Greeting(Batch):
         self.connection = connection
         self.name = name
 
-    def fail(self, place: int, failure: Failure) -> None:
+    def fail(self, position: int, failure: ProxyErrorReply) -> None:
         """Do nothing: the client requests on the connection report the failure."""
 
-    def touch(self) -> None:
+    def on_reply(self) -> None:
         """Exclude the reply from the stats, and log it if it is an error."""
         reply = self.replies[0] or b""
         shard = self.connection.shard
@@ -455,7 +457,7 @@ class _Greeting(Batch):
             )
 
 
-def _number(failure: OSError | UnicodeError) -> int:
+def _errno_of(failure: OSError | UnicodeError) -> int:
     """Return an exception's errno, or EHOSTDOWN if it has none, as for a failed name lookup."""
     number = (failure.errno or 0) if isinstance(failure, OSError) else 0
     return number if number > 0 else errno.EHOSTDOWN

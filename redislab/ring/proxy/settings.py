@@ -9,7 +9,7 @@ from redislab.ring.hashes import DEFAULT_HASH
 from redislab.ring.servers import Server
 
 # The bytes of a twemproxy mbuf taken by its header. A key must fit into the rest.
-KEY_ROOM = 48
+MBUF_HEADER_SIZE = 48
 MBUF_SIZE = 16384
 
 

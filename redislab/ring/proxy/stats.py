@@ -56,28 +56,28 @@ def snapshot(node: ProxyNode) -> dict[str, object]:
     """Return all statistics as served on the stats port."""
     now = node.environment.unix_time()
     pools = node.pools.values()
-    servers = sum(_open(shard) for pool in pools for shard in pool.shards)
+    servers = sum(_count_open_connections(shard) for pool in pools for shard in pool.shards)
     clients = sum(len(pool.sessions) for pool in pools)
-    made = sum(pool.total_clients for pool in pools) + sum(
+    total_connections = sum(pool.total_clients for pool in pools) + sum(
         shard.connected for pool in pools for shard in pool.shards
     )
-    facts: dict[str, object] = {
+    stats: dict[str, object] = {
         "service": "nutcracker",
         "source": node.environment.name,
         "version": VERSION,
         "uptime": int(now) - int(node.since),
         "timestamp": int(now),
         # Listening sockets count too.
-        "total_connections": made + len(node.pools),
+        "total_connections": total_connections + len(node.pools),
         "curr_connections": servers + clients + len(node.pools),
     }
     for pool in pools:
-        facts[pool.config.name] = _pool(pool)
-    return facts
+        stats[pool.config.name] = _pool_stats(pool)
+    return stats
 
 
-def _pool(pool: Pool) -> dict[str, object]:
-    facts: dict[str, object] = {
+def _pool_stats(pool: Pool) -> dict[str, object]:
+    stats: dict[str, object] = {
         "client_eof": pool.client_eof,
         "client_err": pool.client_errors,
         "client_connections": len(pool.sessions),
@@ -86,11 +86,11 @@ def _pool(pool: Pool) -> dict[str, object]:
         "fragments": pool.fragments,
     }
     for shard in pool.shards:
-        facts[shard.server.label.decode("utf-8", "replace")] = _server(shard)
-    return facts
+        stats[shard.server.label.decode("utf-8", "replace")] = _server_stats(shard)
+    return stats
 
 
-def _server(shard: Shard) -> dict[str, int]:
+def _server_stats(shard: Shard) -> dict[str, int]:
     sent = sum(connection.sent for connection in shard.connections)
     unsent = sum(len(connection.waiting) for connection in shard.connections) - sent
     unsent_bytes = sum(sum(map(len, connection.unsent)) for connection in shard.connections)
@@ -98,7 +98,7 @@ def _server(shard: Shard) -> dict[str, int]:
         "server_eof": shard.eof,
         "server_err": shard.errors,
         "server_timedout": shard.timeouts,
-        "server_connections": _open(shard),
+        "server_connections": _count_open_connections(shard),
         "server_ejected_at": shard.ejected_at,
         "requests": shard.requests + unsent,
         "request_bytes": shard.request_bytes + unsent_bytes,
@@ -111,18 +111,18 @@ def _server(shard: Shard) -> dict[str, int]:
     }
 
 
-def _open(shard: Shard) -> int:
+def _count_open_connections(shard: Shard) -> int:
     return sum(connection.is_open for connection in shard.connections)
 
 
 class StatsSession(asyncio.Protocol):
     """A connection to the stats port, which sends the stats and closes."""
 
-    def __init__(self, show: Callable[[], dict[str, object]]) -> None:
-        self._show = show
+    def __init__(self, get_stats: Callable[[], dict[str, object]]) -> None:
+        self._get_stats = get_stats
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Write the stats as JSON and close the connection."""
         stream = cast("asyncio.Transport", transport)
-        stream.write(json.dumps(self._show()).encode() + b"\n")
+        stream.write(json.dumps(self._get_stats()).encode() + b"\n")
         stream.close()

@@ -10,13 +10,13 @@ from typing import Final
 CRLF: Final = b"\r\n"
 NEXT_STRING: Final = b"\r\n$"
 
-_SHORT: Final = 4096
+_SHORT_STRING_MAX: Final = 4096
 # Maps the total size of a short length-prefixed string to the prefix that it must have, so
 # validating it reads only the first bytes. For an unknown size, callers pass () to `startswith`,
 # which then returns False.
-BEGINNINGS: Final = {
+LENGTH_PREFIXES: Final = {
     len(begin) + length: begin
-    for length, begin in enumerate(b"%d\r\n" % length for length in range(_SHORT))
+    for length, begin in enumerate(b"%d\r\n" % length for length in range(_SHORT_STRING_MAX))
 }
 
 

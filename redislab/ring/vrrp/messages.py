@@ -12,11 +12,11 @@ from ipaddress import IPv4Address
 
 GROUP = "224.0.0.18"
 PROTOCOL = 112
-RESIGNS = 0
+RESIGN_PRIORITY = 0
 """The priority with which a master announces that it is giving up the address."""
 
 _VERSION_AND_TYPE = 0x31  # version 3, advertisement
-_HEAD = struct.Struct("!BBBBHH")
+_HEADER = struct.Struct("!BBBBHH")
 _PSEUDO_HEADER = struct.Struct("!4s4sBBH")
 _INTERVAL_MASK = 0x0FFF
 
@@ -43,11 +43,11 @@ class Advertisement:
 
     def to_bytes(self, source: str) -> bytes:
         """Encode the payload of an IP packet sent from `source`."""
-        listed = b"".join(IPv4Address(each).packed for each in self.addresses)
-        many = len(self.addresses)
-        head = (_VERSION_AND_TYPE, self.router_id, self.priority, many, self.interval_cs)
-        told = _HEAD.pack(*head, 0) + listed
-        return _HEAD.pack(*head, _checksum(source, told)) + listed
+        address_bytes = b"".join(IPv4Address(each).packed for each in self.addresses)
+        count = len(self.addresses)
+        head = (_VERSION_AND_TYPE, self.router_id, self.priority, count, self.interval_cs)
+        without_checksum = _HEADER.pack(*head, 0) + address_bytes
+        return _HEADER.pack(*head, _checksum(source, without_checksum)) + address_bytes
 
     @classmethod
     def from_bytes(cls, data: bytes, source: str) -> Advertisement:
@@ -56,22 +56,26 @@ class Advertisement:
         Raises:
             NotVrrpError: The payload has the wrong length, version or checksum.
         """
-        if len(data) < _HEAD.size or data[0] != _VERSION_AND_TYPE:
+        if len(data) < _HEADER.size or data[0] != _VERSION_AND_TYPE:
             raise NotVrrpError("not a VRRP version 3 advertisement")
-        _, router_id, priority, many, interval, _ = _HEAD.unpack_from(data)
-        listed = data[_HEAD.size :]
-        if len(listed) != 4 * many:
-            raise NotVrrpError(f"{many} addresses take {4 * many} bytes, not {len(listed)}")
+        _, router_id, priority, count, interval, _ = _HEADER.unpack_from(data)
+        address_bytes = data[_HEADER.size :]
+        if len(address_bytes) != 4 * count:
+            raise NotVrrpError(
+                f"{count} addresses take {4 * count} bytes, not {len(address_bytes)}"
+            )
         if _checksum(source, data):
             raise NotVrrpError("the checksum is wrong")
-        addresses = tuple(str(IPv4Address(listed[at : at + 4])) for at in range(0, 4 * many, 4))
+        addresses = tuple(
+            str(IPv4Address(address_bytes[at : at + 4])) for at in range(0, 4 * count, 4)
+        )
         return cls(router_id, priority, interval & _INTERVAL_MASK, addresses)
 
 
 def _checksum(source: str, data: bytes) -> int:
     """Return the Internet checksum of pseudo-header and message; 0 if the message is intact."""
-    ends = IPv4Address(source).packed, IPv4Address(GROUP).packed
-    covered = _PSEUDO_HEADER.pack(*ends, 0, PROTOCOL, len(data)) + data
+    endpoints = IPv4Address(source).packed, IPv4Address(GROUP).packed
+    covered = _PSEUDO_HEADER.pack(*endpoints, 0, PROTOCOL, len(data)) + data
     total: int = sum(struct.unpack(f"!{len(covered) // 2}H", covered))
     while total >> 16:
         total = (total & 0xFFFF) + (total >> 16)

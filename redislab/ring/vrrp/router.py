@@ -7,8 +7,16 @@ from contextvars import copy_context
 from dataclasses import dataclass
 from typing import Protocol
 
-from redislab.ring.vrrp.messages import RESIGNS, Advertisement, NotVrrpError
-from redislab.ring.vrrp.table import TABLE, Do, Event, State, heard, silence_seconds, skew_seconds
+from redislab.ring.vrrp.messages import RESIGN_PRIORITY, Advertisement, NotVrrpError
+from redislab.ring.vrrp.table import (
+    TABLE,
+    Action,
+    Event,
+    State,
+    classify_advertisement,
+    master_down_seconds,
+    skew_seconds,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,11 +50,11 @@ class Segment(Protocol):
         """Send an advertisement to all other routers."""
         ...
 
-    def take(self) -> None:
+    def add_address(self) -> None:
         """Add the virtual IP address to the host."""
         ...
 
-    def leave(self) -> None:
+    def remove_address(self) -> None:
         """Remove the virtual IP address from the host."""
         ...
 
@@ -83,72 +91,76 @@ class Router:
     def __repr__(self) -> str:
         return f"<Router {self.settings.source}, {self.state.value}>"
 
-    def take(self, event: Event) -> None:
+    def handle_event(self, event: Event) -> None:
         """Apply an event's transition; ignore events that have none in the current state."""
-        way = TABLE[self.state].get(event)
-        if way is None:
+        transition = TABLE[self.state].get(event)
+        if transition is None:
             return
-        before, self.state = self.state, way.target
-        if way.target is not before:
-            self._cancel()
-            if way.target is not State.INIT:
-                self._segment.log(f"Entering {way.target.value} STATE")
-        for each in way.does:
-            self._do(each)
+        before, self.state = self.state, transition.target
+        if transition.target is not before:
+            self._cancel_timers()
+            if transition.target is not State.INIT:
+                self._segment.log(f"Entering {transition.target.value} STATE")
+        for action in transition.actions:
+            self._perform(action)
 
-    def hear(self, data: bytes, source: str) -> None:
+    def receive(self, data: bytes, source: str) -> None:
         """Handle a packet from `source`; ignore it if invalid or for another virtual router."""
         try:
-            told = Advertisement.from_bytes(data, source)
+            advertisement = Advertisement.from_bytes(data, source)
         except NotVrrpError:
             return
-        if told.router_id != self.settings.router_id:
+        if advertisement.router_id != self.settings.router_id:
             return
         own = self.settings.priority, self.settings.source
-        other = told.priority, source
-        self.take(heard(self.state, own, other, preempts=self.settings.preempts))
+        other = advertisement.priority, source
+        self.handle_event(
+            classify_advertisement(self.state, own, other, preempts=self.settings.preempts)
+        )
 
     def crash(self) -> None:
         """Stop silently, as if the host had crashed."""
-        self._cancel()
+        self._cancel_timers()
         self.state = State.INIT
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _do(self, what: Do) -> None:
-        told, segment = self.settings, self._segment
-        match what:
-            case Do.TAKE:
-                segment.take()
-                self._refresh_later()
-            case Do.LEAVE:
-                segment.leave()
-            case Do.ADVERTISE:
-                self._advertise(told.priority)
-                self._wait(told.interval, Event.DUE)
-            case Do.RESIGN:
-                self._advertise(RESIGNS)
-            case Do.ANNOUNCE:
+    def _perform(self, action: Action) -> None:
+        settings, segment = self.settings, self._segment
+        match action:
+            case Action.TAKE:
+                segment.add_address()
+                self._schedule_refresh()
+            case Action.LEAVE:
+                segment.remove_address()
+            case Action.ADVERTISE:
+                self._advertise(settings.priority)
+                self._start_timer(settings.interval, Event.DUE)
+            case Action.RESIGN:
+                self._advertise(RESIGN_PRIORITY)
+            case Action.ANNOUNCE:
                 segment.announce()
-            case Do.WAIT:
-                self._wait(silence_seconds(told.priority, told.interval), Event.SILENCE)
-            case Do.WAIT_A_BIT:
-                self._wait(skew_seconds(told.priority, told.interval), Event.SILENCE)
+            case Action.WAIT:
+                self._start_timer(
+                    master_down_seconds(settings.priority, settings.interval), Event.SILENCE
+                )
+            case Action.WAIT_A_BIT:
+                self._start_timer(skew_seconds(settings.priority, settings.interval), Event.SILENCE)
 
     def _advertise(self, priority: int) -> None:
-        told = self.settings
+        settings = self.settings
         message = Advertisement(
-            told.router_id, priority, round(told.interval * 100), (told.address,)
+            settings.router_id, priority, round(settings.interval * 100), (settings.address,)
         )
-        self._segment.send(message.to_bytes(told.source))
+        self._segment.send(message.to_bytes(settings.source))
 
-    def _wait(self, seconds: float, event: Event) -> None:
+    def _start_timer(self, seconds: float, event: Event) -> None:
         if self._timer is not None:
             self._timer.cancel()
         loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(seconds, self.take, event, context=self._context)
+        self._timer = loop.call_later(seconds, self.handle_event, event, context=self._context)
 
-    def _refresh_later(self) -> None:
+    def _schedule_refresh(self) -> None:
         if self.settings.refresh:
             loop = asyncio.get_running_loop()
             call, seconds = self._announce_again, self.settings.refresh
@@ -156,9 +168,9 @@ class Router:
 
     def _announce_again(self) -> None:
         self._segment.announce()
-        self._refresh_later()
+        self._schedule_refresh()
 
-    def _cancel(self) -> None:
+    def _cancel_timers(self) -> None:
         for timer in (self._timer, self._refresh):
             if timer is not None:
                 timer.cancel()

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from enum import Enum
 from ipaddress import IPv4Address
 
-from redislab.ring.vrrp.messages import RESIGNS
+from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 
 _PRIORITIES = 256
 
@@ -43,7 +43,7 @@ class Event(Enum):
     RECOVERED = "the check succeeds"
 
 
-class Do(Enum):
+class Action(Enum):
     """An action that a router performs during a transition."""
 
     TAKE = "take the address"
@@ -56,44 +56,44 @@ class Do(Enum):
 
 
 @dataclass(frozen=True)
-class Way:
+class Transition:
     """The target state of an event, and the actions to perform in order."""
 
     target: State
-    does: tuple[Do, ...] = ()
+    actions: tuple[Action, ...] = ()
 
 
-_GIVE_UP = (Do.RESIGN, Do.LEAVE)
+_GIVE_UP = (Action.RESIGN, Action.LEAVE)
 
-TABLE: dict[State, dict[Event, Way]] = {
+TABLE: dict[State, dict[Event, Transition]] = {
     State.INIT: {
-        Event.STARTED: Way(State.BACKUP, (Do.WAIT,)),
+        Event.STARTED: Transition(State.BACKUP, (Action.WAIT,)),
     },
     State.BACKUP: {
-        Event.SILENCE: Way(State.MASTER, (Do.TAKE, Do.ADVERTISE, Do.ANNOUNCE)),
-        Event.BETTER: Way(State.BACKUP, (Do.WAIT,)),
+        Event.SILENCE: Transition(State.MASTER, (Action.TAKE, Action.ADVERTISE, Action.ANNOUNCE)),
+        Event.BETTER: Transition(State.BACKUP, (Action.WAIT,)),
         # Leave the timer running, so that this router takes over when it expires (preemption).
-        Event.WORSE: Way(State.BACKUP),
-        Event.RESIGNED: Way(State.BACKUP, (Do.WAIT_A_BIT,)),
-        Event.FAILED: Way(State.FAULT),
-        Event.STOPPED: Way(State.INIT),
+        Event.WORSE: Transition(State.BACKUP),
+        Event.RESIGNED: Transition(State.BACKUP, (Action.WAIT_A_BIT,)),
+        Event.FAILED: Transition(State.FAULT),
+        Event.STOPPED: Transition(State.INIT),
     },
     State.MASTER: {
-        Event.DUE: Way(State.MASTER, (Do.ADVERTISE,)),
-        Event.BETTER: Way(State.BACKUP, (Do.LEAVE, Do.WAIT)),
-        Event.WORSE: Way(State.MASTER, (Do.ADVERTISE, Do.ANNOUNCE)),
-        Event.RESIGNED: Way(State.MASTER, (Do.ADVERTISE,)),
-        Event.FAILED: Way(State.FAULT, _GIVE_UP),
-        Event.STOPPED: Way(State.INIT, _GIVE_UP),
+        Event.DUE: Transition(State.MASTER, (Action.ADVERTISE,)),
+        Event.BETTER: Transition(State.BACKUP, (Action.LEAVE, Action.WAIT)),
+        Event.WORSE: Transition(State.MASTER, (Action.ADVERTISE, Action.ANNOUNCE)),
+        Event.RESIGNED: Transition(State.MASTER, (Action.ADVERTISE,)),
+        Event.FAILED: Transition(State.FAULT, _GIVE_UP),
+        Event.STOPPED: Transition(State.INIT, _GIVE_UP),
     },
     State.FAULT: {
-        Event.RECOVERED: Way(State.BACKUP, (Do.WAIT,)),
-        Event.STOPPED: Way(State.INIT),
+        Event.RECOVERED: Transition(State.BACKUP, (Action.WAIT,)),
+        Event.STOPPED: Transition(State.INIT),
     },
 }
 
 
-def heard(
+def classify_advertisement(
     state: State, own: tuple[int, str], other: tuple[int, str], *, preempts: bool = True
 ) -> Event:
     """Return the event that an advertisement represents for the receiving router.
@@ -104,7 +104,7 @@ def heard(
         other: The sender's priority and address.
         preempts: Whether a router takes the address from a master of lower priority.
     """
-    if other[0] == RESIGNS:
+    if other[0] == RESIGN_PRIORITY:
         return Event.RESIGNED
     if state is State.MASTER:
         # With equal priorities, the higher address wins.
@@ -117,7 +117,7 @@ def skew_seconds(priority: int, interval: float) -> float:
     return (_PRIORITIES - priority) * interval / _PRIORITIES
 
 
-def silence_seconds(priority: int, interval: float) -> float:
+def master_down_seconds(priority: int, interval: float) -> float:
     """Return the silence after which a backup takes the address ("Master_Down_Interval")."""
     return 3 * interval + skew_seconds(priority, interval)
 

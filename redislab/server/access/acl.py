@@ -9,21 +9,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, shown
+from redislab.engine.errors import CommandError, format_error_argument
 from redislab.engine.table import Reply, command
 from redislab.server.access import file, users
 from redislab.server.access.users import RuleError, Selector, User
 from redislab.server.arguments import integer_argument
 from redislab.server.clients.commands import describe
 from redislab.server.facts import CATEGORIES
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.wire.resp import NULL, OK, array, bulk, bulks, double, integer, map_, set_
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_GROUPING_S = 60.0
+_LOG_GROUPING_S = 60.0
 _PASSWORD_BITS_MAX = 4096
 _HELP = (
     ("CAT [<category>]", "List the commands of a category, or the categories."),
@@ -98,19 +98,19 @@ class Acl:
 
     def put(self, user: User) -> None:
         """Add or update a user, and disconnect subscribers that lose access to a channel."""
-        known = self.users.get(user.name)
-        if known is None:
+        existing = self.users.get(user.name)
+        if existing is None:
             self.users[user.name] = user
             return
-        self._close_subscribers(known, user)
-        known.take(user)
+        self._close_subscribers(existing, user)
+        existing.copy_from(user)
         self.node.refresh_clients()
 
-    def replace(self, fresh: dict[bytes, User]) -> None:
+    def replace(self, new_users: dict[bytes, User]) -> None:
         """Replace all users, and disconnect the clients of all but the default user."""
-        default = fresh.pop(b"default", None)
-        self.default.take(default or User.default(self.catalog))
-        self.users = {b"default": self.default, **fresh}
+        default = new_users.pop(b"default", None)
+        self.default.copy_from(default or User.default(self.catalog))
+        self.users = {b"default": self.default, **new_users}
         for client in list(self.node.clients.values()):
             if client.user is not self.default:
                 client.user, client.authenticated = self.default, False
@@ -135,24 +135,24 @@ class Acl:
                 self._close(client)
         return True
 
-    def note_denied(
+    def log_denied(
         self, client: Client, reason: int, name: bytes, context: bytes | None = None
     ) -> None:
         """Add a denial to the ACL log; scripts pass their own `context`."""
-        self._note(client, reason, name, client.user.name, context)
+        self._add_log_entry(client, reason, name, client.user.name, context)
 
-    def note_failed_login(self, client: Client, command: bytes, user: bytes) -> None:
+    def log_failed_login(self, client: Client, command: bytes, user: bytes) -> None:
         """Add a failed login to the ACL log, with the command name as the client sent it."""
-        self._note(client, users.DENIED_AUTH, command, user)
+        self._add_log_entry(client, users.DENIED_AUTH, command, user)
 
-    def _note(
+    def _add_log_entry(
         self, client: Client, reason: int, name: bytes, user: bytes, context: bytes | None = None
     ) -> None:
         context = context or (b"toplevel" if client.multi is None else b"multi")
         now = self.node.environment.unix_time()
         for entry in self.log[:10]:
             same = (entry.reason, entry.context, entry.name, entry.user)
-            if same == (reason, context, name, user) and now - entry.at <= _GROUPING_S:
+            if same == (reason, context, name, user) and now - entry.at <= _LOG_GROUPING_S:
                 self.log.remove(entry)
                 self.log.insert(0, entry)
                 entry.count += 1
@@ -161,18 +161,18 @@ class Acl:
         self.log.insert(0, Denial(reason, context, name, user, now, describe(client)))
         del self.log[self.node.config.acllog_max_len :]
 
-    def _close_subscribers(self, known: User, changed: User) -> None:
+    def _close_subscribers(self, existing: User, changed: User) -> None:
         """Disconnect a user's clients that are subscribed to channels they may no longer use."""
         if any(selector.channels is None for selector in changed.selectors):
             return
         for client in list(self.node.clients.values()):
-            if client.user is not known:
+            if client.user is not existing:
                 continue
-            asked = [(name, False) for name in (*client.channels, *client.shard_channels)]
-            asked += [(pattern, True) for pattern in client.patterns]
+            subscriptions = [(name, False) for name in (*client.channels, *client.shard_channels)]
+            subscriptions += [(pattern, True) for pattern in client.patterns]
             if not all(
                 any(each.allows_channel(name, is_pattern=pattern) for each in changed.selectors)
-                for name, pattern in asked
+                for name, pattern in subscriptions
             ):
                 self._close(client)
 
@@ -233,21 +233,21 @@ def acl_setuser(c: Client, args: list[bytes]) -> Reply:
     if users.has_spaces(name):
         raise CommandError("ERR Usernames can't contain spaces or null characters")
     acl = c.node.acl
-    known = acl.users.get(name)
+    existing = acl.users.get(name)
     user = acl.new_user(name)
-    if known is not None:
-        user.take(known)
-    rules, opened = users.merge_selectors(args[3:])
-    if opened is not None:
-        shown = opened.decode("utf-8", "surrogateescape")
+    if existing is not None:
+        user.copy_from(existing)
+    rules, unclosed = users.merge_selectors(args[3:])
+    if unclosed is not None:
+        shown = unclosed.decode("utf-8", "surrogateescape")
         message = f"ERR Unmatched parenthesis in acl selector starting at '{shown}'."
         raise CommandError(message)
     for rule in rules:
         try:
             user.apply(rule)
-        except RuleError as wrong:
+        except RuleError as error:
             shown = rule.decode("utf-8", "surrogateescape")
-            message = f"ERR Error in ACL SETUSER modifier '{shown}': {wrong}"
+            message = f"ERR Error in ACL SETUSER modifier '{shown}': {error}"
             raise CommandError(message) from None
     acl.put(user)
     return OK
@@ -265,7 +265,7 @@ def acl_deluser(c: Client, args: list[bytes]) -> Reply:
 def acl_cat(c: Client, args: list[bytes]) -> Reply:
     """ACL CAT [category]."""
     if len(args) > 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     if len(args) == 2:
         return bulks([category[1:].encode() for category in CATEGORIES])
     name = args[2].decode("utf-8", "surrogateescape")
@@ -279,7 +279,7 @@ def acl_cat(c: Client, args: list[bytes]) -> Reply:
 def acl_genpass(c: Client, args: list[bytes]) -> Reply:
     """ACL GENPASS [bits]: hexadecimal digits from the node's random source."""
     if len(args) > 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     bits = integer_argument(args[2]) if len(args) == 3 else 256
     if not 0 < bits <= _PASSWORD_BITS_MAX:
         message = (
@@ -295,7 +295,7 @@ def acl_genpass(c: Client, args: list[bytes]) -> Reply:
 def acl_log(c: Client, args: list[bytes]) -> Reply:
     """ACL LOG [count | RESET]."""
     if len(args) > 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     acl = c.node.acl
     count = 10
     if len(args) == 3:
@@ -324,17 +324,17 @@ def acl_dryrun(c: Client, args: list[bytes]) -> Reply:
     """ACL DRYRUN name command [argument ...]."""
     user = c.node.acl.users.get(args[2])
     if user is None:
-        raise CommandError(f"ERR User '{shown(args[2])}' not found")
+        raise CommandError(f"ERR User '{format_error_argument(args[2])}' not found")
     words = args[3:]
     entry = c.node.commands.get(words[0].lower())
     if entry is not None and entry.subcommands and len(words) > 1:
         entry = entry.subcommands.get(words[1].lower())
     if entry is None:
-        raise CommandError(f"ERR Command '{shown(words[0])}' not found")
-    if not entry.least <= len(words) <= entry.most:
+        raise CommandError(f"ERR Command '{format_error_argument(words[0])}' not found")
+    if not entry.min_arity <= len(words) <= entry.max_arity:
         message = f"ERR wrong number of arguments for '{entry.name}' command"
         raise CommandError(message)
-    reason, position = user.check(entry.fact, words)
+    reason, position = user.check(entry.spec, words)
     if reason == users.ALLOWED:
         return OK
     if reason == users.DENIED_COMMAND:

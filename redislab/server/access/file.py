@@ -17,7 +17,7 @@ from redislab.server.access.users import UNKNOWN_COMMAND, RuleError, User
 from redislab.server.configuration.kinds import to_bytes
 from redislab.server.exits import ExitError
 from redislab.server.persistence.disk import error_text, read_file, remove, write_all
-from redislab.wire.plaintext import NOT_UTF8, TextError, is_utf8, odd_quotes, plain_text
+from redislab.wire.plaintext import NOT_UTF8, TextError, find_smart_quotes, is_utf8, normalize_text
 from redislab.wire.resp import OK
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ _NO_FILE = (
     "via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis "
     "configuration file set) in order to store users in the Redis configuration."
 )
-_BOTH = (
+_USERS_AND_ACLFILE = (
     "Configuring Redis with users defined in redis.conf and at the same setting an ACL file path "
     "is invalid. This setup is very likely to lead to configuration errors and security holes, "
     "please define either an ACL file or declare users directly in your redis.conf, but not both."
@@ -39,8 +39,10 @@ _NOT_SAVED = (
     "information"
 )
 _QUOTED_PASSWORD = re.compile(rb""">(["']).*\1""").fullmatch
-_QUOTES_COUNT = "the quotation marks are part of the password, as in Redis: an ACL file needs none"
-_NO_EFFECT = (
+_QUOTES_IN_PASSWORD = (
+    "the quotation marks are part of the password, as in Redis: an ACL file needs none"
+)
+_REQUIREPASS_IGNORED = (
     "WARNING: requirepass has no effect, as in Redis: the users that are configured decide, and "
     "the user default has another password or none."
 )
@@ -60,20 +62,20 @@ def start_up(node: Node) -> None:
         ExitError: The file cannot be loaded; the reason is logged.
     """
     if node.config.aclfile:
-        _load_first(node)
+        _load_at_startup(node)
     password = to_bytes(node.config.requirepass)
-    if password and users.digest(password) not in node.acl.default.passwords:
-        node.log.warning(_NO_EFFECT)
+    if password and users.hash_password(password) not in node.acl.default.passwords:
+        node.log.warning(_REQUIREPASS_IGNORED)
 
 
-def _load_first(node: Node) -> None:
+def _load_at_startup(node: Node) -> None:
     if node.config.users:
-        node.log.warning(_BOTH)
+        node.log.warning(_USERS_AND_ACLFILE)
         raise ExitError(1)
     try:
         _load(node)
-    except AclFileError as wrong:
-        node.log.warning(f"Aborting Redis startup because of ACL errors: {wrong}")
+    except AclFileError as error:
+        node.log.warning(f"Aborting Redis startup because of ACL errors: {error}")
         raise ExitError(1) from None
 
 
@@ -84,8 +86,8 @@ def acl_load(c: Client, args: list[bytes]) -> Reply:
         raise CommandError(_NO_FILE)
     try:
         _load(c.node)
-    except AclFileError as wrong:
-        raise CommandError(f"ERR {wrong}") from None
+    except AclFileError as error:
+        raise CommandError(f"ERR {error}") from None
     return OK
 
 
@@ -130,54 +132,54 @@ def _load(node: Node) -> None:
             f"Error loading ACLs, opening file '{name}': {error_text(failure)}"
         ) from None
     try:
-        content = plain_text(content)
-    except TextError as wrong:
-        raise AclFileError(f"{name}:{wrong.line}: {wrong}. {_NOTHING_CHANGED}") from None
+        content = normalize_text(content)
+    except TextError as error:
+        raise AclFileError(f"{name}:{error.line}: {error}. {_NOTHING_CHANGED}") from None
     for number, line in enumerate(content.split(b"\n"), 1):
         if not is_utf8(line):
             node.log.warning(f"WARNING: line {number} of {name} {NOT_UTF8}")
-    fresh: dict[bytes, User] = {}
+    new_users: dict[bytes, User] = {}
     errors = []
     for number, line in enumerate(content.split(b"\n"), 1):
         if words := line.strip(b" \t\r\n"):
-            errors += _read_user(node, fresh, words.split(b" "), f"{name}:{number}", number)
+            errors += _read_user(node, new_users, words.split(b" "), f"{name}:{number}", number)
     if errors:
         raise AclFileError("".join(errors) + _NOTHING_CHANGED)
-    node.acl.replace(fresh)
+    node.acl.replace(new_users)
 
 
 def _read_user(
-    node: Node, fresh: dict[bytes, User], words: list[bytes], place: str, number: int
+    node: Node, new_users: dict[bytes, User], words: list[bytes], location: str, number: int
 ) -> list[str]:
     """Parse one line, add its user to `new_users`, and return the error messages."""
-    quotes = odd_quotes(b" ".join(words))
+    quotes = find_smart_quotes(b" ".join(words))
     if quotes is not None:
-        return [f"{place}: {quotes.reason}: write {quotes.value} without any. "]
+        return [f"{location}: {quotes.reason}: write {quotes.value} without any. "]
     if words[0] != b"user" or len(words) < 2:
-        return [f"{place} should start with user keyword followed by the username. "]
+        return [f"{location} should start with user keyword followed by the username. "]
     name = words[1]
     shown = _text(name)
     if users.has_spaces(name):
-        return [f"'{place}: username '{shown}' contains invalid characters. "]
-    if name in fresh:
+        return [f"'{location}: username '{shown}' contains invalid characters. "]
+    if name in new_users:
         return [f"WARNING: Duplicate user '{shown}' found on line {number}. "]
-    user = fresh[name] = node.acl.new_user(name)
-    rules, opened = users.merge_selectors(words[2:])
-    if opened is not None:
-        return [f"{place}: Unmatched parenthesis in selector definition."]
+    user = new_users[name] = node.acl.new_user(name)
+    rules, unclosed = users.merge_selectors(words[2:])
+    if unclosed is not None:
+        return [f"{location}: Unmatched parenthesis in selector definition."]
     errors = []
-    told = False
+    reported = False
     for rule in (each.strip(b"\t\r\n") for each in rules):
         if _QUOTED_PASSWORD(rule):
-            node.log.warning(f"WARNING: {place}: {_QUOTES_COUNT}")
+            node.log.warning(f"WARNING: {location}: {_QUOTES_IN_PASSWORD}")
         try:
             user.apply(rule)
-        except RuleError as wrong:
-            if str(wrong) == UNKNOWN_COMMAND:
-                errors.append(f"{place}: Error in applying operation '{_text(rule)}': {wrong}. ")
-            elif not told:
-                errors.append(f"{place}: {wrong}. ")
-                told = True
+        except RuleError as error:
+            if str(error) == UNKNOWN_COMMAND:
+                errors.append(f"{location}: Error in applying operation '{_text(rule)}': {error}. ")
+            elif not reported:
+                errors.append(f"{location}: {error}. ")
+                reported = True
     return errors
 
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from hashlib import sha256
 
 from redislab.engine.glob import matches
-from redislab.server.facts import CATEGORIES, COMMANDS, Catalog, CommandFact
+from redislab.server.facts import CATEGORIES, COMMANDS, Catalog, CommandSpec
 from redislab.server.facts.keys import find_keys, has_keys
 from redislab.wire.requests import split_words
 
@@ -20,10 +20,10 @@ READ, WRITE = 1, 2
 # Results of a permission check. If several selectors deny a request, the highest is reported.
 ALLOWED, DENIED_COMMAND, DENIED_KEY, DENIED_CHANNEL, DENIED_AUTH = range(5)
 
-_WRITING = frozenset({"insert", "delete", "update"})
+_WRITE_FLAGS = frozenset({"insert", "delete", "update"})
 # A command's channel arguments: the first position, whether all later arguments are channels too,
 # and whether they are patterns.
-_CHANNELS = {
+_CHANNEL_ARGUMENTS = {
     b"publish": (1, False, False),
     b"spublish": (1, False, False),
     b"subscribe": (1, True, False),
@@ -59,7 +59,7 @@ class Selector:
     def __init__(self, *, every_channel: bool = False, catalog: Catalog = COMMANDS) -> None:
         self.catalog = catalog
         self.commands: set[bytes] = set()
-        self.future = False
+        self.allows_future_commands = False
         self.first_args: dict[bytes, list[bytes]] = {}
         self.patterns: dict[bytes, int] | None = {}
         self.channels: dict[bytes, None] | None = None if every_channel else {}
@@ -68,7 +68,7 @@ class Selector:
     def unrestricted(self) -> bool:
         """Whether the selector allows everything."""
         return (
-            self.future
+            self.allows_future_commands
             and self.patterns is None
             and self.channels is None
             and len(self.commands) == len(self.catalog)
@@ -76,37 +76,37 @@ class Selector:
 
     def copy(self) -> Selector:
         """Return a deep copy."""
-        twin = Selector(catalog=self.catalog)
-        twin.commands = self.commands.copy()
-        twin.future = self.future
-        twin.first_args = {name: list(words) for name, words in self.first_args.items()}
-        twin.patterns = None if self.patterns is None else self.patterns.copy()
-        twin.channels = None if self.channels is None else self.channels.copy()
-        return twin
+        clone = Selector(catalog=self.catalog)
+        clone.commands = self.commands.copy()
+        clone.allows_future_commands = self.allows_future_commands
+        clone.first_args = {name: list(words) for name, words in self.first_args.items()}
+        clone.patterns = None if self.patterns is None else self.patterns.copy()
+        clone.channels = None if self.channels is None else self.channels.copy()
+        return clone
 
     # -- checks --- -----------------------------------------------------------------------------
 
-    def check(self, fact: CommandFact, args: Sequence[bytes]) -> tuple[int, int]:
+    def check(self, spec: CommandSpec, args: Sequence[bytes]) -> tuple[int, int]:
         """Return ALLOWED or the reason for denial, and the offending argument's position."""
-        if fact.name not in self.commands and "no_auth" not in fact.flags:
-            words = self.first_args.get(fact.name)
+        if spec.name not in self.commands and "no_auth" not in spec.flags:
+            words = self.first_args.get(spec.name)
             if words is None or len(args) < 2 or args[1].lower() not in words:
                 return DENIED_COMMAND, 0
-        if self.patterns is not None and has_keys(fact):
-            for position, flags in find_keys(fact, args):
-                if not self.allows_key(args[position], key_use(flags)):
+        if self.patterns is not None and has_keys(spec):
+            for position, flags in find_keys(spec, args):
+                if not self.allows_key(args[position], required_access(flags)):
                     return DENIED_KEY, position
-        if self.channels is not None and fact.name in _CHANNELS:
-            first, many, is_pattern = _CHANNELS[fact.name]
+        if self.channels is not None and spec.name in _CHANNEL_ARGUMENTS:
+            first, many, is_pattern = _CHANNEL_ARGUMENTS[spec.name]
             for position in range(first, len(args) if many else first + 1):
                 if not self.allows_channel(args[position], is_pattern=is_pattern):
                     return DENIED_CHANNEL, position
         return ALLOWED, 0
 
-    def allows_key(self, key: bytes, use: int) -> bool:
+    def allows_key(self, key: bytes, access: int) -> bool:
         """Return whether a key allows this access: READ, WRITE, both, or 0 for its name only."""
         return self.patterns is None or any(
-            allowed & use == use and matches(pattern, key)
+            allowed & access == access and matches(pattern, key)
             for pattern, allowed in self.patterns.items()
         )
 
@@ -136,9 +136,13 @@ class Selector:
         elif lowered == b"resetchannels":
             self.channels = {}
         elif lowered in {b"allcommands", b"+@all"}:
-            self.commands, self.future, self.first_args = set(self.catalog), True, {}
+            self.commands, self.allows_future_commands, self.first_args = (
+                set(self.catalog),
+                True,
+                {},
+            )
         elif lowered in {b"nocommands", b"-@all"}:
-            self.commands, self.future, self.first_args = set(), False, {}
+            self.commands, self.allows_future_commands, self.first_args = set(), False, {}
         elif rule[:1] in {b"~", b"%"}:
             self._add_keys(rule)
         elif rule[:1] == b"&":
@@ -146,7 +150,7 @@ class Selector:
         elif rule[:2] in {b"+@", b"-@"}:
             self._allow_category(rule[2:], rule[:1] == b"+")
         elif rule[:1] == b"+" and b"|" in rule:
-            self._allow_part(lowered[1:])
+            self._allow_subcommand(lowered[1:])
         elif rule[:1] in {b"+", b"-"}:
             if lowered[1:] not in self.catalog:
                 raise RuleError(UNKNOWN_COMMAND)
@@ -170,17 +174,17 @@ class Selector:
         for command in self.catalog.by_category[category]:
             self.allow(command, allowed)
 
-    def _allow_part(self, name: bytes) -> None:
+    def _allow_subcommand(self, name: bytes) -> None:
         """Apply `+container|subcommand` or `+command|first-argument`."""
         container, _, part = name.rpartition(b"|")
-        fact = self.catalog.get(container)
-        if fact is None:
+        spec = self.catalog.get(container)
+        if spec is None:
             raise RuleError(UNKNOWN_COMMAND)
         if b"|" in container:
             raise RuleError("Allowing first-arg of a subcommand is not supported")
         if not part:
             raise RuleError(SYNTAX)
-        if fact.subcommands:
+        if spec.subcommands:
             if name not in self.catalog:
                 raise RuleError(UNKNOWN_COMMAND)
             self.allow(name, True)
@@ -190,10 +194,10 @@ class Selector:
     def _add_keys(self, rule: bytes) -> None:
         if self.patterns is None:
             raise RuleError(_PATTERN_AFTER_ALL.format("allkeys", "resetkeys", "patterns"))
-        use, _, pattern = rule.partition(b"~")
+        access, _, pattern = rule.partition(b"~")
         allowed = READ | WRITE
-        if use:
-            letters = use[1:].upper()
+        if access:
+            letters = access[1:].upper()
             if letters not in {b"R", b"W", b"RW", b"WR"}:
                 raise RuleError(SYNTAX)  # a missing pattern is not an error, as in Redis
             allowed = (READ if b"R" in letters else 0) | (WRITE if b"W" in letters else 0)
@@ -223,7 +227,7 @@ class Selector:
         if self.patterns is None:
             return b"~*"
         prefixes = {READ: b"%R~", WRITE: b"%W~", READ | WRITE: b"~"}
-        return b" ".join(prefixes[use] + pattern for pattern, use in self.patterns.items())
+        return b" ".join(prefixes[access] + pattern for pattern, access in self.patterns.items())
 
     def describe_channels(self) -> bytes:
         """Serialize the channel rules."""
@@ -237,13 +241,13 @@ class Selector:
         Categories are chosen greedily, fewest mismatches first, as long as they match more commands
         than they mismatch. Rules for individual commands correct the rest.
         """
-        adding = not self.future
+        adding = not self.allows_future_commands
         rules = [b"-@all" if adding else b"+@all"]
         sign = b"+@" if adding else b"-@"
-        drawn = Selector(catalog=self.catalog)
-        drawn.apply(rules[0])
-        wanted = self.commands if adding else set(self.catalog) - self.commands
-        remaining = set(wanted)
+        described = Selector(catalog=self.catalog)
+        described.apply(rules[0])
+        target = self.commands if adding else set(self.catalog) - self.commands
+        remaining = set(target)
         candidates = list(CATEGORIES)
         while True:
             best, fewest, most = "", len(self.catalog), 0
@@ -257,16 +261,16 @@ class Selector:
                 break
             candidates.remove(best)
             rule = sign + best[1:].encode()
-            drawn.apply(rule)
+            described.apply(rule)
             for name in self.catalog.by_category[best]:
                 remaining.discard(name)
                 remaining.difference_update(self.catalog[name].subcommands)
             rules.append(rule)
         for name in self.catalog.containers_first:
             allowed = name in self.commands
-            if allowed != (name in drawn.commands):
+            if allowed != (name in described.commands):
                 rules.append((b"+" if allowed else b"-") + name)
-                drawn.allow(name, allowed)
+                described.allow(name, allowed)
             if not allowed:
                 rules += [b"+" + name + b"|" + word for word in self.first_args.get(name, ())]
         return b" ".join(rules)
@@ -290,7 +294,7 @@ class User:
         self.passwords: dict[bytes, None] = {}
         self.every_channel = every_channel
         self.selectors = [Selector(every_channel=every_channel, catalog=catalog)]
-        self.plain = False
+        self.unrestricted = False
 
     @classmethod
     def default(cls, catalog: Catalog = COMMANDS) -> User:
@@ -305,13 +309,13 @@ class User:
         """The selector that rules without parentheses change."""
         return self.selectors[0]
 
-    def take(self, other: User) -> None:
+    def copy_from(self, other: User) -> None:
         """Copy another user's flags, passwords and selectors."""
         self.enabled, self.no_password = other.enabled, other.no_password
         self.sanitize = other.sanitize
         self.passwords = other.passwords.copy()
         self.selectors = [selector.copy() for selector in other.selectors]
-        self.plain = other.plain
+        self.unrestricted = other.unrestricted
 
     # -- checks --- -----------------------------------------------------------------------------
 
@@ -319,22 +323,22 @@ class User:
         """Return whether the user is enabled and the password is valid."""
         if not self.enabled:
             return False
-        return self.no_password or digest(password) in self.passwords
+        return self.no_password or hash_password(password) in self.passwords
 
-    def check(self, fact: CommandFact, args: Sequence[bytes]) -> tuple[int, int]:
+    def check(self, spec: CommandSpec, args: Sequence[bytes]) -> tuple[int, int]:
         """Return ALLOWED or the reason for denial, and the offending argument's position."""
         worst = (DENIED_COMMAND, 0)
         for selector in self.selectors:
-            verdict = selector.check(fact, args)
+            verdict = selector.check(spec, args)
             if verdict[0] == ALLOWED:
                 return verdict
             worst = max(worst, verdict)
         return worst
 
-    def may_read_every_key(self, fact: CommandFact) -> bool:
+    def may_read_every_key(self, spec: CommandSpec) -> bool:
         """Return whether one selector allows both this command and reading all keys."""
         return any(
-            fact.name in each.commands and (each.patterns is None or _reads_all(each.patterns))
+            spec.name in each.commands and (each.patterns is None or _reads_all(each.patterns))
             for each in self.selectors
         )
 
@@ -373,7 +377,7 @@ class User:
             self._reset()
         elif rule:
             self.root.apply(rule)
-        self.plain = self.selectors[0].unrestricted
+        self.unrestricted = self.selectors[0].unrestricted
 
     def _reset(self) -> None:
         self.no_password = self.enabled = False
@@ -384,7 +388,7 @@ class User:
     @staticmethod
     def _hash(rule: bytes) -> bytes:
         if rule[:1] in {b">", b"<"}:
-            return digest(rule[1:])
+            return hash_password(rule[1:])
         if len(rule) != 65 or not _HASH_DIGITS.issuperset(rule[1:]):
             message = (
                 "The password hash must be exactly 64 characters and contain only lowercase "
@@ -416,9 +420,9 @@ def _reads_all(patterns: dict[bytes, int]) -> bool:
     return bool(patterns.get(b"*", 0) & READ)
 
 
-def sort_refusal(user: User, fact: CommandFact, args: Sequence[bytes]) -> str | None:
+def sort_refusal(user: User, spec: CommandSpec, args: Sequence[bytes]) -> str | None:
     """Return an error if SORT uses BY or GET patterns without read access to all keys."""
-    if fact.name not in {b"sort", b"sort_ro"} or user.may_read_every_key(fact):
+    if spec.name not in {b"sort", b"sort_ro"} or user.may_read_every_key(spec):
         return None
     words = iter(args[2:])
     for word in words:
@@ -450,12 +454,12 @@ def merge_selectors(rules: Sequence[bytes]) -> tuple[list[bytes], bytes | None]:
     return merged, opened[0] if opened else None
 
 
-def key_use(flags: Sequence[str]) -> int:
+def required_access(flags: Sequence[str]) -> int:
     """Convert key spec flags to the READ and WRITE permissions they require."""
-    return (READ if "access" in flags else 0) | (WRITE if _WRITING.intersection(flags) else 0)
+    return (READ if "access" in flags else 0) | (WRITE if _WRITE_FLAGS.intersection(flags) else 0)
 
 
-def digest(password: bytes) -> bytes:
+def hash_password(password: bytes) -> bytes:
     """Return a password's SHA-256 hash in hexadecimal, as it is stored."""
     return sha256(password).hexdigest().encode()
 

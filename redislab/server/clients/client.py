@@ -14,7 +14,7 @@ from redislab.server.replication.replica import State
 if TYPE_CHECKING:
     from redislab.server.access.users import User
     from redislab.server.clients.tracking import Tracker
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
     from redislab.server.replication.replica import Replica
     from redislab.server.session import Session
@@ -41,6 +41,7 @@ class Client(Caller):
     __slots__ = (
         "address",
         "authenticated",
+        "awaits_slow_scripts",
         "blocked",
         "channels",
         "close_after_reply",
@@ -71,7 +72,6 @@ class Client(Caller):
         "tracker",
         "unix_socket",
         "user",
-        "waits_itself",
         "watched",
         "write_offset",
     )
@@ -85,7 +85,7 @@ class Client(Caller):
         self.address = self.local_address = ""
         self.unix_socket = self.over_tls = False
         self.name = b""
-        self.executing: Entry | None = None
+        self.executing: Command | None = None
         self.close_after_reply = self.no_evict = False
         self.blocked: Block | None = None
         self.postponed = False
@@ -98,7 +98,7 @@ class Client(Caller):
         self.in_exec = False
         self.replica: Replica | None = None
         self.is_master = False
-        self.waits_itself = False
+        self.awaits_slow_scripts = False
         self.write_offset = 0
         self.soft_limit_since: float | None = None
         self.reset()
@@ -109,7 +109,7 @@ class Client(Caller):
         self.resp = 2
         self.user: User = self.node.acl.default
         self.authenticated = self.user.no_password and self.user.enabled
-        self.multi: list[tuple[Entry, list[bytes]]] | None = None
+        self.multi: list[tuple[Command, list[bytes]]] | None = None
         self.multi_bytes = 0  # the size of the arguments in `multi`
         self.multi_failed = False
         self.dirty_watch = False
@@ -119,7 +119,7 @@ class Client(Caller):
         self.refresh()
 
     def refresh(self) -> None:
-        """Recompute `plain`."""
+        """Recompute `unrestricted`."""
         locked_out = self.must_authenticate
         self.plain = (
             not locked_out
@@ -129,7 +129,7 @@ class Client(Caller):
             and self.tracker is None
             and not self.close_after_reply
             and not self.is_replica
-            and self.user.plain
+            and self.user.unrestricted
         )
         if self.session is not None:
             self.session.parser.restricted = locked_out

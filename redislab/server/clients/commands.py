@@ -10,12 +10,12 @@ from asyncio import Transport
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, shown, syntax_error
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, timeout_seconds
 from redislab.server.clients import tracking  # registers the tracking subcommands
 from redislab.server.clients.memory import REPLY_BUFFER_BYTES, held_by
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.server.names import check_name
 from redislab.wire.resp import NULL, OK, ONE, ZERO, bulk, integer, verbatim
 
@@ -132,7 +132,7 @@ def _flags(client: Client) -> str:
         ("x", client.multi is not None),
         ("b", client.blocked is not None),
         ("t", tracker is not None),
-        ("R", tracker is not None and tracker.broken),
+        ("R", tracker is not None and tracker.broken_redirect),
         ("B", tracker is not None and tracker.bcast),
         ("d", client.dirty_watch),
         ("c", client.close_after_reply),
@@ -201,9 +201,9 @@ def client_setname(c: Client, args: list[bytes]) -> Reply:
 def client_kill(c: Client, args: list[bytes]) -> Reply:
     """CLIENT KILL address, or CLIENT KILL with filters; the first form can kill the caller."""
     skip_me = len(args) != 3
-    tests: list[Callable[[Client], bool]] = []
+    filters: list[Callable[[Client], bool]] = []
     if len(args) == 3:
-        tests.append(_comes_from(args[2]))
+        filters.append(_address_filter(args[2]))
     else:
         if len(args) % 2:
             raise syntax_error()
@@ -213,18 +213,18 @@ def client_kill(c: Client, args: list[bytes]) -> Reply:
                     raise syntax_error()
                 skip_me = value.lower() == b"yes"
             else:
-                tests.append(_filter(c, option.lower(), value))
+                filters.append(_filter(c, option.lower(), value))
     killed = 0
-    suicide = False
+    kills_self = False
     for client in list(c.node.clients.values()):
-        if (client is c and skip_me) or not all(test(client) for test in tests):
+        if (client is c and skip_me) or not all(test(client) for test in filters):
             continue
         killed += 1
         if client is c:
-            suicide = True
+            kills_self = True
         else:
             c.node.close(client)
-    if suicide:
+    if kills_self:
         c.close_soon()
     if len(args) == 3:
         if not killed:
@@ -233,7 +233,7 @@ def client_kill(c: Client, args: list[bytes]) -> Reply:
     return integer(killed)
 
 
-def _comes_from(address: bytes) -> Callable[[Client], bool]:
+def _address_filter(address: bytes) -> Callable[[Client], bool]:
     text = address.decode("utf-8", "surrogateescape")
     return lambda client: client.address == text
 
@@ -253,7 +253,7 @@ def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
         kind = _kind(value)
         return lambda client: client.kind == kind
     if option == b"addr":
-        return _comes_from(value)
+        return _address_filter(value)
     if option == b"laddr":
         return lambda client: client.local_address == text
     if option == b"user":
@@ -268,7 +268,7 @@ def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
 def _kind(word: bytes) -> str:
     kind = _KINDS.get(word.lower())
     if kind is None:
-        raise CommandError(f"ERR Unknown client type '{shown(word)}'")
+        raise CommandError(f"ERR Unknown client type '{format_error_argument(word)}'")
     return kind
 
 
@@ -276,7 +276,7 @@ def _kind(word: bytes) -> str:
 def client_pause(c: Client, args: list[bytes]) -> Reply:
     """CLIENT PAUSE milliseconds [WRITE|ALL]."""
     if len(args) > 4:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     mode = args[3].lower() if len(args) == 4 else b"all"
     if mode not in {b"write", b"all"}:
         raise CommandError("ERR CLIENT PAUSE mode must be WRITE or ALL")
@@ -314,9 +314,9 @@ def client_reply(c: Client, args: list[bytes]) -> Reply:
 def client_unblock(c: Client, args: list[bytes]) -> Reply:
     """CLIENT UNBLOCK id [TIMEOUT|ERROR]."""
     if len(args) > 4:
-        raise unknown_form(args)
-    way = args[3].lower() if len(args) == 4 else b"timeout"
-    if way not in {b"timeout", b"error"}:
+        raise subcommand_syntax_error(args)
+    reason = args[3].lower() if len(args) == 4 else b"timeout"
+    if reason not in {b"timeout", b"error"}:
         raise CommandError("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
     target = c.node.clients.get(integer_argument(args[2]))
     if target is None or target.blocked is None or target.postponed:
@@ -324,7 +324,7 @@ def client_unblock(c: Client, args: list[bytes]) -> Reply:
     waits = c.node.replication.waits
     if not target.blocked.keys and target not in waits.waiting:
         return ZERO
-    if way == b"timeout":
+    if reason == b"timeout":
         if target in waits.waiting:
             waits.time_out(target)
         else:
@@ -332,7 +332,7 @@ def client_unblock(c: Client, args: list[bytes]) -> Reply:
     else:
         failed = CommandError("UNBLOCKED client unblocked via CLIENT UNBLOCK")
         waits.forget(target)
-        c.node.blocking.release(target, c.node.failed(target.executing, failed))
+        c.node.blocking.release(target, c.node.failure_reply(target.executing, failed))
     return ONE
 
 

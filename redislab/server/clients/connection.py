@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, shown, syntax_error, wrong_arity
+from redislab.engine.errors import CommandError, format_error_argument, syntax_error, wrong_arity
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, long_argument
 from redislab.server.names import VERSION, check_name
-from redislab.server.pubsub import leave_all
+from redislab.server.pubsub import unsubscribe_all
 from redislab.server.transactions import discard
 from redislab.wire.resp import OK, PONG, array, bulk, bulks, integer, map_, simple
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 WRONG_PASSWORD = "WRONGPASS invalid username-password pair or user is disabled."  # noqa: S105
-_NOT_CONFIGURED = (
+_NO_PASSWORD_CONFIGURED = (
     "ERR AUTH <password> called without any password configured for the default user. Are you "
     "sure your configuration is correct?"
 )
@@ -75,7 +75,7 @@ def auth(c: Client, args: list[bytes]) -> Reply:
         raise syntax_error()
     if len(args) == 2:
         if c.node.acl.default.no_password:
-            raise CommandError(_NOT_CONFIGURED)
+            raise CommandError(_NO_PASSWORD_CONFIGURED)
         log_in(c, args[0], b"default", args[1])
     else:
         log_in(c, *args)
@@ -96,7 +96,7 @@ def log_in(c: Client, command: bytes, name: bytes, password: bytes) -> None:
     """
     user = c.node.acl.users.get(name)
     if user is None or not user.accepts(password):
-        c.node.acl.note_failed_login(c, command, name)
+        c.node.acl.log_failed_login(c, command, name)
         raise CommandError(WRONG_PASSWORD)
     c.user = user
     c.authenticated = True
@@ -125,16 +125,18 @@ def hello(c: Client, args: list[bytes]) -> Reply:
             c.name = args[at + 1]
             at += 2
         else:
-            raise CommandError(f"ERR Syntax error in HELLO option '{shown(args[at])}'")
+            raise CommandError(
+                f"ERR Syntax error in HELLO option '{format_error_argument(args[at])}'"
+            )
     if c.must_authenticate:
         raise CommandError(_HELLO_NEEDS_AUTH)
     if version:
         c.resp = version
         c.refresh()
-    return _greeting(c)
+    return _hello_reply(c)
 
 
-def _greeting(c: Client) -> bytes:
+def _hello_reply(c: Client) -> bytes:
     fields: tuple[tuple[bytes, bytes], ...] = (
         (b"server", bulk(b"redis")),
         (b"version", bulk(VERSION.encode())),
@@ -153,7 +155,7 @@ def reset(c: Client, args: list[bytes]) -> Reply:
     node = c.node
     node.tracking.disable(c)
     discard(c)
-    leave_all(c)
+    unsubscribe_all(c)
     node.monitors.pop(c, None)
     c.name = b""
     c.reset()

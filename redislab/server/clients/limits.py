@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
     from redislab.server.session import Session
 
-_UNREAD_BEFORE_PASSWORD = 1024  # bytes
-_CLASSES = {"normal": 0, "master": 0, "replica": 1, "pubsub": 2}
-PROTECTED = (
+_UNAUTHENTICATED_OUTPUT_MAX = 1024  # bytes
+_BUFFER_LIMIT_INDEX = {"normal": 0, "master": 0, "replica": 1, "pubsub": 2}
+PROTECTED_MODE_ERROR = (
     "DENIED Redis is running in protected mode because protected mode is enabled and no password "
     "is set for the default user. In this mode connections are only accepted from the loopback "
     "interface. If you want to connect from external computers to Redis you may adopt one of the "
@@ -47,12 +47,12 @@ class Limits:
     def evict_clients(self) -> None:
         """Disconnect the largest clients if their total exceeds `maxmemory-clients`."""
         if self.node.config.maxmemory_clients:
-            evict_clients(self.node, self._tell_evicted)
+            evict_clients(self.node, self._log_eviction)
 
-    def _tell_evicted(self, client: Client) -> None:
+    def _log_eviction(self, client: Client) -> None:
         self.node.log.notice(f"Evicting client: {describe(client)}")
 
-    def refuses(self, transport: asyncio.Transport) -> str | None:
+    def refusal_reason(self, transport: asyncio.Transport) -> str | None:
         """Return why a new connection is refused, or None to accept it."""
         node = self.node
         if node.stopping:
@@ -65,7 +65,7 @@ class Limits:
         default = node.acl.default
         if node.config.protected_mode and default.no_password and not _is_local(transport):
             node.stats.rejected_connections += 1
-            return PROTECTED
+            return PROTECTED_MODE_ERROR
         return None
 
     def check_query(self, session: Session) -> None:
@@ -90,18 +90,20 @@ class Limits:
         if client is None or client in self._closing:
             return
         self.node.client_memory.changed[client] = None
-        limit = self.node.config.client_output_buffer_limit[_CLASSES[client.kind]]
-        waiting = session.transport.get_write_buffer_size()
-        most = limit.hard_bytes
+        limit = self.node.config.client_output_buffer_limit[_BUFFER_LIMIT_INDEX[client.kind]]
+        unsent = session.transport.get_write_buffer_size()
+        hard_limit = limit.hard_bytes
         if client.replica is not None and client.is_replica:
             # A replica may always lag by up to the backlog size.
-            waiting = client.replica.unread_bytes
-            most = max(most, self.node.config.repl_backlog_size) if most else 0
-        unknown = client.must_authenticate and waiting > _UNREAD_BEFORE_PASSWORD
-        if unknown or (most and waiting >= most):
+            unsent = client.replica.unread_bytes
+            hard_limit = max(hard_limit, self.node.config.repl_backlog_size) if hard_limit else 0
+        over_unauthenticated_limit = (
+            client.must_authenticate and unsent > _UNAUTHENTICATED_OUTPUT_MAX
+        )
+        if over_unauthenticated_limit or (hard_limit and unsent >= hard_limit):
             self._close_slow_reader(client)
             return
-        if not limit.soft_bytes or waiting < limit.soft_bytes:
+        if not limit.soft_bytes or unsent < limit.soft_bytes:
             client.soft_limit_since = None
             return
         now = self.node.loop_time()
@@ -110,7 +112,7 @@ class Limits:
         elif now - client.soft_limit_since > limit.soft_seconds:
             self._close_slow_reader(client)
 
-    def check_silence(self) -> None:
+    def check_timeouts(self) -> None:
         """Close idle clients, and those over a soft limit for too long; the cron calls this."""
         node = self.node
         now = node.loop_time()

@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 
 REPLY_BUFFER_BYTES = 1024
 _CLIENT_BYTES = 776
-_LIMIT_LEAST = 128 * 1024
+_MIN_LIMIT_BYTES = 128 * 1024
 _WATCHED_KEY_BYTES, _QUEUED_COMMAND_BYTES, _SUBSCRIPTION_BYTES = 64, 40, 64
 _PREFIX_BYTES = 64
 
 
-class Held(NamedTuple):
+class MemoryUsage(NamedTuple):
     """The memory used by one client, in bytes.
 
     Attributes:
@@ -45,7 +45,7 @@ class Held(NamedTuple):
         return self.query + self.arguments + self.queued + self.output + self.rest
 
 
-def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
+def held_by(client: Client, args: Sequence[bytes] = ()) -> MemoryUsage:
     """Return the memory usage of a client.
 
     Args:
@@ -66,7 +66,7 @@ def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
     if client.multi is not None:
         queued = client.multi_bytes
         rest += _QUEUED_COMMAND_BYTES * len(client.multi)
-    return Held(query, sum(map(len, args)), queued, output, rest)
+    return MemoryUsage(query, sum(map(len, args)), queued, output, rest)
 
 
 class ClientMemory:
@@ -129,21 +129,21 @@ def _request_bytes(args: Sequence[bytes]) -> int:
 def limit(node: Node) -> int:
     """Return the memory limit for all clients together; 0 means unlimited."""
     config = node.config
-    wanted = config.maxmemory_clients
-    if wanted < 0:
-        wanted = -wanted * config.maxmemory // 100
-    return max(wanted, _LIMIT_LEAST) if wanted else 0
+    configured = config.maxmemory_clients
+    if configured < 0:
+        configured = -configured * config.maxmemory // 100
+    return max(configured, _MIN_LIMIT_BYTES) if configured else 0
 
 
-def evict_clients(node: Node, tell: Callable[[Client], None]) -> None:
+def evict_clients(node: Node, on_evict: Callable[[Client], None]) -> None:
     """Disconnect the largest clients until the rest fit within the limit.
 
     Args:
         node: The node.
-        tell: Called with each client before it is disconnected.
+        on_evict: Called with each client before it is disconnected.
     """
-    most = limit(node)
-    if not most:
+    max_bytes = limit(node)
+    if not max_bytes:
         return
     sizes = {
         client: held_by(client).total
@@ -154,11 +154,11 @@ def evict_clients(node: Node, tell: Callable[[Client], None]) -> None:
     # As in Redis, clients in the same power-of-two size bucket go in connection order.
     ordered = sorted(sizes, key=lambda client: -sizes[client].bit_length())
     for client in ordered:
-        if total <= most:
+        if total <= max_bytes:
             return
         if client.no_evict:
             continue
         total -= sizes[client]
         node.stats.evicted_clients += 1
-        tell(client)
+        on_evict(client)
         node.close(client)

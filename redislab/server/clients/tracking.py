@@ -16,16 +16,16 @@ from redislab.engine.keyspace import REPLACED, Keyspace
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument
 from redislab.server.facts.keys import find_keys
-from redislab.server.help import unknown_form
+from redislab.server.help import subcommand_syntax_error
 from redislab.wire.resp import NULL, OK, bulk, bulks, integer, map_, push, set_
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 CHANNEL = b"__redis__:invalidate"
-_BY_ITSELF = frozenset({b"expired", b"evicted"})  # changes not made by a client
+_SERVER_EVENTS = frozenset({b"expired", b"evicted"})  # changes not made by a client
 
 
 @dataclass(slots=True)
@@ -45,7 +45,7 @@ class Tracker:
     optout: bool = False
     noloop: bool = False
     caching: bool = False
-    broken: bool = False
+    broken_redirect: bool = False
     prefixes: dict[bytes, None] = field(default_factory=dict)
 
 
@@ -93,7 +93,7 @@ class Tracking:
             self.changes.clear()
         client.refresh()
 
-    def remember(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def remember(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Track the keys of a read command, or of a script that called one."""
         tracker = client.tracker
         if tracker is None or tracker.bcast:
@@ -102,24 +102,26 @@ class Tracking:
             return
         if "pubsub" in entry.flags:
             return
-        for position, _ in find_keys(entry.fact, args):
+        for position, _ in find_keys(entry.spec, args):
             self.readers.setdefault(args[position], {})[client.id] = None
-        self.limit()
+        self.enforce_max_keys()
 
-    def after_command(self, client: Client, entry: Entry, args: list[bytes], reply: Reply) -> Reply:
+    def after_command(
+        self, client: Client, entry: Command, args: list[bytes], reply: Reply
+    ) -> Reply:
         """Return a tracking client's reply followed by the invalidations its command caused."""
         self.end_caching(client, entry)
         if not self.pending or not isinstance(reply, bytes):
             return reply
         return reply + self._take_pending(client)
 
-    def end_caching(self, client: Client, entry: Entry | None) -> None:
+    def end_caching(self, client: Client, entry: Command | None) -> None:
         """Clear CLIENT CACHING after a request, except after CLIENT or inside MULTI."""
         is_client = entry is not None and entry.name.startswith("client|")
         if client.tracker is not None and client.multi is None and not is_client:
             client.tracker.caching = False
 
-    def tell_pending(self, client: Client) -> None:
+    def send_pending(self, client: Client) -> None:
         """Send the pending invalidations immediately instead of after a reply."""
         if self.pending:
             client.send(self._take_pending(client))
@@ -132,7 +134,7 @@ class Tracking:
         """Invalidate a changed key and queue it for BCAST clients."""
         if event == REPLACED:
             return
-        author = None if event in _BY_ITSELF else self.node.current
+        author = None if event in _SERVER_EVENTS else self.node.current
         if any(tracker.bcast for tracker in self.clients.values()):
             if not self.changes:
                 self.node.loop.call_soon(self._broadcast)
@@ -199,7 +201,7 @@ class Tracking:
         if tracker.redirect:
             found = self.node.clients.get(tracker.redirect)
             if found is None:
-                tracker.broken = True
+                tracker.broken_redirect = True
                 if client.resp > 2:
                     client.send(
                         push((bulk(b"tracking-redir-broken"), integer(tracker.redirect)), 3)
@@ -212,10 +214,10 @@ class Tracking:
         elif reader is not client and reader.subscribed:
             reader.send(push((bulk(b"message"), bulk(CHANNEL), body), 2))
 
-    def limit(self) -> None:
+    def enforce_max_keys(self) -> None:
         """Enforce `tracking-table-max-keys` by invalidating the excess keys."""
-        most = self.node.config.tracking_table_max_keys
-        while most and len(self.readers) > most:
+        max_keys = self.node.config.tracking_table_max_keys
+        while max_keys and len(self.readers) > max_keys:
             self.invalidate(next(iter(self.readers)), None)
 
 
@@ -225,7 +227,7 @@ class Tracking:
 @command("client|tracking")
 def client_tracking(c: Client, args: list[bytes]) -> Reply:
     """CLIENT TRACKING ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix ...] [OPTIN|OPTOUT] [NOLOOP]."""
-    wanted = _parse(c, args)
+    requested = _parse(c, args)
     mode = args[2].lower()
     if mode == b"off":
         c.node.tracking.disable(c)
@@ -233,30 +235,30 @@ def client_tracking(c: Client, args: list[bytes]) -> Reply:
     if mode != b"on":
         raise syntax_error()
     before = c.tracker
-    if not wanted.bcast and wanted.prefixes:
+    if not requested.bcast and requested.prefixes:
         raise CommandError("ERR PREFIX option requires BCAST mode to be enabled")
-    if before is not None and before.bcast != wanted.bcast:
+    if before is not None and before.bcast != requested.bcast:
         raise CommandError(
             "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and "
             "then re-enabling it with a different mode."
         )
-    if wanted.bcast and (wanted.optin or wanted.optout):
+    if requested.bcast and (requested.optin or requested.optout):
         raise CommandError("ERR OPTIN and OPTOUT are not compatible with BCAST")
-    if wanted.optin and wanted.optout:
+    if requested.optin and requested.optout:
         raise CommandError("ERR You can't specify both OPTIN mode and OPTOUT mode")
     if before is not None and (
-        (wanted.optin and before.optout) or (wanted.optout and before.optin)
+        (requested.optin and before.optout) or (requested.optout and before.optin)
     ):
         raise CommandError(
             "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and "
             "then re-enabling it with a different mode."
         )
-    if wanted.bcast:
-        _check_prefixes(list(wanted.prefixes), [] if before is None else list(before.prefixes))
+    if requested.bcast:
+        _check_prefixes(list(requested.prefixes), [] if before is None else list(before.prefixes))
         if before is not None:
-            wanted.prefixes = before.prefixes | wanted.prefixes
-        wanted.prefixes = wanted.prefixes or {b"": None}
-    c.node.tracking.enable(c, wanted)
+            requested.prefixes = before.prefixes | requested.prefixes
+        requested.prefixes = requested.prefixes or {b"": None}
+    c.node.tracking.enable(c, requested)
     return OK
 
 
@@ -283,11 +285,11 @@ def _parse(c: Client, args: list[bytes]) -> Tracker:
     return tracker
 
 
-def _check_prefixes(wanted: list[bytes], existing: list[bytes]) -> None:
-    for position, prefix in enumerate(wanted):
-        for others, what in (
+def _check_prefixes(prefixes: list[bytes], existing: list[bytes]) -> None:
+    for position, prefix in enumerate(prefixes):
+        for others, description in (
             (sorted(existing), "an existing prefix"),
-            (wanted[position + 1 :], "another provided prefix"),
+            (prefixes[position + 1 :], "another provided prefix"),
         ):
             for other in others:
                 if prefix.startswith(other) or other.startswith(prefix):
@@ -295,7 +297,7 @@ def _check_prefixes(wanted: list[bytes], existing: list[bytes]) -> None:
                         each.decode("utf-8", "surrogateescape") for each in (prefix, other)
                     )
                     message = (
-                        f"ERR Prefix '{first}' overlaps with {what} '{second}'. "
+                        f"ERR Prefix '{first}' overlaps with {description} '{second}'. "
                         "Prefixes for a single client must not overlap."
                     )
                     raise CommandError(message)
@@ -328,7 +330,7 @@ def client_caching(c: Client, args: list[bytes]) -> Reply:
 def client_getredir(c: Client, args: list[bytes]) -> Reply:
     """CLIENT GETREDIR: the redirect target's ID, 0 for none, or -1 if tracking is off."""
     if len(args) != 2:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     return integer(-1 if c.tracker is None else c.tracker.redirect)
 
 
@@ -345,7 +347,7 @@ def client_trackinginfo(c: Client, args: list[bytes]) -> Reply:
                 flags.append(b"caching-yes")
             if name == "optout" and tracker.optout and tracker.caching:
                 flags.append(b"caching-no")
-        if tracker.broken:
+        if tracker.broken_redirect:
             flags.append(b"broken_redirect")
     return map_(
         (

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Reply, command
-from redislab.server.configuration.config import StillLoadingError, no_effect
+from redislab.server.configuration.config import StillLoadingError, no_effect_warning
 from redislab.server.configuration.directives import DIRECTIVES
-from redislab.server.configuration.kinds import RefusedError, to_text
+from redislab.server.configuration.kinds import ConfigValueError, to_text
 from redislab.server.configuration.rewrite import rewrite_file
 from redislab.server.help import help_reply
 from redislab.server.persistence.exclusive import reply_after
@@ -18,7 +18,7 @@ from redislab.wire.resp import OK, bulk, map_
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-_FORMS = (
+_HELP = (
     ("GET <pattern> [<pattern> ...]", "Read the settings whose names match."),
     ("SET <directive> <value> [<directive> <value> ...]", "Change settings: all of them or none."),
     ("RESETSTAT", "Set the counters of INFO to zero."),
@@ -50,19 +50,19 @@ def config_set(c: Client, args: list[bytes]) -> Reply:
         changed = node.config.change(pairs, local=is_local(c), loading=loading)
     except StillLoadingError:
         raise CommandError(LOADING) from None
-    except RefusedError as refused:
+    except ConfigValueError as refused:
         raise CommandError(f"ERR {refused}") from None
     for name in changed:
-        if DIRECTIVES[name].unbuilt:
-            node.log.warning(no_effect(name))
-    moving = node.listeners.moving
-    if moving is None or c.deny_blocking or c.session is None:
+        if DIRECTIVES[name].unimplemented:
+            node.log.warning(no_effect_warning(name))
+    rebinding = node.listeners.rebinding
+    if rebinding is None or c.deny_blocking or c.session is None:
         return OK
 
     async def work(_: bool) -> bytes:
-        wrong = await moving
-        if wrong is not None:
-            raise CommandError(f"ERR {node.config.put_back(before, *wrong)}")
+        error = await rebinding
+        if error is not None:
+            raise CommandError(f"ERR {node.config.roll_back(before, *error)}")
         return OK
 
     return reply_after(c, work)
@@ -94,7 +94,7 @@ def config_resetstat(c: Client, args: list[bytes]) -> bytes:
 @command("config|help")
 def config_help(c: Client, args: list[bytes]) -> bytes:
     """CONFIG HELP."""
-    return help_reply("CONFIG", _FORMS)
+    return help_reply("CONFIG", _HELP)
 
 
 def is_local(c: Client) -> bool:

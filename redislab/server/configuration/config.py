@@ -18,15 +18,15 @@ from redislab.server.configuration.directives import ALL, DIRECTIVES, Directive
 from redislab.server.configuration.file import (
     USAGE,
     ConfigError,
-    Reader,
+    ConfigParser,
     SentinelLine,
     StartupExit,
-    answer_special_options,
+    handle_special_options,
     options_as_lines,
     plain_lines,
     read_file,
 )
-from redislab.server.configuration.kinds import BufferLimit, RefusedError, to_bytes, to_text
+from redislab.server.configuration.kinds import BufferLimit, ConfigValueError, to_bytes, to_text
 from redislab.server.configuration.values import Settings
 from redislab.server.facts import COMMANDS, Catalog
 from redislab.wire.clitext import quote
@@ -35,14 +35,14 @@ __all__ = [
     "BufferLimit",
     "Config",
     "ConfigError",
+    "ConfigValueError",
     "ListenAddress",
-    "RefusedError",
     "StartupExit",
     "StillLoadingError",
 ]
 
-HZ_LEAST, HZ_MOST = 1, 500
-BACKLOG_LEAST = 16 * 1024  # bytes
+HZ_MIN, HZ_MAX = 1, 500
+BACKLOG_MIN = 16 * 1024  # bytes
 
 
 class StillLoadingError(Exception):
@@ -101,7 +101,7 @@ class Config(Settings):
             ConfigError: The configuration is invalid; the error carries the text to print.
             StartupExit: The first argument is --help or a similar option.
         """
-        answer_special_options(argv, cls.usage)
+        handle_special_options(argv, cls.usage)
         config = cls(directory=directory)
         rest = list(argv)
         text = b""
@@ -111,7 +111,7 @@ class Config(Settings):
         if stdin is not None and (rest[:1] == ["-"] or rest[-1:] == ["-"]):
             config.notes.append("Reading config from stdin")
             text += plain_lines(stdin())
-        Reader(config).read(text + b"\n" + options_as_lines(rest))
+        ConfigParser(config).read(text + b"\n" + options_as_lines(rest))
         return config
 
     @classmethod
@@ -137,7 +137,7 @@ class Config(Settings):
             known = name if name in DIRECTIVES else name.replace("_", "-")
             shown = ("no", "yes")[value] if isinstance(value, bool) else str(value)
             text += to_bytes(f"\n{known} {quote(to_bytes(shown))}")
-        Reader(config).read(text)
+        ConfigParser(config).read(text)
         return config
 
     @classmethod
@@ -154,7 +154,7 @@ class Config(Settings):
         """
         config = cls(directory=directory)
         config.file = config.absolute(file) if file else ""
-        Reader(config).read(plain_lines(text))
+        ConfigParser(config).read(plain_lines(text))
         return config
 
     # -- values ----------------------------------------------------------------------------------
@@ -197,24 +197,24 @@ class Config(Settings):
         """Set a value without validation or callbacks."""
         self.__dict__[directive.attribute] = value
 
-    def take_sentinel_line(self, line: SentinelLine) -> None:
+    def add_sentinel_line(self, line: SentinelLine) -> None:
         """Handle a `sentinel ...` line, which only a Sentinel's configuration accepts.
 
         Raises:
             RefusedError: The line is rejected, with Redis's error message.
         """
-        raise RefusedError("sentinel directive while not in sentinel mode")
+        raise ConfigValueError("sentinel directive while not in sentinel mode")
 
-    def settle(self) -> None:
+    def clamp(self) -> None:
         """Clamp values that Redis accepts from a wider range than it supports."""
-        self.hz = min(max(self.hz, HZ_LEAST), HZ_MOST)
+        self.hz = min(max(self.hz, HZ_MIN), HZ_MAX)
 
     # -- changes ---------------------------------------------------------------------------------
 
     def on_change(self, name: str, callback: Callable[[], None]) -> None:
         """Register a callback that runs after CONFIG SET changes a directive.
 
-        The callback may raise `RefusedError` with Redis's error message. All changes of that CONFIG
+        The callback may raise `ConfigValueError` with Redis's error message. All changes of that CONFIG
         SET are then rolled back, and the callbacks run again.
         """
         self._listeners.setdefault(DIRECTIVES[name].name, []).append(callback)
@@ -236,13 +236,13 @@ class Config(Settings):
             StillLoadingError: A directive cannot be changed during loading.
             RefusedError: The change is rejected; the message is the error reply without `ERR`.
         """
-        chosen = self._choose([name for name, _ in pairs], local=local, loading=loading)
+        chosen = self._resolve_directives([name for name, _ in pairs], local=local, loading=loading)
         before = {d.name: self.value(d.name) for _, d in chosen}
         for (name, directive), (_, raw) in zip(chosen, pairs, strict=True):
             words = (raw.split(b" ") if raw else []) if directive.kind.multi else [raw]
             try:
                 value = directive.kind.parse(words, self.value(directive.name), first=None)
-            except RefusedError as refused:
+            except ConfigValueError as refused:
                 self._restore(before)
                 raise _set_failed(name, str(refused)) from None
             self.store(directive, value)
@@ -250,9 +250,9 @@ class Config(Settings):
         for number, name in enumerate(changed):
             try:
                 self._apply(name)
-            except RefusedError as refused:
+            except ConfigValueError as refused:
                 self._restore(before)
-                self.settle()
+                self.clamp()
                 for applied in changed[:number]:
                     self._apply(applied)
                 raise _set_failed(name, str(refused)) from None
@@ -263,7 +263,7 @@ class Config(Settings):
         known = [DIRECTIVES[name.lower()] for name in names if name.lower() in DIRECTIVES]
         return {directive.name: self.value(directive.name) for directive in known}
 
-    def put_back(self, before: Mapping[str, object], name: str, reason: str) -> RefusedError:
+    def roll_back(self, before: Mapping[str, object], name: str, reason: str) -> ConfigValueError:
         """Roll back a CONFIG SET whose new values failed to take effect.
 
         Args:
@@ -280,7 +280,7 @@ class Config(Settings):
             self._apply(each)
         return _set_failed(name, reason)
 
-    def _choose(
+    def _resolve_directives(
         self, names: Sequence[str], *, local: bool, loading: bool
     ) -> list[tuple[str, Directive]]:
         """Look up the named directives and check that they may be set.
@@ -293,7 +293,7 @@ class Config(Settings):
         for name in names:
             directive = DIRECTIVES.get(name.lower())
             if directive is None:
-                raise RefusedError(
+                raise ConfigValueError(
                     f"Unknown option or number of arguments for CONFIG SET - '{name}'"
                 )
             if directive.immutable:
@@ -301,7 +301,7 @@ class Config(Settings):
             allowed = self.enable_protected_configs
             if directive.protected and allowed != "yes" and not (allowed == "local" and local):
                 raise _set_failed(name, "can't set protected config")
-            if directive.settled and loading:
+            if directive.deny_loading and loading:
                 raise StillLoadingError
             if name.lower() in [known for known, _ in chosen]:
                 raise _set_failed(name, "duplicate parameter")
@@ -314,9 +314,9 @@ class Config(Settings):
 
     def _apply(self, name: str) -> None:
         """Clamp a changed directive and run its callbacks."""
-        self.settle()
+        self.clamp()
         if name == "repl-backlog-size":
-            self.repl_backlog_size = max(self.repl_backlog_size, BACKLOG_LEAST)
+            self.repl_backlog_size = max(self.repl_backlog_size, BACKLOG_MIN)
         elif name == "watchdog-period" and self.watchdog_period:
             self.watchdog_period = max(self.watchdog_period, 2 * (1000 // self.hz))
         for callback in self._listeners.get(name, ()):
@@ -335,24 +335,24 @@ class Config(Settings):
             found.append(ListenAddress(plain, required))
         return found
 
-    def unbuilt(self) -> list[str]:
+    def unimplemented(self) -> list[str]:
         """Return the names of the configured directives that are not implemented."""
-        asked = [
+        names = [
             name
             for name in self.given
-            if DIRECTIVES[name].unbuilt and self.value(name) != DIRECTIVES[name].default
+            if DIRECTIVES[name].unimplemented and self.value(name) != DIRECTIVES[name].default
         ]
-        return asked + list(self.unbuilt_lines)
+        return names + list(self.unbuilt_lines)
 
     def warnings(self) -> list[str]:
         """Return a startup warning for each configured directive that has no effect."""
-        return [no_effect(name) for name in self.unbuilt()]
+        return [no_effect_warning(name) for name in self.unimplemented()]
 
 
-def no_effect(name: str) -> str:
+def no_effect_warning(name: str) -> str:
     """Return the warning for a directive that is accepted but not implemented."""
     return f"WARNING: '{name}' is accepted but has no effect: it is not built yet in redislab."
 
 
-def _set_failed(name: str, reason: str) -> RefusedError:
-    return RefusedError(f"CONFIG SET failed (possibly related to argument '{name}') - {reason}")
+def _set_failed(name: str, reason: str) -> ConfigValueError:
+    return ConfigValueError(f"CONFIG SET failed (possibly related to argument '{name}') - {reason}")

@@ -12,7 +12,7 @@ in `value_types.py`.
 
 The flags are `immutable` (rejected by CONFIG SET), `protected` (rejected unless
 enable-protected-configs allows it), `deny-loading` (rejected during loading), `hidden` (CONFIG GET
-needs the exact name), `sensitive` (redacted in MONITOR and the slow log) and `unbuilt` (accepted,
+needs the exact name), `sensitive` (redacted in MONITOR and the slow log) and `unimplemented` (accepted,
 but the feature is not implemented).
 
 One default differs from Redis: `bind` is the loopback interface, whereas Redis without a
@@ -30,18 +30,18 @@ from typing import Final
 from redislab.server.configuration.kinds import (
     Addresses,
     Bool,
-    Buffers,
+    BufferLimits,
     Choice,
     Choices,
     Directory,
-    Events,
-    Kind,
+    KeyspaceEvents,
     Number,
+    OomScores,
     Percentiles,
     ReplicaOf,
-    Save,
-    Scores,
+    SavePoints,
     Text,
+    ValueType,
     parse_memory,
 )
 
@@ -65,14 +65,14 @@ class Directive:
 
     name: str
     alias: str
-    kind: Kind
+    kind: ValueType
     default: object
     immutable: bool
     protected: bool
-    settled: bool
+    deny_loading: bool
     hidden: bool
     sensitive: bool
-    unbuilt: bool
+    unimplemented: bool
 
     @property
     def attribute(self) -> str:
@@ -81,7 +81,7 @@ class Directive:
 
 
 # Obsolete directives with one argument, accepted and ignored.
-FORGOTTEN: Final = frozenset(
+OBSOLETE_DIRECTIVES: Final = frozenset(
     {"list-max-ziplist-entries", "list-max-ziplist-value", "lua-replicate-commands"}
 )
 
@@ -294,7 +294,7 @@ _CHOICES = {
 }
 _SYNONYMS = {"relative": "yes"}  # two names for one value of oom-score-adj
 _NUMBER = re.compile(r"(u?)(int|memory|percent|octal) (\S+)\.\.(\S+)")
-_PLAIN: dict[str, Kind] = {
+_NAMED_TYPES: dict[str, ValueType] = {
     "bool": Bool(),
     "defrag": Bool(
         "Active defragmentation cannot be enabled: it requires a Redis server compiled with a "
@@ -305,10 +305,10 @@ _PLAIN: dict[str, Kind] = {
     "password": Text(empty_is_unset=True, binary=True),
     "hostname": Text("hostname", empty_is_unset=True),
     "title": Text("title"),
-    "save": Save(),
-    "buffers": Buffers(),
-    "scores": Scores(),
-    "events": Events(),
+    "save": SavePoints(),
+    "buffers": BufferLimits(),
+    "scores": OomScores(),
+    "events": KeyspaceEvents(),
     "addresses": Addresses(),
     "replicaof": ReplicaOf(),
     "percentiles": Percentiles(),
@@ -316,10 +316,10 @@ _PLAIN: dict[str, Kind] = {
 }
 
 
-def _kind(text: str) -> Kind:
+def _parse_type(text: str) -> ValueType:
     """Return the value type for a type field of the table."""
-    if text in _PLAIN:
-        return _PLAIN[text]
+    if text in _NAMED_TYPES:
+        return _NAMED_TYPES[text]
     number = _NUMBER.fullmatch(text)
     if number:
         unsigned, form, low, high = number.groups()
@@ -345,9 +345,9 @@ def _bound(word: str, *, octal: bool) -> int:
 def _directive(line: str) -> Directive:
     names, kind_name, default, *flags = re.split(r"\s{2,}", line)
     name, _, alias = names.partition("/")
-    kind = _kind(kind_name)
+    kind = _parse_type(kind_name)
     written = b"" if default == "-" else default.encode()
-    given = flags[0].split() if flags else []
+    flag_names = flags[0].split() if flags else []
     if isinstance(kind, Directory):
         value: object = default  # resolved when a Config is made
     else:
@@ -358,12 +358,12 @@ def _directive(line: str) -> Directive:
         alias,
         kind,
         value,
-        immutable="immutable" in given,
-        protected="protected" in given,
-        settled="deny-loading" in given,
-        hidden="hidden" in given,
-        sensitive="sensitive" in given,
-        unbuilt="unbuilt" in given,
+        immutable="immutable" in flag_names,
+        protected="protected" in flag_names,
+        deny_loading="deny-loading" in flag_names,
+        hidden="hidden" in flag_names,
+        sensitive="sensitive" in flag_names,
+        unimplemented="unbuilt" in flag_names,
     )
 
 

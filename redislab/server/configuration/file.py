@@ -21,10 +21,10 @@ from redislab.server.access.users import (
     has_spaces,
     merge_selectors,
 )
-from redislab.server.configuration.directives import DIRECTIVES, FORGOTTEN
+from redislab.server.configuration.directives import DIRECTIVES, OBSOLETE_DIRECTIVES
 from redislab.server.configuration.kinds import (
     WRONG_NUMBER,
-    RefusedError,
+    ConfigValueError,
     c_string,
     to_bytes,
     to_text,
@@ -32,14 +32,14 @@ from redislab.server.configuration.kinds import (
 from redislab.server.files import open_text
 from redislab.server.names import VERSION
 from redislab.wire.clitext import quote
-from redislab.wire.plaintext import NOT_UTF8, TextError, is_utf8, odd_quotes, plain_text
+from redislab.wire.plaintext import NOT_UTF8, TextError, find_smart_quotes, is_utf8, normalize_text
 from redislab.wire.requests import split_words
 
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
 
 _BAD_DIRECTIVE = "Bad directive or wrong number of arguments"
-_SECOND_USER = "Duplicate user found. A user can only be defined once in config files"
+_DUPLICATE_USER = "Duplicate user found. A user can only be defined once in config files"
 _ACLS_FAILED = "Critical error while loading ACLs. Exiting."
 _INCLUDE_DEPTH_MAX = 64
 _WINDOWS_PATH = re.compile(rb'"[A-Za-z]:\\[^\\"]')
@@ -98,7 +98,7 @@ class ConfigError(StartupExit):
     """The configuration is invalid; `stderr` or `log` holds Redis's error message."""
 
 
-def answer_special_options(argv: Sequence[str], usage: str = USAGE) -> None:
+def handle_special_options(argv: Sequence[str], usage: str = USAGE) -> None:
     """Handle --version, --help (printing `usage`), --test-memory and --check-system.
 
     Raises:
@@ -181,9 +181,9 @@ def plain_lines(text: bytes) -> bytes:
         ConfigError: The text mixes encodings.
     """
     try:
-        return plain_text(text)
-    except TextError as wrong:
-        raise fatal(str(wrong), wrong.line) from None
+        return normalize_text(text)
+    except TextError as error:
+        raise fatal(str(error), error.line) from None
 
 
 class SentinelLine(NamedTuple):
@@ -194,15 +194,15 @@ class SentinelLine(NamedTuple):
     words: tuple[bytes, ...]
 
 
-class Reader:
+class ConfigParser:
     """A parser that applies configuration text to a `Config`."""
 
     def __init__(self, config: Config) -> None:
         self.config = config
         self.depth = 0  # the nesting depth of includes
         # Whether `save` lines accumulate. As in Redis, they stop doing so after an include.
-        self.adding = True
-        self.bad_user = ""  # the log message for the first invalid user
+        self.accumulates_save = True
+        self.user_error = ""  # the log message for the first invalid user
 
     def read(self, text: bytes) -> None:
         """Parse and apply configuration lines.
@@ -210,7 +210,7 @@ class Reader:
         Raises:
             ConfigError: A line is invalid; the error carries Redis's report.
         """
-        self.adding = True
+        self.accumulates_save = True
         for number, raw in enumerate(text.split(b"\n"), 1):
             line = raw.strip(b" \t\r\n")
             if not line or line.startswith(b"#"):
@@ -218,33 +218,33 @@ class Reader:
             try:
                 self._check_characters(line, number)
                 self._read_line(line, number)
-            except RefusedError as refused:
+            except ConfigValueError as refused:
                 hint = f"\n{_BACKSLASHES}" if _WINDOWS_PATH.search(line) else ""
                 raise fatal(f"{refused}{hint}", number, line) from None
             if _WINDOWS_PATH.search(line):
                 self.config.notes.append(
                     f"WARNING: line {number} of the configuration: {_BACKSLASHES}"
                 )
-        self.adding = False
+        self.accumulates_save = False
         try:
-            self._check_whole()
-        except RefusedError as refused:
+            self._validate()
+        except ConfigValueError as refused:
             raise fatal(str(refused)) from None
 
     def _check_characters(self, line: bytes, number: int) -> None:
         """Reject typographic quotes, and warn about text that is not UTF-8."""
         if line.isascii():
             return
-        quotes = odd_quotes(line)
+        quotes = find_smart_quotes(line)
         if quotes is not None:
-            raise RefusedError(f'{quotes.reason}: write "{quotes.value}"')
+            raise ConfigValueError(f'{quotes.reason}: write "{quotes.value}"')
         if not is_utf8(line):
             self.config.notes.append(f"WARNING: line {number} of the configuration {NOT_UTF8}")
 
     def _read_line(self, line: bytes, number: int) -> None:
         words = split_words(line)
         if words is None:
-            raise RefusedError("Unbalanced quotes in configuration line")
+            raise ConfigValueError("Unbalanced quotes in configuration line")
         if not words:
             return
         name = to_text(words[0]).lower()
@@ -256,8 +256,8 @@ class Reader:
         if directive.kind.multi and len(values) == 1 and values[0]:
             values = split_words(values[0]) or []
         if not directive.kind.multi and len(values) != 1:
-            raise RefusedError(WRONG_NUMBER)
-        first = directive.name not in self.config.given if self.adding else None
+            raise ConfigValueError(WRONG_NUMBER)
+        first = directive.name not in self.config.given if self.accumulates_save else None
         value = directive.kind.parse(values, self.config.value(directive.name), first=first)
         self.config.given[directive.name] = None
         self.config.store(directive, value)
@@ -265,7 +265,7 @@ class Reader:
     def _read_other(self, name: str, words: list[bytes], line: bytes, number: int) -> None:
         """Handle a line that is not a setting, such as `include` or `user`."""
         config = self.config
-        if name in FORGOTTEN and len(words) == 2:
+        if name in OBSOLETE_DIRECTIVES and len(words) == 2:
             return
         if name == "include" and len(words) == 2:
             self._include(to_text(c_string(words[1])))
@@ -277,17 +277,17 @@ class Reader:
             config.unbuilt_lines[name] = None
         elif "." in name:
             if len(words) < 2:
-                raise RefusedError("Module config specified without value")
+                raise ConfigValueError("Module config specified without value")
             config.unbuilt_lines[name] = None
         elif name == "sentinel":
             if len(words) > 1:
-                config.take_sentinel_line(SentinelLine(number, line, tuple(words[1:])))
+                config.add_sentinel_line(SentinelLine(number, line, tuple(words[1:])))
         else:
-            raise RefusedError(_BAD_DIRECTIVE)
+            raise ConfigValueError(_BAD_DIRECTIVE)
 
     def _include(self, path: str) -> None:
         if self.depth == _INCLUDE_DEPTH_MAX:
-            raise RefusedError(f"Files include each other more than {_INCLUDE_DEPTH_MAX} deep")
+            raise ConfigValueError(f"Files include each other more than {_INCLUDE_DEPTH_MAX} deep")
         self.depth += 1
         self.read(read_file(path, self.config.dir))
         self.depth -= 1
@@ -298,10 +298,10 @@ class Reader:
         known = set(self.config.commands)
         taken = (known - set(renamed)) | {new.lower() for new in renamed.values()}
         if b"|" in name or name not in taken:
-            raise RefusedError("No such command in rename-command")
+            raise ConfigValueError("No such command in rename-command")
         taken.discard(name)
         if target and target.lower() in taken:
-            raise RefusedError("Target command name already exists")
+            raise ConfigValueError("Target command name already exists")
         original = next((old for old, new in renamed.items() if new.lower() == name), name)
         renamed[original] = target
 
@@ -313,11 +313,11 @@ class Reader:
         """
         name = words[1]
         if any(name == known for known, *_ in self.config.users):
-            raise _bad_user(name, _SECOND_USER)
-        rules, opened = merge_selectors(words[2:])
-        if opened is not None:
+            raise _bad_user(name, _DUPLICATE_USER)
+        rules, unclosed = merge_selectors(words[2:])
+        if unclosed is not None:
             # Redis reports an unrelated reason here, from the last error.
-            raise _bad_user(name, f"Unmatched parenthesis in selector '{to_text(opened)}'")
+            raise _bad_user(name, f"Unmatched parenthesis in selector '{to_text(unclosed)}'")
         if has_spaces(name):
             self._refuse_user("Spaces not allowed in ACL usernames")
         user = User(name, catalog=self.config.commands)
@@ -335,27 +335,27 @@ class Reader:
         self.config.users.append([name, *rules])
 
     def _refuse_user(self, reason: str) -> None:
-        self.bad_user = self.bad_user or f"{reason}\n{_ACLS_FAILED}"
+        self.user_error = self.user_error or f"{reason}\n{_ACLS_FAILED}"
 
-    def _check_whole(self) -> None:
+    def _validate(self) -> None:
         """Run the checks that apply after a whole text has been parsed."""
         config = self.config
         if config.logfile:
             try:
                 open_text(Path(config.dir, config.logfile), "a").close()
             except OSError as failure:
-                raise RefusedError(f"Can't open the log file: {failure.strerror}") from None
+                raise ConfigValueError(f"Can't open the log file: {failure.strerror}") from None
         if config.cluster_enabled and config.replicaof:
-            raise RefusedError("replicaof directive not allowed in cluster mode")
-        config.settle()
+            raise ConfigValueError("replicaof directive not allowed in cluster mode")
+        config.clamp()
         # Users combined with an ACL file get a different error, whatever their rules
         # (`access/file.py`).
-        if self.bad_user and not self.depth and not config.aclfile:
-            raise ConfigError(1, log=self.bad_user)
+        if self.user_error and not self.depth and not config.aclfile:
+            raise ConfigError(1, log=self.user_error)
 
 
-def _bad_user(shown: bytes, reason: str) -> RefusedError:
-    return RefusedError(f"Error in user declaration '{to_text(shown)}': {reason}")
+def _bad_user(shown: bytes, reason: str) -> ConfigValueError:
+    return ConfigValueError(f"Error in user declaration '{to_text(shown)}': {reason}")
 
 
 def fatal(message: str, number: int = 0, line: bytes = b"") -> ConfigError:

@@ -33,7 +33,7 @@ BIND_ADDRESSES_MAX = 16
 HOSTNAME_MAX = 255
 
 
-class RefusedError(Exception):
+class ConfigValueError(Exception):
     """An invalid value for a directive, with Redis's error message."""
 
 
@@ -45,7 +45,7 @@ class BufferLimit(NamedTuple):
     soft_seconds: int
 
 
-class Kind:
+class ValueType:
     """Base class for directive value types; subclasses override `_parse`, `_show` and `_lines`.
 
     Attributes:
@@ -67,7 +67,7 @@ class Kind:
             ConfigValueError: The arguments are invalid.
         """
         if not self.multi and len(words) != 1:
-            raise RefusedError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_NUMBER)
         return self._parse(words, current, first=first)
 
     def show(self, value: object) -> bytes:
@@ -103,7 +103,7 @@ def to_bytes(text: str) -> bytes:
     return text.encode("utf-8", "surrogateescape")
 
 
-class Bool(Kind):
+class Bool(ValueType):
     """A yes/no directive, stored as a `bool`. If `refusal` is set, "yes" fails with that error."""
 
     def __init__(self, refusal: str = "") -> None:
@@ -112,16 +112,16 @@ class Bool(Kind):
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> bool:
         word = words[0].lower()
         if word not in {b"yes", b"no"}:
-            raise RefusedError("argument must be 'yes' or 'no'")
+            raise ConfigValueError("argument must be 'yes' or 'no'")
         if self.refusal and word == b"yes":
-            raise RefusedError(self.refusal)
+            raise ConfigValueError(self.refusal)
         return word == b"yes"
 
     def _show(self, value: object) -> bytes:
         return b"yes" if value else b"no"
 
 
-class Text(Kind):
+class Text(ValueType):
     """A string directive, stored as a `str`. With `empty_is_unset`, "" is not rewritten.
 
     As in Redis, the value ends at the first NUL byte unless it is `binary`, like passwords.
@@ -149,24 +149,24 @@ class Text(Kind):
 def _check_text(check: str, text: str) -> None:
     if check == "hostname":
         if len(text) > HOSTNAME_MAX:
-            raise RefusedError("Hostnames must be less than 256 characters")
+            raise ConfigValueError("Hostnames must be less than 256 characters")
         if not re.fullmatch(r"[A-Za-z0-9.-]*", text):
-            raise RefusedError(
+            raise ConfigValueError(
                 "Hostnames may only contain alphanumeric characters, hyphens or dots"
             )
     elif check == "title":
         shown = re.sub(r"\{(?:title|server-mode|unixsocket)\}", "", text).strip(" ")
         if not shown or not _TITLE.fullmatch(text):
-            raise RefusedError("template format is invalid or contains unknown variables")
+            raise ConfigValueError("template format is invalid or contains unknown variables")
     else:
         name, kind = check.rstrip("!").split(":")
         if check.endswith("!") and not text:
-            raise RefusedError(f"{name} can't be empty")
+            raise ConfigValueError(f"{name} can't be empty")
         if "/" in text or "\\" in text:
-            raise RefusedError(f"{name} can't be a path, just a {kind}")
+            raise ConfigValueError(f"{name} can't be a path, just a {kind}")
 
 
-class Choice(Kind):
+class Choice(ValueType):
     """An enum directive, stored as a `str` from `names`. Synonyms map to their canonical name."""
 
     def __init__(self, names: list[str], synonyms: dict[str, str] | None = None) -> None:
@@ -176,11 +176,11 @@ class Choice(Kind):
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
         word = to_text(words[0]).lower()
         if word not in self.names:
-            raise _no_choice(self.names)
+            raise _invalid_choice(self.names)
         return self.synonyms.get(word, word)
 
 
-class Choices(Kind):
+class Choices(ValueType):
     """A multi-choice directive, stored as a space-separated `str` in the order of `names`."""
 
     multi = True
@@ -191,18 +191,18 @@ class Choices(Kind):
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
         given = {to_text(word).lower() for word in words}
         if not given or not given <= set(self.names):
-            raise _no_choice(self.names)
+            raise _invalid_choice(self.names)
         if {"save", "nosave"} <= given:
-            raise RefusedError("shutdown options SAVE and NOSAVE can't be used simultaneously")
+            raise ConfigValueError("shutdown options SAVE and NOSAVE can't be used simultaneously")
         return " ".join(n for n in self.names[1:] if n in given) or self.names[0]
 
 
-def _no_choice(names: list[str]) -> RefusedError:
+def _invalid_choice(names: list[str]) -> ConfigValueError:
     message = "argument(s) must be one of the following: " + ", ".join(names)
-    return RefusedError(message[:_ERROR_BYTES])
+    return ConfigValueError(message[:_ERROR_BYTES])
 
 
-class Number(Kind):
+class Number(ValueType):
     """A bounded numeric directive, stored as an `int`.
 
     Args:
@@ -222,10 +222,10 @@ class Number(Kind):
         value = self._read(words[0])
         if self.form == "percent" and value < 0:
             if value < self.low:
-                raise RefusedError(f"percentage argument must be less or equal to {-self.low}")
+                raise ConfigValueError(f"percentage argument must be less or equal to {-self.low}")
         elif not self.low <= (value % 2**64 if self.unsigned else value) <= self.high:
             low, high = (f"{n:o}" if self.form == "octal" else n for n in (self.low, self.high))
-            raise RefusedError(f"argument must be between {low} and {high} inclusive")
+            raise ConfigValueError(f"argument must be between {low} and {high} inclusive")
         return value % 2**64 if self.unsigned else value
 
     def _read(self, word: bytes) -> int:
@@ -233,22 +233,22 @@ class Number(Kind):
             try:
                 return parse_int(word)
             except CommandError:
-                raise RefusedError("argument couldn't be parsed into an integer") from None
+                raise ConfigValueError("argument couldn't be parsed into an integer") from None
         if self.form == "octal":
             if word and not re.fullmatch(rb"\s*[+-]?[0-7]+", word):
-                raise RefusedError("argument couldn't be parsed as an octal number")
+                raise ConfigValueError("argument couldn't be parsed as an octal number")
             return int(word or b"0", 8)
         value = parse_memory(word)
         if value is not None:
             return value
         if self.form == "memory":
-            raise RefusedError("argument must be a memory value")
+            raise ConfigValueError("argument must be a memory value")
         try:
             percent = parse_int(word[:-1]) if word.endswith(b"%") else -1
         except CommandError:
             percent = -1
         if percent < 0:
-            raise RefusedError("argument must be a memory or percent value")
+            raise ConfigValueError("argument must be a memory or percent value")
         return -percent
 
     def _show(self, value: object) -> bytes:
@@ -297,7 +297,7 @@ def _c_int(value: int) -> int:
     return (value + 2**31) % _C_INT_MASK - 2**31
 
 
-class Save(Kind):
+class SavePoints(ValueType):
     """`save`: a tuple of (seconds, changes) save points. Additional lines add points."""
 
     multi = True
@@ -309,11 +309,11 @@ class Save(Kind):
             return ()
         numbers = [_c_number(word) for word in words]
         if len(numbers) % 2:
-            raise RefusedError("Invalid save parameters")
+            raise ConfigValueError("Invalid save parameters")
         points: list[tuple[int, int]] = []
         for seconds, changes in zip(numbers[::2], numbers[1::2], strict=True):
             if seconds is None or changes is None or seconds < 1 or changes < 0:
-                raise RefusedError("Invalid save parameters")
+                raise ConfigValueError("Invalid save parameters")
             points.append((seconds, _c_int(changes)))
         earlier = current if first is False and isinstance(current, tuple) else ()
         return (*earlier, *points)
@@ -327,7 +327,7 @@ class Save(Kind):
         return [(b"%d %d" % point, True) for point in value] or [(b'""', True)]
 
 
-class Buffers(Kind):
+class BufferLimits(ValueType):
     """`client-output-buffer-limit`: three `BufferLimit`s, for normal, replica and pubsub."""
 
     multi = True
@@ -337,16 +337,18 @@ class Buffers(Kind):
         self, words: list[bytes], current: object, *, first: bool | None
     ) -> tuple[BufferLimit, ...]:
         if len(words) % 4:
-            raise RefusedError("Wrong number of arguments in buffer limit configuration.")
+            raise ConfigValueError("Wrong number of arguments in buffer limit configuration.")
         limits = list(current) if isinstance(current, tuple) else [BufferLimit(0, 0, 0)] * 3
         for at in range(0, len(words), 4):
             which = self._classes.get(words[at].lower())
             if which is None:
-                raise RefusedError("Invalid client class specified in buffer limit configuration.")
+                raise ConfigValueError(
+                    "Invalid client class specified in buffer limit configuration."
+                )
             hard, soft = parse_memory(words[at + 1]), parse_memory(words[at + 2])
             seconds = _c_number(words[at + 3])
             if hard is None or soft is None or seconds is None or _c_int(seconds) < 0:
-                raise RefusedError(
+                raise ConfigValueError(
                     "Error in hard, soft or soft_seconds setting in buffer limit configuration."
                 )
             limits[which] = BufferLimit(hard % 2**64, soft % 2**64, _c_int(seconds))
@@ -373,18 +375,18 @@ class Buffers(Kind):
         ]
 
 
-class Scores(Kind):
+class OomScores(ValueType):
     """`oom-score-adj-values`: three numbers."""
 
     multi = True
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> tuple[int, ...]:
         if len(words) != 3:
-            raise RefusedError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_NUMBER)
         numbers = [_c_number(word) for word in words]
         found = tuple(n for n in numbers if n is not None and -2000 <= n <= 2000)
         if len(found) < 3:
-            raise RefusedError(
+            raise ConfigValueError(
                 "Invalid oom-score-adj-values, elements must be between -2000 and 2000."
             )
         return found
@@ -394,7 +396,7 @@ class Scores(Kind):
         return b" ".join(b"%d" % score for score in value)
 
 
-class Events(Kind):
+class KeyspaceEvents(ValueType):
     """`notify-keyspace-events`: a `str` of flags in the order in which Redis shows them."""
 
     _all = "g$lshzxetd"
@@ -402,7 +404,7 @@ class Events(Kind):
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
         given = to_text(words[0])
         if not set(given) <= set("A" + self._all + "nKEm"):
-            raise RefusedError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+            raise ConfigValueError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
         if "A" in given or set(self._all) <= set(given):
             classes = "A" + "n" * ("n" in given)
         else:
@@ -416,14 +418,14 @@ class Events(Kind):
         return [(quote(self._show(value)).encode(), value != default)]
 
 
-class Addresses(Kind):
+class Addresses(ValueType):
     """`bind`: a tuple of addresses; a leading `-` marks an address as optional."""
 
     multi = True
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> tuple[str, ...]:
         if len(words) > BIND_ADDRESSES_MAX:
-            raise RefusedError("Too many bind addresses specified.")
+            raise ConfigValueError("Too many bind addresses specified.")
         return () if words == [b""] else tuple(to_text(word) for word in words)
 
     def _show(self, value: object) -> bytes:
@@ -435,7 +437,7 @@ class Addresses(Kind):
         return [] if value == default else [(b" ".join(map(_host_word, value or [""])), True)]
 
 
-class ReplicaOf(Kind):
+class ReplicaOf(ValueType):
     """`replicaof`: host and port as a pair, None for a master."""
 
     multi = True
@@ -444,12 +446,12 @@ class ReplicaOf(Kind):
         self, words: list[bytes], current: object, *, first: bool | None
     ) -> tuple[str, int] | None:
         if len(words) != 2:
-            raise RefusedError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_NUMBER)
         if [word.lower() for word in words] == [b"no", b"one"]:
             return None
         port = _c_number(words[1])
         if port is None or not 0 <= _c_int(port) <= 65535:
-            raise RefusedError("Invalid master port")
+            raise ConfigValueError("Invalid master port")
         return to_text(words[0]), _c_int(port)
 
     def _show(self, value: object) -> bytes:
@@ -467,7 +469,7 @@ def _host_word(host: str) -> bytes:
     return word if re.fullmatch(rb"[\w.:*%-]+", word) else quote(word).encode()
 
 
-class Percentiles(Kind):
+class Percentiles(ValueType):
     """`latency-tracking-info-percentiles`: a tuple of percentages."""
 
     multi = True
@@ -482,9 +484,11 @@ class Percentiles(Kind):
             try:
                 percent = parse_float(word)
             except CommandError:
-                raise RefusedError("Invalid latency-tracking-info-percentiles parameters") from None
+                raise ConfigValueError(
+                    "Invalid latency-tracking-info-percentiles parameters"
+                ) from None
             if not 0.0 <= percent <= 100.0:
-                raise RefusedError(
+                raise ConfigValueError(
                     "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]"
                 )
             found.append(percent)
@@ -503,13 +507,13 @@ def format_percent(percent: float) -> str:
     return f"{percent:f}".rstrip("0").rstrip(".")
 
 
-class Directory(Kind):
+class Directory(ValueType):
     """`dir`: the absolute path of an existing directory. The process does not chdir to it."""
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
         name = to_text(c_string(words[0]))
         if not name:
-            raise RefusedError(os.strerror(errno.ENOENT))
+            raise ConfigValueError(os.strerror(errno.ENOENT))
         if name == current:
             # The node's current directory may not exist on the local file system.
             return str(current)
@@ -517,11 +521,11 @@ class Directory(Kind):
         try:
             path = path.resolve(strict=True)
             if not stat.S_ISDIR(path.stat().st_mode):
-                raise RefusedError(os.strerror(errno.ENOTDIR))
+                raise ConfigValueError(os.strerror(errno.ENOTDIR))
         except OSError as failure:
-            raise RefusedError(os.strerror(failure.errno or errno.EIO)) from None
+            raise ConfigValueError(os.strerror(failure.errno or errno.EIO)) from None
         if not os.access(path, os.X_OK):
-            raise RefusedError(os.strerror(errno.EACCES))
+            raise ConfigValueError(os.strerror(errno.EACCES))
         return str(path)
 
     def _lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:

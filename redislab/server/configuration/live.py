@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 def apply_all(node: Node) -> None:
     """Apply the configuration to a new node and register callbacks for later changes."""
     if node.config.requirepass:
-        _password(node)
-    _users(node)
-    for apply, names in _WIRING.items():
-        if apply is not _password:
+        _apply_requirepass(node)
+    _apply_users(node)
+    for apply, names in _DIRECTIVES_BY_CALLBACK.items():
+        if apply is not _apply_requirepass:
             apply(node)
         for name in names:
             node.config.on_change(name, lambda apply=apply: apply(node))  # type: ignore[misc]
 
 
-def _users(node: Node) -> None:
+def _apply_users(node: Node) -> None:
     """Create the users from `user` lines; a line for `default` overrides `requirepass`."""
     for name, *rules in () if node.config.aclfile else node.config.users:
         user = node.acl.new_user(name)
@@ -35,43 +35,43 @@ def _users(node: Node) -> None:
         node.acl.put(user)
 
 
-def _password(node: Node) -> None:
+def _apply_requirepass(node: Node) -> None:
     node.acl.set_password(node.config.requirepass)
 
 
-def _events(node: Node) -> None:
+def _apply_keyspace_events(node: Node) -> None:
     node.events.configure(node.config.notify_keyspace_events)
 
 
-def _slow(node: Node) -> None:
+def _apply_slow_threshold(node: Node) -> None:
     """Set the minimum duration that the slow log or the latency monitor records."""
     config = node.config
-    wanted = []
+    thresholds = []
     if config.slowlog_log_slower_than >= 0:
-        wanted.append(config.slowlog_log_slower_than / 1e6)
+        thresholds.append(config.slowlog_log_slower_than / 1e6)
     if config.latency_monitor_threshold > 0:
-        wanted.append(config.latency_monitor_threshold / 1e3)
-    node.slow_seconds = min(wanted, default=float("inf"))
+        thresholds.append(config.latency_monitor_threshold / 1e3)
+    node.slow_seconds = min(thresholds, default=float("inf"))
 
 
-def _slowlog_length(node: Node) -> None:
+def _apply_slowlog_length(node: Node) -> None:
     node.slowlog.trim()
 
 
-def _log_level(node: Node) -> None:
+def _apply_log_level(node: Node) -> None:
     node.log.level = LEVELS[node.config.loglevel]
 
 
-def _limits(node: Node) -> None:
+def _apply_encoding_limits(node: Node) -> None:
     """Copy the encoding thresholds to the engine."""
-    for name in _ENCODING:
+    for name in _ENCODING_DIRECTIVES:
         attribute = name.replace("-", "_")
         if hasattr(node.engine.limits, attribute):
             setattr(node.engine.limits, attribute, getattr(node.config, attribute))
 
 
-def _engine(node: Node) -> None:
-    for name in _ENGINE:
+def _apply_engine_settings(node: Node) -> None:
+    for name in _ENGINE_DIRECTIVES:
         attribute = name.replace("-", "_")
         if hasattr(node.engine, attribute):
             setattr(node.engine, attribute, getattr(node.config, attribute))
@@ -80,11 +80,11 @@ def _engine(node: Node) -> None:
             client.session.parser.bulk_max = node.config.proto_max_bulk_len
 
 
-def _compression(node: Node) -> None:
+def _apply_compression(node: Node) -> None:
     node.engine.compress = node.environment.compress if node.config.rdbcompression else None
 
 
-def _memory(node: Node) -> None:
+def _apply_maxmemory(node: Node) -> None:
     node.eviction.configure()
     node.refresh()
     if not node.config.maxmemory or not node.clients:
@@ -99,26 +99,26 @@ def _memory(node: Node) -> None:
         node.eviction.start_cycles()
 
 
-def _policy(node: Node) -> None:
+def _apply_eviction_policy(node: Node) -> None:
     node.eviction.configure()
 
 
-def _clients(node: Node) -> None:
+def _apply_maxmemory_clients(node: Node) -> None:
     node.limits.evict_clients()
 
 
-def _tracking(node: Node) -> None:
+def _apply_latency_tracking(node: Node) -> None:
     """Clear the histograms on `latency-tracking no`, as Redis does."""
     if not node.config.latency_tracking:
         for entry in node.entries:
-            entry.forget_durations()
+            entry.clear_histogram()
 
 
-def _tracking_table(node: Node) -> None:
-    node.tracking.limit()
+def _apply_tracking_table_limit(node: Node) -> None:
+    node.tracking.enforce_max_keys()
 
 
-_ENCODING = (
+_ENCODING_DIRECTIVES = (
     "hash-max-listpack-entries",
     "hash-max-listpack-value",
     "set-max-intset-entries",
@@ -130,7 +130,7 @@ _ENCODING = (
     "stream-node-max-bytes",
     "stream-node-max-entries",
 )
-_ENGINE = (
+_ENGINE_DIRECTIVES = (
     "proto-max-bulk-len",
     "maxmemory",
     "maxmemory-policy",
@@ -138,18 +138,18 @@ _ENGINE = (
     "stream-node-max-bytes",
     "stream-node-max-entries",
 )
-_WIRING = {
-    _password: ("requirepass",),
-    _events: ("notify-keyspace-events",),
-    _slow: ("slowlog-log-slower-than", "latency-monitor-threshold"),
-    _slowlog_length: ("slowlog-max-len",),
-    _log_level: ("loglevel",),
-    _limits: _ENCODING,
-    _engine: _ENGINE,
-    _compression: ("rdbcompression",),
-    _memory: ("maxmemory",),
-    _policy: ("maxmemory-policy", "lfu-log-factor", "lfu-decay-time"),
-    _clients: ("maxmemory-clients",),
-    _tracking: ("latency-tracking",),
-    _tracking_table: ("tracking-table-max-keys",),
+_DIRECTIVES_BY_CALLBACK = {
+    _apply_requirepass: ("requirepass",),
+    _apply_keyspace_events: ("notify-keyspace-events",),
+    _apply_slow_threshold: ("slowlog-log-slower-than", "latency-monitor-threshold"),
+    _apply_slowlog_length: ("slowlog-max-len",),
+    _apply_log_level: ("loglevel",),
+    _apply_encoding_limits: _ENCODING_DIRECTIVES,
+    _apply_engine_settings: _ENGINE_DIRECTIVES,
+    _apply_compression: ("rdbcompression",),
+    _apply_maxmemory: ("maxmemory",),
+    _apply_eviction_policy: ("maxmemory-policy", "lfu-log-factor", "lfu-decay-time"),
+    _apply_maxmemory_clients: ("maxmemory-clients",),
+    _apply_latency_tracking: ("latency-tracking",),
+    _apply_tracking_table_limit: ("tracking-table-max-keys",),
 }

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from redislab.server.configuration.directives import ALL, DIRECTIVES
 from redislab.server.configuration.kinds import to_text
 from redislab.wire.clitext import quote
-from redislab.wire.plaintext import TextError, odd_quotes, plain_text
+from redislab.wire.plaintext import TextError, find_smart_quotes, normalize_text
 from redislab.wire.requests import split_words
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ def rewritten(
     config: Config, users: Iterable[bytes], old: bytes, *, everything: bool = False
 ) -> bytes:
     """Return the new content of a configuration file, given the old content."""
-    draft = Draft(old)
+    draft = RewriteState(old)
     # A cluster node reads its master from `nodes.conf` and refuses to start with this line.
     without = ("replicaof",) if config.cluster_enabled else ()
     put_settings(draft, config, users, everything=everything, without=without)
@@ -55,7 +55,7 @@ def rewritten(
 
 
 def put_settings(
-    draft: Draft,
+    draft: RewriteState,
     config: Config,
     users: Iterable[bytes],
     *,
@@ -72,28 +72,28 @@ def put_settings(
     if config.aclfile:
         draft.put("user", [])
     else:
-        draft.put("user", [(as_words(user.split(b" ")), True) for user in users])
+        draft.put("user", [(join_args(user.split(b" ")), True) for user in users])
     draft.put("loadmodule", [])
 
 
-def as_words(words: Iterable[bytes]) -> bytes:
+def join_args(words: Iterable[bytes]) -> bytes:
     """Join arguments into a line, quoting those that would be misparsed (`~it's`)."""
     return b" ".join(word if _is_plain(word) else quote(word).encode() for word in words)
 
 
 def _is_plain(word: bytes) -> bool:
-    return split_words(word) == [word] == [_plain(word)] and odd_quotes(word) is None
+    return split_words(word) == [word] == [_normalize(word)] and find_smart_quotes(word) is None
 
 
-def _plain(text: bytes) -> bytes:
+def _normalize(text: bytes) -> bytes:
     """Normalize text as the parser does; return it unchanged if that fails."""
     try:
-        return plain_text(text)
+        return normalize_text(text)
     except TextError:
         return text
 
 
-class Draft:
+class RewriteState:
     """The lines of a configuration file that is being rewritten.
 
     Args:
@@ -101,16 +101,16 @@ class Draft:
         is_sentinel: Whether to distinguish `sentinel` lines by their second word.
     """
 
-    def __init__(self, old: bytes, *, of_sentinel: bool = False) -> None:
-        self.of_sentinel = of_sentinel
+    def __init__(self, old: bytes, *, is_sentinel: bool = False) -> None:
+        self.is_sentinel = is_sentinel
         self.lines: list[bytes] = []
-        self.places: dict[str, list[int]] = {}  # each directive's lines not yet reused
+        self.line_numbers: dict[str, list[int]] = {}  # each directive's lines not yet reused
         self.processed: dict[str, None] = {}
         self.signed = False
-        for raw in _plain(old).split(b"\n") if old else []:
-            self._take(raw.strip(b"\r\n\t "))
+        for raw in _normalize(old).split(b"\n") if old else []:
+            self._add_old_line(raw.strip(b"\r\n\t "))
 
-    def _take(self, line: bytes) -> None:
+    def _add_old_line(self, line: bytes) -> None:
         """Add and index a line of the old file."""
         if not line or line.startswith(b"#"):
             self.signed = self.signed or line == SIGNATURE
@@ -124,9 +124,9 @@ class Draft:
         elif name not in _OTHER_LINES:
             self.lines.append(b"# ??? " + line)
             return
-        if self.of_sentinel and name == "sentinel" and len(words) > 1:
+        if self.is_sentinel and name == "sentinel" and len(words) > 1:
             name = f"sentinel {to_text(words[1])}"
-        self.places.setdefault(name, []).append(len(self.lines))
+        self.line_numbers.setdefault(name, []).append(len(self.lines))
         self.lines.append(line)
 
     def put(self, name: str, values: list[tuple[bytes, bool]]) -> None:
@@ -135,11 +135,11 @@ class Draft:
         Each value is paired with whether it must be appended if there is no line to reuse.
         """
         self.processed[name] = None
-        places = self.places.get(name, [])
+        line_numbers = self.line_numbers.get(name, [])
         for value, needed in values:
             line = b"%b %b" % (name.encode(), value)
-            if places:
-                self.lines[places.pop(0)] = line
+            if line_numbers:
+                self.lines[line_numbers.pop(0)] = line
             elif needed:
                 if not self.signed:
                     self.lines.append(SIGNATURE)
@@ -148,12 +148,12 @@ class Draft:
 
     def content(self) -> bytes:
         """Return the new file content."""
-        for name, places in self.places.items():
+        for name, line_numbers in self.line_numbers.items():
             if name in self.processed:
-                for place in places:
-                    self.lines[place] = b""
-        kept: list[bytes] = []
+                for line_number in line_numbers:
+                    self.lines[line_number] = b""
+        output: list[bytes] = []
         for line in self.lines:
-            if line or not kept or kept[-1]:
-                kept.append(line)
-        return b"".join(b"%b\n" % line for line in kept)
+            if line or not output or output[-1]:
+                output.append(line)
+        return b"".join(b"%b\n" % line for line in output)

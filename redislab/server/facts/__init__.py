@@ -13,8 +13,8 @@ from redislab.server.facts.model import (
     CATEGORIES,
     Argument,
     Catalog,
-    CommandFact,
-    Details,
+    CommandDocs,
+    CommandSpec,
     KeySpec,
 )
 from redislab.server.facts.tables import (
@@ -40,8 +40,8 @@ __all__ = [
     "SENTINEL_COMMANDS",
     "Argument",
     "Catalog",
-    "CommandFact",
-    "Details",
+    "CommandDocs",
+    "CommandSpec",
     "KeySpec",
     "arguments",
     "details",
@@ -67,8 +67,8 @@ COMMANDS = Catalog(load(table for family in _FAMILIES for table in family.TABLES
 
 SENTINEL_COMMANDS = Catalog(
     {
-        name: fact
-        for name, fact in COMMANDS.items()
+        name: spec
+        for name, spec in COMMANDS.items()
         if name.partition(b"|")[0].decode() in sentinel.SHARED
     }
     | load(sentinel.TABLES)

@@ -23,7 +23,7 @@ import re
 from functools import cache
 
 from redislab.server.facts.loader import details
-from redislab.server.facts.model import Argument, CommandFact
+from redislab.server.facts.model import Argument, CommandSpec
 
 _TYPES = {
     "int": "integer",
@@ -32,7 +32,7 @@ _TYPES = {
     "unix-time": "unix-time",
     "pure-token": "pure-token",
 }
-_PIECE = re.compile(
+_LEXEME = re.compile(
     r"\s+|(?P<mark>\.\.\.\+?|[\[\]<>{}|])"
     r"|(?:(?P<token>[A-Z][A-Z0-9-]*)=)?"
     r"(?:(?P<alone>[A-Z][A-Z0-9-]*|'[^']*')(?:/(?P<alias>[a-z_]+))?"
@@ -42,9 +42,9 @@ _PIECE = re.compile(
 
 
 @cache
-def arguments(fact: CommandFact) -> tuple[Argument, ...]:
+def arguments(spec: CommandSpec) -> tuple[Argument, ...]:
     """Return a command's parsed arguments."""
-    return parse(details(fact).grammar)
+    return parse(details(spec).grammar)
 
 
 def parse(grammar: str) -> tuple[Argument, ...]:
@@ -53,36 +53,36 @@ def parse(grammar: str) -> tuple[Argument, ...]:
     Raises:
         ValueError: The text does not follow the notation.
     """
-    pieces: list[re.Match[str]] = []
+    lexemes: list[re.Match[str]] = []
     at = 0
     while at < len(grammar):
-        match = _PIECE.match(grammar, at)
+        match = _LEXEME.match(grammar, at)
         if not match:
             raise ValueError(f"cannot read arguments at: {grammar[at:]}")
         if not match[0].isspace():
-            pieces.append(match)
+            lexemes.append(match)
         at = match.end()
-    reader = _Reader(pieces)
-    found = reader.sequence("end")
-    if reader.at != len(pieces):
-        raise ValueError(f"unexpected {pieces[reader.at][0]} in: {grammar}")
+    parser = _Parser(lexemes)
+    found = parser.sequence("end")
+    if parser.at != len(lexemes):
+        raise ValueError(f"unexpected {lexemes[parser.at][0]} in: {grammar}")
     return found
 
 
-class _Reader:
+class _Parser:
     """A recursive descent parser; `at` is the index of the next lexeme."""
 
-    def __init__(self, pieces: list[re.Match[str]]) -> None:
-        self.pieces = pieces
+    def __init__(self, lexemes: list[re.Match[str]]) -> None:
+        self.lexemes = lexemes
         self.at = 0
 
     def peek(self) -> str:
         """Return the next punctuation mark, "" for an argument, or "end" at the end."""
-        return self.pieces[self.at]["mark"] or "" if self.at < len(self.pieces) else "end"
+        return self.lexemes[self.at]["mark"] or "" if self.at < len(self.lexemes) else "end"
 
     def expect(self, mark: str) -> None:
         if self.peek() != mark:
-            raise ValueError(f"expected {mark}, found {self.peek() or self.pieces[self.at][0]}")
+            raise ValueError(f"expected {mark}, found {self.peek() or self.lexemes[self.at][0]}")
         self.at += 1
 
     def sequence(self, closing: str) -> tuple[Argument, ...]:
@@ -109,44 +109,44 @@ class _Reader:
             flags += ("multiple", "multiple_token") if mark == "...+" else ("multiple",)
         if not flags:
             return argument
-        return _with(argument, flags)
+        return _with_flags(argument, flags)
 
     def single(self) -> Argument:
         if self.peek():
             raise ValueError(f"expected an argument, found {self.peek()}")
-        piece = self.pieces[self.at]
+        lexeme = self.lexemes[self.at]
         self.at += 1
-        alone = piece["alone"]
+        alone = lexeme["alone"]
         if alone is not None:
             token = alone.strip("'")
-            return _argument(piece, piece["alias"] or token.lower(), "pure-token", token, ())
-        name = piece["name"].strip('"')
+            return _argument(lexeme, lexeme["alias"] or token.lower(), "pure-token", token, ())
+        name = lexeme["name"].strip('"')
         for opening, closing, kind in (("<", ">", "oneof"), ("{", "}", "block")):
             if self.peek() == opening:
                 self.at += 1
                 inner = self.sequence(closing)
                 self.expect(closing)
-                return _argument(piece, name, kind, piece["token"], inner)
-        kind = _TYPES[piece["type"]] if piece["type"] else "key" if piece["spec"] else "string"
-        return _argument(piece, name, kind, piece["token"], ())
+                return _argument(lexeme, name, kind, lexeme["token"], inner)
+        kind = _TYPES[lexeme["type"]] if lexeme["type"] else "key" if lexeme["spec"] else "string"
+        return _argument(lexeme, name, kind, lexeme["token"], ())
 
 
 def _argument(
-    piece: re.Match[str], name: str, kind: str, token: str | None, inner: tuple[Argument, ...]
+    lexeme: re.Match[str], name: str, kind: str, token: str | None, inner: tuple[Argument, ...]
 ) -> Argument:
     return Argument(
         name=name,
         type=kind,
-        key_spec_index=int(piece["spec"]) if piece["spec"] else None,
+        key_spec_index=int(lexeme["spec"]) if lexeme["spec"] else None,
         token=token,
-        since=piece["since"],
-        deprecated_since=piece["gone"],
+        since=lexeme["since"],
+        deprecated_since=lexeme["gone"],
         flags=(),
         arguments=inner,
     )
 
 
-def _with(argument: Argument, flags: tuple[str, ...]) -> Argument:
+def _with_flags(argument: Argument, flags: tuple[str, ...]) -> Argument:
     return Argument(
         argument.name,
         argument.type,

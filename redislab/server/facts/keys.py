@@ -9,32 +9,34 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from redislab.server.facts.model import CommandFact, KeySpec
+from redislab.server.facts.model import CommandSpec, KeySpec
 from redislab.wire.cnumbers import atoi
 
 KeyUse = tuple[int, tuple[str, ...]]  # position in the request, flags of the key
 _NO_FLAGS: tuple[str, ...] = ()
 
 
-def has_keys(fact: CommandFact) -> bool:
+def has_keys(command_spec: CommandSpec) -> bool:
     """Return whether a command can take keys."""
-    return fact.name in _OWN_WAYS or any("not_key" not in spec.flags for spec in fact.key_specs)
+    return command_spec.name in _KEY_EXTRACTORS or any(
+        "not_key" not in spec.flags for spec in command_spec.key_specs
+    )
 
 
-def find_keys(fact: CommandFact, argv: Sequence[bytes]) -> list[KeyUse]:
+def find_keys(command_spec: CommandSpec, argv: Sequence[bytes]) -> list[KeyUse]:
     """Return the (position, flags) of each key in a request, in the same order as Redis.
 
     Args:
-        fact: The spec of the command or subcommand.
+        command_spec: The spec of the command or subcommand.
         argv: The whole request; a subcommand is the second element.
     """
-    specs = [spec for spec in fact.key_specs if "not_key" not in spec.flags]
+    specs = [spec for spec in command_spec.key_specs if "not_key" not in spec.flags]
     if specs and not any("variable_flags" in spec.flags for spec in specs):
         found = _by_specs(specs, argv)
         if found is not None:
             return found
-    own_way = _OWN_WAYS.get(fact.name)
-    return own_way(argv) if own_way else []
+    get_keys = _KEY_EXTRACTORS.get(command_spec.name)
+    return get_keys(argv) if get_keys else []
 
 
 def _by_specs(specs: list[KeySpec], argv: Sequence[bytes]) -> list[KeyUse] | None:
@@ -88,7 +90,7 @@ def _number(word: bytes) -> int | None:
     return int(word) if plain else None
 
 
-def _counted(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
+def _numkeys_at(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
     """Return an extractor for the keys that follow a numkeys argument at position `at`."""
 
     def read(argv: Sequence[bytes]) -> list[KeyUse]:
@@ -100,9 +102,9 @@ def _counted(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
     return read
 
 
-def _counted_store(argv: Sequence[bytes]) -> list[KeyUse]:
+def _numkeys_with_destination(argv: Sequence[bytes]) -> list[KeyUse]:
     """Return the source keys and then the destination, for ZUNIONSTORE and similar commands."""
-    found = _counted(2)(argv)
+    found = _numkeys_at(2)(argv)
     return [*found, (1, _NO_FLAGS)] if found else []
 
 
@@ -183,32 +185,32 @@ def _bitfield(argv: Sequence[bytes]) -> list[KeyUse]:
     return [(1, ("RO", "access"))]
 
 
-_OWN_WAYS: dict[bytes, Callable[[Sequence[bytes]], list[KeyUse]]] = {
+_KEY_EXTRACTORS: dict[bytes, Callable[[Sequence[bytes]], list[KeyUse]]] = {
     b"bitfield": _bitfield,
-    b"blmpop": _counted(2),
-    b"bzmpop": _counted(2),
-    b"eval": _counted(2),
-    b"eval_ro": _counted(2),
-    b"evalsha": _counted(2),
-    b"evalsha_ro": _counted(2),
-    b"fcall": _counted(2),
-    b"fcall_ro": _counted(2),
+    b"blmpop": _numkeys_at(2),
+    b"bzmpop": _numkeys_at(2),
+    b"eval": _numkeys_at(2),
+    b"eval_ro": _numkeys_at(2),
+    b"evalsha": _numkeys_at(2),
+    b"evalsha_ro": _numkeys_at(2),
+    b"fcall": _numkeys_at(2),
+    b"fcall_ro": _numkeys_at(2),
     b"georadius": _georadius,
     b"georadiusbymember": _georadius,
-    b"lmpop": _counted(1),
+    b"lmpop": _numkeys_at(1),
     b"migrate": _migrate,
     b"set": _set,
-    b"sintercard": _counted(1),
+    b"sintercard": _numkeys_at(1),
     b"sort": _sort,
     b"sort_ro": _sort_ro,
     b"xread": _xread,
     b"xreadgroup": _xread,
-    b"zdiff": _counted(1),
-    b"zdiffstore": _counted_store,
-    b"zinter": _counted(1),
-    b"zintercard": _counted(1),
-    b"zinterstore": _counted_store,
-    b"zmpop": _counted(1),
-    b"zunion": _counted(1),
-    b"zunionstore": _counted_store,
+    b"zdiff": _numkeys_at(1),
+    b"zdiffstore": _numkeys_with_destination,
+    b"zinter": _numkeys_at(1),
+    b"zintercard": _numkeys_at(1),
+    b"zinterstore": _numkeys_with_destination,
+    b"zmpop": _numkeys_at(1),
+    b"zunion": _numkeys_at(1),
+    b"zunionstore": _numkeys_with_destination,
 }

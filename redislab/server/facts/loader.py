@@ -27,7 +27,7 @@ import re
 from collections.abc import Iterable
 from functools import cache
 
-from redislab.server.facts.model import CommandFact, Details, KeySpec
+from redislab.server.facts.model import CommandDocs, CommandSpec, KeySpec
 
 _KEY_SPEC = re.compile(
     r"(?:(?P<index>\d+)|(?P<keyword>[A-Z]+)@(?P<start>-?\d+)|\?)(?P<count>#)?"
@@ -36,9 +36,9 @@ _KEY_SPEC = re.compile(
 _VERSION = re.compile(r"\d+\.\d+\.\d+ ")
 
 
-def load(tables: Iterable[tuple[str, str]]) -> dict[bytes, CommandFact]:
+def load(tables: Iterable[tuple[str, str]]) -> dict[bytes, CommandSpec]:
     """Parse (group name, table text) pairs into command specs by name."""
-    facts: dict[bytes, CommandFact] = {}
+    specs: dict[bytes, CommandSpec] = {}
     children: dict[bytes, list[bytes]] = {}
     records: list[tuple[str, str, str]] = []
     for group, text in tables:
@@ -52,18 +52,20 @@ def load(tables: Iterable[tuple[str, str]]) -> dict[bytes, CommandFact]:
             if bar:
                 children.setdefault(container, []).append(head.partition(" ")[0].encode())
     for group, head, body in records:
-        fact = _fact(group, head, body, children)
-        facts[fact.name] = fact
-    return facts
+        spec = _parse_record(group, head, body, children)
+        specs[spec.name] = spec
+    return specs
 
 
-def _fact(group: str, head: str, body: str, children: dict[bytes, list[bytes]]) -> CommandFact:
+def _parse_record(
+    group: str, head: str, body: str, children: dict[bytes, list[bytes]]
+) -> CommandSpec:
     word, arity, *rest = head.split()
     name = word.encode()
     flags = tuple(w for w in rest if w[0] != "@" and ":" not in w)
     specs = tuple(key_spec(w) for w in rest if ":" in w)
     first, last, step = _key_range(specs)
-    return CommandFact(
+    return CommandSpec(
         name=name,
         arity=int(arity),
         flags=flags,
@@ -116,10 +118,10 @@ def _key_range(specs: tuple[KeySpec, ...]) -> tuple[int, int, int]:
 
 
 @cache
-def details(fact: CommandFact) -> Details:
+def details(spec: CommandSpec) -> CommandDocs:
     """Parse the documentation part of a record, below its first line."""
     lines: list[str] = []
-    for line in fact.source.split("\n"):
+    for line in spec.source.split("\n"):
         if line.startswith("    "):
             lines[-1] += " " + line.strip()
         else:
@@ -136,15 +138,15 @@ def details(fact: CommandFact) -> Details:
         elif _VERSION.match(line):
             history.append((word, rest))
         else:
-            assert word in {"args", "tips", "gone", "system"}, f"{fact.name!r}: {line}"
+            assert word in {"args", "tips", "gone", "system"}, f"{spec.name!r}: {line}"
             found[word] = rest
-    gone_since, _, replaced_by = found.get("gone", "").partition(" ")
-    return Details(
+    deprecated_since, _, replaced_by = found.get("gone", "").partition(" ")
+    return CommandDocs(
         summary=lines[0],
         since=since,
         complexity=complexity or None,
         tips=tuple(found.get("tips", "").split()),
-        deprecated_since=gone_since or None,
+        deprecated_since=deprecated_since or None,
         replaced_by=replaced_by or None,
         system="system" in found,
         history=tuple(history),

@@ -79,7 +79,7 @@ class Argument:
 
 
 @dataclass(frozen=True, slots=True, eq=False)  # compared by identity: specs are cache keys
-class CommandFact:
+class CommandSpec:
     """The command metadata that every call needs, plus the unparsed documentation.
 
     Attributes:
@@ -126,32 +126,32 @@ class CommandFact:
         known.add("@fast" if "fast" in flags else "@slow")
         return tuple(category for category in CATEGORIES if category in known)
 
-    def fits(self, words: int) -> bool:
+    def matches_arity(self, argc: int) -> bool:
         """Return whether `argc` arguments, including the command name, satisfy the arity."""
-        return words == self.arity if self.arity >= 0 else words >= -self.arity
+        return argc == self.arity if self.arity >= 0 else argc >= -self.arity
 
 
-class Catalog(Mapping[bytes, CommandFact]):
+class Catalog(Mapping[bytes, CommandSpec]):
     """A read-only mapping of full command names to specs, for one kind of node."""
 
-    def __init__(self, facts: dict[bytes, CommandFact]) -> None:
-        self._facts = facts
+    def __init__(self, specs: dict[bytes, CommandSpec]) -> None:
+        self._specs = specs
 
-    def __getitem__(self, name: bytes) -> CommandFact:
-        return self._facts[name]
+    def __getitem__(self, name: bytes) -> CommandSpec:
+        return self._specs[name]
 
     def __iter__(self) -> Iterator[bytes]:
-        return iter(self._facts)
+        return iter(self._specs)
 
     def __len__(self) -> int:
-        return len(self._facts)
+        return len(self._specs)
 
     @cached_property
     def by_category(self) -> dict[str, list[bytes]]:
         """The full command names in each ACL category, including subcommands."""
         found: dict[str, list[bytes]] = {category: [] for category in CATEGORIES}
-        for name, fact in self._facts.items():
-            for category in fact.categories:
+        for name, spec in self._specs.items():
+            for category in spec.categories:
                 found[category].append(name)
         return found
 
@@ -160,14 +160,14 @@ class Catalog(Mapping[bytes, CommandFact]):
         """All full names, each container before its subcommands."""
         return tuple(
             full
-            for name, fact in self._facts.items()
+            for name, spec in self._specs.items()
             if b"|" not in name
-            for full in (name, *fact.subcommands)
+            for full in (name, *spec.subcommands)
         )
 
 
 @dataclass(frozen=True, slots=True)
-class Details:
+class CommandDocs:
     """A command's documentation and its tips for clients and proxies.
 
     Attributes:

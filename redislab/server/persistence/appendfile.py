@@ -41,8 +41,10 @@ _CANNOT_UNDO = (
     "Could not remove short write from the append-only file.  Redis may refuse to load the AOF the "
     "next time it starts.  ftruncate: {}"
 )
-_GIVES_UP = "Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting..."
-_FSYNC_GIVES_UP = (
+_FATAL_WRITE_ERROR = (
+    "Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting..."
+)
+_FATAL_FSYNC_ERROR = (
     "Can't persist AOF for fsync error when the AOF fsync policy is 'always': {}. Exiting..."
 )
 
@@ -78,14 +80,14 @@ class AppendOnlyFile:
         self.state = State.OFF
         self.file: DiskFile | None = None
         self.size = self.increment_size = self.base_size = 0
-        self.delayed = 0
+        self.delayed_fsyncs = 0
         self.write_error = self.sync_error = 0
         self.flush_sleep_s = 0.0
-        self.keeps = True
+        self.accepting = True
         self.frozen = False
         self._encoder = Encoder()
-        self._pieces: list[bytes] = []
-        self._told_at = 0  # Unix seconds
+        self._buffer: list[bytes] = []
+        self._last_timestamp = 0  # Unix seconds
         self._synced_size = 0  # the file size at the last requested fsync
         self._synced_at = 0  # whole seconds on the loop's clock
         self._postponed_at: int | None = None
@@ -100,25 +102,25 @@ class AppendOnlyFile:
 
     def feed(self, unit: Sequence[tuple[int, Sequence[bytes]]]) -> None:
         """Buffer an atomic unit of commands; this is the AOF's propagation sink."""
-        if not self.keeps:
+        if not self.accepting:
             return
         if self._config.aof_timestamp_enabled:
             now = int(self.node.environment.unix_time())
-            if now > self._told_at:
-                self._told_at = now
-                self._pieces.append(timestamp(now))
-        self._pieces.append(self._encoder.encode(unit))
+            if now > self._last_timestamp:
+                self._last_timestamp = now
+                self._buffer.append(timestamp(now))
+        self._buffer.append(self._encoder.encode(unit))
         if not self._outbox.holding:
             self._outbox.begin()
 
-    def told(self, unix_seconds: int) -> None:
+    def set_last_timestamp(self, unix_seconds: int) -> None:
         """Record a timestamp annotation that a rewrite has written."""
-        self._told_at = unix_seconds
+        self._last_timestamp = unix_seconds
 
     @property
     def buffered(self) -> int:
         """The number of buffered bytes not yet written."""
-        return sum(map(len, self._pieces))
+        return sum(map(len, self._buffer))
 
     @property
     def syncing(self) -> bool:
@@ -126,13 +128,13 @@ class AppendOnlyFile:
         return self._syncing is not None
 
     @property
-    def failed(self) -> int:
+    def last_error(self) -> int:
         """The errno of the current write or fsync error; 0 if there is none."""
         return self.write_error or self.sync_error
 
     def reset_statistics(self) -> None:
         """Reset the statistics, for CONFIG RESETSTAT."""
-        self.delayed = 0
+        self.delayed_fsyncs = 0
 
     # -- opening and closing -----------------------------------------------------------------------
 
@@ -145,31 +147,31 @@ class AppendOnlyFile:
     def await_rewrite(self) -> None:
         """Enable the AOF, but drop commands until the first rewrite starts."""
         self._begin(State.WAITS_FOR_REWRITE)
-        self.keeps = False
+        self.accepting = False
 
     def _begin(self, state: State) -> None:
         self.state = state
-        self.keeps = True
+        self.accepting = True
         self._synced_at = int(self.node.loop_time())
-        self.select_again()
+        self.force_select()
         self.node.propagation.add(self.feed, FILE)
 
     def switch(self, file: DiskFile) -> None:
         """Switch to a new, empty file, which also receives the buffered commands."""
         old, self.file = self.file, file
         self.increment_size = self._synced_size = 0
-        self.keeps = True
+        self.accepting = True
         if old is not None:
             self._synced_at = int(self.node.loop_time())
             old.close()
 
-    def select_again(self) -> None:
+    def force_select(self) -> None:
         """Make the next command start with a SELECT."""
         self._encoder.database = -1
 
     def drop_buffer(self) -> None:
         """Discard the unwritten commands."""
-        self._pieces.clear()
+        self._buffer.clear()
 
     def close(self) -> DiskFile | None:
         """Turn the AOF off and return its file, which the caller must close."""
@@ -179,11 +181,11 @@ class AppendOnlyFile:
         self.state = State.OFF
         self.increment_size = self._synced_size = 0
         self.drop_buffer()
-        self.select_again()
+        self.force_select()
         self.node.refresh()
         return file
 
-    def forgive(self) -> None:
+    def clear_errors(self) -> None:
         """Clear the errors of the previous file when a new one is opened."""
         if self.sync_error:
             self.node.log.warning("AOF reopen, just ignore the AOF fsync error in bio job")
@@ -196,7 +198,7 @@ class AppendOnlyFile:
 
     def flush_before_replies(self) -> asyncio.Future[None] | None:
         """Write the buffer; return a future if the replies must wait for it."""
-        if self.flush_sleep_s and self._pieces:
+        if self.flush_sleep_s and self._buffer:
             return in_background(self.node, self._flush_late())
         return self.flush()
 
@@ -218,7 +220,7 @@ class AppendOnlyFile:
         policy = self.node.config.appendfsync
         if self.state is State.OFF or self.file is None or self.frozen:
             return None
-        if self._pieces:
+        if self._buffer:
             if policy == "everysec" and not force and self._is_postponed():
                 return None
             self._postponed_at = None
@@ -226,7 +228,10 @@ class AppendOnlyFile:
                 return None
         elif self._synced_size == self.increment_size or policy == "no":
             return None
-        if self.node.config.no_appendfsync_on_rewrite and self.node.persistence.active is not None:
+        if (
+            self.node.config.no_appendfsync_on_rewrite
+            and self.node.persistence.active_job is not None
+        ):
             return None
         if policy == "always":
             return self._sync_always(self.file)
@@ -260,20 +265,20 @@ class AppendOnlyFile:
             return True
         if now - self._postponed_at < _POSTPONED_MAX_S:
             return True
-        self.delayed += 1
+        self.delayed_fsyncs += 1
         self.node.log.notice(_SLOW_FSYNC)
         return False
 
     def _write(self) -> bool:
         """Write the buffer; return whether all of it was written."""
         assert self.file is not None, "there is a file while the state is not OFF"
-        data = self._pieces[0] if len(self._pieces) == 1 else b"".join(self._pieces)
+        data = self._buffer[0] if len(self._buffer) == 1 else b"".join(self._buffer)
         started = self.node.clock()
         written, failure = _write_some(self.file, data)
         self._note_latency(self.node.clock() - started)
         if failure is not None:
-            return self._not_written(data, written, failure)
-        self._pieces.clear()
+            return self._handle_write_error(data, written, failure)
+        self._buffer.clear()
         self.size += written
         self.increment_size += written
         if self.write_error:
@@ -282,42 +287,42 @@ class AppendOnlyFile:
             self.node.refresh()
         return True
 
-    def _not_written(self, data: bytes, written: int, failure: OSError) -> bool:
+    def _handle_write_error(self, data: bytes, written: int, failure: OSError) -> bool:
         node = self.node
         now = node.loop_time()
-        tells = now - self._error_logged_at > _LOG_EVERY_S
-        if tells:
+        should_log = now - self._error_logged_at > _LOG_EVERY_S
+        if should_log:
             self._error_logged_at = now
         if written:
             self.write_error = errno.ENOSPC
-            if tells:
+            if should_log:
                 node.log.warning(
                     f"Short write while writing to the AOF file: (nwritten={written}, "
                     f"expected={len(data)})"
                 )
-            written = self._take_back(written, tells=tells)
+            written = self._undo_short_write(written, should_log=should_log)
         else:
             self.write_error = failure.errno or errno.EIO
-            if tells:
+            if should_log:
                 node.log.warning(f"Error writing to the AOF file: {error_text(failure)}")
         if node.config.appendfsync == "always":
             # The replies for these writes already exist and cannot be taken back.
-            node.log.warning(_GIVES_UP)
+            node.log.warning(_FATAL_WRITE_ERROR)
             node.die(1)
             return False
         self.size += written
         self.increment_size += written
-        self._pieces = [data[written:]]
+        self._buffer = [data[written:]]
         node.refresh()
         return False
 
-    def _take_back(self, written: int, *, tells: bool) -> int:
+    def _undo_short_write(self, written: int, *, should_log: bool) -> int:
         """Truncate a partial write; return the number of its bytes that remain in the file."""
         assert self.file is not None, "a short write implies an open file"
         try:
             self.file.truncate(self.increment_size)
         except OSError as failure:
-            if tells:
+            if should_log:
                 self.node.log.warning(_CANNOT_UNDO.format(error_text(failure)))
             return written
         return 0
@@ -339,7 +344,7 @@ class AppendOnlyFile:
 
     def _die_of_fsync(self, failure: OSError) -> None:
         if not self.node.stopping:
-            self.node.log.warning(_FSYNC_GIVES_UP.format(error_text(failure)))
+            self.node.log.warning(_FATAL_FSYNC_ERROR.format(error_text(failure)))
             self.node.die(1)
 
     async def sync_now(self) -> bool:
@@ -383,7 +388,7 @@ class AppendOnlyFile:
         latency = self.node.latency
         if self._syncing is not None:
             latency.add("aof-write-pending-fsync", seconds)
-        elif self.node.persistence.active is not None:
+        elif self.node.persistence.active_job is not None:
             latency.add("aof-write-active-child", seconds)
         else:
             latency.add("aof-write-alone", seconds)

@@ -26,7 +26,7 @@ RDB, AOF = "RDB", "AOF"
 
 SLICE_S = 0.002
 SLICE_BYTES = 1 << 18
-_REST_LEAST_S = 0.001
+_MIN_PAUSE_S = 0.001
 # The bytes between incremental fsyncs (`REDIS_AUTOSYNC_BYTES`). One large fsync at the end would
 # monopolize the disk.
 _SYNC_BYTES = 4 << 20
@@ -60,7 +60,7 @@ class Image(Protocol):
         ...
 
 
-class Pace:
+class ImageWriter:
     """A writer that saves an image in time slices.
 
     Args:
@@ -69,9 +69,9 @@ class Pace:
         incremental_fsync: True to fsync periodically, False only at the end, None never.
     """
 
-    def __init__(self, node: Node, *, gently: bool, incremental_fsync: bool | None) -> None:
+    def __init__(self, node: Node, *, throttled: bool, incremental_fsync: bool | None) -> None:
         self.node = node
-        self.gently = gently
+        self.throttled = throttled
         self.incremental_fsync = incremental_fsync
 
     async def write(self, image: Image, file: DiskFile) -> int:
@@ -96,7 +96,7 @@ class Pace:
             if delay:
                 await delay_keys(self.node, image.keys_done - keys)
             elif spent >= SLICE_S or in_slice >= SLICE_BYTES:
-                await self._rest(spent)
+                await self._pause(spent)
             else:
                 continue
             if self.incremental_fsync and unsynced >= _SYNC_BYTES:
@@ -107,8 +107,8 @@ class Pace:
             await file.sync()
         return total
 
-    async def _rest(self, spent: float) -> None:
-        await asyncio.sleep(max(spent, _REST_LEAST_S) if self.gently else 0)
+    async def _pause(self, spent: float) -> None:
+        await asyncio.sleep(max(spent, _MIN_PAUSE_S) if self.throttled else 0)
 
 
 async def delay_keys(node: Node, keys: int) -> None:

@@ -14,7 +14,7 @@ from redislab.server.exits import ExitError
 from redislab.server.persistence.appendfile import State
 from redislab.server.persistence.background import RDB
 from redislab.server.persistence.disk import in_background
-from redislab.server.persistence.exclusive import reply_after, standing_still
+from redislab.server.persistence.exclusive import reply_after, suspended
 from redislab.server.persistence.replay import Outcome
 from redislab.wire.resp import OK, error, integer, simple
 
@@ -39,12 +39,12 @@ _RELOAD_OPTIONS = "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE 
 def save(c: Client, args: list[bytes]) -> Reply:
     """SAVE: save an RDB file, serving no clients until it is done."""
     saving = c.node.persistence.saving
-    if c.node.persistence.active == RDB:
+    if c.node.persistence.active_job == RDB:
         raise CommandError(_IN_PROGRESS)
     saving.saves += 1
 
     async def work(durable: bool) -> bytes:
-        with standing_still(c.node):
+        with suspended(c.node):
             if not await saving.save(durable=durable):
                 raise CommandError(_FAILED)
         return OK
@@ -59,9 +59,9 @@ def bgsave(c: Client, args: list[bytes]) -> Reply:
     saving = persistence.saving
     if len(args) > 2 or (len(args) == 2 and args[1].lower() != b"schedule"):
         raise syntax_error()
-    if persistence.active == RDB:
+    if persistence.active_job == RDB:
         raise CommandError(_IN_PROGRESS)
-    if persistence.active is not None or c.in_exec:
+    if persistence.active_job is not None or c.in_exec:
         if len(args) == 1 and not c.in_exec:
             raise CommandError(_OTHER_CHILD)
         saving.scheduled = True
@@ -83,7 +83,7 @@ def bgrewriteaof(c: Client, args: list[bytes]) -> Reply:
     rewriting = node.persistence.rewriting
     if rewriting.running:
         raise CommandError("ERR Background append only file rewriting already in progress")
-    if node.persistence.active is not None or c.in_exec:
+    if node.persistence.active_job is not None or c.in_exec:
         rewriting.scheduled = True
         rewriting.failures = 0
         return simple(b"Background append only file rewriting scheduled")
@@ -91,11 +91,11 @@ def bgrewriteaof(c: Client, args: list[bytes]) -> Reply:
     if begun is None:
         raise CommandError(_CANNOT_REWRITE)
     block = Block((), 0, lambda _c, _key: None, b"")
-    in_background(node, _answer(c, block, begun))
+    in_background(node, _reply_when_started(c, block, begun))
     return block
 
 
-async def _answer(client: Client, block: Block, begun: asyncio.Future[bool]) -> None:
+async def _reply_when_started(client: Client, block: Block, begun: asyncio.Future[bool]) -> None:
     has_begun = await begun
     if client.blocked is not block:
         return
@@ -119,11 +119,11 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
 
     async def work(durable: bool) -> bytes:
         if b"nosave" not in options:
-            with standing_still(node):
+            with suspended(node):
                 if not await persistence.saving.save(durable=durable):
                     raise CommandError(_FAILED)
         if b"noflush" not in options:
-            empty(node)
+            clear_dataset(node)
         try:
             loaded = await persistence.loading.load_rdb_file(merge=b"merge" in options)
         except OSError:
@@ -146,10 +146,10 @@ def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
 
     async def work(durable: bool) -> bytes:
         if durable:
-            await persistence.rewriting.settle()
+            await persistence.rewriting.wait_for_manifest()
         if persistence.aof.state is not State.OFF:
             persistence.aof.flush(force=True)
-        empty(node)
+        clear_dataset(node)
         try:
             persistence.loading.read_manifest()
             if durable:
@@ -162,7 +162,7 @@ def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
             node.die(1)
             return b""
         node.engine.saved(node.engine.dirty)
-        node.propagation.recount()
+        node.propagation.sync_dirty()
         node.log.warning("Append Only File loaded by DEBUG LOADAOF")
         return OK
 
@@ -179,7 +179,7 @@ def debug_flush_sleep(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def empty(node: Node) -> None:
+def clear_dataset(node: Node) -> None:
     """Delete all keys and function libraries."""
     for database in node.engine.databases:
         database.clear()

@@ -24,13 +24,13 @@ Work = Callable[[bool], Coroutine[Any, Any, bytes]]
 
 
 @contextmanager
-def standing_still(node: Node) -> Iterator[None]:
+def suspended(node: Node) -> Iterator[None]:
     """Suspend the node for the duration of the block."""
-    node.stand_still()
+    node.suspend()
     try:
         yield
     finally:
-        node.go_on()
+        node.resume()
 
 
 def reply_after(client: Client, work: Work) -> Reply:
@@ -41,7 +41,7 @@ def reply_after(client: Client, work: Work) -> Reply:
         work: The work that produces the reply.
     """
     if client.deny_blocking or client.session is None:
-        return _at_once(work(False))
+        return _run_synchronously(work(False))
     node, entry = client.node, client.executing
     block = Block((), 0, lambda _c, _key: None, b"")
 
@@ -49,7 +49,7 @@ def reply_after(client: Client, work: Work) -> Reply:
         try:
             reply = await work(True)
         except CommandError as failed:
-            reply = node.failed(entry, failed)
+            reply = node.failure_reply(entry, failed)
         if client.blocked is block:
             node.blocking.release(client, reply)
 
@@ -57,7 +57,7 @@ def reply_after(client: Client, work: Work) -> Reply:
     return block
 
 
-def _at_once(work: Coroutine[Any, Any, bytes]) -> bytes:
+def _run_synchronously(work: Coroutine[Any, Any, bytes]) -> bytes:
     """Drive a coroutine to completion without the loop; it may only yield with `sleep(0)`."""
     while True:
         try:

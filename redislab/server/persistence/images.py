@@ -18,13 +18,13 @@ from redislab.engine.snapshot import Snapshot
 from redislab.server.persistence.rebuild import key_commands, library_command
 from redislab.server.persistence.records import select, timestamp
 from redislab.wire.rdb import report
-from redislab.wire.rdb.faults import Ending, RdbError, shown
+from redislab.wire.rdb.faults import ExitMode, RdbError, log_text
 
 if TYPE_CHECKING:
     from redislab.server.node import Node
     from redislab.server.persistence.background import Image
 
-_EMPTY_KEYS_TOLD = 10
+_EMPTY_KEYS_LOGGED_MAX = 10
 
 
 def rdb_image(node: Node) -> Image:
@@ -40,10 +40,10 @@ def base_image(node: Node) -> Image:
 
 
 def _rdb_image(node: Node, *, is_base: bool) -> RdbImage:
-    place = {} if is_base else node.replication.image_facts()
+    replication_fields = {} if is_base else node.replication.rdb_aux_fields()
     return RdbImage(
         node.engine,
-        node.image_facts() | place | {"aof-base": int(is_base)},
+        node.rdb_aux_fields() | replication_fields | {"aof-base": int(is_base)},
         node.scripts.libraries.sources(),
         checksum=node.config.rdbchecksum,
     )
@@ -90,7 +90,7 @@ class CommandImage:
         self._snapshot.close()
 
 
-def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
+def create_loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
     """Create an RDB loader that fills the node's dataset and logs what it finds.
 
     Args:
@@ -98,7 +98,7 @@ def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
         keep_expired: Whether to load expired keys too.
         merge: Whether loaded keys and libraries replace existing ones.
     """
-    told = 0
+    empty_keys = 0
 
     def on_library(source: bytes) -> str | None:
         try:
@@ -113,10 +113,10 @@ def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
             node.log.notice(line)
 
     def on_empty(key: bytes) -> None:
-        nonlocal told
-        told += 1
-        if told <= _EMPTY_KEYS_TOLD:
-            node.log.warning(f"rdbLoadObject skipping empty key: {shown(key)}")
+        nonlocal empty_keys
+        empty_keys += 1
+        if empty_keys <= _EMPTY_KEYS_LOGGED_MAX:
+            node.log.warning(f"rdbLoadObject skipping empty key: {log_text(key)}")
 
     return RdbLoader(
         node.engine,
@@ -130,30 +130,34 @@ def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
     )
 
 
-def tell_end(node: Node, loaded: RdbLoader) -> None:
+def log_load_summary(node: Node, rdb_loader: RdbLoader) -> None:
     """Log the key counts after an RDB file has been loaded."""
-    if loaded.reader.unchecked and node.config.rdbchecksum:
+    if rdb_loader.reader.unchecked and node.config.rdbchecksum:
         node.log.warning(report.LOADED_WITHOUT_CHECKSUM)
-    what = f"Done loading RDB, keys loaded: {loaded.loaded}, keys expired: {loaded.expired}"
-    if loaded.empty_keys:
-        node.log.warning(f"{what}, empty keys skipped: {loaded.empty_keys}.")
+    summary = (
+        f"Done loading RDB, keys loaded: {rdb_loader.loaded}, keys expired: {rdb_loader.expired}"
+    )
+    if rdb_loader.empty_keys:
+        node.log.warning(f"{summary}, empty keys skipped: {rdb_loader.empty_keys}.")
     else:
-        node.log.notice(f"{what}.")
+        node.log.notice(f"{summary}.")
 
 
-def tell_damage(node: Node, name: str, loaded: RdbLoader, damage: RdbError, looked_at: int) -> None:
+def log_corruption(
+    node: Node, name: str, rdb_loader: RdbLoader, error: RdbError, checkpoint: int
+) -> None:
     """Log an RDB error, with the report of Redis's RDB checker where Redis would run it.
 
     Args:
         node: The node.
         name: The file name.
-        loaded: The loader, stopped at the error.
-        damage: The error.
-        looked_at: The file offset at the last progress update.
+        rdb_loader: The loader, stopped at the error.
+        error: The error.
+        checkpoint: The file offset at the last progress update.
     """
     log = node.log
-    for line in report.fault_lines(damage, looked_at):
+    for line in report.fault_lines(error, checkpoint):
         log.warning(line)
-    if damage.ending is Ending.CHECKED:
-        for line in report.checker_report(name, loaded.reader, damage, loaded.expired):
+    if error.exit_mode is ExitMode.CHECKED:
+        for line in report.checker_report(name, rdb_loader.reader, error, rdb_loader.expired):
             node.environment.log(line)

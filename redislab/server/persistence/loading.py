@@ -16,12 +16,17 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from redislab.server.exits import ExitError
-from redislab.server.persistence.background import SLICE_S, Pace
+from redislab.server.persistence.background import SLICE_S, ImageWriter
 from redislab.server.persistence.disk import error_text, read_file, remove
-from redislab.server.persistence.images import base_image, loader, tell_damage, tell_end
+from redislab.server.persistence.images import (
+    base_image,
+    create_loader,
+    log_corruption,
+    log_load_summary,
+)
 from redislab.server.persistence.manifest import Manifest, ManifestError, parse
 from redislab.server.persistence.replay import Outcome, Replay
-from redislab.wire.rdb.faults import Ending, RdbError
+from redislab.wire.rdb.faults import ExitMode, RdbError
 from redislab.wire.rdb.reader import RdbReader
 from redislab.wire.rdb.report import leading_integer
 
@@ -53,7 +58,7 @@ class Loading:
         self.started = 0
         self.total_bytes = self.position = self.used_memory = 0
         self.keys_loaded = self.keys_expired = 0
-        self.facts: dict[bytes, bytes] = {}
+        self.aux_fields: dict[bytes, bytes] = {}
         self._slice_began = 0.0
         self._starting = False
 
@@ -114,12 +119,12 @@ class Loading:
                 f"{node.config.appenddirname}/{name} for reading: {error_text(failure)}"
             )
             raise ExitError(1) from None
-        except ManifestError as bad:
+        except ManifestError as error:
             log.warning("\n*** FATAL AOF MANIFEST FILE ERROR ***\n")
-            if bad.line is not None:
-                log.warning(f"Reading the manifest file, at line {bad.number}\n")
-                log.warning(f">>> '{bad.line}'\n")
-            log.warning(f"{bad}\n")
+            if error.line is not None:
+                log.warning(f"Reading the manifest file, at line {error.number}\n")
+                log.warning(f">>> '{error.line}'\n")
+            log.warning(f"{error}\n")
             raise ExitError(1) from None
 
     async def _load_rdb_at_start(self, began: float) -> None:
@@ -136,7 +141,7 @@ class Loading:
             node.log.warning(f"Fatal error loading the DB: {reason}. Exiting.")
             raise ExitError(1)
         node.log.notice(f"DB loaded from disk: {node.clock() - began:.3f} seconds")
-        node.replication.restore(self.facts)
+        node.replication.restore(self.aux_fields)
 
     async def _open_append_only_file(self) -> None:
         """Open the last incremental file, creating it and an initial base if they are missing."""
@@ -145,14 +150,14 @@ class Loading:
         if not rewriting.make_directory():
             raise ExitError(1)
         manifest = rewriting.manifest
-        is_known = bool(manifest.increments)
-        if manifest.base is None and not is_known:
+        has_increment = bool(manifest.increments)
+        if manifest.base is None and not has_increment:
             manifest = manifest.with_base(
                 config.appendfilename, "rdb" if config.aof_use_rdb_preamble else "aof"
             )
             assert manifest.base is not None, "the base was just added"
             await self._make_first_base(manifest.base.name)
-        if not is_known:
+        if not has_increment:
             manifest = manifest.with_increment(config.appendfilename)
         name = manifest.increments[-1].name
         path = rewriting.path(name)
@@ -168,8 +173,8 @@ class Loading:
         # After a kill, the existing content may still be only in the page cache. Sync it, so that
         # it is as durable as later writes.
         await aof.sync_now()
-        how = "Opening" if is_known else "Creating"
-        node.log.notice(f"{how} AOF incr file {name} on server start")
+        action = "Opening" if has_increment else "Creating"
+        node.log.notice(f"{action} AOF incr file {name} on server start")
 
     async def _make_first_base(self, name: str) -> None:
         node = self.node
@@ -179,7 +184,7 @@ class Loading:
         try:
             file = disk.open(temporary, "create")
             try:
-                await Pace(node, gently=False, incremental_fsync=False).write(image, file)
+                await ImageWriter(node, throttled=False, incremental_fsync=False).write(image, file)
             finally:
                 file.close()
             disk.rename(temporary, node.persistence.rewriting.path(name))
@@ -201,8 +206,8 @@ class Loading:
         """
         node = self.node
         rewriting, aof = node.persistence.rewriting, node.persistence.aof
-        await self._take_old_file()
-        files = rewriting.manifest.loaded
+        await self._upgrade_legacy_aof()
+        files = rewriting.manifest.data_files
         if not files:
             return Outcome.MISSING
         sizes = [self._size(file.name) for file in files]
@@ -212,7 +217,7 @@ class Loading:
         if not total:
             return Outcome.EMPTY
         outcome = Outcome.LOADED
-        async with self._going_on(total):
+        async with self._loading_state(total):
             for number, file in enumerate(files, 1):
                 kind = "base" if file is rewriting.manifest.base else "incr"
                 outcome = await self._load_one(file.name, kind, is_last=number == len(files))
@@ -243,7 +248,7 @@ class Loading:
             node.log.warning(f"Unable to obtain the AOF file {name} length. stat: {reason}")
         return size
 
-    async def _take_old_file(self) -> None:
+    async def _upgrade_legacy_aof(self) -> None:
         """Move a single-file AOF from before Redis 7.0 into the AOF directory as its base."""
         node = self.node
         config, disk, rewriting = node.config, node.environment.disk, node.persistence.rewriting
@@ -251,18 +256,18 @@ class Loading:
         if disk.size(config.absolute(name)) is None:
             return
         manifest = rewriting.manifest
-        begun = (
+        upgrade_interrupted = (
             manifest.base is not None
             and manifest.base.name == name
             and not manifest.increments
             and disk.size(rewriting.path(name)) is None
         )
-        if manifest.loaded and not begun:
+        if manifest.data_files and not upgrade_interrupted:
             return
         if not rewriting.make_directory():
             raise ExitError(1)
         if not await rewriting.write_manifest(
-            Manifest(history=manifest.history).with_old_file(name)
+            Manifest(history=manifest.history).with_legacy_base(name)
         ):
             raise ExitError(1)
         try:
@@ -294,7 +299,7 @@ class Loading:
         name = node.config.dbfilename
         file = node.environment.disk.open(node.config.absolute(name), "read")
         try:
-            async with self._going_on(file.size()):
+            async with self._loading_state(file.size()):
                 quietly = not self._starting
                 reader = await self.read_rdb(file, b"", name, merge=merge, quietly=quietly)
                 return reader is not None
@@ -329,36 +334,36 @@ class Loading:
         """
         node = self.node
         keep_expired = is_base or node.config.replicaof is not None
-        loaded = loader(node, keep_expired=keep_expired, merge=merge)
-        reader, delay_us = loaded.reader, node.config.key_load_delay
+        rdb_loader = create_loader(node, keep_expired=keep_expired, merge=merge)
+        reader, delay_us = rdb_loader.reader, node.config.key_load_delay
         self.keys_loaded = self.keys_expired = 0
         try:
             while not reader.done:
                 if not piece:
                     piece = file.read(_SLOW_PIECE_BYTES if delay_us else _PIECE_BYTES)
                 self.position += len(piece)
-                before = loaded.loaded
-                loaded.feed(piece) if piece else loaded.finish()
+                before = rdb_loader.loaded
+                rdb_loader.feed(piece) if piece else rdb_loader.finish()
                 piece = b""
-                await self.tick(delay_us * (loaded.loaded - before))
-        except RdbError as damage:
+                await self.tick(delay_us * (rdb_loader.loaded - before))
+        except RdbError as error:
             if quietly:
-                for line in damage.before.splitlines():
+                for line in error.log_before.splitlines():
                     node.log.warning(line)
                 return None
-            tell_damage(node, name, loaded, damage, self._looked_at(reader))
-            if damage.ending is Ending.REFUSED:
+            log_corruption(node, name, rdb_loader, error, self._last_checkpoint(reader))
+            if error.exit_mode is ExitMode.REFUSED:
                 return None
             raise ExitError(1) from None
         finally:
-            loaded.forget()
-            self.keys_loaded, self.keys_expired = loaded.loaded, loaded.expired
-            self.facts = loaded.facts
-            self.used_memory = leading_integer(loaded.facts.get(b"used-mem", b""))
-        tell_end(node, loaded)
+            rdb_loader.abandon()
+            self.keys_loaded, self.keys_expired = rdb_loader.loaded, rdb_loader.expired
+            self.aux_fields = rdb_loader.aux_fields
+            self.used_memory = leading_integer(rdb_loader.aux_fields.get(b"used-mem", b""))
+        log_load_summary(node, rdb_loader)
         return reader
 
-    def _looked_at(self, reader: RdbReader) -> int:
+    def _last_checkpoint(self, reader: RdbReader) -> int:
         """Return the offset of Redis's last progress update, which happens at fixed intervals."""
         interval = self.node.config.loading_process_events_interval_bytes
         return reader.offset // interval * interval if interval else 0
@@ -366,7 +371,7 @@ class Loading:
     # -- progress ----------------------------------------------------------------------------------
 
     @asynccontextmanager
-    async def _going_on(self, total_bytes: int) -> AsyncIterator[None]:
+    async def _loading_state(self, total_bytes: int) -> AsyncIterator[None]:
         """Put the node in the loading state, in which nothing expires or is propagated."""
         node = self.node
         engine = node.engine
@@ -377,17 +382,17 @@ class Loading:
         propagating, engine.propagating = engine.propagating, False
         self._slice_began = node.clock()
         if self._starting:
-            node.go_on()
+            node.resume()
         node.refresh()
         try:
             yield
         finally:
             if self._starting:
-                node.stand_still()
+                node.suspend()
             self.running = engine.loading = False
             engine.expires_by_itself = expires
             engine.propagating = propagating
-            node.propagation.recount()
+            node.propagation.sync_dirty()
             node.refresh()
 
     async def tick(self, delay_us: float = 0.0) -> None:

@@ -20,14 +20,14 @@ from redislab.wire.clitext import quote
 from redislab.wire.cnumbers import strtoll
 from redislab.wire.requests import split_words
 
-Kind = Literal["b", "h", "i"]
-BASE: Kind = "b"
-HISTORY: Kind = "h"
-INCREMENT: Kind = "i"
-_KINDS: dict[str, Kind] = {"b": BASE, "h": HISTORY, "i": INCREMENT}
+FileType = Literal["b", "h", "i"]
+BASE: FileType = "b"
+HISTORY: FileType = "h"
+INCREMENT: FileType = "i"
+_KINDS: dict[str, FileType] = {"b": BASE, "h": HISTORY, "i": INCREMENT}
 
 _LINE_MAX = 1024
-_FORMAT = "Invalid AOF manifest file format"
+_INVALID_FORMAT = "Invalid AOF manifest file format"
 # File names that contain any of these bytes are quoted.
 _QUOTED = frozenset(b"\"'\\ \n\r\t\a\b\v\f")
 
@@ -52,7 +52,7 @@ class AofFile:
 
     name: str
     sequence: int
-    kind: Kind
+    kind: FileType
 
     def line(self) -> str:
         """Format the entry as a manifest line."""
@@ -79,7 +79,7 @@ class Manifest:
     increment_sequence: int = 0
 
     @property
-    def loaded(self) -> tuple[AofFile, ...]:
+    def data_files(self) -> tuple[AofFile, ...]:
         """The base and incremental files, in load order."""
         return (*(() if self.base is None else (self.base,)), *self.increments)
 
@@ -101,7 +101,7 @@ class Manifest:
         base = AofFile(f"{filename}.{number}.base.{suffix}", number, BASE)
         return replace(self, base=base, base_sequence=number, history=self._history(self.base))
 
-    def with_old_file(self, filename: str) -> Manifest:
+    def with_legacy_base(self, filename: str) -> Manifest:
         """Return a copy whose base is a single-file AOF from before Redis 7.0."""
         return replace(self, base=AofFile(filename, 1, BASE), base_sequence=1)
 
@@ -114,8 +114,8 @@ class Manifest:
     def rewritten(self, *, keep_last: bool) -> Manifest:
         """Return a copy with the increments moved to history, except the last if `keep_last`."""
         kept = self.increments[-1:] if keep_last else ()
-        gone = self.increments[: len(self.increments) - len(kept)]
-        return replace(self, increments=kept, history=self._history(*reversed(gone)))
+        obsolete = self.increments[: len(self.increments) - len(kept)]
+        return replace(self, increments=kept, history=self._history(*reversed(obsolete)))
 
     def without_history(self) -> Manifest:
         """Return a copy without the history files."""
@@ -162,7 +162,7 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
 
     words = split_words(line) if line else None
     if words is None or len(words) < 6 or len(words) % 2:
-        raise fail(_FORMAT)
+        raise fail(_INVALID_FORMAT)
     name, sequence, kind = "", 0, ""
     for key, value in zip(words[::2], words[1::2], strict=True):
         match key.lower():
@@ -177,7 +177,7 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
             case _:
                 pass  # later versions may add fields
     if not name or not sequence or not kind:
-        raise fail(_FORMAT)
+        raise fail(_INVALID_FORMAT)
     if kind not in _KINDS:
         raise fail("Unknown AOF file type")
     file = AofFile(name, sequence, _KINDS[kind])

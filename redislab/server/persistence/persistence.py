@@ -7,7 +7,7 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from redislab.engine.errors import CommandError
-from redislab.server.configuration.kinds import RefusedError
+from redislab.server.configuration.kinds import ConfigValueError
 from redislab.server.gates import effective_flags
 from redislab.server.persistence.appendfile import AppendOnlyFile, State
 from redislab.server.persistence.background import AOF, RDB
@@ -18,7 +18,7 @@ from redislab.server.persistence.saving import Saving
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 LOADING = "LOADING Redis is loading the dataset in memory"
@@ -48,9 +48,9 @@ class Persistence:
         self.aof = AppendOnlyFile(node)
         self.rewriting = Rewriting(node)
         self.loading = Loading(node)
-        node.engine.on_emptied = self._emptied
-        node.config.on_change("appendonly", self._follow_appendonly)
-        node.config.on_change("aof-disable-auto-gc", self._follow_auto_gc)
+        node.engine.on_emptied = self._on_flushall
+        node.config.on_change("appendonly", self._apply_appendonly)
+        node.config.on_change("aof-disable-auto-gc", self._apply_auto_gc)
         for name in ("save", "stop-writes-on-bgsave-error"):
             node.config.on_change(name, node.refresh)
 
@@ -60,7 +60,7 @@ class Persistence:
         Raises:
             ExitError: Loading failed.
         """
-        self.saving.begin()
+        self.saving.init_last_save()
         await self.loading.start_up()
 
     def abandon(self) -> None:
@@ -71,7 +71,7 @@ class Persistence:
             task.cancel()
 
     @property
-    def active(self) -> str | None:
+    def active_job(self) -> str | None:
         """The running background job, named like Redis's child type: "RDB", "AOF" or None."""
         if self.saving.running or self.node.replication.masterside.transfers.target:
             return RDB
@@ -81,25 +81,25 @@ class Persistence:
         """Start due saves and rewrites and maintain the AOF, in the order of `serverCron`."""
         if self.loading.running:
             return
-        if self.active is None:
+        if self.active_job is None:
             self.rewriting.start_scheduled()
-        if self.active is None:
+        if self.active_job is None:
             self.saving.cron()
             self.rewriting.cron()
         self.aof.cron()
-        if self.active is None:
+        if self.active_job is None:
             self.saving.start_scheduled()
 
     def reset_statistics(self) -> None:
         """Reset the statistics, for CONFIG RESETSTAT."""
-        self.aof.delayed = 0
+        self.aof.delayed_fsyncs = 0
         self.saving.saves = 0
         self.rewriting.rewrites = self.rewriting.failures = 0
 
     # -- checks ------------------------------------------------------------------------------------
 
     @property
-    def is_plain(self) -> bool:
+    def allows_all_commands(self) -> bool:
         """Whether the node is neither loading nor rejecting writes after a disk error."""
         return not self.loading.running and self.write_refusal() is None
 
@@ -108,11 +108,11 @@ class Persistence:
         config = self.node.config
         if config.stop_writes_on_bgsave_error and config.save and not self.saving.last_ok:
             return _RDB_FAILED
-        if self.aof.state is not State.OFF and self.aof.failed:
-            return f"MISCONF Errors writing to the AOF file: {os.strerror(self.aof.failed)}"
+        if self.aof.state is not State.OFF and self.aof.last_error:
+            return f"MISCONF Errors writing to the AOF file: {os.strerror(self.aof.last_error)}"
         return None
 
-    def check_write(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def check_write(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Reject writes and PING while persistence is failing.
 
         Raises:
@@ -124,7 +124,7 @@ class Persistence:
         if entry.name == "ping" or "write" in effective_flags(client, entry, args):
             raise CommandError(refusal)
 
-    def check_loading(self, entry: Entry) -> None:
+    def check_loading(self, entry: Command) -> None:
         """Reject a command that needs the dataset while it is loading.
 
         Raises:
@@ -135,12 +135,12 @@ class Persistence:
 
     # -- callbacks ------------ --------------------------------------------------------------------
 
-    def _emptied(self) -> None:
+    def _on_flushall(self) -> None:
         """Cancel running saves after FLUSHALL; with save points, save an empty RDB file."""
         if self.loading.running:
             return
         self.saving.cancel()
-        self.node.replication.masterside.transfers.end()
+        self.node.replication.masterside.transfers.abort_snapshot()
         if not self.node.config.save:
             return
 
@@ -154,13 +154,13 @@ class Persistence:
         self.node.outbox.block()
         in_background(self.node, save())
 
-    def _follow_appendonly(self) -> None:
-        wanted, state = self.node.config.appendonly, self.aof.state
-        if not wanted and state is not State.OFF:
+    def _apply_appendonly(self) -> None:
+        enabled, state = self.node.config.appendonly, self.aof.state
+        if not enabled and state is not State.OFF:
             self.rewriting.switch_off()
-        elif wanted and state is State.OFF and not self.rewriting.switch_on():
-            raise RefusedError("Unable to turn on AOF. Check server logs.")
+        elif enabled and state is State.OFF and not self.rewriting.switch_on():
+            raise ConfigValueError("Unable to turn on AOF. Check server logs.")
 
-    def _follow_auto_gc(self) -> None:
+    def _apply_auto_gc(self) -> None:
         if not self.node.config.aof_disable_auto_gc:
             in_background(self.node, self.rewriting.remove_history())

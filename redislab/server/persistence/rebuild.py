@@ -13,7 +13,7 @@ from typing import Any
 
 from redislab.engine import fake
 from redislab.engine.groups import Group
-from redislab.engine.stream_ids import StreamId, show
+from redislab.engine.stream_ids import StreamId, format_id
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
 from redislab.wire.resp import bulks
 
@@ -46,38 +46,40 @@ def _string(key: bytes, value: bytes) -> Iterator[Words]:
 
 
 def _list(key: bytes, value: ListValue) -> Iterator[Words]:
-    return _in_parts(b"RPUSH", key, value, 1)
+    return _batched(b"RPUSH", key, value, 1)
 
 
 def _set(key: bytes, value: SetValue) -> Iterator[Words]:
-    return _in_parts(b"SADD", key, value, 1)
+    return _batched(b"SADD", key, value, 1)
 
 
 def _hash(key: bytes, value: HashValue) -> Iterator[Words]:
-    return _in_parts(b"HMSET", key, (text for pair in value.items() for text in pair), 2)
+    return _batched(b"HMSET", key, (text for pair in value.items() for text in pair), 2)
 
 
 def _sorted_set(key: bytes, value: SortedSetValue) -> Iterator[Words]:
     texts = (text for score, member in value.order for text in (b"%.17g" % score, member))
-    return _in_parts(b"ZADD", key, texts, 2)
+    return _batched(b"ZADD", key, texts, 2)
 
 
-def _in_parts(command: bytes, key: bytes, texts: Iterable[bytes], each: int) -> Iterator[Words]:
+def _batched(
+    command: bytes, key: bytes, texts: Iterable[bytes], args_per_item: int
+) -> Iterator[Words]:
     rest = iter(texts)
-    while part := list(islice(rest, ITEMS_PER_COMMAND * each)):
+    while part := list(islice(rest, ITEMS_PER_COMMAND * args_per_item)):
         yield command, key, *part
 
 
 def _stream(key: bytes, stream: fake.Stream) -> Iterator[Words]:
     entries = fake.entries(stream)
     for entry, words in entries:
-        yield b"XADD", key, show(entry), *words
+        yield b"XADD", key, format_id(entry), *words
     if not entries:
         yield b"XADD", key, b"MAXLEN", b"0", b"0-1", b"x", b"y"
     yield (
-        *(b"XSETID", key, show(fake.last_id(stream))),
+        *(b"XSETID", key, format_id(fake.last_id(stream))),
         *(b"ENTRIESADDED", b"%d" % fake.entries_added(stream)),
-        *(b"MAXDELETEDID", show(fake.max_deleted_id(stream))),
+        *(b"MAXDELETEDID", format_id(fake.max_deleted_id(stream))),
     )
     for name, group in sorted(fake.groups(stream).items()):
         yield from _group(key, name, group)
@@ -85,15 +87,20 @@ def _stream(key: bytes, stream: fake.Stream) -> Iterator[Words]:
 
 def _group(key: bytes, name: bytes, group: Group) -> Iterator[Words]:
     read = -1 if group.entries_read is None else group.entries_read
-    yield b"XGROUP", b"CREATE", key, name, show(group.last_id), b"ENTRIESREAD", b"%d" % read
+    yield b"XGROUP", b"CREATE", key, name, format_id(group.last_id), b"ENTRIESREAD", b"%d" % read
     for consumer in sorted(group.consumers):
         pending: dict[StreamId, Any] = group.consumers[consumer].pending
         if not pending:
             yield b"XGROUP", b"CREATECONSUMER", key, name, consumer
-        for entry, held in pending.items():
+        for entry, delivery in pending.items():
             yield (
-                *(b"XCLAIM", key, name, consumer, b"0", show(entry)),
-                *(b"TIME", b"%d" % held.delivered_ms, b"RETRYCOUNT", b"%d" % held.times),
+                *(b"XCLAIM", key, name, consumer, b"0", format_id(entry)),
+                *(
+                    b"TIME",
+                    b"%d" % delivery.delivered_ms,
+                    b"RETRYCOUNT",
+                    b"%d" % delivery.delivery_count,
+                ),
                 *(b"JUSTID", b"FORCE"),
             )
 

@@ -17,7 +17,7 @@ _INTEGER_MAX = 2**31 - 1  # the largest argument count that Redis parses
 _WORD_MAX = 2**40
 
 
-class EndedEarlyError(Exception):
+class TruncatedError(Exception):
     """The file ends in the middle of a command."""
 
 
@@ -39,7 +39,7 @@ def select(database: int) -> bytes:
     return bulks((b"SELECT", b"%d" % database))
 
 
-class Records:
+class AofParser:
     """An incremental parser for the commands of an AOF.
 
     Attributes:
@@ -53,7 +53,7 @@ class Records:
         self._ended = False
 
     @property
-    def wanted(self) -> int:
+    def read_size(self) -> int:
         """The recommended size of the next chunk."""
         return max(1 << 16, len(self._buffer) - self._at)
 
@@ -76,7 +76,7 @@ class Records:
             MalformedError: The data is not a command.
             UnreadableError: Redis would report a read error.
         """
-        words = self._usual()
+        words = self._parse_fast()
         if words is not None:
             return words
         began = self._at
@@ -85,13 +85,13 @@ class Records:
         except _NeedMoreError:
             self._at = began
             if self._ended:
-                raise EndedEarlyError from None
+                raise TruncatedError from None
             return None
         if words is not None:
             self.offset += self._at - self._command_began + self._skipped
         return words
 
-    def _usual(self) -> list[bytes] | None:
+    def _parse_fast(self) -> list[bytes] | None:
         """Parse the next command if it is complete and well formed; otherwise return None."""
         buffer, began = self._buffer, self._at
         find = buffer.find

@@ -24,9 +24,9 @@ from redislab.server.exits import ExitError
 from redislab.server.panic import panic
 from redislab.server.persistence.disk import error_text
 from redislab.server.persistence.records import (
-    EndedEarlyError,
+    AofParser,
     MalformedError,
-    Records,
+    TruncatedError,
     UnreadableError,
 )
 from redislab.wire.rdb.opcodes import MAGICS
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 _AOF_CLIENT_ID = 2**64 - 1
 _TICK_COMMANDS = 16
 
-_ENDS_EARLY = (
+_UNEXPECTED_EOF = (
     "Unexpected end of file reading the append only file {}. You can: 1) Make a backup of your AOF "
     "file, then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the "
     "'aof-load-truncated' configuration option to yes and restart the server."
@@ -89,9 +89,9 @@ class Replay:
         client = self.client = Client(self.node, _AOF_CLIENT_ID, None)
         client.deny_blocking = client.authenticated = True
         client.is_master = True  # like a master, it may write even on a replica
-        client.waits_itself = True
+        client.awaits_slow_scripts = True
         # The offset after the last complete command that is not inside an open transaction.
-        self._good = 0
+        self._valid_offset = 0
 
     async def run(self) -> Outcome:
         """Replay the file and return the outcome; details are logged."""
@@ -100,8 +100,8 @@ class Replay:
             file = self.node.environment.disk.open(self.path, "read")
         except OSError as failure:
             if failure.errno == errno.ENOENT:
-                what = f"The append log file {self.name} doesn't exist: {error_text(failure)}"
-                log.warning(what)
+                message = f"The append log file {self.name} doesn't exist: {error_text(failure)}"
+                log.warning(message)
                 return Outcome.MISSING
             log.warning(
                 f"Fatal error: can't open the append log file {self.name} for reading: "
@@ -112,8 +112,8 @@ class Replay:
             return await self._read(file) if file.size() else Outcome.EMPTY
         except OSError as failure:
             return self._unreadable(error_text(failure))
-        except EndedEarlyError:
-            return self._ends_early()
+        except TruncatedError:
+            return self._handle_truncation()
         except MalformedError:
             log.warning(_MALFORMED.format(self.name))
         except UnreadableError:
@@ -131,8 +131,8 @@ class Replay:
             if reader is None:
                 return self._unreadable(os.strerror(errno.EINVAL))
             offset, piece = reader
-        records = Records(offset)
-        self._good = offset
+        records = AofParser(offset)
+        self._valid_offset = offset
         if piece:
             records.feed(piece)
         await self._run_commands(file, records)
@@ -140,28 +140,28 @@ class Replay:
             self.node.log.warning(
                 f"Revert incomplete MULTI/EXEC transaction in AOF file {self.name}"
             )
-            return self._ends_early()
+            return self._handle_truncation()
         return Outcome.LOADED
 
     async def _read_rdb(self, file: DiskFile, piece: bytes) -> tuple[int, bytes] | None:
         """Load the file's leading RDB snapshot; return its end offset and the bytes after it."""
         log = self.node.log
-        is_old = self.name == self.node.config.appendfilename
-        what = "RDB preamble of the AOF file" if is_old else "RDB base file"
+        is_legacy = self.name == self.node.config.appendfilename
+        description = "RDB preamble of the AOF file" if is_legacy else "RDB base file"
         log.notice(
             "Reading RDB preamble from AOF file..."
-            if is_old
+            if is_legacy
             else "Reading RDB base file on AOF loading..."
         )
         reader = await self.loading.read_rdb(file, piece, self.name, is_base=True)
         if reader is None:
-            log.warning(f"Error reading the {what} {self.name}, AOF loading aborted")
+            log.warning(f"Error reading the {description} {self.name}, AOF loading aborted")
             return None
-        if is_old:
+        if is_legacy:
             log.notice("Reading the remaining AOF tail...")
         return reader.offset, reader.rest
 
-    async def _run_commands(self, file: DiskFile, records: Records) -> None:
+    async def _run_commands(self, file: DiskFile, records: AofParser) -> None:
         loading, client = self.loading, self.client
         delay_us = self.node.config.key_load_delay
         ended, count = False, 0
@@ -170,7 +170,7 @@ class Replay:
             if words is None:
                 if ended:
                     return
-                piece = file.read(records.wanted)
+                piece = file.read(records.read_size)
                 ended = not piece
                 records.feed(piece)
                 loading.position += len(piece)
@@ -178,7 +178,7 @@ class Replay:
                 continue
             await self._run(words)
             if client.multi is None:
-                self._good = records.offset
+                self._valid_offset = records.offset
             count += 1
             if count % _TICK_COMMANDS == 0 or delay_us:
                 await loading.tick(delay_us)
@@ -221,18 +221,18 @@ class Replay:
                 raise ExitError(0) from None
             raise
 
-    def _ends_early(self) -> Outcome:
+    def _handle_truncation(self) -> Outcome:
         """Truncate an incomplete file or fail, depending on `aof-load-truncated`."""
         log, name = self.node.log, self.name
         if self.node.config.aof_load_truncated:
             log.warning(f"!!! Warning: short read while loading the AOF file {name}!!!")
             if not self.is_last:
                 return Outcome.TRUNCATED  # loading will fail, so leave the file unchanged
-            log.warning(f"!!! Truncating the AOF {name} at offset {self._good} !!!")
+            log.warning(f"!!! Truncating the AOF {name} at offset {self._valid_offset} !!!")
             try:
                 file = self.node.environment.disk.open(self.path, "append")
                 try:
-                    file.truncate(self._good)
+                    file.truncate(self._valid_offset)
                 finally:
                     file.close()
             except OSError as failure:
@@ -240,11 +240,11 @@ class Replay:
             else:
                 log.warning(f"AOF {name} loaded anyway because aof-load-truncated is enabled")
                 return Outcome.TRUNCATED
-        log.warning(_ENDS_EARLY.format(name))
+        log.warning(_UNEXPECTED_EOF.format(name))
         return Outcome.FAILED
 
-    def _unreadable(self, why: str) -> Outcome:
+    def _unreadable(self, reason: str) -> Outcome:
         self.node.log.warning(
-            f"Unrecoverable error reading the append only file {self.name}: {why}"
+            f"Unrecoverable error reading the append only file {self.name}: {reason}"
         )
         return Outcome.FAILED

@@ -52,7 +52,7 @@ def fields(node: Node) -> Fields:
         ("aof_last_bgrewrite_status", "ok" if rewriting.last_ok else "err"),
         ("aof_rewrites", rewriting.rewrites),
         ("aof_rewrites_consecutive_failures", rewriting.failures),
-        ("aof_last_write_status", "err" if aof.failed else "ok"),
+        ("aof_last_write_status", "err" if aof.last_error else "ok"),
         ("aof_last_cow_size", rewriting.copied_bytes),
         ("module_fork_in_progress", 0),
         ("module_fork_last_cow_size", 0),
@@ -64,7 +64,7 @@ def fields(node: Node) -> Fields:
             ("aof_pending_rewrite", rewriting.scheduled),
             ("aof_buffer_length", aof.buffered),
             ("aof_pending_bio_fsync", aof.syncing),
-            ("aof_delayed_fsync", aof.delayed),
+            ("aof_delayed_fsync", aof.delayed_fsyncs),
         ]
     if loading.running:
         found += _progress(node, now)

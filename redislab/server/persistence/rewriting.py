@@ -17,7 +17,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from redislab.server.persistence.appendfile import State
-from redislab.server.persistence.background import RDB, Image, Pace
+from redislab.server.persistence.background import RDB, Image, ImageWriter
 from redislab.server.persistence.disk import (
     error_text,
     in_background,
@@ -84,7 +84,7 @@ class Rewriting:
         self._delay_minutes = 0
         self._delayed_until = 0
         # Serializes changes to the manifest.
-        self._changing = asyncio.Lock()
+        self._manifest_lock = asyncio.Lock()
 
     @property
     def running(self) -> bool:
@@ -110,7 +110,7 @@ class Rewriting:
 
     def start_scheduled(self) -> None:
         """Start a scheduled rewrite."""
-        if self.scheduled and not self._is_limited():
+        if self.scheduled and not self._is_backing_off():
             self.start()
 
     def cron(self) -> None:
@@ -119,17 +119,17 @@ class Rewriting:
         config = node.config
         if (
             file.state is not State.ON
-            or node.persistence.active is not None
+            or node.persistence.active_job is not None
             or not config.auto_aof_rewrite_percentage
             or file.size <= config.auto_aof_rewrite_min_size
         ):
             return
         growth = file.size * 100 // (file.base_size or 1) - 100
-        if growth >= config.auto_aof_rewrite_percentage and not self._is_limited():
+        if growth >= config.auto_aof_rewrite_percentage and not self._is_backing_off():
             node.log.notice(f"Starting automatic rewriting of AOF on {growth}% growth")
             self.start()
 
-    def _is_limited(self) -> bool:
+    def _is_backing_off(self) -> bool:
         """Return whether the next rewrite must wait because of repeated failures."""
         if self.failures < _FAILURES_MAX:
             self._delay_minutes = self._delayed_until = 0
@@ -158,12 +158,12 @@ class Rewriting:
                 a file operation fails immediately.
         """
         node, aof = self.node, self.node.persistence.aof
-        if node.persistence.active is not None:
+        if node.persistence.active_job is not None:
             return None
         if not self.make_directory():
             self.last_ok = False
             return None
-        aof.select_again()
+        aof.force_select()
         aof.flush(force=True)
         name, increment = "", None
         if aof.state is not State.OFF:
@@ -197,16 +197,16 @@ class Rewriting:
         self._thaw()
         if self._begun is not None and not self._begun.done():
             self._begun.set_result(True)
-        self._let_go()
+        self._clean_up()
 
     def abandon(self) -> None:
         """Cancel the rewrite when the node stops, without cleaning up files."""
         if self._task is not None:
             self._task.cancel()
 
-    async def settle(self) -> None:
+    async def wait_for_manifest(self) -> None:
         """Wait for a pending manifest change, so that the manifest lists the open file."""
-        async with self._changing:
+        async with self._manifest_lock:
             pass
 
     async def _run(
@@ -217,7 +217,7 @@ class Rewriting:
             increment.close()
             self.last_ok = False
             self._task = None
-            self._let_go()
+            self._clean_up()
             self._thaw()
             begun.set_result(False)
             return
@@ -236,15 +236,15 @@ class Rewriting:
             node.log.warning("Background AOF rewrite terminated with error")
             self._note_failure()
         self._task = None
-        self._let_go()
+        self._clean_up()
         self.last_seconds = _now(node) - self.started
         if node.persistence.aof.state is State.WAITS_FOR_REWRITE:
-            self._try_again()
+            self._schedule_retry()
 
     async def _switch(self, increment: DiskFile) -> bool:
         """Add a new increment to the manifest and start appending to it."""
         aof = self.node.persistence.aof
-        async with self._changing:
+        async with self._manifest_lock:
             manifest = self.manifest.with_increment(self.node.config.appendfilename)
             if not await aof.sync_now() or not await self.write_manifest(manifest):
                 return False
@@ -272,7 +272,9 @@ class Rewriting:
             return False
         incremental = node.config.aof_rewrite_incremental_fsync
         try:
-            await Pace(node, gently=True, incremental_fsync=incremental).write(image, file)
+            await ImageWriter(node, throttled=True, incremental_fsync=incremental).write(
+                image, file
+            )
         except OSError as failure:
             log.warning(f"Write error writing append only file on disk: {error_text(failure)}")
             return False
@@ -285,29 +287,29 @@ class Rewriting:
         """Replace the old files with the new base and the increments written since."""
         node, aof, disk = self.node, self.node.persistence.aof, self.node.environment.disk
         config = node.config
-        async with self._changing:
+        async with self._manifest_lock:
             manifest = self.manifest.with_base(
                 config.appendfilename, "rdb" if self._is_rdb else "aof"
             )
             assert manifest.base is not None, "the base was just added"
-            made = [manifest.base.name]
-            went_well = self._rename(
-                config.absolute(self.temporary_name), self.temporary_name, made[0], "base"
+            new_files = [manifest.base.name]
+            ok = self._rename(
+                config.absolute(self.temporary_name), self.temporary_name, new_files[0], "base"
             )
-            if went_well and aof.state is State.WAITS_FOR_REWRITE:
+            if ok and aof.state is State.WAITS_FOR_REWRITE:
                 manifest = manifest.with_increment(config.appendfilename)
                 temporary = self.temporary_increment
                 name = manifest.increments[-1].name
-                went_well = self._rename(self.path(temporary), temporary, name, "incr")
-                made.append(name)
+                ok = self._rename(self.path(temporary), temporary, name, "incr")
+                new_files.append(name)
             manifest = manifest.rewritten(keep_last=aof.file is not None)
-            if not went_well or not await self.write_manifest(manifest):
-                for name in made:
+            if not ok or not await self.write_manifest(manifest):
+                for name in new_files:
                     remove(disk, self.path(name))
                 self._note_failure()
                 return
             if aof.state is not State.OFF:
-                aof.size = self._size(made[0]) + aof.increment_size
+                aof.size = self._size(new_files[0]) + aof.increment_size
                 aof.base_size = aof.size
             if aof.state is State.WAITS_FOR_REWRITE:
                 aof.state = State.ON
@@ -326,7 +328,7 @@ class Rewriting:
             )
             return 0
 
-    def _rename(self, path: str, source: str, target: str, what: str) -> bool:
+    def _rename(self, path: str, source: str, target: str, file_type: str) -> bool:
         """Rename a temporary file into the AOF directory; return whether that succeeded."""
         log = self.node.log
         try:
@@ -334,18 +336,20 @@ class Rewriting:
         except OSError as failure:
             folder = self.node.config.appenddirname
             log.warning(
-                f"Error trying to rename the temporary AOF {what} file {source} into "
+                f"Error trying to rename the temporary AOF {file_type} file {source} into "
                 f"{folder}/{target}: {error_text(failure)}"
             )
             return False
-        log.notice(f"Successfully renamed the temporary AOF {what} file {source} into {target}")
+        log.notice(
+            f"Successfully renamed the temporary AOF {file_type} file {source} into {target}"
+        )
         return True
 
     def _note_failure(self) -> None:
         self.last_ok = False
         self.failures += 1
 
-    def _let_go(self) -> None:
+    def _clean_up(self) -> None:
         """Release the snapshot and remove the temporary base file."""
         node = self.node
         if self.image is not None:
@@ -354,11 +358,11 @@ class Rewriting:
             self.image = None
         remove(node.environment.disk, node.config.absolute(self.temporary_name))
 
-    def _try_again(self) -> None:
+    def _schedule_retry(self) -> None:
         """Discard the temporary increment and reschedule a failed initial rewrite."""
         node, aof = self.node, self.node.persistence.aof
         aof.drop_buffer()
-        aof.keeps = False
+        aof.accepting = False
         name = self.temporary_increment
         node.log.notice(f"Removing the temp incr aof file {name} in the background")
         remove(node.environment.disk, self.path(name))
@@ -444,7 +448,7 @@ class Rewriting:
         node = self.node
         if node.config.aof_disable_auto_gc or not self.manifest.history:
             return
-        async with self._changing:
+        async with self._manifest_lock:
             for file in self.manifest.history:
                 node.log.notice(f"Removing the history file {file.name} in the background")
                 remove(node.environment.disk, self.path(file.name))
@@ -456,7 +460,7 @@ class Rewriting:
     def switch_on(self) -> bool:
         """Enable the AOF for CONFIG SET appendonly yes; return whether that succeeded."""
         node, aof = self.node, self.node.persistence.aof
-        busy = node.persistence.active
+        busy = node.persistence.active_job
         aof.await_rewrite()
         if busy == RDB:
             self.scheduled = True
@@ -472,7 +476,7 @@ class Rewriting:
                 aof.close()
                 node.log.warning(_CANNOT_ENABLE)
                 return False
-        aof.forgive()
+        aof.clear_errors()
         return True
 
     def switch_off(self) -> None:

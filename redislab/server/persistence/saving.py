@@ -12,7 +12,7 @@ import errno
 import os
 from typing import TYPE_CHECKING
 
-from redislab.server.persistence.background import Image, Pace
+from redislab.server.persistence.background import Image, ImageWriter
 from redislab.server.persistence.disk import error_text, remove
 from redislab.server.persistence.images import rdb_image
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 RETRY_S = 5  # the delay after a failed save
-KILLED_BY = 10  # SIGUSR1, which Redis uses to kill its child
+KILL_SIGNAL = 10  # SIGUSR1, which Redis uses to kill its child
 
 
 class Saving:
@@ -53,7 +53,7 @@ class Saving:
         self.copied_bytes = 0
         self._task: asyncio.Task[None] | None = None
         # One save at a time: they share the name of the temporary file.
-        self._writing = asyncio.Lock()
+        self._write_lock = asyncio.Lock()
 
     @property
     def running(self) -> bool:
@@ -65,7 +65,7 @@ class Saving:
         """The name of the RDB file while it is being written."""
         return f"temp-{self.node.environment.process_id}.rdb"
 
-    def begin(self) -> None:
+    def init_last_save(self) -> None:
         """Set the last save time to the startup time."""
         self.last_save = _now(self.node)
 
@@ -74,7 +74,7 @@ class Saving:
     def start(self) -> bool:
         """Start a background save; return whether it started."""
         node = self.node
-        if node.persistence.active is not None:
+        if node.persistence.active_job is not None:
             return False
         dirty = node.engine.dirty
         image = rdb_image(node)
@@ -89,18 +89,18 @@ class Saving:
         self.image = image
         node.log.notice(f"Background saving started by pid {node.environment.process_id}")
 
-    def cancel(self, *, tell: bool = True) -> None:
+    def cancel(self, *, log: bool = True) -> None:
         """Cancel the running save as if its child process had been killed; log that if `log`."""
         task, self._task = self._task, None
         if task is None:
             return
         task.cancel()
-        self.killed(tell=tell)
+        self.clean_up_killed(log=log)
 
-    def killed(self, *, tell: bool = True) -> None:
+    def clean_up_killed(self, *, log: bool = True) -> None:
         """Clean up after a canceled save, including one for replicas; log that if `log`."""
-        if tell:
-            self.node.log.warning(f"Background saving terminated by signal {KILLED_BY}")
+        if log:
+            self.node.log.warning(f"Background saving terminated by signal {KILL_SIGNAL}")
         remove(self.node.environment.disk, self.node.config.absolute(self.temporary_name))
         self._ended()
 
@@ -110,7 +110,7 @@ class Saving:
             self._task.cancel()
 
     async def _run(self, image: Image, dirty: int) -> None:
-        saved = await self._write(image, gently=True, in_child=True)
+        saved = await self._write(image, throttled=True, in_child=True)
         self._task = None
         self._finish(dirty, saved=saved)
 
@@ -146,7 +146,7 @@ class Saving:
             OSError: Saving failed; the reason is logged.
         """
         self._begin(image)
-        saved = await self._write(image, gently=True, in_child=True)
+        saved = await self._write(image, throttled=True, in_child=True)
         self._finish(dirty, saved=saved)
         if not saved:
             raise OSError(errno.EIO, os.strerror(errno.EIO))
@@ -164,7 +164,7 @@ class Saving:
         dirty = node.engine.dirty
         image = rdb_image(node)
         try:
-            saved = await self._write(image, gently=False, durable=durable)
+            saved = await self._write(image, throttled=False, durable=durable)
         finally:
             image.close()
         if saved:
@@ -174,20 +174,20 @@ class Saving:
     def _saved(self, dirty: int) -> None:
         node = self.node
         node.engine.saved(dirty)
-        node.propagation.recount()
+        node.propagation.sync_dirty()
         self.last_save = _now(node)
         self.last_ok = True
         node.refresh()
 
     async def _write(
-        self, image: Image, *, gently: bool, in_child: bool = False, durable: bool = True
+        self, image: Image, *, throttled: bool, in_child: bool = False, durable: bool = True
     ) -> bool:
         """Write an image to the RDB file, log the result, and return whether it succeeded."""
-        async with self._writing:
+        async with self._write_lock:
             log = self.node.log.child if in_child else self.node.log
-            return await self._write_file(image, log, gently=gently, durable=durable)
+            return await self._write_file(image, log, throttled=throttled, durable=durable)
 
-    async def _write_file(self, image: Image, log: Log, *, gently: bool, durable: bool) -> bool:
+    async def _write_file(self, image: Image, log: Log, *, throttled: bool, durable: bool) -> bool:
         node = self.node
         config, disk = node.config, node.environment.disk
         temporary, name, folder = self.temporary_name, config.dbfilename, config.dir
@@ -199,14 +199,14 @@ class Saving:
                 f"saving: {error_text(failure)}"
             )
             return False
-        pace = Pace(
+        writer = ImageWriter(
             node,
-            gently=gently,
+            throttled=throttled,
             incremental_fsync=config.rdb_save_incremental_fsync if durable else None,
         )
         try:
-            await _written(pace, image, file)
-        except _FailedError as failed:
+            await _write_and_close(writer, image, file)
+        except _WriteError as failed:
             log.warning(f"Write error saving DB on disk({failed.operation}): {failed}")
             remove(disk, config.absolute(temporary))
             return False
@@ -253,7 +253,7 @@ class Saving:
         return self.last_ok or now - self.last_try > RETRY_S
 
 
-class _FailedError(Exception):
+class _WriteError(Exception):
     """Writing a file failed; the message is the `strerror` text."""
 
     def __init__(self, operation: str, failure: OSError) -> None:
@@ -261,13 +261,13 @@ class _FailedError(Exception):
         self.operation = operation
 
 
-async def _written(pace: Pace, image: Image, file: DiskFile) -> None:
+async def _write_and_close(writer: ImageWriter, image: Image, file: DiskFile) -> None:
     """Write an image to a file and close it."""
     try:
-        await pace.write(image, file)
+        await writer.write(image, file)
     except OSError as failure:
         operation = "rdbSaveRio" if image.keys_done < image.keys_total else "fsync"
-        raise _FailedError(operation, failure) from failure
+        raise _WriteError(operation, failure) from failure
     finally:
         file.close()
 

@@ -25,24 +25,24 @@ from redislab.server.replication.stream import encoded_size
 from redislab.wire.requests import ProtocolError, RequestParser
 
 if TYPE_CHECKING:
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
     from redislab.server.replication.masterside import MasterSide
 
-_CRITICAL = (
+_CRITICAL_ERROR_LOG = (
     "== CRITICAL == This replica is sending an error to its master: '{}' after processing the "
     "command '{}'"
 )
-_INLINE = (
+_INLINE_PROTOCOL_WARNING = (
     "WARNING: Receiving inline protocol from master, master stream corruption? Closing the master "
     "connection and discarding the cached master."
 )
 _DESYNC = "Master using the inline protocol. Desync?"
 _ABORTED = "EXECABORT Transaction discarded because of previous errors."
-_NOT_ON_DISK = "Replica is applying a command even though it is unable to write to disk."
-_NOT_ON_DISK_EVERY_S = 10
+_DISK_ERROR_WARNING = "Replica is applying a command even though it is unable to write to disk."
+_DISK_WARNING_INTERVAL_S = 10
 _ERROR_MAX = 4096  # characters of an error in the log
-_SHOWN_BYTES = 256
+_LOGGED_BACKLOG_BYTES = 256
 
 
 class StreamParser(RequestParser):
@@ -78,31 +78,31 @@ class Applier:
         self.client = Client(node, node.next_client_id(), None)
         self.client.is_master = self.client.authenticated = True
         self.client.db = node.engine.databases[database]
-        self._minds_memory = self._disk_fails = False
-        self._told_of_disk_at = float("-inf")
-        self._start_reading()
+        self._enforces_maxmemory = self._has_disk_error = False
+        self._last_disk_warning_at = float("-inf")
+        self._reset_parser()
 
-    def _start_reading(self) -> None:
+    def _reset_parser(self) -> None:
         self.parser = StreamParser()
         # Bytes received but not yet forwarded, because their command or transaction is incomplete.
         self._raw = bytearray()
-        self._transaction: list[tuple[Entry, list[bytes]]] | None = None
+        self._transaction: list[tuple[Command, list[bytes]]] | None = None
         self._transaction_bytes = 0
         self._transaction_failed = False
 
     def connect(self) -> None:
         """Register the master's client with the node when the link comes up."""
-        self._start_reading()
+        self._reset_parser()
         self.client.last_used = self.node.loop_time()
         self.node.clients[self.client.id] = self.client
 
     def disconnect(self) -> None:
         """Unregister the master's client and drop unapplied bytes when the link goes down."""
-        self._start_reading()
+        self._reset_parser()
         self.node.watches.forget(self.client)
         self.node.clients.pop(self.client.id, None)
 
-    def take(self, data: bytes, acknowledge: Callable[[int], None]) -> str:
+    def feed(self, data: bytes, acknowledge: Callable[[int], None]) -> str:
         """Apply the commands that a chunk of the stream completes.
 
         Args:
@@ -112,24 +112,24 @@ class Applier:
         Returns:
             The protocol error message, or an empty string if there was none.
         """
-        wrong = ""
+        protocol_error = ""
         try:
             commands = self.parser.feed(data)
-        except ProtocolError as broken:
-            wrong, commands = broken.args
+        except ProtocolError as error:
+            protocol_error, commands = error.args
         self._raw += data
         before = self._transaction_bytes
         self.client.last_used = self.node.loop_time()
-        asked: list[int] = []
+        getack_distances: list[int] = []
         engine = self.node.engine
         engine.obeys_master = True
-        self._minds_memory = self.node.config.maxmemory > 0
-        self._disk_fails = self.node.persistence.write_refusal() is not None
+        self._enforces_maxmemory = self.node.config.maxmemory > 0
+        self._has_disk_error = self.node.persistence.write_refusal() is not None
         try:
             for position, args in enumerate(commands):
                 if args[0].lower() == b"replconf":
                     # The acknowledged offset excludes the GETACK command itself.
-                    asked.append(sum(map(encoded_size, commands[position:])))
+                    getack_distances.append(sum(map(encoded_size, commands[position:])))
                 else:
                     self._run(args)
         except ExitError as end:
@@ -137,24 +137,24 @@ class Applier:
             return ""
         finally:
             engine.obeys_master = False
-        if wrong:
-            self._pass_on(before + sum(map(encoded_size, commands)))
+        if protocol_error:
+            self._forward_applied(before + sum(map(encoded_size, commands)))
         else:
-            self._pass_on(len(self._raw) - self.parser.unfinished)
-        for size in asked:
+            self._forward_applied(len(self._raw) - self.parser.unfinished)
+        for size in getack_distances:
             acknowledge(self.side.history.offset + self._transaction_bytes - size)
-        if wrong == _DESYNC:
-            self.node.log.warning(_INLINE)
-        return wrong
+        if protocol_error == _DESYNC:
+            self.node.log.warning(_INLINE_PROTOCOL_WARNING)
+        return protocol_error
 
     @property
     def unapplied(self) -> int:
         """The number of bytes received but not yet applied."""
         return len(self._raw)
 
-    def _pass_on(self, whole: int) -> None:
+    def _forward_applied(self, parsed_bytes: int) -> None:
         """Forward the applied bytes verbatim, holding back those of an open transaction."""
-        applied = whole - self._transaction_bytes
+        applied = parsed_bytes - self._transaction_bytes
         if applied > 0:
             self.side.feed_bytes(bytes(memoryview(self._raw)[:applied]))
             del self._raw[:applied]
@@ -163,19 +163,19 @@ class Applier:
         client, node = self.client, self.node
         client.executing = None
         try:
-            entry = _find(client, args)
+            entry = _lookup_command(client, args)
         except CommandError as refused:
-            self._refuse(refused.message)
+            self._reject(refused.message)
             self._fail_transaction(args)
             return
-        if (self._minds_memory or self._disk_fails) and not self._may_run(entry, args):
-            self._refuse(OUT_OF_MEMORY)
+        if (self._enforces_maxmemory or self._has_disk_error) and not self._may_run(entry, args):
+            self._reject(OUT_OF_MEMORY)
             if entry.name == "exec":
                 self._end_transaction()
             self._fail_transaction(args)
             return
         if entry.name == "multi" and self._transaction is None:
-            self._show(entry, args)
+            self._feed_monitors(entry, args)
             self._transaction = []
             self._transaction_bytes = encoded_size(args)
             return
@@ -185,30 +185,30 @@ class Applier:
                 self._transaction_bytes += encoded_size(args)
                 return
             has_failed = self._transaction_failed
-            together = self._end_transaction()
+            queued = self._end_transaction()
             if has_failed:
-                self._refuse(_ABORTED)
+                self._reject(_ABORTED)
                 return
             client.deny_blocking = client.in_exec = True
             node.begin_transaction()
             try:
-                for each, words in together:
-                    self._execute(each, words, of="exec")
+                for each, words in queued:
+                    self._execute(each, words, parent_command="exec")
             finally:
                 client.deny_blocking = client.in_exec = False
                 node.end_transaction()
-            self._show(entry, args)
+            self._feed_monitors(entry, args)
         else:
             self._execute(entry, args)
         if node.engine.ready:
             node.blocking.serve_ready()
 
-    def _end_transaction(self) -> list[tuple[Entry, list[bytes]]]:
+    def _end_transaction(self) -> list[tuple[Command, list[bytes]]]:
         """Close the open transaction and return its queued commands."""
-        together, self._transaction = self._transaction or [], None
+        queued, self._transaction = self._transaction or [], None
         self._transaction_bytes = 0
         self._transaction_failed = False
-        return together
+        return queued
 
     def _fail_transaction(self, args: list[bytes]) -> None:
         """Mark the open transaction, if any, as aborted because a command was rejected."""
@@ -216,7 +216,7 @@ class Applier:
             self._transaction_bytes += encoded_size(args)
             self._transaction_failed = True
 
-    def _may_run(self, entry: Entry, args: list[bytes]) -> bool:
+    def _may_run(self, entry: Command, args: list[bytes]) -> bool:
         """Return whether the memory limit allows the command to run.
 
         Raises:
@@ -226,45 +226,45 @@ class Applier:
         if entry.name == "exec":
             queued = (effective_flags(self.client, *each) for each in self._transaction or ())
             flags = flags.union(*queued)
-        if self._minds_memory and not self.node.eviction.make_room():
+        if self._enforces_maxmemory and not self.node.eviction.make_room():
             is_queued = self._transaction is not None and entry.name not in ALLOWED_WITHOUT_MEMORY
             if is_queued or "denyoom" in flags:
                 return False
-        if self._disk_fails and (entry.name == "ping" or "write" in flags):
-            self._mind_disk(entry)
+        if self._has_disk_error and (entry.name == "ping" or "write" in flags):
+            self._handle_disk_error(entry)
         return True
 
-    def _mind_disk(self, entry: Entry) -> None:
+    def _handle_disk_error(self, entry: Command) -> None:
         node = self.node
         if not node.config.replica_ignore_disk_write_errors and entry.name != "ping":
             raise panic(node, "Replica was unable to write command to disk.")
         now = node.loop_time()
-        if now > self._told_of_disk_at + _NOT_ON_DISK_EVERY_S:
-            self._told_of_disk_at = now
-            node.log.warning(_NOT_ON_DISK)
+        if now > self._last_disk_warning_at + _DISK_WARNING_INTERVAL_S:
+            self._last_disk_warning_at = now
+            node.log.warning(_DISK_ERROR_WARNING)
 
-    def _show(self, entry: Entry, args: list[bytes]) -> None:
+    def _feed_monitors(self, entry: Command, args: list[bytes]) -> None:
         """Send a MULTI or EXEC to the MONITOR clients."""
         if self.node.monitors:
-            self.node.show_monitors(self.client, entry, args)
+            self.node.feed_monitors(self.client, entry, args)
 
-    def _refuse(self, error: str) -> None:
+    def _reject(self, error: str) -> None:
         """Count and report the error of a rejected command."""
         self.node.count_error(error)
-        self._tell(error)
+        self._report_error(error)
 
-    def _execute(self, entry: Entry, args: list[bytes], *, of: str = "") -> None:
+    def _execute(self, entry: Command, args: list[bytes], *, parent_command: str = "") -> None:
         """Execute a command, standalone or as part of a transaction."""
         client = self.client
         client.executing = entry
         reply = execute(client, entry, args)
         if not isinstance(reply, bytes):
             # Blocking is not supported here: a master never propagates a blocking command.
-            self._tell("ERR a command that waits is not applied", of)
+            self._report_error("ERR a command that waits is not applied", parent_command)
         elif reply.startswith(b"-"):
-            self._tell(reply[1:-2].decode("utf-8", "replace"), of)
+            self._report_error(reply[1:-2].decode("utf-8", "replace"), parent_command)
 
-    def _tell(self, error: str, of: str = "") -> None:
+    def _report_error(self, error: str, parent_command: str = "") -> None:
         """Log that a command succeeded on the master but failed on this replica.
 
         Raises:
@@ -272,25 +272,25 @@ class Applier:
         """
         self.node.replication.replicaside.errors += 1
         executing = self.client.executing
-        name = of or ("<unknown>" if executing is None else executing.name)
+        name = parent_command or ("<unknown>" if executing is None else executing.name)
         log = self.node.log
-        log.warning(_CRITICAL.format(told(error), name))
+        log.warning(_CRITICAL_ERROR_LOG.format(format_logged_error(error), name))
         backlog = self.side.backlog
         if backlog is not None and len(backlog):
-            latest = represent(backlog.latest(_SHOWN_BYTES))
+            latest = represent(backlog.latest(_LOGGED_BACKLOG_BYTES))
             log.warning(f"Latest backlog is: '{latest}'")
         config = self.node.config
         if config.propagation_error_behavior != "ignore" and config.replica_read_only:
-            what = f"sending an error to its master after processing the command '{name}'"
-            raise panic(self.node, f"This replica panicked {what}")
+            reason = f"sending an error to its master after processing the command '{name}'"
+            raise panic(self.node, f"This replica panicked {reason}")
 
 
-def told(error: str) -> str:
+def format_logged_error(error: str) -> str:
     """Format an error for the log as Redis does, without the ERR prefix."""
     return (error.removeprefix("ERR ") if error.startswith("ERR ") else f"-{error}")[:_ERROR_MAX]
 
 
-def _find(client: Client, args: list[bytes]) -> Entry:
+def _lookup_command(client: Client, args: list[bytes]) -> Command:
     """Look up a command received from the master.
 
     Raises:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from redislab.engine.arguments import parse_ranged
-from redislab.engine.errors import CommandError, shown_last, syntax_error
+from redislab.engine.errors import CommandError, syntax_error, trailing_error_text
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, long_argument
 from redislab.server.clients.commands import describe
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 _PORT_MAX = 65535
-_HOST_BYTES = 256
-_BUSY = "ERR REPLICAOF not allowed while failing over."
+_MAX_HOST_BYTES = 256
+_FAILING_OVER_ERROR = "ERR REPLICAOF not allowed while failing over."
 
 
 @command("replicaof", "slaveof")
 def replicaof(c: Client, args: list[bytes]) -> Reply:
     """REPLICAOF host port | NO ONE."""
     replication, log = c.node.replication, c.node.log
-    if replication.failover.is_under_way:
-        raise CommandError(_BUSY)
+    if replication.failover.is_active:
+        raise CommandError(_FAILING_OVER_ERROR)
     if args[1].lower() == b"no" and args[2].lower() == b"one":
         if replication.is_replica:
             replication.become_master()
@@ -40,8 +40,8 @@ def replicaof(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR Command is not valid when client is a replica.")
     port = parse_ranged(args[2], 0, _PORT_MAX, "ERR Invalid master port")
     host = args[1].decode("utf-8", "surrogateescape")
-    present = replication.replicaside.master
-    if present is not None and (present[0].lower(), present[1]) == (host.lower(), port):
+    current = replication.replicaside.master
+    if current is not None and (current[0].lower(), current[1]) == (host.lower(), port):
         log.notice(
             "REPLICAOF would result into synchronization with the master we are already connected "
             "with. No operation performed."
@@ -57,9 +57,9 @@ def psync(c: Client, args: list[bytes]) -> Reply:
     """PSYNC replicationid offset [FAILOVER]: the client becomes a replica."""
     if c.is_replica:
         return b""
-    asked_id = args[1].decode("ascii", "replace")
+    requested_id = args[1].decode("ascii", "replace")
     if len(args) > 3 and args[3].lower() == b"failover":
-        _take_over(c, asked_id)
+        _handle_psync_failover(c, requested_id)
     replica = _check_synchronization(c)
     masterside = c.node.replication.masterside
     try:
@@ -69,10 +69,10 @@ def psync(c: Client, args: list[bytes]) -> Reply:
             f"Replica {replica.address} asks for synchronization but with a wrong offset"
         )
         raise
-    reply = masterside.try_to_continue(replica, asked_id, offset)
+    reply = masterside.try_partial_resync(replica, requested_id, offset)
     if reply is not None:
         return reply
-    masterside.synchronize_fully(replica)
+    masterside.start_full_sync(replica)
     return b""
 
 
@@ -82,7 +82,7 @@ def sync(c: Client, args: list[bytes]) -> Reply:
     if not c.is_replica:
         replica = _check_synchronization(c)
         replica.psync = False
-        c.node.replication.masterside.synchronize_fully(replica)
+        c.node.replication.masterside.start_full_sync(replica)
     return b""
 
 
@@ -93,7 +93,7 @@ def _check_synchronization(c: Client) -> Replica:
         CommandError: The client cannot become a replica at the moment.
     """
     replication, session = c.node.replication, c.session
-    if replication.failover.is_under_way:
+    if replication.failover.is_active:
         raise CommandError("NOMASTERLINK Can't SYNC while failing over")
     if replication.is_replica and not replication.replicaside.connected:
         raise CommandError("NOMASTERLINK Can't SYNC while not connected with my master")
@@ -101,20 +101,20 @@ def _check_synchronization(c: Client) -> Replica:
     if any(session.out or ()) or session.transport.get_write_buffer_size():
         # Pending replies would be mistaken for part of the RDB payload.
         raise CommandError("ERR SYNC and PSYNC are invalid with pending output")
-    replica = replication.masterside.record_of(c)
-    if replica.without and not replica.takes_eof:
+    replica = replication.masterside.get_or_create_replica(c)
+    if replica.excluded and not replica.supports_eof:
         raise CommandError("ERR Filtered replica requires EOF capability")
     c.node.log.notice(f"Replica {replica.address} asks for synchronization")
     return replica
 
 
-def _take_over(c: Client, asked_id: str) -> None:
+def _handle_psync_failover(c: Client, requested_id: str) -> None:
     """Handle PSYNC FAILOVER: promote this replica at its master's request."""
     replication, log = c.node.replication, c.node.log
-    log.warning(f"Failover request received for replid {asked_id}.")
+    log.warning(f"Failover request received for replid {requested_id}.")
     if not replication.is_replica:
         raise CommandError("ERR PSYNC FAILOVER can't be sent to a master.")
-    if asked_id.lower() != replication.history.id:
+    if requested_id.lower() != replication.history.id:
         raise CommandError("ERR PSYNC FAILOVER replid must match my replid.")
     replication.become_master()
     log.notice(f"MASTER MODE enabled (failover request from '{describe(c)}')")
@@ -135,7 +135,7 @@ def replconf(c: Client, args: list[bytes]) -> Reply:
         if name == b"getack":
             replication.replicaside.acknowledge()
             return b""
-        _configure(replication.masterside.record_of(c), name, value, option)
+        _configure(replication.masterside.get_or_create_replica(c), name, value, option)
     return OK
 
 
@@ -148,27 +148,29 @@ def _configure(replica: Replica, name: bytes, value: bytes, option: bytes) -> No
     if name == b"listening-port":
         replica.port = integer_argument(value)
     elif name == b"ip-address":
-        if len(value) >= _HOST_BYTES:
+        if len(value) >= _MAX_HOST_BYTES:
             raise CommandError(
                 "ERR REPLCONF ip-address provided by replica instance is too long: "
                 f"{len(value)} bytes"
             )
         replica.announced_host = value.decode("utf-8", "replace")
     elif name == b"capa":
-        replica.takes_eof |= value.lower() == b"eof"
-        replica.knows_psync2 |= value.lower() == b"psync2"
+        replica.supports_eof |= value.lower() == b"eof"
+        replica.supports_psync2 |= value.lower() == b"psync2"
     elif name == b"rdb-only":
         replica.only_rdb = long_argument(value, 0, 1) == 1
     elif name == b"rdb-filter-only":
-        wanted = split_words(value)
-        if wanted is None:
+        filters = split_words(value)
+        if filters is None:
             raise CommandError("ERR Missing rdb-filter-only values")
-        for word in wanted:
+        for word in filters:
             if word.lower() != b"functions":
-                raise CommandError(f"ERR Unsupported rdb-filter-only option: {shown_last(word)}")
-        replica.without = frozenset({"data"} if wanted else {"data", "functions"})
+                raise CommandError(
+                    f"ERR Unsupported rdb-filter-only option: {trailing_error_text(word)}"
+                )
+        replica.excluded = frozenset({"data"} if filters else {"data", "functions"})
     else:
-        raise CommandError(f"ERR Unrecognized REPLCONF option: {shown_last(option)}")
+        raise CommandError(f"ERR Unrecognized REPLCONF option: {trailing_error_text(option)}")
 
 
 @command("role")
@@ -179,8 +181,8 @@ def role(c: Client, args: list[bytes]) -> Reply:
     if side.master is not None:
         host, port = side.master
         offset = replication.history.offset if side.connected else -1
-        where = (bulk(b"slave"), bulk(host.encode()), integer(port))
-        return array((*where, bulk(side.state_name.encode()), integer(offset)))
+        header = (bulk(b"slave"), bulk(host.encode()), integer(port))
+        return array((*header, bulk(side.state_name.encode()), integer(offset)))
     rows = [
         bulks((each.host.encode(), b"%d" % each.port, b"%d" % each.acked))
         for each in replication.masterside.replicas.values()

@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 # Limits of one slice of work: how long it may block the event loop, and how many keys it frees.
 _SLICE_SECONDS = 0.001
 _SLICE_KEYS = 1000
-_KEYS_PER_LOOK = 50
+_KEYS_PER_CLOCK_CHECK = 50
 
 
-async def discard(node: Node, databases: Sequence[Keyspace]) -> None:
+async def free_databases(node: Node, databases: Sequence[Keyspace]) -> None:
     """Incrementally free the contents of databases that the node no longer uses."""
     stats = node.stats
     for database in databases:
         values, keys = database.values, len(database.values)
         stats.lazyfree_pending_objects += keys
         while values:
-            ends = node.clock() + _SLICE_SECONDS
+            deadline = node.clock() + _SLICE_SECONDS
             for freed in range(1, min(_SLICE_KEYS, len(values)) + 1):
                 values.popitem()
-                if freed % _KEYS_PER_LOOK == 0 and node.clock() >= ends:
+                if freed % _KEYS_PER_CLOCK_CHECK == 0 and node.clock() >= deadline:
                     break
             await asyncio.sleep(0)
         stats.lazyfree_pending_objects -= keys

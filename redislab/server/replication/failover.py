@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 # The values are those of `master_failover_state` in INFO.
 NONE, WAIT_SYNC, IN_PROGRESS = "no-failover", "waiting-for-sync", "failover-in-progress"
-_PAUSE = "failover"
+_PAUSE_REASON = "failover"
 _FOREVER_SECONDS = 10.0**9
 
 
@@ -39,10 +39,10 @@ class Failover:
         self.state = NONE
         self.target: tuple[str, int] | None = None
         self.force = False
-        self._ends_at: float | None = None
+        self._deadline: float | None = None
 
     @property
-    def is_under_way(self) -> bool:
+    def is_active(self) -> bool:
         """Whether a failover has started and not yet ended."""
         return self.state != NONE
 
@@ -54,7 +54,7 @@ class Failover:
     @property
     def has_time_limit(self) -> bool:
         """Whether the failover has a timeout."""
-        return self._ends_at is not None
+        return self._deadline is not None
 
     def command(self, args: list[bytes]) -> Reply:
         """FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds].
@@ -68,7 +68,7 @@ class Failover:
                 raise CommandError("ERR No failover in progress.")
             self.abort("Failover manually aborted")
             return OK
-        host, port, force, timeout_ms = _options(args)
+        host, port, force, timeout_ms = _parse_options(args)
         if self.state != NONE:
             raise CommandError("ERR FAILOVER already in progress.")
         if replication.is_replica:
@@ -80,7 +80,7 @@ class Failover:
                 "ERR FAILOVER with force option requires both a timeout and target HOST and IP."
             )
         if host is not None:
-            replica = self._find(host, port)
+            replica = self._find_replica(host, port)
             if replica is None:
                 raise CommandError("ERR FAILOVER target HOST and PORT is not a replica.")
             if replica.state is not State.ONLINE:
@@ -90,9 +90,9 @@ class Failover:
             self.node.log.notice("FAILOVER requested to any replica.")
         self.target = None if host is None else (host, port)
         self.force = force
-        self._ends_at = self.node.loop_time() + timeout_ms / 1000 if timeout_ms else None
+        self._deadline = self.node.loop_time() + timeout_ms / 1000 if timeout_ms else None
         self.state = WAIT_SYNC
-        self.node.pause(_FOREVER_SECONDS, "write", _PAUSE)
+        self.node.pause(_FOREVER_SECONDS, "write", _PAUSE_REASON)
         self.check_soon()
         return OK
 
@@ -105,28 +105,28 @@ class Failover:
         """Switch roles if a replica has caught up; at the timeout, force the switch or abort."""
         if self.state != WAIT_SYNC:
             return
-        if self._ends_at is not None and self.node.loop_time() >= self._ends_at:
+        if self._deadline is not None and self.node.loop_time() >= self._deadline:
             if not self.force or self.target is None:
                 self.abort("Replica never caught up before timeout")
                 return
             host, port = self.target
             self.node.log.notice(f"FAILOVER to {host}:{port} time out exceeded, failing over.")
-            self._change_over(host, port)
+            self._switch_roles(host, port)
             return
-        replica = self._caught_up()
+        replica = self._find_synced_replica()
         if replica is not None:
             host, port = self.target or (replica.host, replica.port)
             self.node.log.notice(f"Failover target {host}:{port} is synced, failing over.")
-            self._change_over(host, port)
+            self._switch_roles(host, port)
 
-    def _caught_up(self) -> Replica | None:
+    def _find_synced_replica(self) -> Replica | None:
         masterside, offset = self.replication.masterside, self.replication.history.offset
         if self.target is not None:
-            found = self._find(*self.target)
+            found = self._find_replica(*self.target)
             return found if found is not None and found.acked == offset else None
         return next((each for each in masterside.replicas.values() if each.acked == offset), None)
 
-    def answered(self, *, accepted: bool) -> bool:
+    def on_psync_reply(self, *, accepted: bool) -> bool:
         """Handle the target's reply to PSYNC, and return whether that ended a failover.
 
         Args:
@@ -142,45 +142,45 @@ class Failover:
 
     def abort(self, reason: str) -> None:
         """Cancel the failover; the node remains master or becomes master again."""
-        whom = f"{self.target[0]}:{self.target[1]}" if self.target else "any replica"
-        self.node.log.notice(f"FAILOVER to {whom} aborted: {reason}")
+        target = f"{self.target[0]}:{self.target[1]}" if self.target else "any replica"
+        self.node.log.notice(f"FAILOVER to {target} aborted: {reason}")
         if self.state == IN_PROGRESS:
             self.replication.become_master()
         self._clear()
 
-    def _change_over(self, host: str, port: int) -> None:
+    def _switch_roles(self, host: str, port: int) -> None:
         self.state = IN_PROGRESS
         self.target = (host, port)
         self.replication.become_replica(host, port)
 
     def _clear(self) -> None:
-        self.state, self.target, self._ends_at, self.force = NONE, None, None, False
-        self.node.unpause(_PAUSE)
+        self.state, self.target, self._deadline, self.force = NONE, None, None, False
+        self.node.unpause(_PAUSE_REASON)
 
-    def _find(self, host: str, port: int) -> Replica | None:
+    def _find_replica(self, host: str, port: int) -> Replica | None:
         replicas = self.replication.masterside.replicas.values()
-        return next((each for each in replicas if each.is_at(host, port)), None)
+        return next((each for each in replicas if each.has_address(host, port)), None)
 
 
-def _options(args: list[bytes]) -> tuple[str | None, int, bool, int]:
+def _parse_options(args: list[bytes]) -> tuple[str | None, int, bool, int]:
     """Parse FAILOVER options into (host, port, force, timeout in ms); None or 0 if absent."""
     host: str | None = None
     port, force, timeout_ms = 0, False, 0
-    at = 1
-    while at < len(args):
-        word = args[at].lower()
-        if word == b"timeout" and at + 1 < len(args) and not timeout_ms:
-            timeout_ms = integer_argument(args[at + 1])
+    index = 1
+    while index < len(args):
+        word = args[index].lower()
+        if word == b"timeout" and index + 1 < len(args) and not timeout_ms:
+            timeout_ms = integer_argument(args[index + 1])
             if timeout_ms <= 0:
                 raise CommandError("ERR FAILOVER timeout must be greater than 0")
-            at += 2
-        elif word == b"to" and at + 2 < len(args) and host is None:
-            port = integer_argument(args[at + 2])
-            host = args[at + 1].decode("utf-8", "replace")
-            at += 3
+            index += 2
+        elif word == b"to" and index + 2 < len(args) and host is None:
+            port = integer_argument(args[index + 2])
+            host = args[index + 1].decode("utf-8", "replace")
+            index += 3
         elif word == b"force" and not force:
             force = True
-            at += 1
+            index += 1
         else:
             raise syntax_error()
     return host, port, force, timeout_ms

@@ -11,7 +11,7 @@ from __future__ import annotations
 from enum import Enum
 
 
-class Step(Enum):
+class ReplState(Enum):
     """The state of a replica's link to its master (`REPL_STATE_...`)."""
 
     NONE = "none"  # the node is a master
@@ -27,7 +27,7 @@ class Step(Enum):
     CONNECTED = "connected"  # receiving the replication stream
 
 
-class Answer(Enum):
+class HandshakeEvent(Enum):
     """An input of the state machine: a classified reply from the master, or a link event."""
 
     OPENED = "connection opened"
@@ -44,101 +44,107 @@ class Answer(Enum):
 
 # Maps a state and an event to the next state. AUTH, port, IP and capabilities are pipelined, so
 # their replies arrive in this order; the link skips the states whose command it did not send.
-TABLE: dict[Step, dict[Answer, Step]] = {
-    Step.CONNECT: {Answer.YES: Step.CONNECTING},
-    Step.CONNECTING: {Answer.OPENED: Step.RECEIVE_PING, Answer.LOST: Step.CONNECT},
-    Step.RECEIVE_PING: {
-        Answer.YES: Step.RECEIVE_AUTH,
-        Answer.NO: Step.CONNECT,
-        Answer.LOST: Step.CONNECT,
+TRANSITIONS: dict[ReplState, dict[HandshakeEvent, ReplState]] = {
+    ReplState.CONNECT: {HandshakeEvent.YES: ReplState.CONNECTING},
+    ReplState.CONNECTING: {
+        HandshakeEvent.OPENED: ReplState.RECEIVE_PING,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.RECEIVE_AUTH: {
-        Answer.YES: Step.RECEIVE_PORT,
-        Answer.NO: Step.CONNECT,
-        Answer.LOST: Step.CONNECT,
+    ReplState.RECEIVE_PING: {
+        HandshakeEvent.YES: ReplState.RECEIVE_AUTH,
+        HandshakeEvent.NO: ReplState.CONNECT,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.RECEIVE_PORT: {
-        Answer.YES: Step.RECEIVE_IP,
-        Answer.UNKNOWN_OPTION: Step.RECEIVE_IP,
-        Answer.LOST: Step.CONNECT,
+    ReplState.RECEIVE_AUTH: {
+        HandshakeEvent.YES: ReplState.RECEIVE_PORT,
+        HandshakeEvent.NO: ReplState.CONNECT,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.RECEIVE_IP: {
-        Answer.YES: Step.RECEIVE_CAPA,
-        Answer.UNKNOWN_OPTION: Step.RECEIVE_CAPA,
-        Answer.LOST: Step.CONNECT,
+    ReplState.RECEIVE_PORT: {
+        HandshakeEvent.YES: ReplState.RECEIVE_IP,
+        HandshakeEvent.UNKNOWN_OPTION: ReplState.RECEIVE_IP,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.RECEIVE_CAPA: {
-        Answer.YES: Step.RECEIVE_PSYNC,
-        Answer.UNKNOWN_OPTION: Step.RECEIVE_PSYNC,
-        Answer.LOST: Step.CONNECT,
+    ReplState.RECEIVE_IP: {
+        HandshakeEvent.YES: ReplState.RECEIVE_CAPA,
+        HandshakeEvent.UNKNOWN_OPTION: ReplState.RECEIVE_CAPA,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.RECEIVE_PSYNC: {
-        Answer.CONTINUE: Step.CONNECTED,
-        Answer.FULL: Step.TRANSFER,
-        Answer.NO_PSYNC: Step.TRANSFER,
-        Answer.LATER: Step.CONNECT,
-        Answer.LOST: Step.CONNECT,
+    ReplState.RECEIVE_CAPA: {
+        HandshakeEvent.YES: ReplState.RECEIVE_PSYNC,
+        HandshakeEvent.UNKNOWN_OPTION: ReplState.RECEIVE_PSYNC,
+        HandshakeEvent.LOST: ReplState.CONNECT,
     },
-    Step.TRANSFER: {Answer.LOADED: Step.CONNECTED, Answer.LOST: Step.CONNECT},
-    Step.CONNECTED: {Answer.LOST: Step.CONNECT},
+    ReplState.RECEIVE_PSYNC: {
+        HandshakeEvent.CONTINUE: ReplState.CONNECTED,
+        HandshakeEvent.FULL: ReplState.TRANSFER,
+        HandshakeEvent.NO_PSYNC: ReplState.TRANSFER,
+        HandshakeEvent.LATER: ReplState.CONNECT,
+        HandshakeEvent.LOST: ReplState.CONNECT,
+    },
+    ReplState.TRANSFER: {
+        HandshakeEvent.LOADED: ReplState.CONNECTED,
+        HandshakeEvent.LOST: ReplState.CONNECT,
+    },
+    ReplState.CONNECTED: {HandshakeEvent.LOST: ReplState.CONNECT},
 }
 
 # The command that a replica sends on entering each state, with placeholders in angle brackets.
-SAYS: dict[Step, str] = {
-    Step.RECEIVE_PING: "PING",
-    Step.RECEIVE_AUTH: "AUTH <masteruser> <masterauth>",
-    Step.RECEIVE_PORT: "REPLCONF listening-port <port>",
-    Step.RECEIVE_IP: "REPLCONF ip-address <ip>",
-    Step.RECEIVE_CAPA: "REPLCONF capa eof capa psync2",
-    Step.RECEIVE_PSYNC: "PSYNC <replication id> <offset>",
-    Step.CONNECTED: "REPLCONF ACK <offset>",
+COMMAND_SENT: dict[ReplState, str] = {
+    ReplState.RECEIVE_PING: "PING",
+    ReplState.RECEIVE_AUTH: "AUTH <masteruser> <masterauth>",
+    ReplState.RECEIVE_PORT: "REPLCONF listening-port <port>",
+    ReplState.RECEIVE_IP: "REPLCONF ip-address <ip>",
+    ReplState.RECEIVE_CAPA: "REPLCONF capa eof capa psync2",
+    ReplState.RECEIVE_PSYNC: "PSYNC <replication id> <offset>",
+    ReplState.CONNECTED: "REPLCONF ACK <offset>",
 }
 
 # The states that wait for a handshake reply (`slaveIsInHandshakeState`).
-HANDSHAKE = frozenset(
+HANDSHAKE_STATES = frozenset(
     {
-        Step.RECEIVE_PING,
-        Step.RECEIVE_AUTH,
-        Step.RECEIVE_PORT,
-        Step.RECEIVE_IP,
-        Step.RECEIVE_CAPA,
-        Step.RECEIVE_PSYNC,
+        ReplState.RECEIVE_PING,
+        ReplState.RECEIVE_AUTH,
+        ReplState.RECEIVE_PORT,
+        ReplState.RECEIVE_IP,
+        ReplState.RECEIVE_CAPA,
+        ReplState.RECEIVE_PSYNC,
     }
 )
 
 
-class IllegalAnswerError(Exception):
+class IllegalTransitionError(Exception):
     """The transition table has no entry for an event in the current state."""
 
 
-def advance(step: Step, answer: Answer) -> Step:
+def advance(step: ReplState, answer: HandshakeEvent) -> ReplState:
     """Return the state that follows an event.
 
     Raises:
         IllegalTransitionError: The event is not valid in this state.
     """
     try:
-        return TABLE[step][answer]
+        return TRANSITIONS[step][answer]
     except KeyError:
-        raise IllegalAnswerError(f"{answer.value} in state {step.value}") from None
+        raise IllegalTransitionError(f"{answer.value} in state {step.value}") from None
 
 
-def classify(step: Step, line: bytes) -> Answer:
+def classify(step: ReplState, line: bytes) -> HandshakeEvent:
     """Classify a reply line from the master, given the state that waits for it.
 
     As in Redis, an authentication error counts as a valid reply to PING, because AUTH comes next.
     """
-    if step is Step.RECEIVE_PING:
+    if step is ReplState.RECEIVE_PING:
         known = line.startswith((b"+", b"-NOAUTH", b"-NOPERM", b"-ERR operation not permitted"))
-        return Answer.YES if known else Answer.NO
-    if step is Step.RECEIVE_PSYNC:
+        return HandshakeEvent.YES if known else HandshakeEvent.NO
+    if step is ReplState.RECEIVE_PSYNC:
         if line.startswith(b"+CONTINUE"):
-            return Answer.CONTINUE
+            return HandshakeEvent.CONTINUE
         if line.startswith(b"+FULLRESYNC"):
-            return Answer.FULL
+            return HandshakeEvent.FULL
         if line.startswith((b"-NOMASTERLINK", b"-LOADING")):
-            return Answer.LATER
-        return Answer.NO_PSYNC
+            return HandshakeEvent.LATER
+        return HandshakeEvent.NO_PSYNC
     if not line.startswith(b"-"):
-        return Answer.YES
-    return Answer.NO if step is Step.RECEIVE_AUTH else Answer.UNKNOWN_OPTION
+        return HandshakeEvent.YES
+    return HandshakeEvent.NO if step is ReplState.RECEIVE_AUTH else HandshakeEvent.UNKNOWN_OPTION

@@ -41,9 +41,9 @@ class History:
     def begin_new(self, random: Random) -> None:
         """Generate a new replication ID and clear the secondary one, as the data is unrelated."""
         self.id = new_id(random)
-        self.forget_second()
+        self.clear_second_id()
 
-    def branch_off(self, random: Random) -> None:
+    def shift_id(self, random: Random) -> None:
         """Generate a new replication ID on promotion, keeping the old one as the secondary ID.
 
         `second_offset` is the offset plus one, because it names the first byte of the new history.
@@ -54,38 +54,42 @@ class History:
     def adopt(self, replication_id: str, offset: int) -> None:
         """Take the master's replication ID and offset after a full sync."""
         self.id, self.offset = replication_id, offset
-        self.forget_second()
+        self.clear_second_id()
 
     def rename(self, replication_id: str) -> None:
         """Switch to the ID of a newly promoted master, keeping the old one as the secondary ID."""
         self.second_id, self.second_offset = self.id, self.offset + 1
         self.id = replication_id
 
-    def forget_second(self) -> None:
+    def clear_second_id(self) -> None:
         """Clear the secondary replication ID and its offset."""
         self.second_id, self.second_offset = NO_ID, -1
 
-    def refusal(self, asked_id: str, asked: int, replica: str) -> str | None:
+    def psync_refusal_reason(
+        self, requested_id: str, requested_offset: int, replica: str
+    ) -> str | None:
         """Return the log message that explains why a partial resync is impossible, or None.
 
         Args:
-            asked_id: The replica's replication ID, or "?" if it has none.
-            asked: The offset of the next byte that the replica needs.
+            requested_id: The replica's replication ID, or "?" if it has none.
+            requested_offset: The offset of the next byte that the replica needs.
             replica: The replica's address, for the log.
         """
-        asked_id = asked_id.lower() if len(asked_id) == len(NO_ID) else asked_id
-        if asked_id == self.id or (asked_id == self.second_id and asked <= self.second_offset):
+        requested_id = requested_id.lower() if len(requested_id) == len(NO_ID) else requested_id
+        if requested_id == self.id or (
+            requested_id == self.second_id and requested_offset <= self.second_offset
+        ):
             return None
-        if asked_id.startswith("?"):
+        if requested_id.startswith("?"):
             return f"Full resync requested by replica {replica}"
-        if asked_id == self.second_id:
+        if requested_id == self.second_id:
             reason = (
-                f"Requested offset for second ID was {asked}, but I can reply "
+                f"Requested offset for second ID was {requested_offset}, but I can reply "
                 f"up to {self.second_offset}"
             )
         else:
             reason = (
-                f"Replication ID mismatch (Replica asked for '{asked_id}', my replication IDs are "
+                f"Replication ID mismatch (Replica asked for '{requested_id}', my replication IDs are "
                 f"'{self.id}' and '{self.second_id}')"
             )
         return f"Partial resynchronization not accepted: {reason}"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError
 from redislab.engine.rdbload import RdbLoader
 from redislab.engine.rdbsave import RdbImage
-from redislab.server.persistence.images import tell_end
+from redislab.server.persistence.images import log_load_summary
 from redislab.wire.rdb import report
 from redislab.wire.rdb.faults import bad_library
 
@@ -17,19 +17,19 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 
-def take_image(node: Node, facts: Mapping[str, object], without: frozenset[str]) -> RdbImage:
+def take_image(node: Node, aux_fields: Mapping[str, object], excluded: frozenset[str]) -> RdbImage:
     """Return a point-in-time RDB snapshot of the node's data.
 
     Args:
         node: The node.
-        facts: RDB aux fields with the replication ID and offset of the data.
-        without: The parts to leave out: "data", "functions".
+        aux_fields: RDB aux fields with the replication ID and offset of the data.
+        excluded: The parts to leave out: "data", "functions".
     """
     return RdbImage(
         node.engine,
-        node.image_facts() | dict(facts) | {"aof-base": 0},
-        () if "functions" in without else node.scripts.libraries.sources(),
-        with_data="data" not in without,
+        node.rdb_aux_fields() | dict(aux_fields) | {"aof-base": 0},
+        () if "functions" in excluded else node.scripts.libraries.sources(),
+        with_data="data" not in excluded,
         checksum=node.config.rdbchecksum,
     )
 
@@ -43,10 +43,10 @@ class Loader:
             node.new_engine(),
             keep_expired=True,
             checksum=node.config.rdbchecksum,
-            on_aux=self._tell_fact,
+            on_aux=self._log_aux_field,
         )
 
-    def _tell_fact(self, name: bytes, value: bytes) -> None:
+    def _log_aux_field(self, name: bytes, value: bytes) -> None:
         line = report.aux_line(name, value, int(self._node.environment.unix_time()))
         if line is not None:
             self._node.log.notice(line)
@@ -66,11 +66,11 @@ class Loader:
             RdbError: The file is truncated.
         """
         self._loader.finish()
-        tell_end(self._node, self._loader)
+        log_load_summary(self._node, self._loader)
 
-    def forget(self) -> None:
+    def abort(self) -> None:
         """Abandon a file that will not be completed."""
-        self._loader.forget()
+        self._loader.abandon()
 
     @property
     def loaded(self) -> int:
@@ -93,7 +93,7 @@ class Loader:
         found = self._loader.stream_database
         return found if found < len(self._node.engine.databases) else 0
 
-    def take_over(self) -> Sequence[Keyspace]:
+    def swap_in(self) -> Sequence[Keyspace]:
         """Replace the node's data with the loaded data.
 
         Returns:
@@ -104,7 +104,7 @@ class Loader:
         """
         libraries = self._node.scripts.libraries
         try:
-            libraries.join(self._loader.libraries, policy="flush", limited=False)
+            libraries.restore(self._loader.libraries, policy="flush", limited=False)
         except CommandError as failed:
             raise bad_library(failed.message.removeprefix("ERR ")) from None
         self._node.adopt(self._loader.engine)

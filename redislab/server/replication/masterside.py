@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from redislab.server.clients.commands import describe
 from redislab.server.propagation import REPLICAS
-from redislab.server.replication.apply import told
+from redislab.server.replication.apply import format_logged_error
 from redislab.server.replication.backlog import BACKLOG_SIZE_MIN, Backlog
 from redislab.server.replication.replica import Replica, State
 from redislab.server.replication.stream import GETACK, PING, Encoder, Unit
@@ -29,15 +29,15 @@ if TYPE_CHECKING:
 _NO_BACKLOG = (
     "Unable to partial resync with replica {} for lack of backlog (Replica request was: {})."
 )
-_AHEAD = (
+_OFFSET_AHEAD_WARNING = (
     "Warning: replica {} tried to PSYNC with an offset that is greater than the master replication "
     "offset."
 )
 # The most loop iterations to batch under load. With 4, a replica makes a SET on the master 4% more
 # expensive; with 1, 13%; 16 is no better than 4.
-TURNS_AT_ONCE = 4
+MAX_BATCHED_ITERATIONS = 4
 # A loop iteration counts as busy if it added at least this many chunks to the stream.
-BUSY_PIECES = 4
+BUSY_CHUNK_COUNT = 4
 
 
 class MasterSide:
@@ -62,11 +62,11 @@ class MasterSide:
         self.bytes_out = 0
         self.good_replicas = 0
         # Stream chunks not yet in the backlog, and chunks in the backlog but not yet sent.
-        self._fresh: list[bytes] = []
+        self._pending: list[bytes] = []
         self._unsent: list[bytes] = []
-        self._turns = 0  # age of the unsent data in loop iterations; 0 if none
+        self._batched_iterations = 0  # age of the unsent data in loop iterations; 0 if none
         self._ticks = 1  # Redis runs its first tick at startup, with no replicas
-        self._alone_since = 0.0
+        self._no_replicas_since = 0.0
         self.node.config.on_change("repl-backlog-size", self._resize_backlog)
 
     # -- the stream ----------------------------------------------------------------------------
@@ -77,9 +77,9 @@ class MasterSide:
 
     def feed_request(self, database: int, data: bytes) -> int:
         """Append one already encoded command to the stream, and return the new offset."""
-        fresh = self._fresh
-        if fresh and database == self.encoder.database:
-            fresh.append(data)  # `feed_bytes`, inlined
+        pending = self._pending
+        if pending and database == self.encoder.database:
+            pending.append(data)  # `feed_bytes`, inlined
             self.history.offset = offset = self.history.offset + len(data)
             return offset
         if database != self.encoder.database:
@@ -96,39 +96,42 @@ class MasterSide:
         """Append bytes to the stream: encoded commands, or data from this node's own master."""
         if self._backlog is None:
             return
-        if not self._turns:
-            self._turns = 1
-            self.node.loop.call_soon(self._turn)
-        self._fresh.append(data)
+        if not self._batched_iterations:
+            self._batched_iterations = 1
+            self.node.loop.call_soon(self._flush_or_defer)
+        self._pending.append(data)
         self.history.offset += len(data)
 
-    def _turn(self) -> None:
+    def _flush_or_defer(self) -> None:
         """Flush the stream, or defer that by one loop iteration if the last one was busy.
 
         A socket write costs the master as much as two SETs, so a busy loop batches a few iterations
         into one write. Under light load the data goes out immediately, as in Redis: a client that
         gets its reply and then kills the master finds the write on the replica.
         """
-        if self._turns < TURNS_AT_ONCE and len(self._fresh) >= BUSY_PIECES:
-            self._turns += 1
-            self._take_fresh()
-            self.node.loop.call_soon(self._turn)
+        if (
+            self._batched_iterations < MAX_BATCHED_ITERATIONS
+            and len(self._pending) >= BUSY_CHUNK_COUNT
+        ):
+            self._batched_iterations += 1
+            self._move_pending_to_backlog()
+            self.node.loop.call_soon(self._flush_or_defer)
         else:
-            self._turns = 0
+            self._batched_iterations = 0
             self.flush()
 
     @property
     def backlog(self) -> Backlog | None:
         """The replication backlog, or None until the first replica connects."""
-        self._take_fresh()
+        self._move_pending_to_backlog()
         return self._backlog
 
-    def _take_fresh(self) -> None:
+    def _move_pending_to_backlog(self) -> None:
         """Move the pending chunks into the backlog and queue them for sending."""
-        backlog, fresh = self._backlog, self._fresh
-        if backlog is not None and fresh:
-            data = fresh[0] if len(fresh) == 1 else b"".join(fresh)
-            fresh.clear()
+        backlog, pending = self._backlog, self._pending
+        if backlog is not None and pending:
+            data = pending[0] if len(pending) == 1 else b"".join(pending)
+            pending.clear()
             backlog.add(data)
             self._unsent.append(data)
             if not self.replicas:
@@ -142,34 +145,34 @@ class MasterSide:
         data = unsent[0] if len(unsent) == 1 else b"".join(unsent)
         unsent.clear()
         for replica in list(self.replicas.values()):
-            if not replica.takes_stream:
+            if not replica.receives_stream:
                 continue
             if replica.streaming:
                 self.bytes_out += len(data)
                 replica.session.write(data)
             else:
-                replica.hold(data)
+                replica.buffer(data)
                 self.node.limits.check_output(replica.session)
         if len(backlog) > backlog.size:
-            backlog.trim(self._most_unread)
+            backlog.trim(self._max_unread_bytes)
 
     @property
-    def _most_unread(self) -> int:
+    def _max_unread_bytes(self) -> int:
         unsent = sum(map(len, self._unsent))  # the replicas have not read these either
-        taking = [each for each in self.replicas.values() if each.takes_stream]
-        return max([0, *(each.unread_bytes + unsent for each in taking)])
+        receivers = [each for each in self.replicas.values() if each.receives_stream]
+        return max([0, *(each.unread_bytes + unsent for each in receivers)])
 
     @property
     def buffer_bytes(self) -> int:
         """The stream bytes retained: the backlog size, or more if a replica lags further."""
         backlog = self.backlog
-        return max(0 if backlog is None else len(backlog), self._most_unread)
+        return max(0 if backlog is None else len(backlog), self._max_unread_bytes)
 
     def trim_backlog(self) -> None:
         """Trim the backlog to its size, keeping what the replicas have not read."""
         backlog = self.backlog
         if backlog is not None:
-            backlog.trim(self._most_unread)
+            backlog.trim(self._max_unread_bytes)
 
     def create_backlog(self) -> None:
         """Create the backlog at the current offset, unless it exists."""
@@ -185,8 +188,8 @@ class MasterSide:
 
     def start_feeding(self) -> None:
         """Subscribe to propagated commands if this node is a master with a backlog."""
-        wanted = self._backlog is not None and not self.replication.is_replica
-        if wanted and self.feed not in self.node.propagation.sinks:
+        should_feed = self._backlog is not None and not self.replication.is_replica
+        if should_feed and self.feed not in self.node.propagation.sinks:
             self.node.propagation.add(self.feed, REPLICAS, self.feed_request)
 
     def stop_feeding(self) -> None:
@@ -196,44 +199,48 @@ class MasterSide:
 
     # -- synchronization -------------------------------------------------------------------------
 
-    def try_to_continue(self, replica: Replica, asked_id: str, asked: int) -> bytes | None:
+    def try_partial_resync(
+        self, replica: Replica, requested_id: str, requested_offset: int
+    ) -> bytes | None:
         """Return +CONTINUE and the missing stream bytes, or None if a full sync is needed.
 
         Args:
             replica: The replica that sent PSYNC.
-            asked_id: Its replication ID, or "?" if it has none.
-            asked: The offset of the next byte that it needs.
+            requested_id: Its replication ID, or "?" if it has none.
+            requested_offset: The offset of the next byte that it needs.
         """
         self.flush()
         log, backlog = self.node.log, self.backlog
-        refusal = self.history.refusal(asked_id, asked, replica.address)
+        refusal = self.history.psync_refusal_reason(requested_id, requested_offset, replica.address)
         if refusal is not None:
             log.notice(refusal)
-        elif backlog is None or not backlog.has(asked):
-            log.notice(_NO_BACKLOG.format(replica.address, asked))
-            if asked > self.history.offset:
-                log.warning(_AHEAD.format(replica.address))
+        elif backlog is None or not backlog.has(requested_offset):
+            log.notice(_NO_BACKLOG.format(replica.address, requested_offset))
+            if requested_offset > self.history.offset:
+                log.warning(_OFFSET_AHEAD_WARNING.format(replica.address))
         else:
-            return self._continue(replica, backlog, asked)
-        if not asked_id.startswith("?"):
+            return self._accept_partial_resync(replica, backlog, requested_offset)
+        if not requested_id.startswith("?"):
             self.refused_partial_syncs += 1
         return None
 
-    def _continue(self, replica: Replica, backlog: Backlog, asked: int) -> bytes:
+    def _accept_partial_resync(
+        self, replica: Replica, backlog: Backlog, requested_offset: int
+    ) -> bytes:
         self._admit(replica, State.ONLINE)
         replica.streaming = True
-        rest = backlog.since(asked)
+        rest = backlog.since(requested_offset)
         self.partial_syncs += 1
         self.bytes_out += len(rest)
         self.node.log.notice(
             f"Partial resynchronization request from {replica.address} accepted. Sending "
-            f"{len(rest)} bytes of backlog starting from offset {asked}."
+            f"{len(rest)} bytes of backlog starting from offset {requested_offset}."
         )
         self.count_good_replicas()
-        answer = f"CONTINUE {self.history.id}" if replica.knows_psync2 else "CONTINUE"
+        answer = f"CONTINUE {self.history.id}" if replica.supports_psync2 else "CONTINUE"
         return simple(answer.encode()) + rest
 
-    def synchronize_fully(self, replica: Replica) -> None:
+    def start_full_sync(self, replica: Replica) -> None:
         """Register a replica and queue it for a full sync."""
         self.flush()
         self.full_syncs += 1
@@ -248,7 +255,7 @@ class MasterSide:
             )
         self.transfers.admit(replica)
 
-    def record_of(self, client: Client) -> Replica:
+    def get_or_create_replica(self, client: Client) -> Replica:
         """Return the client's replica record, creating it on first use."""
         if client.replica is None:
             client.replica = Replica(client)
@@ -256,7 +263,7 @@ class MasterSide:
 
     def _admit(self, replica: Replica, state: State) -> None:
         replica.state = state
-        replica.acked_at = replica.asked_at = self.node.loop_time()
+        replica.acked_at = replica.sync_requested_at = self.node.loop_time()
         self.replicas[replica.client] = replica
         replica.client.refresh()
 
@@ -268,22 +275,22 @@ class MasterSide:
         self.transfers.forget(replica)
         self.node.log.warning(f"Connection with replica {replica.address} lost.")
         if not self.replicas:
-            self.note_alone()
+            self.mark_no_replicas()
         self.trim_backlog()
         self.count_good_replicas()
 
-    def note_alone(self) -> None:
+    def mark_no_replicas(self) -> None:
         """Start the `repl-backlog-ttl` countdown."""
-        self._alone_since = self.node.loop_time()
+        self._no_replicas_since = self.node.loop_time()
 
-    def disconnect_talker(self, client: Client, reply: Reply) -> None:
+    def disconnect_for_reply(self, client: Client, reply: Reply) -> None:
         """Disconnect a replica whose command produced a reply, which would corrupt the stream."""
         name = "<unknown>" if client.executing is None else client.executing.name
         self.node.log.warning(
             f"Replica generated a reply to command '{name}', disconnecting it: {describe(client)}"
         )
         if isinstance(reply, bytes) and reply.startswith(b"-"):
-            text = told(reply[1:-2].decode("utf-8", "replace"))
+            text = format_logged_error(reply[1:-2].decode("utf-8", "replace"))
             self.node.log.warning(
                 f"== CRITICAL == This master is sending an error to its replica: '{text}' after "
                 f"processing the command '{name}'"
@@ -315,16 +322,16 @@ class MasterSide:
         """Send a synced replica its buffered stream, and stream to it directly from here on."""
         self.flush()
         replica.streaming = True
-        held = replica.take_held()
+        held = replica.drain_buffer()
         self.bytes_out += len(held)
         if held:
             replica.session.write(held)
 
-    def ask_for_acknowledgments(self) -> None:
+    def request_acks(self) -> None:
         """Send one REPLCONF GETACK to all replicas, on behalf of all clients in WAIT."""
         self.feed_bytes(GETACK)
 
-    def acknowledged_by(self, offset: int) -> int:
+    def count_acks(self, offset: int) -> int:
         """Return the number of online replicas that have acknowledged an offset."""
         return sum(
             replica.state is State.ONLINE and replica.acked >= offset
@@ -351,14 +358,14 @@ class MasterSide:
         is_due = self._ticks % config.repl_ping_replica_period == 0
         self._ticks += 1
         # Send no PING during a failover with a timeout: it would move the offset to catch up with.
-        stands = self.replication.failover.has_time_limit and self.node.pause_mode()
-        if is_due and self.replicas and not self.replication.is_replica and not stands:
+        is_frozen = self.replication.failover.has_time_limit and self.node.pause_mode()
+        if is_due and self.replicas and not self.replication.is_replica and not is_frozen:
             self.feed_bytes(PING)
         for replica in list(self.replicas.values()):
-            self._mind(replica, now)
+            self._check_replica(replica, now)
         ttl = config.repl_backlog_ttl
-        lonely = not self.replicas and ttl and not self.replication.is_replica
-        if lonely and self.backlog is not None and now - self._alone_since > ttl:
+        backlog_can_expire = not self.replicas and ttl and not self.replication.is_replica
+        if backlog_can_expire and self.backlog is not None and now - self._no_replicas_since > ttl:
             # Change the ID, so that a returning replica cannot PSYNC across the unrecorded writes.
             self.history.begin_new(self.node.random)
             self.free_backlog()
@@ -369,11 +376,11 @@ class MasterSide:
         self.transfers.tick()
         self.count_good_replicas()
 
-    def _mind(self, replica: Replica, now: float) -> None:
+    def _check_replica(self, replica: Replica, now: float) -> None:
         """Send a newline keepalive to a waiting replica, or disconnect one that timed out."""
         timeout, to_socket = self.node.config.repl_timeout, self.transfers.target == "socket"
         if replica.state is State.ONLINE:
-            if replica.psync and now - replica.heard_at > timeout:
+            if replica.psync and now - replica.last_seen_at > timeout:
                 self.node.log.warning(
                     f"Disconnecting timedout replica (streaming sync): {replica.address}"
                 )

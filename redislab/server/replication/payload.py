@@ -32,15 +32,19 @@ _BAD_PROTOCOL = (
     "and port are right?"
 )
 _BAD_LENGTH = "Bad protocol from MASTER, it announces a data set of '{}' bytes"
-_NO_FILE = "Opening the temp file needed for MASTER <-> REPLICA synchronization: {}"
-_NO_WRITE = (
+_OPEN_FAILED = "Opening the temp file needed for MASTER <-> REPLICA synchronization: {}"
+_WRITE_FAILED = (
     "Write error or short write writing to the DB dump file needed for MASTER <-> REPLICA "
     "synchronization: {}"
 )
-_NO_SYNC = "Failed trying to sync the temp DB to disk in MASTER <-> REPLICA synchronization: {}"
-_NO_RENAME = "Failed trying to rename the temp DB into {} in MASTER <-> REPLICA synchronization: {}"
+_FSYNC_FAILED = (
+    "Failed trying to sync the temp DB to disk in MASTER <-> REPLICA synchronization: {}"
+)
+_RENAME_FAILED = (
+    "Failed trying to rename the temp DB into {} in MASTER <-> REPLICA synchronization: {}"
+)
 _BAD_MARK = "Replication stream EOF marker is broken"
-_NOT_LOADED = "Failed trying to load the MASTER synchronization DB from {}: {}"
+_LOAD_FAILED = "Failed trying to load the MASTER synchronization DB from {}: {}"
 
 
 class PayloadError(Exception):
@@ -80,7 +84,7 @@ class Payload:
         kind = node.config.repl_diskless_load
         self.swaps = kind == "swapdb"
         self.to_disk = kind == "disabled" or (kind == "on-empty-db" and not _is_empty(node))
-        self.is_marked = self.begun = False
+        self.has_eof_mark = self.begun = False
         self.received = 0
         self.length = -1
         self.rest = b""
@@ -106,18 +110,18 @@ class Payload:
         if not line.startswith(b"$"):
             raise PayloadError(_BAD_PROTOCOL.format(text))
         if line.startswith(b"$EOF:") and len(line) >= 5 + _MARK_BYTES:
-            self.is_marked = True
+            self.has_eof_mark = True
             self.length = 0
             self._mark = line[5 : 5 + _MARK_BYTES]
-            what = "streamed RDB from master with EOF"
+            description = "streamed RDB from master with EOF"
         else:
             digits = line[1:]
             if not digits.isdigit() or len(digits) > 18 or int(digits) > LENGTH_MAX:
                 raise PayloadError(_BAD_LENGTH.format(text[1:]))
             self.length = int(digits)
-            what = f"{self.length} bytes from master"
-        where = "to disk" if self.to_disk else "to parser"
-        self.node.log.notice(f"MASTER <-> REPLICA sync: receiving {what} {where}")
+            description = f"{self.length} bytes from master"
+        destination = "to disk" if self.to_disk else "to parser"
+        self.node.log.notice(f"MASTER <-> REPLICA sync: receiving {description} {destination}")
         if self.to_disk:
             self._open()
         self.begun = True
@@ -129,45 +133,47 @@ class Payload:
         try:
             self._file = environment.disk.open(self._path, "create")
         except OSError as failure:
-            raise PayloadError(_NO_FILE.format(_reason(failure)), is_masters_fault=False) from None
+            raise PayloadError(
+                _OPEN_FAILED.format(_reason(failure)), is_masters_fault=False
+            ) from None
 
-    def take(self, data: bytes) -> bool:
+    def feed(self, data: bytes) -> bool:
         """Add a chunk, and return whether the payload is complete.
 
         Raises:
             PayloadError: The data is invalid or cannot be written to disk.
         """
-        if not self.is_marked:
+        if not self.has_eof_mark:
             missing = self.length - self.received
             data, self.rest = data[:missing], data[missing:]
             self.received += len(data)
-            self._keep(data)
+            self._store(data)
             return self.received >= self.length
         self.received += len(data)
         if self.received > LENGTH_MAX:
             raise PayloadError(_BAD_MARK)
         if not self.to_disk:
-            return self._take_to_parser(data)
+            return self._feed_parser(data)
         # The mark is not part of the data, so hold back the bytes that might be its start.
         data = self._tail + data
         self._tail = data[-_MARK_BYTES:]
-        self._keep(data[:-_MARK_BYTES])
+        self._store(data[:-_MARK_BYTES])
         return self._tail == self._mark
 
-    def _take_to_parser(self, data: bytes) -> bool:
+    def _feed_parser(self, data: bytes) -> bool:
         """Parse a chunk, and check that the EOF mark follows the end of the RDB data."""
-        is_behind = self.loader.done
-        if not is_behind:
-            self._keep(data)
+        was_done = self.loader.done
+        if not was_done:
+            self._store(data)
         if not self.loader.done:
             return False
-        self._tail = self._tail + data if is_behind else self.loader.rest
+        self._tail = self._tail + data if was_done else self.loader.rest
         if not self._mark.startswith(self._tail[:_MARK_BYTES]):
             raise PayloadError(_BAD_MARK)
         self.rest = self._tail[_MARK_BYTES:]
         return len(self._tail) >= _MARK_BYTES
 
-    def _keep(self, data: bytes) -> None:
+    def _store(self, data: bytes) -> None:
         if self._file is None:
             self._read(data)
             return
@@ -175,25 +181,25 @@ class Payload:
             # Reject a bad signature early instead of waiting for an end that may never come.
             self._head = (self._head + data)[:HEADER_BYTES]
             if not any(self._head.startswith(magic[: len(self._head)]) for magic in MAGICS):
-                raise self._not_loaded("Wrong signature trying to load DB from file")
+                raise self._load_error("Wrong signature trying to load DB from file")
         try:
             if self._file.write(data) == len(data):
                 return
             reason = "short write"
         except OSError as failure:
             reason = _reason(failure)
-        raise PayloadError(_NO_WRITE.format(reason), is_masters_fault=False)
+        raise PayloadError(_WRITE_FAILED.format(reason), is_masters_fault=False)
 
     def _read(self, data: bytes) -> None:
         try:
             self.loader.feed(data)
-        except RdbError as damage:
-            raise self._not_loaded(str(damage)) from None
+        except RdbError as error:
+            raise self._load_error(str(error)) from None
 
-    def _not_loaded(self, reason: str) -> PayloadError:
-        return PayloadError(_NOT_LOADED.format("disk" if self.to_disk else "socket", reason))
+    def _load_error(self, reason: str) -> PayloadError:
+        return PayloadError(_LOAD_FAILED.format("disk" if self.to_disk else "socket", reason))
 
-    async def settle(self) -> None:
+    async def commit_file(self) -> None:
         """Fsync the temporary file and durably rename it to the node's RDB file.
 
         Raises:
@@ -206,13 +212,15 @@ class Payload:
         try:
             await self._file.sync()
         except OSError as failure:
-            raise PayloadError(_NO_SYNC.format(_reason(failure)), is_masters_fault=False) from None
+            raise PayloadError(
+                _FSYNC_FAILED.format(_reason(failure)), is_masters_fault=False
+            ) from None
         try:
             disk.rename(self._path, target)
             self._path, self._is_temporary = target, False
             await disk.sync_directory(config.dir)
         except OSError as failure:
-            message = _NO_RENAME.format(config.dbfilename, _reason(failure))
+            message = _RENAME_FAILED.format(config.dbfilename, _reason(failure))
             raise PayloadError(message, is_masters_fault=False) from None
 
     def load(self) -> Iterator[int]:
@@ -228,7 +236,7 @@ class Payload:
             try:
                 file = self.node.environment.disk.open(self._path, "read")
             except OSError as failure:
-                raise self._not_loaded(_reason(failure)) from None
+                raise self._load_error(_reason(failure)) from None
             try:
                 while piece := file.read(
                     _SLOW_READ_BYTES if self.node.config.key_load_delay > 0 else _READ_BYTES
@@ -239,12 +247,12 @@ class Payload:
                 file.close()
         try:
             self.loader.finish()
-        except RdbError as damage:
-            raise self._not_loaded(str(damage)) from None
-        if self.loader.rest and not self.is_marked:
-            raise self._not_loaded("there is more than the data set")
+        except RdbError as error:
+            raise self._load_error(str(error)) from None
+        if self.loader.rest and not self.has_eof_mark:
+            raise self._load_error("there is more than the data set")
 
-    def take_over(self) -> Sequence[Keyspace]:
+    def swap_in(self) -> Sequence[Keyspace]:
         """Replace the node's data with the loaded data.
 
         Returns:
@@ -254,13 +262,13 @@ class Payload:
             PayloadError: A function library failed to load.
         """
         try:
-            return self.loader.take_over()
-        except RdbError as damage:
-            raise self._not_loaded(str(damage)) from None
+            return self.loader.swap_in()
+        except RdbError as error:
+            raise self._load_error(str(error)) from None
 
     def discard(self) -> None:
         """Abandon the payload and delete the temporary file, if any."""
-        self.loader.forget()
+        self.loader.abort()
         if self._file is None:
             return
         self._file.close()

@@ -22,7 +22,7 @@ class State(Enum):
 
 
 # The names of these states in INFO (`replstateToString`).
-_SHOWN = {
+_INFO_NAMES = {
     State.WAIT_START: "wait_bgsave",
     State.WAIT_END: "wait_bgsave",
     State.SENDING: "send_bulk",
@@ -53,17 +53,17 @@ class Replica:
         self.state = State.NONE
         self.announced_host = ""
         self.port = 0
-        self.takes_eof = self.knows_psync2 = False
+        self.supports_eof = self.supports_psync2 = False
         self.psync = True
         self.only_rdb = False
-        self.without: frozenset[str] = frozenset()
+        self.excluded: frozenset[str] = frozenset()
         self.streaming = False
         self.first_offset = 0
         self.acked = 0
-        self.acked_at = self.asked_at = client.node.loop_time()
+        self.acked_at = self.sync_requested_at = client.node.loop_time()
         self.stuck_since: float | None = None
-        self._held: list[bytes] = []
-        self.held_bytes = 0
+        self._buffered: list[bytes] = []
+        self.buffered_bytes = 0
 
     @property
     def session(self) -> Session:
@@ -86,48 +86,48 @@ class Replica:
         return f"{host}:{self.port}"
 
     @property
-    def shown_state(self) -> str:
+    def info_state(self) -> str:
         """The state name in INFO; empty if INFO omits this replica."""
-        return _SHOWN.get(self.state, "")
+        return _INFO_NAMES.get(self.state, "")
 
     @property
-    def heard_at(self) -> float:
+    def last_seen_at(self) -> float:
         """The loop time of the replica's last input; it sends newlines while loading."""
         return max(self.acked_at, self.client.last_used)
 
-    def is_at(self, host: str, port: int) -> bool:
+    def has_address(self, host: str, port: int) -> bool:
         """Return whether the replica listens on this host and port."""
         return self.host.lower() == host.lower() and self.port == port
 
     @property
-    def takes_stream(self) -> bool:
+    def receives_stream(self) -> bool:
         """Whether the replica gets the stream: its snapshot has started and it is not RDB-only."""
         return not self.only_rdb and self.state is not State.WAIT_START
 
-    def hold(self, data: bytes) -> None:
+    def buffer(self, data: bytes) -> None:
         """Buffer a part of the stream until the replica is ready for it."""
-        self._held.append(data)
-        self.held_bytes += len(data)
+        self._buffered.append(data)
+        self.buffered_bytes += len(data)
 
-    def hold_as(self, other: Replica) -> None:
+    def copy_buffer_from(self, other: Replica) -> None:
         """Copy another replica's buffered stream."""
-        self._held = list(other._held)
-        self.held_bytes = other.held_bytes
+        self._buffered = list(other._buffered)
+        self.buffered_bytes = other.buffered_bytes
 
-    def take_held(self) -> bytes:
+    def drain_buffer(self) -> bytes:
         """Return the buffered stream and clear the buffer."""
-        held, self._held = b"".join(self._held), []
-        self.held_bytes = 0
+        held, self._buffered = b"".join(self._buffered), []
+        self.buffered_bytes = 0
         return held
 
     @property
     def unread_bytes(self) -> int:
         """The number of stream bytes that the replica has not read yet."""
-        return self.held_bytes + self.session.transport.get_write_buffer_size()
+        return self.buffered_bytes + self.session.transport.get_write_buffer_size()
 
     def lag(self, now: float) -> int:
         """Return the whole seconds since the replica's last input, or 0 if it is not online."""
-        return int(now - self.heard_at) if self.state is State.ONLINE else 0
+        return int(now - self.last_seen_at) if self.state is State.ONLINE else 0
 
     def __repr__(self) -> str:
         return f"<Replica {self.address} {self.state.value} at {self.acked}>"

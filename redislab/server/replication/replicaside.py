@@ -18,9 +18,9 @@ from redislab.server.persistence.appendfile import State
 from redislab.server.persistence.background import RDB
 from redislab.server.persistence.disk import in_background
 from redislab.server.replication.apply import Applier
-from redislab.server.replication.discard import discard
-from redislab.server.replication.handshake import HANDSHAKE, Step
-from redislab.server.replication.link import Ending, MasterLink
+from redislab.server.replication.discard import free_databases
+from redislab.server.replication.handshake import HANDSHAKE_STATES, ReplState
+from redislab.server.replication.link import CloseReason, MasterLink
 from redislab.server.replication.payload import PayloadError
 
 if TYPE_CHECKING:
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
 
 _BACK_OFF_MAX_SECONDS = 60.0  # after protocol errors
 _BACK_OFF_LOST_MAX_SECONDS = 8.0  # after dropped connections
-_HELD_LEAST_SECONDS = 0.01
-_UNSEEN_MAX = 1 << 18  # bytes loaded before yielding to the event loop
-_TRUSTED_AFTER_SECONDS = 10.0  # of streaming without a failure
+_MIN_STABLE_LINK_SECONDS = 0.01
+_MAX_BYTES_PER_YIELD = 1 << 18  # bytes loaded before yielding to the event loop
+_BACK_OFF_RESET_SECONDS = 10.0  # of streaming without a failure
 _TIMEOUT_IN_TRANSFER = (
     "Timeout receiving bulk data from MASTER... If the problem persists try to set the "
     "'repl-timeout' parameter in redis.conf to a larger value."
@@ -64,32 +64,32 @@ class ReplicaSide:
         self.down_since: float | None = None
         self.loading: Literal["", "sync", "async"] = ""
         self.loading_task: asyncio.Task[None] | None = None
-        self._speaks_psync = self._is_heard = True
-        self._troubles = 0
-        self._since = 0.0
-        self._not_before = float("-inf")
+        self._speaks_psync = self._sends_acks = True
+        self._failed_attempts = 0
+        self._connected_at = 0.0
+        self._next_attempt_at = float("-inf")
 
     @property
     def connected(self) -> bool:
         """Whether the link is up and receiving the master's stream."""
-        return self.link is not None and self.link.step is Step.CONNECTED
+        return self.link is not None and self.link.step is ReplState.CONNECTED
 
     @property
-    def step(self) -> Step:
+    def step(self) -> ReplState:
         """The state of the link to the master."""
         if self.master is None:
-            return Step.NONE
-        return Step.CONNECT if self.link is None else self.link.step
+            return ReplState.NONE
+        return ReplState.CONNECT if self.link is None else self.link.step
 
     @property
     def state_name(self) -> str:
         """The state of the link, as ROLE reports it."""
         if self.link is not None and self.link.in_handshake:
             return "handshake"
-        return {Step.TRANSFER: "sync"}.get(self.step, self.step.value)
+        return {ReplState.TRANSFER: "sync"}.get(self.step, self.step.value)
 
     @property
-    def knows_history(self) -> bool:
+    def has_cached_master(self) -> bool:
         """Whether the replica has a replication ID and offset for a partial resync."""
         return self.applier is not None and self._speaks_psync
 
@@ -103,7 +103,7 @@ class ReplicaSide:
         """The number of stream bytes received but not yet applied."""
         if self.applier is None or self.link is None or not self.connected:
             return 0
-        return self.applier.unapplied + self.link.held_bytes
+        return self.applier.unapplied + self.link.buffered_bytes
 
     @property
     def transport(self) -> asyncio.Transport | None:
@@ -115,31 +115,31 @@ class ReplicaSide:
     def follow(self, host: str, port: int) -> None:
         """Set the master and connect to it."""
         self.master = (host, port)
-        self._troubles, self._not_before = 0, float("-inf")
+        self._failed_attempts, self._next_attempt_at = 0, float("-inf")
         self.connect("Connecting to MASTER {}:{}")
 
-    def leave(self) -> None:
+    def unset_master(self) -> None:
         """Unset the master and close the link."""
         self.master = None
         if self.link is not None:
-            self.link.close(Ending.LOST)
+            self.link.close(CloseReason.LOST)
 
-    def know_history(self, database: int = 0) -> None:
+    def cache_self_as_master(self, database: int = 0) -> None:
         """Create a cached master from the node's own ID and offset, to allow a partial resync."""
         self.node.log.notice(
             "Before turning into a replica, using my own master parameters to synthesize a cached "
             "master: I may be able to synchronize with the new master with just a partial transfer."
         )
         self.applier = Applier(self.node, self.replication.masterside, database)
-        self._speaks_psync = self._is_heard = True
+        self._speaks_psync = self._sends_acks = True
 
-    def forget_history(self) -> None:
+    def discard_cached_master(self) -> None:
         """Discard the cached master, which rules out a partial resync."""
         if self.applier is not None:
             self.node.log.notice("Discarding previously cached master state.")
             self.applier = None
 
-    def connect(self, line: str) -> None:
+    def connect(self, log_format: str) -> None:
         """Start connecting to the master, and log `log_format` with its host and port."""
         if self.master is None or self.link is not None or self.node.stopping:
             return
@@ -148,11 +148,11 @@ class ReplicaSide:
             # its own files would be applied to the master's data. `Replication.start` connects.
             return
         host, port = self.master
-        self.node.log.notice(line.format(host, port))
+        self.node.log.notice(log_format.format(host, port))
         self.link = MasterLink(self)
         self.link.dial(host, port)
 
-    def link_lost(self, link: MasterLink, was: Step, ending: Ending) -> None:
+    def link_lost(self, link: MasterLink, previous_step: ReplState, reason: CloseReason) -> None:
         """Handle a closed link: reconnect now, on the next tick, or after a backoff."""
         if link is not self.link:
             return
@@ -160,25 +160,25 @@ class ReplicaSide:
         self._end_load()
         if self.node.stopping:
             return
-        is_short = was is Step.TRANSFER
-        if was is Step.CONNECTED:
-            is_short = self.node.loop_time() - self._since < _HELD_LEAST_SECONDS
-            self._lost_stream(keeps_place=ending is not Ending.LIED)
-        if ending is Ending.LIED:
-            self._back_off(min(2.0**self._troubles, _BACK_OFF_MAX_SECONDS))
-        elif ending is Ending.LOST and is_short:
-            doubled = 2.0 ** (self._troubles - 1) if self._troubles else 0.0
+        is_short = previous_step is ReplState.TRANSFER
+        if previous_step is ReplState.CONNECTED:
+            is_short = self.node.loop_time() - self._connected_at < _MIN_STABLE_LINK_SECONDS
+            self._lost_stream(cache_master=reason is not CloseReason.PROTOCOL_ERROR)
+        if reason is CloseReason.PROTOCOL_ERROR:
+            self._back_off(min(2.0**self._failed_attempts, _BACK_OFF_MAX_SECONDS))
+        elif reason is CloseReason.LOST and is_short:
+            doubled = 2.0 ** (self._failed_attempts - 1) if self._failed_attempts else 0.0
             self._back_off(min(doubled, _BACK_OFF_LOST_MAX_SECONDS))
-        if ending is Ending.LOST and self._not_before <= self.node.loop_time():
-            how = "" if was is Step.CONNECTED else " after failure"
-            self.connect("Reconnecting to MASTER {}:{}" + how)
+        if reason is CloseReason.LOST and self._next_attempt_at <= self.node.loop_time():
+            suffix = "" if previous_step is ReplState.CONNECTED else " after failure"
+            self.connect("Reconnecting to MASTER {}:{}" + suffix)
 
-    def _lost_stream(self, *, keeps_place: bool) -> None:
+    def _lost_stream(self, *, cache_master: bool) -> None:
         self.down_since = self.node.loop_time()
         self.node.log.warning("Connection with master lost.")
         assert self.applier is not None, "a stream was followed"
         self.applier.disconnect()
-        if keeps_place and self._speaks_psync:
+        if cache_master and self._speaks_psync:
             self.node.log.notice("Caching the disconnected master state.")
         else:
             self.applier = None
@@ -186,39 +186,39 @@ class ReplicaSide:
 
     def _back_off(self, seconds: float) -> None:
         """Delay the next attempt after an incomplete payload or invalid data."""
-        self._troubles += 1
-        self._not_before = self.node.loop_time() + seconds
+        self._failed_attempts += 1
+        self._next_attempt_at = self.node.loop_time() + seconds
         if self.master is not None and seconds:
             host, port = self.master
             self.node.log.warning(
-                f"No synchronization with MASTER {host}:{port} in {self._troubles} attempts; "
+                f"No synchronization with MASTER {host}:{port} in {self._failed_attempts} attempts; "
                 f"trying again in {seconds:g} seconds"
             )
             self.node.call_later(seconds, self._try_again)
 
     def _try_again(self) -> None:
-        if self.node.loop_time() >= self._not_before:
+        if self.node.loop_time() >= self._next_attempt_at:
             self.connect("Connecting to MASTER {}:{}")
 
     def forget(self, client: Client) -> None:
         """Close the link if the removed client is the master (CLIENT KILL)."""
         if self.applier is not None and client is self.applier.client and self.link is not None:
-            self.link.close(Ending.LOST)
+            self.link.close(CloseReason.LOST)
 
     # -- the handshake ---------------------------------------------------------------------------
 
-    def request(self) -> tuple[bytes, ...]:
+    def psync_command(self) -> tuple[bytes, ...]:
         """Return the PSYNC command to send, for a partial resync if possible."""
         log, history = self.node.log, self.history
-        more = (b"FAILOVER",) if self.replication.failover.is_in_progress else ()
-        if not self.knows_history:
+        options = (b"FAILOVER",) if self.replication.failover.is_in_progress else ()
+        if not self.has_cached_master:
             log.notice("Partial resynchronization not possible (no cached master)")
-            return (b"PSYNC", b"?", b"-1", *more)
-        wanted = history.offset + 1
-        log.notice(f"Trying a partial resynchronization (request {history.id}:{wanted}).")
-        return (b"PSYNC", history.id.encode(), b"%d" % wanted, *more)
+            return (b"PSYNC", b"?", b"-1", *options)
+        next_offset = history.offset + 1
+        log.notice(f"Trying a partial resynchronization (request {history.id}:{next_offset}).")
+        return (b"PSYNC", history.id.encode(), b"%d" % next_offset, *options)
 
-    def continue_with(self, link: MasterLink, replication_id: str) -> None:
+    def on_partial_resync(self, link: MasterLink, replication_id: str) -> None:
         """Handle +CONTINUE: resume the stream at the current offset."""
         log, masterside = self.node.log, self.replication.masterside
         assert self.applier is not None, "a partial resync needs a cached master"
@@ -250,56 +250,58 @@ class ReplicaSide:
         """Load the payload next to the current data, and swap it in once it is complete."""
         node, log = self.node, self.node.log
         try:
-            self._stop_saving(tell=payload.to_disk)
-            await payload.settle()
+            self._stop_saving(log_kill=payload.to_disk)
+            await payload.commit_file()
             if payload.to_disk:
                 log.notice("MASTER <-> REPLICA sync: Loading DB in memory")
                 self._set_loading("sync")
             await self._read(payload)
             swaps = payload.swaps and not payload.to_disk
-            what = "Swapping active DB with loaded DB" if swaps else "Flushing old data"
-            self._change_over(payload, f"MASTER <-> REPLICA sync: {what}")
-        except PayloadError as wrong:
+            action = "Swapping active DB with loaded DB" if swaps else "Flushing old data"
+            self._swap_in(payload, f"MASTER <-> REPLICA sync: {action}")
+        except PayloadError as error:
             self.loading_task = None
-            link.give_up(wrong)
+            link.abort_transfer(error)
             return
         if swaps:
             log.notice("MASTER <-> REPLICA sync: Discarding old DB in background")
         self.loading_task = None
         self._end_load()
-        link.loaded()
+        link.on_loaded()
         self._begin_stream(link)
         log.notice("MASTER <-> REPLICA sync: Finished with success")
-        if payload.is_marked:
+        if payload.has_eof_mark:
             self.acknowledge()
         self.restart_append_only_file()
         if node.engine.ready:
             node.blocking.serve_ready()
-        link.go_on(payload.rest)
+        link.resume_after_load(payload.rest)
 
     async def _read(self, payload: Payload) -> None:
         """Load the payload from disk, yielding to the event loop unless it is small."""
-        config, unseen, keys = self.node.config, 0, 0
+        config, bytes_since_yield, keys = self.node.config, 0, 0
         for size in payload.load():
-            unseen += size
-            more, keys = payload.loader.loaded - keys, payload.loader.loaded
+            bytes_since_yield += size
+            new_keys, keys = payload.loader.loaded - keys, payload.loader.loaded
             if config.key_load_delay > 0:
-                await asyncio.sleep(more * config.key_load_delay / 1e6)
-            elif unseen >= min(config.loading_process_events_interval_bytes, _UNSEEN_MAX):
-                unseen = 0
+                await asyncio.sleep(new_keys * config.key_load_delay / 1e6)
+            elif bytes_since_yield >= min(
+                config.loading_process_events_interval_bytes, _MAX_BYTES_PER_YIELD
+            ):
+                bytes_since_yield = 0
                 await asyncio.sleep(0)
 
-    def _stop_saving(self, *, tell: bool) -> None:
+    def _stop_saving(self, *, log_kill: bool) -> None:
         """Cancel background saves, whose stale data must not overwrite the received file."""
         persistence, log = self.node.persistence, self.node.log
-        if tell and persistence.active == RDB:
+        if log_kill and persistence.active_job == RDB:
             log.notice(
                 "Replica is about to load the RDB file received from the master, but there is a "
                 "pending RDB child running. Killing process "
                 f"{self.node.environment.process_id} and removing its temp file to avoid any race"
             )
         persistence.saving.cancel()
-        self.replication.masterside.transfers.end()
+        self.replication.masterside.transfers.abort_snapshot()
 
     def restart_append_only_file(self) -> None:
         """Start a new AOF from the current data, if `appendonly` is enabled."""
@@ -307,24 +309,24 @@ class ReplicaSide:
         if self.node.config.appendonly and persistence.aof.state is State.OFF:
             persistence.rewriting.switch_on()
 
-    def _change_over(self, payload: Payload, line: str) -> None:
+    def _swap_in(self, payload: Payload, log_line: str) -> None:
         """Replace the node's data, replication ID and offset with those of the payload.
 
         Raises:
             PayloadError: The swap failed; the node is unchanged.
         """
         node, masterside = self.node, self.replication.masterside
-        old = payload.take_over()
+        old = payload.swap_in()
         if node.config.replica_lazy_flush or (payload.swaps and not payload.to_disk):
-            in_background(node, discard(node, old))
-        node.engine.own_expiring.clear()
+            in_background(node, free_databases(node, old))
+        node.engine.replica_expiring_keys.clear()
         if node.persistence.aof.state is not State.OFF:
             node.persistence.rewriting.switch_off()
-        self.forget_history()
+        self.discard_cached_master()
         # Sub-replicas need a full sync too.
         masterside.disconnect_replicas()
         masterside.free_backlog()
-        node.log.notice(line)
+        node.log.notice(log_line)
         if payload.history:
             self.history.adopt(payload.history, payload.offset)
         else:
@@ -333,7 +335,7 @@ class ReplicaSide:
         masterside.create_backlog()
         self._speaks_psync = bool(payload.history)
         # After an EOF mark, even a pre-PSYNC master needs ACKs, and it may have missed the first.
-        self._is_heard = self._speaks_psync or payload.is_marked
+        self._sends_acks = self._speaks_psync or payload.has_eof_mark
         self.applier = Applier(node, masterside, payload.loader.stream_database)
         if not payload.to_disk:
             node.engine.dirty += 1
@@ -362,32 +364,32 @@ class ReplicaSide:
         applier, transport = self.applier, link.transport
         assert applier is not None, "a stream needs an applier"
         assert transport is not None, "a stream needs a connection"
-        self.node.listeners.describe(applier.client, transport)
+        self.node.listeners.set_client_addresses(applier.client, transport)
         applier.connect()
-        self.down_since, self._since = None, self.node.loop_time()
+        self.down_since, self._connected_at = None, self.node.loop_time()
         self.node.refresh()
 
     def receive(self, link: MasterLink, data: bytes) -> None:
         """Apply a chunk of the stream, and close the link on a protocol error."""
         applier = self.applier
         assert applier is not None, "a stream is followed"
-        wrong = applier.take(data, self.acknowledge_at)
-        if wrong:
-            reason = wrong.removeprefix("Protocol error: ")
+        protocol_error = applier.feed(data, self.acknowledge_at)
+        if protocol_error:
+            reason = protocol_error.removeprefix("Protocol error: ")
             self.node.log.warning(
                 f"Protocol error ({reason}) from client: {describe(applier.client)}."
             )
-            link.close(Ending.LIED)
+            link.close(CloseReason.PROTOCOL_ERROR)
 
     def must_wait(self, link: MasterLink) -> bool:
         """Return whether input from the master must wait, as input from clients does."""
         node = self.node
         if node.asleep:
             return True
-        if link.step in HANDSHAKE:
+        if link.step in HANDSHAKE_STATES:
             return False
         is_busy = node.scripts.slow.client is not None
-        return is_busy or (link.step is Step.CONNECTED and bool(node.pause_mode()))
+        return is_busy or (link.step is ReplState.CONNECTED and bool(node.pause_mode()))
 
     def resume(self) -> None:
         """Process the master's input that was deferred while the node was blocked."""
@@ -401,7 +403,7 @@ class ReplicaSide:
     def acknowledge_at(self, offset: int) -> None:
         """Send REPLCONF ACK with the given offset."""
         if self.link is not None and self.connected:
-            self.link.say(b"REPLCONF", b"ACK", b"%d" % offset)
+            self.link.send_command(b"REPLCONF", b"ACK", b"%d" % offset)
 
     # -- periodic work ---------------------------------------------------------------------------
 
@@ -410,32 +412,32 @@ class ReplicaSide:
         if self.master is None:
             return
         now = self.node.loop_time()
-        if self.connected and now - self._since > _TRUSTED_AFTER_SECONDS:
-            self._troubles = 0
+        if self.connected and now - self._connected_at > _BACK_OFF_RESET_SECONDS:
+            self._failed_attempts = 0
         if self.link is not None:
-            self._mind(self.link, now)
-        elif now > self._not_before:
+            self._check_timeout(self.link, now)
+        elif now > self._next_attempt_at:
             self.connect("Connecting to MASTER {}:{}")
-        if self.link is not None and self.link.step is Step.TRANSFER and self.loading:
+        if self.link is not None and self.link.step is ReplState.TRANSFER and self.loading:
             self.link.write(b"\n")
-        if self._is_heard:
+        if self._sends_acks:
             self.acknowledge()
 
-    def _mind(self, link: MasterLink, now: float) -> None:
+    def _check_timeout(self, link: MasterLink, now: float) -> None:
         """Close the link if it has been silent for longer than `repl-timeout`."""
         if now - link.last_io <= self.node.config.repl_timeout or self.loading_task is not None:
             return
-        if link.step is Step.CONNECTED:
+        if link.step is ReplState.CONNECTED:
             self.node.log.warning("MASTER timeout: no data nor PING received...")
-        elif link.step is Step.TRANSFER:
+        elif link.step is ReplState.TRANSFER:
             self.node.log.warning(_TIMEOUT_IN_TRANSFER)
         else:
             self.node.log.warning("Timeout connecting to the MASTER...")
-        link.close(Ending.LOST)
+        link.close(CloseReason.LOST)
 
     def stop(self) -> None:
         """Close the link and cancel any load at shutdown."""
         self.master = None
         if self.link is not None:
-            self.link.close(Ending.LOST)
+            self.link.close(CloseReason.LOST)
         self._end_load()

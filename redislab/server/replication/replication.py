@@ -53,16 +53,16 @@ class Replication:
         self.failover = Failover(self)
         self.started = False
         self._expired: list[tuple[int, bytes]] = []
-        self.take_role()
+        self.apply_configured_role()
         for name in ("min-replicas-to-write", "min-replicas-max-lag"):
             node.config.on_change(name, self.masterside.count_good_replicas)
             node.config.on_change(name, node.refresh)
         for name in ("replica-read-only", "replica-serve-stale-data"):
-            node.config.on_change(name, self.follow_state)
+            node.config.on_change(name, self.update_engine_flags)
 
     # -- lifecycle -------------------------------------------------------------------------------
 
-    def take_role(self) -> None:
+    def apply_configured_role(self) -> None:
         """Become a replica if `replicaof` is set, before loading, so expired keys are kept."""
         node = self.node
         self.replicaside.master = node.config.replicaof
@@ -76,33 +76,33 @@ class Replication:
         self._expired.clear()
         self.node.call_later(_TICK_SECONDS, self._tick)
         if self.replicaside.master is not None:
-            self.follow_state()
+            self.update_engine_flags()
             self.replicaside.follow(*self.replicaside.master)
 
-    def restore(self, facts: Mapping[bytes, bytes]) -> None:
+    def restore(self, aux_fields: Mapping[bytes, bytes]) -> None:
         """Restore the replication ID and offset from a loaded RDB file, if it has them.
 
         A replica then tries a partial resync, and a master accepts one from that offset.
 
         Args:
-            facts: The aux fields of the RDB file.
+            aux_fields: The aux fields of the RDB file.
         """
-        replication_id = facts.get(b"repl-id", b"").decode("latin-1")
-        offset = leading_integer(facts.get(b"repl-offset", b"-1"))
+        replication_id = aux_fields.get(b"repl-id", b"").decode("latin-1")
+        offset = leading_integer(aux_fields.get(b"repl-offset", b"-1"))
         if len(replication_id) != len(NO_ID) or not 0 <= offset <= OFFSET_MAX:
             return
         history = self.history
         if self.is_replica:
             history.id, history.offset = replication_id, offset
-            database = leading_integer(facts.get(b"repl-stream-db", b"0"))
-            self.replicaside.know_history(database % len(self.node.engine.databases))
+            database = leading_integer(aux_fields.get(b"repl-stream-db", b"0"))
+            self.replicaside.cache_self_as_master(database % len(self.node.engine.databases))
             return
         history.second_id, history.second_offset = replication_id, offset + 1
         history.offset = offset
         self.masterside.create_backlog()
         for database, key in self._expired:
             self.masterside.feed([(database, [b"DEL", key])])
-        self.masterside.note_alone()
+        self.masterside.mark_no_replicas()
 
     def note_expired(self, database: Keyspace, key: bytes) -> None:
         """Record a key that expired during the startup load, to delete it on the replicas."""
@@ -121,7 +121,7 @@ class Replication:
         self.replicaside.stop()
 
     def _tick(self) -> None:
-        failing_over = self.failover.is_under_way
+        failing_over = self.failover.is_active
         self.node.call_later(
             _TICK_SECONDS_FAILING_OVER if failing_over else _TICK_SECONDS, self._tick
         )
@@ -144,13 +144,13 @@ class Replication:
         # Pending deletions belong to the current data, not to the data of a full sync.
         self.node.propagation.flush(together=False)
         self.masterside.flush()
-        self.replicaside.leave()
+        self.replicaside.unset_master()
         self.waits.forget_all()
         self.node.unblock_for_role_change(_UNBLOCKED)
-        self._become(master=False)
+        self._set_role(master=False)
         self.node.config.replicaof = (host, port)
         if was_master:
-            self.replicaside.know_history()
+            self.replicaside.cache_self_as_master()
         # Keep the sub-replicas: if this node gets a partial resync, their streams stay valid.
         self.replicaside.follow(host, port)
         self.node.refresh()
@@ -159,13 +159,13 @@ class Replication:
         """Become a master, keeping the data under a new replication ID (REPLICAOF NO ONE)."""
         if not self.is_replica:
             return
-        self._become(master=True)
-        self.replicaside.leave()
-        self.replicaside.forget_history()
+        self._set_role(master=True)
+        self.replicaside.unset_master()
+        self.replicaside.discard_cached_master()
         self.replicaside.down_since = None
         self.node.config.replicaof = None
         # Keep the old ID as the secondary one, because the sibling replicas still use it.
-        self.history.branch_off(self.node.random)
+        self.history.shift_id(self.node.random)
         self.node.log.warning(
             f"Setting secondary replication ID to {self.history.second_id}, valid up to offset: "
             f"{self.history.second_offset}. New replication ID is {self.history.id}"
@@ -173,18 +173,18 @@ class Replication:
         self.masterside.disconnect_replicas()
         self.masterside.encoder.database = -1
         self.masterside.start_feeding()
-        self.masterside.note_alone()
+        self.masterside.mark_no_replicas()
         self.replicaside.restart_append_only_file()
         self.node.refresh()
 
-    def _become(self, *, master: bool) -> None:
+    def _set_role(self, *, master: bool) -> None:
         self.node.role = "master" if master else "replica"
         self.node.log.role = "M" if master else "S"
-        self.follow_state()
+        self.update_engine_flags()
         if not master:
             self.masterside.stop_feeding()
 
-    def follow_state(self) -> None:
+    def update_engine_flags(self) -> None:
         """Update the engine's role flags; only a master that is not paused expires keys."""
         engine, is_replica = self.node.engine, self.node.role == "replica"
         engine.expires_by_itself = not is_replica and not self.node.pauses
@@ -202,7 +202,7 @@ class Replication:
         self.masterside.forget(client)
         self.replicaside.forget(client)
 
-    def image_facts(self) -> dict[str, object]:
+    def rdb_aux_fields(self) -> dict[str, object]:
         """Return the replication aux fields for an RDB file; empty if there is no stream."""
         if self.is_replica:
             database = self.replicaside.database
@@ -219,13 +219,13 @@ class Replication:
     # -- command checks --------------------------------------------------------------------------
 
     @property
-    def refuses_writes(self) -> str:
+    def write_refusal(self) -> str:
         """The error that writes get (READONLY or NOREPLICAS); empty if they are allowed."""
         config = self.node.config
         if self.is_replica:
             return READONLY if config.replica_read_only else ""
-        least = config.min_replicas_to_write
-        if least and config.min_replicas_max_lag and self.masterside.good_replicas < least:
+        required = config.min_replicas_to_write
+        if required and config.min_replicas_max_lag and self.masterside.good_replicas < required:
             return NOREPLICAS
         return ""
 
@@ -243,7 +243,7 @@ class Replication:
         """
         if client.is_master:
             return
-        refusal = self.refuses_writes
+        refusal = self.write_refusal
         if refusal and "write" in flags:
             raise CommandError(refusal)
 

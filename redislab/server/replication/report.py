@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.server.replication.handshake import Step
+from redislab.server.replication.handshake import ReplState
 
 if TYPE_CHECKING:
     from redislab.server.node import Node
@@ -19,17 +19,17 @@ def fields(node: Node) -> Fields:
     history, side = replication.history, replication.masterside
     found: Fields = [("role", "slave" if replication.is_replica else "master")]
     if replication.is_replica:
-        found += _of_master(replication.replicaside)
+        found += _master_link_fields(replication.replicaside)
     found.append(("connected_slaves", len(side.replicas)))
     config = node.config
     if config.min_replicas_to_write and config.min_replicas_max_lag:
         found.append(("min_slaves_good_slaves", side.good_replicas))
     now = node.loop_time()
-    shown = [each for each in side.replicas.values() if each.shown_state]
+    shown = [each for each in side.replicas.values() if each.info_state]
     for number, replica in enumerate(shown):
-        where = f"ip={replica.host},port={replica.port},state={replica.shown_state}"
+        description = f"ip={replica.host},port={replica.port},state={replica.info_state}"
         offset = f"offset={replica.acked},lag={replica.lag(now)}"
-        found.append((f"slave{number}", f"{where},{offset}"))
+        found.append((f"slave{number}", f"{description},{offset}"))
     backlog = side.backlog
     found += [
         ("master_failover_state", replication.failover.state),
@@ -45,14 +45,14 @@ def fields(node: Node) -> Fields:
     return found
 
 
-def _of_master(side: ReplicaSide) -> Fields:
+def _master_link_fields(side: ReplicaSide) -> Fields:
     """Return the INFO fields that describe a replica's link to its master."""
     assert side.master is not None
     host, port = side.master
     node, link = side.node, side.link
     now = node.loop_time()
     offset = 1 if side.applier is None else side.history.offset
-    is_transfer = side.step is Step.TRANSFER
+    is_transfer = side.step is ReplState.TRANSFER
     last_io = now if link is None else link.last_io
     found: Fields = [
         ("master_host", host),

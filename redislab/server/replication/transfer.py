@@ -21,7 +21,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from redislab.server.persistence.background import delay_keys
-from redislab.server.persistence.saving import KILLED_BY
+from redislab.server.persistence.saving import KILL_SIGNAL
 from redislab.server.replication.image import take_image
 from redislab.server.replication.replica import Replica, State
 from redislab.wire.resp import error, simple
@@ -35,7 +35,7 @@ _SLICE_SECONDS = 0.002
 _SLICE_BYTES = 256 * 1024
 # Serialization pauses while a replica has more than this many bytes unread.
 _UNREAD_MAX = 1024 * 1024
-_LOOK_SECONDS = 0.005
+_POLL_SECONDS = 0.005
 _MARK_BYTES = 20
 _FILE_READ_BYTES = 64 * 1024
 _ATTACHED = "Waiting for end of BGSAVE for SYNC"
@@ -72,22 +72,22 @@ class Transfers:
         """Start, join or schedule a snapshot for a replica that needs a full sync."""
         log, config = self.node.log, self.node.config
         if config.repl_disable_tcp_nodelay:
-            _collect_small_packets(replica)
+            _disable_tcp_nodelay(replica)
         if self.target == "socket":
             log.notice("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
         elif self.target == "disk":
             log.notice(
                 "Waiting for end of BGSAVE for SYNC" if self._attach(replica) else _NO_ATTACHING
             )
-        elif self.node.persistence.active == "RDB":
+        elif self.node.persistence.active_job == "RDB":
             log.notice(_NO_ATTACHING)
-        elif config.repl_diskless_sync and replica.takes_eof and config.repl_diskless_sync_delay:
+        elif config.repl_diskless_sync and replica.supports_eof and config.repl_diskless_sync_delay:
             log.notice("Delay next BGSAVE for diskless SYNC")
-        elif self._other_work:
+        elif self._is_busy:
             log.notice(_BUSY)
         else:
             # Start after the PSYNC or SYNC command has returned.
-            self.node.loop.call_soon(self._start, replica.without)
+            self.node.loop.call_soon(self._start, replica.excluded)
 
     def _attach(self, replica: Replica) -> bool:
         """Attach a replica to the running disk snapshot, and return whether that was possible."""
@@ -99,46 +99,49 @@ class Transfers:
             ),
             None,
         )
-        if first is None or first.without != replica.without:
+        if first is None or first.excluded != replica.excluded:
             return False
-        if first.takes_eof > replica.takes_eof or first.knows_psync2 > replica.knows_psync2:
+        if (
+            first.supports_eof > replica.supports_eof
+            or first.supports_psync2 > replica.supports_psync2
+        ):
             return False
         if not replica.only_rdb:
-            replica.hold_as(first)
-        self._greet(replica, first.first_offset)
+            replica.copy_buffer_from(first)
+        self._setup_full_resync(replica, first.first_offset)
         return True
 
     def tick(self) -> None:
         """Start a delayed snapshot once it is due (`shouldStartChildReplication`)."""
         self._remove_file()
         waiting = self._waiting()
-        if not waiting or self.target or self._other_work:
+        if not waiting or self.target or self._is_busy:
             return
         config, now = self.node.config, self.node.loop_time()
-        most = config.repl_diskless_sync_max_replicas
-        longest = max(now - each.asked_at for each in waiting)
+        max_replicas = config.repl_diskless_sync_max_replicas
+        longest_wait = max(now - each.sync_requested_at for each in waiting)
         if (
             not config.repl_diskless_sync
-            or (most and len(waiting) >= most)
-            or longest >= config.repl_diskless_sync_delay
+            or (max_replicas and len(waiting) >= max_replicas)
+            or longest_wait >= config.repl_diskless_sync_delay
         ):
-            self._start(waiting[0].without)
+            self._start(waiting[0].excluded)
 
     def forget(self, replica: Replica) -> None:
         """Remove a disconnected replica from its transfer."""
         if replica in self._batch:
             self._batch.remove(replica)
-            self.node.call_later(0.0, self._end_if_unwanted)
+            self.node.call_later(0.0, self._abort_if_unneeded)
         sender = self._senders.pop(replica, None)
         if sender is not None:
             sender.cancel()
 
-    def _end_if_unwanted(self) -> None:
+    def _abort_if_unneeded(self) -> None:
         """Abort a disk snapshot that no replica waits for, unless `save` is configured."""
         if self.target == "disk" and not self._batch and not self.node.config.save:
-            self.end()
+            self.abort_snapshot()
 
-    def end(self) -> None:
+    def abort_snapshot(self) -> None:
         """Abort the running snapshot, like killing the fork child, and disconnect its replicas.
 
         Transfers of an already finished RDB file continue.
@@ -149,11 +152,11 @@ class Transfers:
         task.cancel()
         batch, self._batch = self._batch, []
         if self.target == "disk":
-            self.node.persistence.saving.killed()
+            self.node.persistence.saving.clean_up_killed()
         else:
             log.warning(_DONE_READING.format(len(batch)))
-            log.warning(f"Background transfer terminated by signal {KILLED_BY}")
-        self._made(image)
+            log.warning(f"Background transfer terminated by signal {KILL_SIGNAL}")
+        self._release_image(image)
         for replica in batch:
             log.warning(_FAILED)
             self.node.close(replica.client)
@@ -167,9 +170,9 @@ class Transfers:
         self._senders.clear()
         self._batch.clear()
         if self._image is not None:
-            self._made(self._image)
+            self._release_image(self._image)
 
-    def _made(self, image: RdbImage) -> None:
+    def _release_image(self, image: RdbImage) -> None:
         """Clean up after a finished or aborted snapshot; idempotent."""
         image.close()
         if image is self._image:
@@ -177,38 +180,41 @@ class Transfers:
 
     def _waiting(self) -> list[Replica]:
         """Return the replicas waiting for a snapshot that use the same filter as the first one."""
-        everybody = self.side.replicas.values()
-        waiting = [each for each in everybody if each.state is State.WAIT_START]
-        return [each for each in waiting if each.without == waiting[0].without]
+        replicas = self.side.replicas.values()
+        waiting = [each for each in replicas if each.state is State.WAIT_START]
+        return [each for each in waiting if each.excluded == waiting[0].excluded]
 
     @property
-    def _other_work(self) -> bool:
+    def _is_busy(self) -> bool:
         """Whether a background save or rewrite is active, or a slow script is still running."""
-        return self.node.persistence.active is not None or self.node.scripts.slow.client is not None
+        return (
+            self.node.persistence.active_job is not None
+            or self.node.scripts.slow.client is not None
+        )
 
     # -- creating the snapshot -------------------------------------------------------------------
 
-    def _start(self, without: frozenset[str]) -> None:
+    def _start(self, excluded: frozenset[str]) -> None:
         """Start a snapshot for all waiting replicas with this filter."""
-        batch = [each for each in self._waiting() if each.without == without]
+        batch = [each for each in self._waiting() if each.excluded == excluded]
         if not batch or self.target or self.node.stopping:
             return
-        diskless = self.node.config.repl_diskless_sync or bool(without)
-        self.target = "socket" if diskless and all(each.takes_eof for each in batch) else "disk"
+        diskless = self.node.config.repl_diskless_sync or bool(excluded)
+        self.target = "socket" if diskless and all(each.supports_eof for each in batch) else "disk"
         name = "replicas sockets" if self.target == "socket" else "disk"
         self.node.log.notice(f"Starting BGSAVE for SYNC with target: {name}")
         self.side.flush()
-        facts = self.node.replication.image_facts()
-        if not facts:
+        aux_fields = self.node.replication.rdb_aux_fields()
+        if not aux_fields:
             self.node.log.warning(
                 "BGSAVE for replication: replication information not available, can't generate the "
                 "RDB file right now. Try later."
             )
             self._refuse(batch)
             return
-        image = self._image = take_image(self.node, facts, without)
+        image = self._image = take_image(self.node, aux_fields, excluded)
         for replica in batch:
-            self._greet(replica, self.side.history.offset)
+            self._setup_full_resync(replica, self.side.history.offset)
         if self.target == "socket":
             self.node.log.notice(
                 f"Background RDB transfer started by pid {self.node.environment.process_id}"
@@ -225,7 +231,7 @@ class Transfers:
             replica.session.write(error("ERR BGSAVE failed, replication can't continue"))
             replica.session.transport.close()
 
-    def _greet(self, replica: Replica, offset: int) -> None:
+    def _setup_full_resync(self, replica: Replica, offset: int) -> None:
         """Add a replica to the batch and send it +FULLRESYNC with the snapshot's offset."""
         replica.state = State.WAIT_END
         replica.first_offset = offset
@@ -248,7 +254,7 @@ class Transfers:
                     await delay_keys(self.node, image.keys_done - keys)
                     keys = image.keys_done
                 self._send(piece)
-                await self._room(self._batch)
+                await self._wait_for_drain(self._batch)
                 if not self._batch:
                     log.warning("Diskless rdb transfer, last replica dropped, killing fork child.")
                     break
@@ -256,7 +262,7 @@ class Transfers:
                 self._send(mark)
                 log.warning(_DONE_READING.format(len(self._batch)))
         finally:
-            self._made(image)
+            self._release_image(image)
         batch, self._batch = self._batch, []
         if batch:
             log.notice("Background RDB transfer terminated with success")
@@ -272,7 +278,7 @@ class Transfers:
             with suppress(OSError):  # already logged
                 path = await self.node.persistence.saving.save_for_replicas(image, dirty)
         finally:
-            self._made(image)
+            self._release_image(image)
         batch, self._batch = self._batch, []
         for replica in batch:
             if path is None:
@@ -305,7 +311,7 @@ class Transfers:
                     return
                 missing -= len(piece)
                 self._write(replica, piece)
-                await self._room([replica])
+                await self._wait_for_drain([replica])
         finally:
             file.close()
             self._senders.pop(replica, None)
@@ -316,13 +322,13 @@ class Transfers:
         """Yield the snapshot in slices, each small enough not to block the event loop."""
         clock = self.node.clock
         while True:
-            ends = clock() + _SLICE_SECONDS
+            deadline = clock() + _SLICE_SECONDS
             parts: list[bytes] = []
             size = 0
             for chunk in chunks:
                 parts.append(chunk)
                 size += len(chunk)
-                if size >= _SLICE_BYTES or clock() >= ends:
+                if size >= _SLICE_BYTES or clock() >= deadline:
                     break
             else:
                 if parts:
@@ -330,7 +336,7 @@ class Transfers:
                 return
             yield b"".join(parts)
 
-    async def _room(self, replicas: list[Replica]) -> None:
+    async def _wait_for_drain(self, replicas: list[Replica]) -> None:
         """Yield to the event loop, then wait until no replica has too many unread bytes."""
         await asyncio.sleep(0)
         before: dict[Replica, int] = {}
@@ -346,7 +352,7 @@ class Transfers:
                 return
             before = full
             # Poll, because there is no event for several write buffers falling below a limit.
-            await asyncio.sleep(_LOOK_SECONDS)
+            await asyncio.sleep(_POLL_SECONDS)
 
     def _send(self, data: bytes) -> None:
         for replica in list(self._batch):
@@ -390,7 +396,7 @@ class Transfers:
             disk.unlink(path)
 
 
-def _collect_small_packets(replica: Replica) -> None:
+def _disable_tcp_nodelay(replica: Replica) -> None:
     """Let the kernel coalesce small packets to a replica (`repl-disable-tcp-nodelay`)."""
     connection = replica.session.transport.get_extra_info("socket")
     if connection is not None:

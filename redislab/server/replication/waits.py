@@ -28,7 +28,7 @@ _ON_REPLICA = (
 
 
 @dataclass(slots=True)
-class Waiting:
+class WaitRequest:
     """A pending WAIT: the offset to reach, the number of replicas needed, and the timeout."""
 
     offset: int
@@ -42,8 +42,8 @@ class Waits:
     def __init__(self, replication: Replication) -> None:
         self.replication = replication
         self.node = replication.node
-        self.waiting: dict[Client, Waiting] = {}
-        self._asked = False
+        self.waiting: dict[Client, WaitRequest] = {}
+        self._getack_pending = False
 
     def wait(self, client: Client, replicas_text: bytes, timeout_text: bytes) -> Reply:
         """Handle WAIT: reply with the ACK count once it is high enough or the timeout expires.
@@ -59,24 +59,24 @@ class Waits:
         if self.replication.is_replica:
             raise CommandError(_ON_REPLICA)
         replicas, timeout_s = integer_argument(replicas_text), timeout_seconds(timeout_text)
-        count = self.replication.masterside.acknowledged_by(client.write_offset)
+        count = self.replication.masterside.count_acks(client.write_offset)
         if count >= replicas or client.deny_blocking:
             return integer(count)
         timer = None
         if timeout_s > 0:
             timer = call_later(self.node.loop, timeout_s, partial(self.time_out, client))
-        self.waiting[client] = Waiting(client.write_offset, replicas, timer)
-        if not self._asked:
-            self._asked = True
-            self.node.loop.call_soon(self._ask)
+        self.waiting[client] = WaitRequest(client.write_offset, replicas, timer)
+        if not self._getack_pending:
+            self._getack_pending = True
+            self.node.loop.call_soon(self._send_getack)
         return Block((), 0, lambda _c, _key: None, integer(count))
 
     def check(self) -> None:
         """Unblock the clients whose writes enough replicas have acknowledged."""
         for client, waiting in list(self.waiting.items()):
-            count = self.replication.masterside.acknowledged_by(waiting.offset)
+            count = self.replication.masterside.count_acks(waiting.offset)
             if count >= waiting.replicas:
-                self._answer(client, count)
+                self._unblock(client, count)
 
     def forget(self, client: Client) -> None:
         """Remove a client's pending WAIT and cancel its timer."""
@@ -91,21 +91,21 @@ class Waits:
 
     def resume(self) -> None:
         """Send a GETACK that was deferred because a pause kept the stream frozen."""
-        if self._asked:
-            self._ask()
+        if self._getack_pending:
+            self._send_getack()
 
-    def _ask(self) -> None:
+    def _send_getack(self) -> None:
         if not self.node.pause_mode():
-            self._asked = False
-            self.replication.masterside.ask_for_acknowledgments()
+            self._getack_pending = False
+            self.replication.masterside.request_acks()
 
     def time_out(self, client: Client) -> None:
         """Unblock a client whose WAIT timed out, replying with the current ACK count."""
         waiting = self.waiting.get(client)
         if waiting is not None:
-            count = self.replication.masterside.acknowledged_by(waiting.offset)
-            self._answer(client, count)
+            count = self.replication.masterside.count_acks(waiting.offset)
+            self._unblock(client, count)
 
-    def _answer(self, client: Client, count: int) -> None:
+    def _unblock(self, client: Client, count: int) -> None:
         self.forget(client)
         self.node.blocking.release(client, integer(count))

@@ -34,7 +34,7 @@ class Arguments:
         self._name = name
         self.values = values
 
-    def wrong(self, position: int, reason: str) -> LibraryError:
+    def bad_argument(self, position: int, reason: str) -> LibraryError:
         """Return the error for the argument at a 1-based position."""
         return LibraryError(f"bad argument #{position} to '{self._name}' ({reason})")
 
@@ -47,7 +47,7 @@ class Arguments:
         found = as_number(value)
         if found is None:
             kind = "no value" if missing else self._lua.kind_of(value)
-            raise self.wrong(position, f"number expected, got {kind}")
+            raise self.bad_argument(position, f"number expected, got {kind}")
         return found
 
     def integer(self, position: int, default: int | None = None) -> int:
@@ -63,7 +63,7 @@ class Arguments:
         if isinstance(value, (int, float)) and not isinstance(value, bool):
             return number_text(value, 14)
         kind = "no value" if missing else self._lua.kind_of(value)
-        raise self.wrong(position, f"string expected, got {kind}")
+        raise self.bad_argument(position, f"string expected, got {kind}")
 
 
 def number_text(number: float, digits: int) -> bytes:

@@ -60,21 +60,21 @@ def library(lua: Lua) -> dict[bytes, Any]:
     settings = _Settings()
     null = _Null()
 
-    def settle(name: str, run: Callable[[_Options], Any], most: int) -> Callable[..., Any]:
+    def setter(name: str, run: Callable[[_Options], Any], max_args: int) -> Callable[..., Any]:
         def call(*values: Any) -> Any:
             options = _Options(Arguments(lua, name, values))
-            if len(values) > most:
-                raise options.given.wrong(most + 1, "found too many arguments")
+            if len(values) > max_args:
+                raise options.arguments.bad_argument(max_args + 1, "found too many arguments")
             return run(options)
 
         return call
 
-    def one(name: str, run: Callable[[Any], Any]) -> Callable[..., Any]:
+    def unary(name: str, run: Callable[[Any], Any]) -> Callable[..., Any]:
         def call(*values: Any) -> Any:
-            given = Arguments(lua, name, values)
+            arguments = Arguments(lua, name, values)
             if len(values) != 1:
-                raise given.wrong(1, "expected 1 argument")
-            return run(given)
+                raise arguments.bad_argument(1, "expected 1 argument")
+            return run(arguments)
 
         return call
 
@@ -109,15 +109,15 @@ def library(lua: Lua) -> dict[bytes, Any]:
         return settings.decode_invalid
 
     return {
-        b"encode": one("encode", lambda a: b"".join(_encode(lua, settings, null, a.values[0]))),
-        b"decode": one("decode", lambda a: _Decoder(lua, settings, null, a.string(1)).decode()),
-        b"encode_sparse_array": settle("encode_sparse_array", sparse, 3),
-        b"encode_max_depth": settle("encode_max_depth", encode_depth, 1),
-        b"decode_max_depth": settle("decode_max_depth", decode_depth, 1),
-        b"encode_number_precision": settle("encode_number_precision", precision, 1),
-        b"encode_keep_buffer": settle("encode_keep_buffer", keep_buffer, 1),
-        b"encode_invalid_numbers": settle("encode_invalid_numbers", encode_invalid, 1),
-        b"decode_invalid_numbers": settle("decode_invalid_numbers", decode_invalid, 1),
+        b"encode": unary("encode", lambda a: b"".join(_encode(lua, settings, null, a.values[0]))),
+        b"decode": unary("decode", lambda a: _Decoder(lua, settings, null, a.string(1)).decode()),
+        b"encode_sparse_array": setter("encode_sparse_array", sparse, 3),
+        b"encode_max_depth": setter("encode_max_depth", encode_depth, 1),
+        b"decode_max_depth": setter("decode_max_depth", decode_depth, 1),
+        b"encode_number_precision": setter("encode_number_precision", precision, 1),
+        b"encode_keep_buffer": setter("encode_keep_buffer", keep_buffer, 1),
+        b"encode_invalid_numbers": setter("encode_invalid_numbers", encode_invalid, 1),
+        b"decode_invalid_numbers": setter("decode_invalid_numbers", decode_invalid, 1),
         b"null": null,
         b"_NAME": b"cjson",
         b"_VERSION": b"2.1.0",
@@ -127,20 +127,22 @@ def library(lua: Lua) -> dict[bytes, Any]:
 class _Options:
     """The arguments of a cjson setter; omitted arguments keep the current value."""
 
-    def __init__(self, given: Arguments) -> None:
-        self.given = given
+    def __init__(self, arguments: Arguments) -> None:
+        self.arguments = arguments
 
     def _value(self, position: int) -> Any:
-        values = self.given.values
+        values = self.arguments.values
         return values[position - 1] if position <= len(values) else None
 
-    def bounded(self, position: int, current: int, least: int, most: int) -> int:
+    def bounded(self, position: int, current: int, minimum: int, maximum: int) -> int:
         """Return an integer option, checked against its bounds."""
         if self._value(position) is None:
             return current
-        number = self.given.integer(position)
-        if not least <= number <= most:
-            raise self.given.wrong(1, f"expected integer between {least} and {most}")
+        number = self.arguments.integer(position)
+        if not minimum <= number <= maximum:
+            raise self.arguments.bad_argument(
+                1, f"expected integer between {minimum} and {maximum}"
+            )
         return number
 
     def choice(self, position: int, current: int, options: tuple[bytes, ...] = (b"null",)) -> int:
@@ -150,10 +152,12 @@ class _Options:
             return current
         if isinstance(value, bool):
             return int(value)
-        word = self.given.string(position)
+        word = self.arguments.string(position)
         words = (b"off", b"on", *options)
         if word not in words:
-            raise self.given.wrong(position, f"invalid option '{word.decode('latin-1')}'")
+            raise self.arguments.bad_argument(
+                position, f"invalid option '{word.decode('latin-1')}'"
+            )
         return words.index(word)
 
     def switch(self, position: int, current: bool) -> bool:
@@ -178,7 +182,7 @@ def _encode(lua: Lua, settings: _Settings, null: _Null, value: Any) -> list[byte
                 depth = len(open_tables) + 1
                 if depth > settings.encode_depth:
                     raise LibraryError(f"Cannot serialise, excessive nesting ({depth})")
-                opened, items, closing = _opened(lua, settings, value)
+                opened, items, closing = _open_table(lua, settings, value)
                 out.append(opened)
                 open_tables.append((items, closing))
         if not open_tables:
@@ -194,7 +198,7 @@ def _encode(lua: Lua, settings: _Settings, null: _Null, value: Any) -> list[byte
             pending.append(item)
 
 
-def _opened(
+def _open_table(
     lua: Lua, settings: _Settings, table: Any
 ) -> tuple[bytes, Iterator[tuple[bytes, Any]], bytes]:
     """Return a table's opening bracket, its (prefix, value) items, and its closing bracket."""
@@ -279,9 +283,18 @@ _SPACE = re.compile(rb"[ \t\n\r]*")
 _PLAIN = re.compile(rb'[^"\\\x00]*')
 _NUMBER = re.compile(rb"[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?")
 # Numbers that C's strtod accepts but JSON does not.
-_STRANGE = re.compile(rb"[-+]?(?:(0x[0-9a-f]+)|inf(?:inity)?|nan)", re.IGNORECASE)
+_NON_JSON_NUMBER = re.compile(rb"[-+]?(?:(0x[0-9a-f]+)|inf(?:inity)?|nan)", re.IGNORECASE)
 _INVALID = re.compile(rb"\+|-?(?:0[x0-9]|inf|nan)", re.IGNORECASE)
-_SIMPLE = {34: b'"', 92: b"\\", 47: b"/", 98: b"\b", 102: b"\f", 110: b"\n", 114: b"\r", 116: b"\t"}
+_SIMPLE_ESCAPES = {
+    34: b'"',
+    92: b"\\",
+    47: b"/",
+    98: b"\b",
+    102: b"\f",
+    110: b"\n",
+    114: b"\r",
+    116: b"\t",
+}
 _HEX4 = re.compile(rb"[0-9a-fA-F]{4}")
 
 
@@ -293,7 +306,7 @@ class _Token:
 
 
 @dataclass(slots=True)
-class _Open:
+class _OpenContainer:
     """An array or object being parsed: its items so far and the key of the next one."""
 
     is_array: bool
@@ -314,11 +327,11 @@ class _Decoder:
         self._at = 0
 
     def decode(self) -> Any:
-        open_values: list[_Open] = []
+        open_values: list[_OpenContainer] = []
         token = self._next()
         while True:
             if token.kind in {"T_OBJ_BEGIN", "T_ARR_BEGIN"}:
-                entered = _Open(token.kind == "T_ARR_BEGIN", {}, 1)
+                entered = _OpenContainer(token.kind == "T_ARR_BEGIN", {}, 1)
                 self._check_depth(len(open_values) + 1)
                 token = self._next()
                 if token.kind != ("T_ARR_END" if entered.is_array else "T_OBJ_END"):
@@ -332,21 +345,21 @@ class _Decoder:
                 raise self._unexpected("value", token)
             # A value is complete, and may be the last one in its container.
             while open_values:
-                inside = open_values[-1]
-                inside.items[inside.key] = value
+                container = open_values[-1]
+                container.items[container.key] = value
                 token = self._next()
-                if token.kind == ("T_ARR_END" if inside.is_array else "T_OBJ_END"):
-                    value = self._closed(inside)
+                if token.kind == ("T_ARR_END" if container.is_array else "T_OBJ_END"):
+                    value = self._to_table(container)
                     open_values.pop()
                     continue
                 if token.kind != "T_COMMA":
-                    what = "comma or array end" if inside.is_array else "comma or object end"
-                    raise self._unexpected(what, token)
+                    expected = "comma or array end" if container.is_array else "comma or object end"
+                    raise self._unexpected(expected, token)
                 token = self._next()
-                if inside.is_array:
-                    inside.key += 1
+                if container.is_array:
+                    container.key += 1
                 else:
-                    token = self._read_key(inside, token)
+                    token = self._read_key(container, token)
                 break
             else:
                 token = self._next()
@@ -354,16 +367,16 @@ class _Decoder:
                     raise self._unexpected("the end", token)
                 return value
 
-    def _closed(self, inside: _Open) -> Any:
-        if inside.is_array:
-            return self._lua.list(inside.items.values())
-        return self._lua.table(inside.items)
+    def _to_table(self, container: _OpenContainer) -> Any:
+        if container.is_array:
+            return self._lua.list(container.items.values())
+        return self._lua.table(container.items)
 
-    def _read_key(self, inside: _Open, token: _Token) -> _Token:
+    def _read_key(self, container: _OpenContainer, token: _Token) -> _Token:
         """Read an object key and its colon; return the first token of the value."""
         if token.kind != "T_STRING":
             raise self._unexpected("object key string", token)
-        inside.key = token.value
+        container.key = token.value
         colon = self._next()
         if colon.kind != "T_COLON":
             raise self._unexpected("colon", colon)
@@ -376,9 +389,9 @@ class _Decoder:
             )
 
     @staticmethod
-    def _unexpected(wanted: str, token: _Token) -> LibraryError:
+    def _unexpected(expected: str, token: _Token) -> LibraryError:
         found = token.value if token.kind == "T_ERROR" else token.kind
-        return LibraryError(f"Expected {wanted} but found {found} at character {token.at + 1}")
+        return LibraryError(f"Expected {expected} but found {found} at character {token.at + 1}")
 
     def _next(self) -> _Token:
         data = self._data
@@ -410,14 +423,14 @@ class _Decoder:
         return _Token("T_ERROR", at, "invalid token")
 
     def _number(self, at: int) -> _Token:
-        strange = _STRANGE.match(self._data, at)
-        found = strange or _NUMBER.match(self._data, at)
+        non_json = _NON_JSON_NUMBER.match(self._data, at)
+        found = non_json or _NUMBER.match(self._data, at)
         if found is None:
             return _Token("T_ERROR", at, "invalid number")
         self._at = found.end()
         text = found[0]
-        if strange is not None and strange[1]:
-            number = float(int(strange[1], 16)) * (-1 if text.startswith(b"-") else 1)
+        if non_json is not None and non_json[1]:
+            number = float(int(non_json[1], 16)) * (-1 if text.startswith(b"-") else 1)
         else:
             number = float(text)
         return _Token("T_NUMBER", at, number)
@@ -443,8 +456,8 @@ class _Decoder:
                     return _Token("T_ERROR", at, "invalid unicode escape code")
                 text, at = taken
                 parts.append(text)
-            elif escape and escape[0] in _SIMPLE:
-                parts.append(_SIMPLE[escape[0]])
+            elif escape and escape[0] in _SIMPLE_ESCAPES:
+                parts.append(_SIMPLE_ESCAPES[escape[0]])
                 at += 2
             else:
                 return _Token("T_ERROR", at, "invalid escape code")

@@ -40,10 +40,10 @@ def library(lua: Lua) -> dict[bytes, Any]:
     def named(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
         return lambda *values: run(Arguments(lua, name, values))
 
-    def pack(given: Arguments) -> bytes:
-        if not given.values:
-            raise given.wrong(0, "MessagePack pack needs input.")
-        return b"".join(_pack(lua, value, 0) for value in given.values)
+    def pack(arguments: Arguments) -> bytes:
+        if not arguments.values:
+            raise arguments.bad_argument(0, "MessagePack pack needs input.")
+        return b"".join(_pack(lua, value, 0) for value in arguments.values)
 
     return {
         b"pack": named("pack", pack),
@@ -68,7 +68,7 @@ def _pack(lua: Lua, value: Any, level: int) -> bytes:
     if isinstance(value, bool):
         return b"\xc3" if value else b"\xc2"
     if isinstance(value, bytes):
-        return _head(len(value), 0xA0, 32, (0xD9, 0xDA, 0xDB)) + value
+        return _pack_header(len(value), 0xA0, 32, (0xD9, 0xDA, 0xDB)) + value
     if isinstance(value, (int, float)):
         return _pack_number(value)
     if lua.kind_of(value) != "table" or level == _NESTING_MAX:
@@ -76,9 +76,9 @@ def _pack(lua: Lua, value: Any, level: int) -> bytes:
     items = dict(value.items())
     if _is_array(items):
         body = b"".join(_pack(lua, items[at], level + 1) for at in range(1, len(items) + 1))
-        return _head(len(items), 0x90, 16, (None, 0xDC, 0xDD)) + body
+        return _pack_header(len(items), 0x90, 16, (None, 0xDC, 0xDD)) + body
     body = b"".join(_pack(lua, part, level + 1) for pair in items.items() for part in pair)
-    return _head(len(items), 0x80, 16, (None, 0xDE, 0xDF)) + body
+    return _pack_header(len(items), 0x80, 16, (None, 0xDE, 0xDF)) + body
 
 
 def _is_array(items: dict[Any, Any]) -> bool:
@@ -108,7 +108,9 @@ def _pack_integer(number: int) -> bytes:
     raise AssertionError(number)
 
 
-def _head(count: int, short: int, short_max: int, kinds: tuple[int | None, int, int]) -> bytes:
+def _pack_header(
+    count: int, short: int, short_max: int, kinds: tuple[int | None, int, int]
+) -> bytes:
     if count < short_max:
         return bytes([short | count])
     for kind, size in zip(kinds, (1, 2, 4), strict=True):

@@ -51,11 +51,11 @@ def library(lua: Lua) -> dict[bytes, Any]:
 class _Format:
     """A format string parser; `position` is the byte offset of the next value."""
 
-    def __init__(self, given: Arguments, *, lenient: bool = False) -> None:
-        self._given = given
+    def __init__(self, arguments: Arguments, *, lenient: bool = False) -> None:
+        self._arguments = arguments
         self._lenient = lenient  # whether to ignore unknown letters
         # A format is a C string: it ends at a zero byte.
-        self._text = given.string(1).partition(b"\0")[0].decode("latin-1")
+        self._text = arguments.string(1).partition(b"\0")[0].decode("latin-1")
         self._at = 0
         self.position = 0
         self._order: Literal["little", "big"] = "little"
@@ -107,11 +107,11 @@ class _Format:
                 raise LibraryError(f"alignment {alignment} is not a power of 2")
             self._alignment = alignment
         elif letter != " " and not (self._lenient and letter.isalnum()):
-            raise self._given.wrong(1, f"invalid format option '{letter}'")
+            raise self._arguments.bad_argument(1, f"invalid format option '{letter}'")
 
 
-def _pack(given: Arguments) -> bytes:
-    form = _Format(given)
+def _pack(arguments: Arguments) -> bytes:
+    form = _Format(arguments)
     packed = bytearray()
     at = 2
     for field in form.fields():
@@ -119,45 +119,45 @@ def _pack(given: Arguments) -> bytes:
         if field.letter == "x":
             packed.append(0)
         else:
-            packed += _packed(given, field, at)
+            packed += _pack_field(arguments, field, at)
             at += 1
         form.position = len(packed)
     return bytes(packed)
 
 
-def _packed(given: Arguments, field: _Field, at: int) -> bytes:
+def _pack_field(arguments: Arguments, field: _Field, at: int) -> bytes:
     if field.letter in "sc":
-        text = given.string(at)
+        text = arguments.string(at)
         size = field.size or len(text)
         if len(text) < size:
-            raise given.wrong(at + 1, "string too short")
+            raise arguments.bad_argument(at + 1, "string too short")
         return bytes(text[:size]) + (b"\0" if field.letter == "s" else b"")
     if field.letter in "fd":
-        return struct.pack(_mark(field) + field.letter, given.number(at))
-    number = given.number(at)
+        return struct.pack(_byte_order_prefix(field) + field.letter, arguments.number(at))
+    number = arguments.number(at)
     # Non-negative numbers are cast as unsigned, as in C.
     unsigned = 0 <= number < 2.0**64
     value = (int(number) if unsigned else to_integer(number)) % 2**64
     return (value % (1 << 8 * field.size)).to_bytes(field.size, field.order)
 
 
-def _unpack(given: Arguments) -> Any:
-    form = _Format(given)
-    data = given.string(2)
-    position = given.integer(3, 1)
+def _unpack(arguments: Arguments) -> Any:
+    form = _Format(arguments)
+    data = arguments.string(2)
+    position = arguments.integer(3, 1)
     if position <= 0:
-        raise given.wrong(3, "offset must be 1 or greater")
+        raise arguments.bad_argument(3, "offset must be 1 or greater")
     form.position = position - 1
     values: list[Any] = []
     for field in form.fields():
         form.position += field.padding
         size = field.size
-        _check_length(given, data, form.position, size)
+        _check_length(arguments, data, form.position, size)
         if field.letter == "c" and not size:
             if not values or not isinstance(values[-1], (int, float)):
                 raise LibraryError("format 'c0' needs a previous size")
             size = int(values.pop())
-            _check_length(given, data, form.position, size)
+            _check_length(arguments, data, form.position, size)
         if field.letter == "s":
             end = data.find(b"\0", form.position)
             if end < 0:
@@ -170,27 +170,27 @@ def _unpack(given: Arguments) -> Any:
         if field.letter == "c":
             values.append(piece)
         elif field.letter in "fd":
-            values.append(struct.unpack(_mark(field) + field.letter, piece)[0])
+            values.append(struct.unpack(_byte_order_prefix(field) + field.letter, piece)[0])
         elif field.letter != "x":
             signed = field.letter.islower()
             values.append(float(int.from_bytes(piece, field.order, signed=signed)))
     return (*values, form.position + 1)
 
 
-def _check_length(given: Arguments, data: bytes, position: int, size: int) -> None:
+def _check_length(arguments: Arguments, data: bytes, position: int, size: int) -> None:
     if size < 0 or position + size > len(data):
-        raise given.wrong(2, "data string too short")
+        raise arguments.bad_argument(2, "data string too short")
 
 
-def _size(given: Arguments) -> int:
-    form = _Format(given, lenient=True)
+def _size(arguments: Arguments) -> int:
+    form = _Format(arguments, lenient=True)
     for field in form.fields():
         if field.letter in "sc" and not field.size:
-            what = "c0" if field.letter == "c" else "s"
-            raise given.wrong(1, f"option '{what}' has no fixed size")
+            option = "c0" if field.letter == "c" else "s"
+            raise arguments.bad_argument(1, f"option '{option}' has no fixed size")
         form.position += field.padding + field.size
     return form.position
 
 
-def _mark(field: _Field) -> str:
+def _byte_order_prefix(field: _Field) -> str:
     return ">" if field.order == "big" else "<"

@@ -13,7 +13,7 @@ from redislab.wire.requests import split_words
 Flags = frozenset[str] | None
 
 FLAGS = ("no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys")
-_BY_DECLARATION = frozenset({"stale", "denyoom", "write", "may_replicate"})
+_DERIVED_COMMAND_FLAGS = frozenset({"stale", "denyoom", "write", "may_replicate"})
 
 
 def read_shebang(body: bytes) -> tuple[Flags, bytes]:
@@ -46,7 +46,7 @@ def read_shebang(body: bytes) -> tuple[Flags, bytes]:
 
 def command_flags(flags: frozenset[str], declared: frozenset[str]) -> frozenset[str]:
     """Return the command flags of EVAL or FCALL for a script with declared flags."""
-    result = set(flags - _BY_DECLARATION)
+    result = set(flags - _DERIVED_COMMAND_FLAGS)
     if not declared & {"allow-oom", "no-writes"}:
         result.add("denyoom")
     if "no-writes" not in declared:

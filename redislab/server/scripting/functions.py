@@ -12,17 +12,17 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, shown_last
+from redislab.engine.errors import CommandError, trailing_error_text
 from redislab.engine.glob import matches
 from redislab.engine.table import Reply, command
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.server.monitor import feed
 from redislab.server.scripting.arguments import number_text
 from redislab.server.scripting.flags import FLAGS, keys_and_arguments
 from redislab.server.scripting.lua import Lua, ScriptError
 from redislab.wire.rdb import payload
 from redislab.wire.rdb.faults import RdbError
-from redislab.wire.rdb.strings import writing
+from redislab.wire.rdb.strings import make_string_writer
 from redislab.wire.requests import split_words
 from redislab.wire.resp import NULL, OK, array, bulk, bulks, integer, map_, set_, simple
 
@@ -77,7 +77,7 @@ class Libraries:
         """Return the source of every library, in the form that `restore` takes."""
         return [library.source for library in self.libraries.values()]
 
-    def join(self, sources: Iterable[bytes], *, policy: str, limited: bool = True) -> None:
+    def restore(self, sources: Iterable[bytes], *, policy: str, limited: bool = True) -> None:
         """Add several libraries atomically.
 
         Args:
@@ -118,9 +118,9 @@ class Libraries:
 
     def delete(self, name: bytes) -> bool:
         """Delete a library; return whether it existed."""
-        gone = self.libraries.pop(name, None)
+        removed = self.libraries.pop(name, None)
         self._index()
-        return gone is not None
+        return removed is not None
 
     def flush(self) -> None:
         """Delete all libraries."""
@@ -153,8 +153,8 @@ class Libraries:
         lua = self._scripts.lua(is_eval=False)
         try:
             chunk = lua.compile(code)
-        except ScriptError as wrong:
-            raise CommandError(f"ERR Error compiling function: {_text(wrong.message)}") from None
+        except ScriptError as error:
+            raise CommandError(f"ERR Error compiling function: {_text(error.message)}") from None
         self._loading = library
         self._scripts.slow.begin_load(limited=limited)
         try:
@@ -184,7 +184,7 @@ class Libraries:
         if not 1 <= len(arguments) <= 2:
             raise CommandError(f"ERR wrong number of arguments to {_API}")
         if len(arguments) == 1:
-            function = _named(arguments[0], kind_of)
+            function = _function_from_table(arguments[0], kind_of)
         else:
             name = _string(arguments[0])
             if name is None:
@@ -199,7 +199,7 @@ class Libraries:
         library.functions[function.name] = function
 
 
-def _named(table: Any, kind_of: Callable[[Any], str]) -> Function:
+def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
     """Build a function from a table of named arguments."""
     if kind_of(table) != "table":
         raise CommandError(
@@ -260,10 +260,10 @@ def _string(value: Any) -> bytes | None:
     return None
 
 
-def _string_or_raise(value: Any, what: str) -> bytes:
+def _string_or_raise(value: Any, argument_name: str) -> bytes:
     word = _string(value)
     if word is None:
-        raise CommandError(f"ERR {what} argument given to {_API} must be a string")
+        raise CommandError(f"ERR {argument_name} argument given to {_API} must be a string")
     return word
 
 
@@ -331,7 +331,7 @@ def function_load(c: Client, args: list[bytes]) -> Reply:
     """FUNCTION LOAD [REPLACE] code: return the library's name."""
     for word in args[2:-1]:
         if word.lower() != b"replace":
-            raise CommandError(f"ERR Unknown option given: {shown_last(word)}")
+            raise CommandError(f"ERR Unknown option given: {trailing_error_text(word)}")
     name = c.node.scripts.libraries.load(args[-1], replace=len(args) > 3)
     c.engine.dirty += 1
     return bulk(name)
@@ -350,7 +350,7 @@ def function_delete(c: Client, args: list[bytes]) -> Reply:
 def function_flush(c: Client, args: list[bytes]) -> Reply:
     """FUNCTION FLUSH [ASYNC|SYNC]."""
     if len(args) > 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     if len(args) == 3 and args[2].lower() not in {b"async", b"sync"}:
         raise CommandError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
     c.node.scripts.libraries.flush()
@@ -362,26 +362,26 @@ def function_flush(c: Client, args: list[bytes]) -> Reply:
 def function_dump(c: Client, args: list[bytes]) -> Reply:
     """FUNCTION DUMP: all libraries, for FUNCTION RESTORE."""
     sources = c.node.scripts.libraries.sources()
-    return bulk(payload.write_libraries(sources, writing(c.engine.compress)))
+    return bulk(payload.write_libraries(sources, make_string_writer(c.engine.compress)))
 
 
 @command("function|restore")
 def function_restore(c: Client, args: list[bytes]) -> Reply:
     """FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE]: add the libraries atomically."""
     if len(args) > 4:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     policy = _text(args[3]).lower() if len(args) == 4 else "append"
     if policy not in {"flush", "append", "replace"}:
         raise CommandError(
             "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
         )
-    if not payload.is_sound(args[2]):
+    if not payload.has_valid_footer(args[2]):
         raise CommandError("ERR DUMP payload version or checksum are wrong")
     try:
         sources = payload.read_sources(args[2])
     except RdbError as damaged:
         raise CommandError(f"ERR {damaged.reason}") from None
-    c.node.scripts.libraries.join(sources, policy=policy, limited=False)
+    c.node.scripts.libraries.restore(sources, policy=policy, limited=False)
     c.engine.dirty += 1
     return OK
 
@@ -436,7 +436,7 @@ def function_stats(c: Client, args: list[bytes]) -> Reply:
     """FUNCTION STATS: the running function, and library and function counts."""
     scripts = c.node.scripts
     running = scripts.running
-    shown = NULL[c.resp]
+    running_info = NULL[c.resp]
     if running is not None:
         if running.is_eval:
             raise CommandError(scripts.slow.busy_message())
@@ -448,7 +448,7 @@ def function_stats(c: Client, args: list[bytes]) -> Reply:
             bulk(b"duration_ms"),
             integer(scripts.slow.milliseconds),
         )
-        shown = map_(parts, c.resp)
+        running_info = map_(parts, c.resp)
     libraries = scripts.libraries
     counts = (
         bulk(b"libraries_count"),
@@ -457,7 +457,7 @@ def function_stats(c: Client, args: list[bytes]) -> Reply:
         integer(len(libraries.functions)),
     )
     engines = map_((bulk(b"LUA"), map_(counts, c.resp)), c.resp)
-    return map_((bulk(b"running_script"), shown, bulk(b"engines"), engines), c.resp)
+    return map_((bulk(b"running_script"), running_info, bulk(b"engines"), engines), c.resp)
 
 
 @command("function|kill")

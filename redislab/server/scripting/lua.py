@@ -81,14 +81,14 @@ class ScriptError(Exception):
         counted: Whether it was already counted as a failed command's error.
     """
 
-    def __init__(self, message: bytes, place: bytes | None = None, *, counted: bool) -> None:
+    def __init__(self, message: bytes, location: bytes | None = None, *, counted: bool) -> None:
         super().__init__(message)
         self.message = message
-        self.place = place
+        self.location = location
         self.counted = counted
 
 
-class _RaisedError(Exception):
+class _CallbackError(Exception):
     """An error that a Python function raises into Lua.
 
     Attributes:
@@ -153,17 +153,17 @@ class Lua:
         source = files("redislab.server.scripting").joinpath("sandbox.lua").read_bytes()
         parts = setup(source, table)
         self._compile, self._run, self._call_function, self._load, *others = parts
-        self._decode, self._where, self._apart = others
-        self._garbage = self._runtime.eval(b"collectgarbage")
-        self._garbage()
-        self._empty = self._garbage(b"count")
+        self._decode, self._where, self._packed_arguments = others
+        self._collectgarbage = self._runtime.eval(b"collectgarbage")
+        self._collectgarbage()
+        self._baseline_kb = self._collectgarbage(b"count")
 
     @property
     def memory(self) -> int:
         """The interpreter's memory usage in bytes, excluding the sandbox."""
-        if self._garbage(b"count") - self._empty > _GARBAGE_KB:
-            self._garbage()  # Lua lets garbage grow to the size of the sandbox
-        return max(int((self._garbage(b"count") - self._empty) * 1024), 0)
+        if self._collectgarbage(b"count") - self._baseline_kb > _GARBAGE_KB:
+            self._collectgarbage()  # Lua lets garbage grow to the size of the sandbox
+        return max(int((self._collectgarbage(b"count") - self._baseline_kb) * 1024), 0)
 
     # -- called by Python  ---------------------------------------------------------------------
 
@@ -186,13 +186,15 @@ class Lua:
         Raises:
             ScriptError: The script raised an error.
         """
-        return _finished(self._run(chunk, self.list(keys), self.list(arguments), resp))
+        return _reply_or_raise(self._run(chunk, self.list(keys), self.list(arguments), resp))
 
     def call(
         self, function: Any, keys: Sequence[bytes], arguments: Sequence[bytes], resp: int
     ) -> bytes:
         """Call a function that a library has registered, as `run` runs a chunk."""
-        return _finished(self._call_function(function, self.list(keys), self.list(arguments), resp))
+        return _reply_or_raise(
+            self._call_function(function, self.list(keys), self.list(arguments), resp)
+        )
 
     def load(self, chunk: Any) -> None:
         """Run a library's code, so that it registers its functions.
@@ -220,7 +222,7 @@ class Lua:
             b"randomseed": self._guarded(self._seed_random),
             b"count_error": self._count_error,
             b"tick": self._tick,
-            b"problem": _problem,
+            b"problem": _error_fields,
             b"protocol": self._host.protocol,
             b"double": double,
             b"new_json": lambda: self._library(cjson.library(self)),
@@ -237,10 +239,10 @@ class Lua:
         def call(*arguments: Any) -> Any:
             try:
                 return function(*arguments)
-            except LibraryError as wrong:
-                raise _RaisedError(self._where() + wrong.text, is_text=True) from None
+            except LibraryError as error:
+                raise _CallbackError(self._where() + error.text, is_text=True) from None
             except CommandError as refused:
-                raise _RaisedError(_encode(refused.message)) from None
+                raise _CallbackError(_encode(refused.message)) from None
 
         return call
 
@@ -248,8 +250,8 @@ class Lua:
         self._check_running("redis.call/pcall")
         try:
             reply = self._host.call(self._request(words))
-        except UncountedError as wrong:
-            failure, counted = wrong.message, False
+        except UncountedError as error:
+            failure, counted = error.message, False
         except CommandError as refused:
             failure, counted = refused.message, True
         else:
@@ -257,10 +259,10 @@ class Lua:
                 return reply[reply.index(b"\n") + 1 : -2]
             value = self._decode(reply)
             if raising and reply[0] == 45:
-                raise _RaisedError(value[b"err"], counted=True)
+                raise _CallbackError(value[b"err"], counted=True)
             return value
         if raising:
-            raise _RaisedError(_encode(failure), counted=counted)
+            raise _CallbackError(_encode(failure), counted=counted)
         fields: dict[bytes, Any] = {b"err": _encode(failure)}
         if counted:
             fields[b"ignore_error_stats_update"] = True
@@ -275,17 +277,20 @@ class Lua:
                 argv.append(word)
             elif isinstance(word, (int, float)) and not isinstance(word, bool):
                 argv.append(number_text(word, 17))
-            elif self.kind_of(word) == "table" and (apart := self._apart(word)) is not None:
-                table, first, last = apart
-                argv += self._request([table[place] for place in range(int(first), int(last) + 1)])
+            elif (
+                self.kind_of(word) == "table"
+                and (packed := self._packed_arguments(word)) is not None
+            ):
+                table, first, last = packed
+                argv += self._request([table[index] for index in range(int(first), int(last) + 1)])
             else:
                 message = "ERR Lua redis lib command arguments must be strings or integers"
                 raise UncountedError(message)
         return argv
 
-    def _check_running(self, what: str) -> None:
+    def _check_running(self, function_name: str) -> None:
         if not self._host.is_running():
-            message = f"ERR {what} can only be called inside a script invocation"
+            message = f"ERR {function_name} can only be called inside a script invocation"
             raise CommandError(message)
 
     def _sha1hex(self, *words: Any) -> bytes:
@@ -338,11 +343,11 @@ class Lua:
             return fraction
         if len(bounds) > 2:
             raise LibraryError("wrong number of arguments")
-        given = Arguments(self, "random", bounds)
-        low = given.integer(1) if len(bounds) > 1 else 1
-        high = given.integer(len(bounds))
+        arguments = Arguments(self, "random", bounds)
+        low = arguments.integer(1) if len(bounds) > 1 else 1
+        high = arguments.integer(len(bounds))
         if low > high:
-            raise given.wrong(len(bounds), "interval is empty")
+            raise arguments.bad_argument(len(bounds), "interval is empty")
         return int(fraction * (high - low + 1)) + low
 
     def _seed_random(self, *words: Any) -> None:
@@ -350,9 +355,9 @@ class Lua:
         number = Arguments(self, "randomseed", words).integer(1)
         self._seed = (number % 2**32 << 16) + 0x330E
 
-    def _check_random(self, what: str) -> None:
+    def _check_random(self, function_name: str) -> None:
         if not self._host.is_running():
-            raise LibraryError(f"{what} can only be called inside a script invocation")
+            raise LibraryError(f"{function_name} can only be called inside a script invocation")
 
     def _count_error(self, text: bytes, counted: bool) -> None:
         self._host.count_error(text.decode("utf-8", "surrogateescape"), counted=counted)
@@ -401,21 +406,21 @@ def _no_attributes(target: object, name: object, setting: bool) -> object:
     raise AttributeError(str(name))
 
 
-def _problem(raised: BaseException) -> tuple[bool, bytes, bool]:
+def _error_fields(raised: BaseException) -> tuple[bool, bytes, bool]:
     """Return (is_text, text, counted) for an exception raised by a Python callback."""
-    if isinstance(raised, _RaisedError):
+    if isinstance(raised, _CallbackError):
         return raised.is_text, raised.text, raised.counted
     return True, f"internal error: {type(raised).__name__}".encode(), False
 
 
-def _finished(result: Any) -> bytes:
-    fine, *rest = result
-    if fine:
+def _reply_or_raise(result: Any) -> bytes:
+    ok, *rest = result
+    if ok:
         reply: bytes = rest[0]
         return reply
     message, source, line, counted = rest
-    place = None if source is None or line is None else b"%b:%d" % (source, line)
-    raise ScriptError(message, place, counted=counted)
+    location = None if source is None or line is None else b"%b:%d" % (source, line)
+    raise ScriptError(message, location, counted=counted)
 
 
 def _encode(message: str) -> bytes:

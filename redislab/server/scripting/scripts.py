@@ -19,9 +19,9 @@ from redislab.engine.table import Reply, command
 from redislab.server import dispatch, gates
 from redislab.server.access import users
 from redislab.server.clients.client import Client
-from redislab.server.help import help_reply, unknown_form
+from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.server.monitor import feed
-from redislab.server.propagation import EVERYBODY
+from redislab.server.propagation import ALL_TARGETS
 from redislab.server.replication.replication import MASTERDOWN
 from redislab.server.scripting import flags as script_flags
 from redislab.server.scripting.functions import Libraries
@@ -30,14 +30,14 @@ from redislab.server.scripting.slow import SlowScripts
 from redislab.wire.resp import OK, array, bulk, error, integer
 
 if TYPE_CHECKING:
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL."
 NO_LUA = "ERR scripts need the package lupa, which is not installed here (pip install lupa)"
 _NOT_ALLOWED = "ERR This Redis command is not allowed from script"
 _READ_ONLY = "ERR Write commands are not allowed from read-only scripts."
-_WRITES = "ERR Can not execute a script with write flag using *_ro command."
+_WRITE_FLAG_IN_RO = "ERR Can not execute a script with write flag using *_ro command."
 _NO_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is set."
 _OUT_OF_MEMORY = (
     "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
@@ -48,7 +48,7 @@ _DENIED = {
     users.DENIED_CHANNEL: "can't publish to the channel mentioned in the command",
 }
 # The memory usage of a fresh Lua interpreter in Redis.
-_EMPTY_MACHINE_BYTES = 32_768
+_EMPTY_VM_BYTES = 32_768
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +61,7 @@ class Script:
 
 
 @dataclass(slots=True)
-class Running:
+class ScriptRun:
     """The context of the running script or function.
 
     Attributes:
@@ -105,9 +105,9 @@ class Scripts:
         self.cache: dict[bytes, Script] = {}
         self.libraries = Libraries(self)
         self.slow = SlowScripts(node)
-        self.running: Running | None = None
+        self.running: ScriptRun | None = None
         self.allows_everything = False
-        self._machines: dict[bool, Lua] = {}
+        self._interpreters: dict[bool, Lua] = {}
         self._client: Client | None = None
 
     # -- interpreters --------------------------------------------------------------------------
@@ -118,25 +118,25 @@ class Scripts:
         Raises:
             CommandError: lupa is not installed.
         """
-        machine = self._machines.get(is_eval)
-        if machine is None:
+        interpreter = self._interpreters.get(is_eval)
+        if interpreter is None:
             deprecated = self.node.config.lua_enable_deprecated_api
             try:
-                machine = Lua(self, is_eval=is_eval, deprecated=deprecated)
+                interpreter = Lua(self, is_eval=is_eval, deprecated=deprecated)
             except ImportError:
                 raise CommandError(NO_LUA) from None
-            self._machines[is_eval] = machine
-        return machine
+            self._interpreters[is_eval] = interpreter
+        return interpreter
 
     def memory(self, *, is_eval: bool) -> int:
         """Return the bytes that the corresponding interpreter would use in Redis."""
-        machine = self._machines.get(is_eval)
-        return _EMPTY_MACHINE_BYTES + (0 if machine is None else machine.memory)
+        interpreter = self._interpreters.get(is_eval)
+        return _EMPTY_VM_BYTES + (0 if interpreter is None else interpreter.memory)
 
     def flush(self) -> None:
         """Discard all cached scripts and their interpreter."""
         self.cache.clear()
-        self._machines.pop(True, None)
+        self._interpreters.pop(True, None)
 
     # -- scripts -------------------------------------------------------------------------------
 
@@ -152,14 +152,14 @@ class Scripts:
             declared, source = script_flags.read_shebang(body)
             try:
                 chunk = self.lua(is_eval=True).compile(source)
-            except ScriptError as wrong:
-                text = wrong.message.decode("utf-8", "surrogateescape")
+            except ScriptError as exc:
+                text = exc.message.decode("utf-8", "surrogateescape")
                 message = f"ERR Error compiling script (new function): {text}"
                 raise CommandError(message) from None
             script = self.cache[sha] = Script(sha, chunk, declared)
         return script
 
-    def declared(self, entry: Entry, args: Sequence[bytes]) -> script_flags.Flags:
+    def declared_flags(self, entry: Command, args: Sequence[bytes]) -> script_flags.Flags:
         """Return the declared flags of the script or function that a request runs, or None."""
         if len(args) < 2:
             return None
@@ -205,13 +205,13 @@ class Scripts:
             if "no-cluster" in declared and self.node.router is not None:
                 raise CommandError(_NO_CLUSTER)
             if "no-writes" not in declared and read_only:
-                raise CommandError(_WRITES)
+                raise CommandError(_WRITE_FLAG_IN_RO)
             if out_of_memory and not declared & {"allow-oom", "no-writes"}:
                 raise CommandError(_OUT_OF_MEMORY)
             read_only = read_only or "no-writes" in declared
         elif self.node.replication.is_stale:
             raise CommandError(MASTERDOWN)
-        running = Running(
+        running = ScriptRun(
             caller,
             request,
             name,
@@ -224,7 +224,7 @@ class Scripts:
         )
         return self.slow.run(caller, request, lambda: self._run(running, work))
 
-    def _run(self, running: Running, work: Callable[[Lua], bytes]) -> bytes:
+    def _run(self, running: ScriptRun, work: Callable[[Lua], bytes]) -> bytes:
         node, caller = self.node, running.caller
         client = self._client
         if client is None:
@@ -243,16 +243,16 @@ class Scripts:
         finally:
             engine.now_ms = clock
             self.running = None
-            node.propagation.targets = EVERYBODY
+            node.propagation.targets = ALL_TARGETS
             if running.has_read and caller.tracker is not None and caller.executing is not None:
                 node.tracking.remember(caller, caller.executing, running.request)
             caller.rewrite_nothing()
             node.end_transaction()
 
-    def _failed(self, running: Running, failed: ScriptError) -> bytes:
+    def _failed(self, running: ScriptRun, failed: ScriptError) -> bytes:
         text = failed.message
-        if failed.place is not None:
-            text += b" script: %b, on %b." % (running.name, failed.place)
+        if failed.location is not None:
+            text += b" script: %b, on %b." % (running.name, failed.location)
         message = text.decode("utf-8", "surrogateescape")
         if not failed.counted:
             raise CommandError(message)
@@ -266,7 +266,7 @@ class Scripts:
         running, client = self.running, self._client
         assert running is not None, "no script is running"
         assert client is not None, "the script has no client"
-        self.slow.called()
+        self.slow.count_call()
         entry = self._find(argv)
         client.executing = entry
         try:
@@ -283,36 +283,36 @@ class Scripts:
         assert isinstance(reply, bytes), "a client that may not block never gets a Block"
         return reply
 
-    def _find(self, argv: Sequence[bytes]) -> Entry | None:
+    def _find(self, argv: Sequence[bytes]) -> Command | None:
         entry = self.node.commands.get(argv[0].lower())
         if entry is not None and entry.subcommands and len(argv) > 1:
             return entry.subcommands.get(argv[1].lower())
         return entry
 
     def _check(
-        self, running: Running, client: Client, entry: Entry | None, argv: list[bytes]
+        self, running: ScriptRun, client: Client, entry: Command | None, argv: list[bytes]
     ) -> None:
         """Raise CommandError if the script may not run a command, in the order of `scriptCall`."""
         if entry is None:
             raise CommandError("ERR Unknown Redis command called from script")
-        if not entry.least <= len(argv) <= entry.most:
+        if not entry.min_arity <= len(argv) <= entry.max_arity:
             raise CommandError("ERR Wrong number of args calling Redis command from script")
-        if "noscript" in entry.fact.flags and not self.allows_everything:
+        if "noscript" in entry.spec.flags and not self.allows_everything:
             raise CommandError(_NOT_ALLOWED)
         if self.node.replication.is_stale and "stale" not in entry.flags:
             raise CommandError("ERR Can not execute the command on a stale replica")
-        if not client.user.plain:
-            reason, position = client.user.check(entry.fact, argv)
+        if not client.user.unrestricted:
+            reason, position = client.user.check(entry.spec, argv)
             if reason != users.ALLOWED:
-                name = argv[position] if position else entry.fact.name
-                self.node.acl.note_denied(client, reason, name, b"lua")
+                name = argv[position] if position else entry.spec.name
+                self.node.acl.log_denied(client, reason, name, b"lua")
                 raise CommandError(f"ERR The user executing the script {_DENIED[reason]}")
-            refusal = users.sort_refusal(client.user, entry.fact, argv)
+            refusal = users.sort_refusal(client.user, entry.spec, argv)
             if refusal is not None:
                 raise CommandError(refusal)
         if running.read_only and (entry.writes or entry.name in gates.MAY_REPLICATE):
             raise CommandError(_READ_ONLY)
-        if not self.node.persistence.is_plain:
+        if not self.node.persistence.allows_all_commands:
             self.node.persistence.check_write(client, entry, argv)
         self.node.replication.check_writes(running.caller, entry.flags)
         may_grow = running.allows_oom or running.wrote or "denyoom" not in entry.flags
@@ -324,8 +324,8 @@ class Scripts:
             )
         if self.node.router is not None:
             self.node.router.check_call(running, entry, argv)
-        for gate in self.node.more_gates:
-            gate(client, entry, argv)
+        for extra_check in self.node.extra_checks:
+            extra_check(client, entry, argv)
 
     def may_call(self, argv: list[bytes]) -> bool:
         """Whether the caller's user may run a command (`redis.acl_check_cmd`)."""
@@ -333,7 +333,7 @@ class Scripts:
         if entry is None:
             raise CommandError("ERR Invalid command passed to redis.acl_check_cmd()")
         assert self.running is not None, "no script is running"
-        return self.running.caller.user.check(entry.fact, argv)[0] == users.ALLOWED
+        return self.running.caller.user.check(entry.spec, argv)[0] == users.ALLOWED
 
     def write_log(self, level: int, text: bytes) -> None:
         """Write a script's message to the log."""
@@ -453,7 +453,7 @@ def script_flush(c: Client, args: list[bytes]) -> Reply:
 def script_debug(c: Client, args: list[bytes]) -> Reply:
     """SCRIPT DEBUG YES|SYNC|NO: only NO is supported, because there is no Lua debugger."""
     if len(args) != 3:
-        raise unknown_form(args)
+        raise subcommand_syntax_error(args)
     mode = args[2].upper()
     if mode not in {b"YES", b"SYNC", b"NO"}:
         raise CommandError("ERR Use SCRIPT DEBUG YES/SYNC/NO")

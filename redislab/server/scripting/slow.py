@@ -26,7 +26,7 @@ from redislab.wire.resp import OK
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.commands import Entry
+    from redislab.server.commands import Command
     from redislab.server.node import Node
 
 try:
@@ -43,7 +43,7 @@ _LOAD_LIMIT_S = 0.5
 
 _BUSY = "BUSY Redis is busy running a script. You can only call {0} KILL or SHUTDOWN NOSAVE."
 _KILLED = "ERR Script killed by user with SCRIPT KILL..."
-_ENDLESS = (
+_INSTRUCTION_LIMIT = (
     f"ERR Script killed: it ran for more than {int(LIMIT_S / TICK_S) * INSTRUCTIONS_PER_TICK} "
     "instructions"
 )
@@ -62,7 +62,7 @@ T = TypeVar("T")
 _Outcome = tuple[bytes, None] | tuple[None, Exception]
 
 
-def _work_off(work: Callable[[], bytes]) -> None:
+def _worker_loop(work: Callable[[], bytes]) -> None:
     """Run jobs in the worker greenlet, one per switch.
 
     Creating a greenlet per job would take longer than a short script.
@@ -84,7 +84,7 @@ def _result(outcome: _Outcome) -> bytes:
     return reply
 
 
-def _settle(outcome: asyncio.Future[bytes], done: _Outcome) -> None:
+def _resolve_future(outcome: asyncio.Future[bytes], done: _Outcome) -> None:
     """Resolve a future with a job's result, unless the future is already done."""
     reply, raised = done
     if outcome.done():
@@ -110,14 +110,14 @@ class SlowScripts:
         self.client: Client | None = None
         self.outcome: asyncio.Future[bytes] | None = None
         self._worker: Any = None  # the greenlet that scripts run in
-        self._inside = False  # whether the worker has an unfinished job
+        self._has_job = False  # whether the worker has an unfinished job
         self._owner: Client | None = None  # the client of that job
         self._is_slow = False  # whether the job has exceeded the threshold
         self._awaited: asyncio.Task[Any] | None = None  # the task that the job is waiting for
         self._out: list[bytes] | None = None  # the client's reply buffer while the job runs
         self._request: list[bytes] = []  # the client's request
-        self._entry: Entry | None = None
-        self._began = self._told = 0.0  # node clock: command start, end of timed part
+        self._entry: Command | None = None
+        self._began = self._counted_until = 0.0  # node clock: command start, end of timed part
         self._elapsed = self._slice = self._last = 0.0
         self._nominal = 0.0  # elapsed time derived from the instruction count
         self._clock_moves = False
@@ -146,16 +146,20 @@ class SlowScripts:
         node = self.node
         self._start()
         session = client.session
-        if greenlet is None or self._inside or (session is None and not client.waits_itself):
+        if (
+            greenlet is None
+            or self._has_job
+            or (session is None and not client.awaits_slow_scripts)
+        ):
             return work()
         self._owner = client
         self._began = self._last
         self._request, self._entry = request, client.executing
         outer = None if session is None else session.out
-        self._inside = True
-        done = self._hand_over(work)
+        self._has_job = True
+        done = self._switch_to_worker(work)
         if done is not None:
-            self._inside = False
+            self._has_job = False
             return _result(done)
         self._leave_slice()
         if session is None:
@@ -165,16 +169,16 @@ class SlowScripts:
             if self._out is outer:
                 self._out = None
             session.out = outer
-        self._told = node.clock()
+        self._counted_until = node.clock()
         client.rewrite_nothing()  # the script's writes are propagated separately when it ends
         return Block((), 0, lambda _c, _key: None, b"")
 
-    def _hand_over(self, work: Callable[[], bytes]) -> _Outcome | None:
+    def _switch_to_worker(self, work: Callable[[], bytes]) -> _Outcome | None:
         """Run a job in the worker; return its outcome, or None if it was suspended."""
         if self._worker is not None:
             with suppress(greenlet.error):  # the worker may belong to a previous loop thread
                 return cast("_Outcome | None", self._worker.switch(work))
-        self._worker = greenlet.greenlet(_work_off)
+        self._worker = greenlet.greenlet(_worker_loop)
         return cast("_Outcome | None", self._worker.switch(work))
 
     def _start(self) -> None:
@@ -187,7 +191,7 @@ class SlowScripts:
         """Account for one tick of instructions; return an error if the script must stop."""
         return self._pass_time(TICK_S)
 
-    def called(self) -> None:
+    def count_call(self) -> None:
         """Account for a command called by the script.
 
         Raises:
@@ -210,13 +214,13 @@ class SlowScripts:
         if self._loading:
             too_long = self._limit_s and self._elapsed > self._limit_s
             return _LOAD_TIMEOUT if too_long else None
-        if not self._inside:
-            return _ENDLESS if self._nominal > LIMIT_S else None
+        if not self._has_job:
+            return _INSTRUCTION_LIMIT if self._nominal > LIMIT_S else None
         if not self._killed:
             self._let_others_run()
         if self._killed:
             return _KILLED
-        return _ENDLESS if self._nominal > LIMIT_S and not self._clock_moves else None
+        return _INSTRUCTION_LIMIT if self._nominal > LIMIT_S and not self._clock_moves else None
 
     def _let_others_run(self) -> None:
         if not self._is_slow:
@@ -235,7 +239,7 @@ class SlowScripts:
     @property
     def can_wait(self) -> bool:
         """Whether the current command in a script or transaction can be suspended."""
-        return self._inside and greenlet.getcurrent() is self._worker
+        return self._has_job and greenlet.getcurrent() is self._worker
 
     def wait_for(self, work: Coroutine[Any, Any, T]) -> T:
         """Suspend the script until a coroutine completes, and return its result.
@@ -267,7 +271,7 @@ class SlowScripts:
             f"You can try killing the script using the {kill} command. Script name is: "
             f"{running.name.decode()}."
         )
-        node.more_gates.append(self._gate)
+        node.extra_checks.append(self._reject_while_busy)
         node.refresh()
 
     def _leave_slice(self) -> None:
@@ -297,7 +301,7 @@ class SlowScripts:
             return
         if self.outcome is not None:
             outcome, self.outcome = self.outcome, None
-            _settle(outcome, done)
+            _resolve_future(outcome, done)
             self._end(client, b"")
             return
         if session is not None:
@@ -305,39 +309,39 @@ class SlowScripts:
         try:
             reply = _result(done)
         except CommandError as failed:
-            reply = self.node.failed(self._entry, failed)
+            reply = self.node.failure_reply(self._entry, failed)
         except Exception as bug:
-            reply = self.node.crashed(self._request, bug)
+            reply = self.node.crash_reply(self._request, bug)
         self._end(client, reply)
 
     def _end(self, client: Client, reply: bytes) -> None:
         node = self.node
         self.client = self._out = None
-        self._inside = False
+        self._has_job = False
         if self._is_slow:
             self._is_slow = False
-            node.more_gates.remove(self._gate)
+            node.extra_checks.remove(self._reject_while_busy)
             node.refresh()
         client.rewritten = None
-        self._note(client)
+        self._record_duration(client)
         if node.clients.get(client.id) is client:
             node.blocking.release(client, reply)
         if node.engine.ready:
             node.blocking.serve_ready()
         node.replication.resume()
 
-    def _note(self, client: Client) -> None:
+    def _record_duration(self, client: Client) -> None:
         """Add the time since the first suspension to the statistics and the slow log."""
         now = self.node.clock()
         client.executing = entry = self._entry
         if entry is None:
             return
-        entry.fold()
-        entry._seconds += now - self._told
+        entry.aggregate()
+        entry._seconds += now - self._counted_until
         if now - self._began >= self.node.slow_seconds:
-            self.node.note_slow(client, self._request, now - self._began)
+            self.node.record_slow_command(client, self._request, now - self._began)
 
-    def _gate(self, client: Client, entry: Entry, args: list[bytes]) -> None:
+    def _reject_while_busy(self, client: Client, entry: Command, args: list[bytes]) -> None:
         """Reject commands without `allow_busy` during a slow script, except the script's own."""
         if client.session is not None and "allow_busy" not in entry.flags:
             raise CommandError(self.busy_message())
@@ -371,11 +375,11 @@ class SlowScripts:
             while self._worker.switch() is None:
                 pass
             self.client = self._awaited = None
-            self._inside = False
+            self._has_job = False
             if self.outcome is not None:
                 self.outcome.cancel()
         worker, self._worker = self._worker, None
-        if worker is not None and not self._inside:
+        if worker is not None and not self._has_job:
             with suppress(greenlet.error):  # the worker may belong to another thread
                 worker.throw()
 

@@ -9,7 +9,7 @@ from redislab.labs.sentinel import SentinelLab
 from redislab.sheets import choose as first
 from redislab.sheets.choose import backups, copies, limit
 from redislab.sheets.forms import Choice
-from redislab.sheets.questions import Mistake, Numbers, Solved, Verdict
+from redislab.sheets.questions import Mistake, Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 
 __all__ = ["backups", "cheapest", "copies", "limit", "machine", "smallest"]
@@ -17,12 +17,12 @@ __all__ = ["backups", "cheapest", "copies", "limit", "machine", "smallest"]
 # -- 1: the cheapest mode --------------------------------------------------------------------------
 
 
-def _cheapest_numbers(draw: Draw) -> Numbers:
+def _draw_cheapest_mode(draw: Draw) -> Numbers:
     """Draw a mode, then requirements until that mode alone is the cheapest."""
-    wanted = draw.pick(("single", "replicas", "sentinel", "cluster", "proxy"))
+    target = draw.pick(("single", "replicas", "sentinel", "cluster", "proxy"))
     while True:
         data_gb = draw.spread(10, 7) / 10
-        needs = {
+        requirements = {
             "data_gb": data_gb,
             "data_year_gb": round(data_gb * draw.whole(11, 20) / 10, 1),
             "reads": draw.spread(2000, 6),
@@ -30,19 +30,19 @@ def _cheapest_numbers(draw: Draw) -> Numbers:
             "outage_s": draw.pick((10, 60, 1800, 7200)),
             "lost_writes": draw.spread(10_000, 12),
         }
-        plans = choose(needs, budget=1_000_000)
+        plans = choose(requirements, budget=1_000_000)
         costs = {mode: plans[mode]["cost"] for mode in plans.fits}
-        if [mode for mode, cost in costs.items() if cost == min(costs.values())] == [wanted]:
-            return needs
+        if [mode for mode, cost in costs.items() if cost == min(costs.values())] == [target]:
+            return requirements
 
 
-def _cheapest_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
     assert first.cheapest.trial is not None, "it asks the planner"
     verdict = first.cheapest.trial(numbers, answer)
     return verdict if verdict.share == 1 else Verdict(0.0, verdict.words)
 
 
-cheapest = replace(first.cheapest, numbers=_cheapest_numbers, trial=_cheapest_trial)
+cheapest = replace(first.cheapest, numbers=_draw_cheapest_mode, trial=_judge_cheapest_mode)
 
 # -- 4: Sentinels that die with the master ---------------------------------------------------------
 
@@ -60,23 +60,23 @@ def _outcome(sentinels: int, quorum: int, dead: int) -> str:
     return "promoted" if 2 * left > sentinels else "no leader"
 
 
-def _machine_numbers(draw: Draw) -> Numbers:
-    wanted = draw.pick(tuple(_OUTCOMES))
+def _draw_machine_failure(draw: Draw) -> Numbers:
+    target = draw.pick(tuple(_OUTCOMES))
     while True:
         sentinels = draw.whole(3, 6)
         quorum, dead = draw.whole(2, sentinels - 1), draw.whole(1, sentinels - 1)
-        if _outcome(sentinels, quorum, dead) == wanted:
+        if _outcome(sentinels, quorum, dead) == target:
             return {
                 "sentinels": sentinels,
                 "quorum": quorum,
                 "there": dead,
                 "down_after_ms": draw.whole(1500, 2999),
-                "moment": draw.moment(),
+                "moment": draw.time_of_day(),
                 "_seed": draw.whole(1, SEED_MAX),
             }
 
 
-def _machine(numbers: Numbers) -> Solved:
+def _solve_machine_failure(numbers: Numbers) -> Solution:
     sentinels, quorum, dead = numbers["sentinels"], numbers["quorum"], numbers["there"]
     with SentinelLab(
         seed=numbers["_seed"],
@@ -88,10 +88,10 @@ def _machine(numbers: Numbers) -> Solved:
         for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, dead + 1))):
             lab.kill(name)
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
-        events = {event.kind for event in lab.told()}
+        events = {event.kind for event in lab.log_events()}
     unfinished = "no leader" if "+odown" in events else "no quorum"
     hint = "Compare the remaining Sentinels with the quorum, and then with a majority of all."
-    return Solved(
+    return Solution(
         answer=_outcome(sentinels, quorum, dead),
         seen="promoted" if "+promoted-slave" in events else unfinished,
         why=f"{sentinels - dead} of {sentinels} Sentinels are left. It takes {quorum} to agree "
@@ -100,16 +100,21 @@ def _machine(numbers: Numbers) -> Solved:
     )
 
 
-machine = replace(first.machine, form=Choice(_OUTCOMES), numbers=_machine_numbers, solve=_machine)
+machine = replace(
+    first.machine,
+    form=Choice(_OUTCOMES),
+    numbers=_draw_machine_failure,
+    solve=_solve_machine_failure,
+)
 
 # -- 5: the smallest server ------------------------------------------------------------------------
 
 
-def _smallest_numbers(draw: Draw) -> Numbers:
+def _draw_smallest_server(draw: Draw) -> Numbers:
     return {**first.smallest.numbers(draw), "data_gb": draw.spread(60, 4) / 10}
 
 
-def _smallest_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
     if not 1 <= answer <= 10_000:
         return Verdict(0.0, "Give the answer in GB.")
     if not first.fits(numbers, answer):
@@ -121,4 +126,4 @@ def _smallest_trial(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(1.0, "Right. It fits, with at most 15% to spare.")
 
 
-smallest = replace(first.smallest, numbers=_smallest_numbers, trial=_smallest_trial)
+smallest = replace(first.smallest, numbers=_draw_smallest_server, trial=_judge_smallest_server)

@@ -14,9 +14,9 @@ from redislab.sheets.cluster import deaths
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.messages import ENDLESS, EnoughError
+from redislab.sheets.messages import ENDLESS_LOOP, LimitExceededError
 from redislab.sheets.programs import as_port, failure_of
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 
 __all__ = ["deaths", "partial", "router", "served", "stranded", "together"]
@@ -24,29 +24,29 @@ __all__ = ["deaths", "partial", "router", "served", "stranded", "together"]
 # -- 1: find a key's node --------------------------------------------------------------------------
 
 
-def _served(numbers: Numbers) -> Solved:
+def _solve_key_routing(numbers: Numbers) -> Solution:
     """Add the slots that the printed sheet lists, since nobody computes a CRC by hand."""
     plain = re.sub(r"[{}]", "", numbers["key"])
     slots = (f"{key_slot(text.encode()):>5}  {text}" for text in (plain, *plain.split(":")))
     return replace(first.served.solve(numbers), shown={"slots": "\n".join(slots)})
 
 
-served = replace(first.served, solve=_served)
+served = replace(first.served, solve=_solve_key_routing)
 
 # -- 2: hash tags ----------------------------------------------------------------------------------
 
 
-def _together_numbers(draw: Draw) -> Numbers:
+def _draw_hash_tags(draw: Draw) -> Numbers:
     return {**first.together.numbers(draw), "shop": f"shop{draw.whole(1000, 99_999)}"}
 
 
-def _together(numbers: Numbers) -> Solved:
+def _solve_hash_tags(numbers: Numbers) -> Solution:
     solved = first.together.solve(numbers)
     names = (f"{numbers['shop']}:{name}\n" for name in solved.answer.split())
     return replace(solved, answer="".join(names))
 
 
-def _together_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     names = [name for line in answer.splitlines() for name in line.partition("#")[0].split()]
     if any(numbers["shop"] not in name for name in names):
         return Verdict(0.0, f"Every name must contain {numbers['shop']}.")
@@ -55,33 +55,33 @@ def _together_trial(numbers: Numbers, answer: str) -> Verdict:
 
 
 together = replace(
-    first.together, numbers=_together_numbers, solve=_together, trial=_together_trial
+    first.together, numbers=_draw_hash_tags, solve=_solve_hash_tags, trial=_judge_hash_tags
 )
 
 # -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
-def _stranded_numbers(draw: Draw) -> Numbers:
+def _draw_minority_writes(draw: Draw) -> Numbers:
     return {**first.stranded.numbers(draw), "rate": draw.spread(8, 5)}
 
 
-stranded = replace(first.stranded, numbers=_stranded_numbers)
+stranded = replace(first.stranded, numbers=_draw_minority_writes)
 
 # -- 5: follow a redirect --------------------------------------------------------------------------
 
 
-def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     keys = [f"{numbers['prefix']}:{number}" for number in range(numbers["keys"])]
     requests: list[int] = []  # for each key
     with ClusterLab(replicas=0, seed=numbers["_seed"], node_timeout_ms=2000) as lab:
         nodes = {each.port: each for each in lab.nodes.values()}
         owners = {key: lab.owner(key).port for key in keys}
-        known = min(nodes, key=list(owners.values()).count)  # so that most keys are redirected
+        seed_port = min(nodes, key=list(owners.values()).count)  # so that most keys are redirected
 
         def send(port: object, command: object) -> str:
             requests[-1] += 1
             if requests[-1] > 20:
-                raise EnoughError(f"{ENDLESS} after 20 requests for one key")
+                raise LimitExceededError(f"{ENDLESS_LOOP} after 20 requests for one key")
             if as_port(port) not in nodes:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
             return lab.cli(str(command), nodes[as_port(port)])
@@ -89,12 +89,12 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
         failure = ""
         for key in keys:
             requests.append(0)
-            failure = failure_of(program, send, known, f"SET {key} x", lab=lab) or failure
+            failure = failure_of(program, send, seed_port, f"SET {key} x", lab=lab) or failure
         missing = [
             key for key in keys if lab.cli(f"GET {key}", nodes[owners[key]]).strip() != '"x"'
         ]
     if missing:
-        redirected = any(owners[key] != known and key not in missing for key in keys)
+        redirected = any(owners[key] != seed_port and key not in missing for key in keys)
         outcome = f"{len(keys) - len(missing)} of {len(keys)} keys were stored. {failure}"
         return Verdict(0.25 if redirected else 0.0, outcome.strip())
     if failure:
@@ -104,21 +104,21 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     return Verdict(1.0, f"Right. It took {sum(requests)} requests for {len(keys)} keys.")
 
 
-router = replace(first.router, trial=_router_trial)
+router = replace(first.router, trial=_judge_moved_redirect)
 
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
 
-def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
     config = directives(answer)
     settings = scoring.settings_of(config)
     coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
-    timeout, wanted = int(settings["cluster-node-timeout"]), round(numbers["patience"] * 1000)
+    timeout, expected = int(settings["cluster-node-timeout"]), round(numbers["patience"] * 1000)
     requirements = [
         Requirement(settings["cluster-enabled"] == "yes", "Cluster mode is not enabled."),
         Requirement(
-            timeout == wanted,
-            f"A node counts as failed after {timeout} ms; it must be {wanted} ms.",
+            timeout == expected,
+            f"A node counts as failed after {timeout} ms; it must be {expected} ms.",
             is_personal=True,
         ),
         scoring.memory_requirement(settings, numbers["kilobytes"], "kB"),
@@ -138,4 +138,4 @@ def _coverage_requirement(setting: str) -> Requirement:
     return Requirement(reply == "OK", f"After one node died, another one replied: {reply}.")
 
 
-partial = replace(first.partial, trial=scoring.forgiving("Redis", _partial_trial))
+partial = replace(first.partial, trial=scoring.tolerate_bad_line("Redis", _judge_partial_coverage))

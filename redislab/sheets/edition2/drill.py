@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from redislab.labs.base import Named
+from redislab.labs.base import NodeRef
 from redislab.labs.replication import ReplicationLab
 from redislab.sheets import drill as first
 from redislab.sheets.drill import Drill, offsets_of, replay
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
-from redislab.views.byhand import QUIET_SECONDS, HandWatch, Incident
+from redislab.views.byhand import QUIET_SECONDS, Incident, ManualFailoverWatch
 
 _REPLICAS = ("redis-6380", "redis-6381", "redis-6382")
 
 
-class _TwoBehind(HandWatch):
+class _TwoLaggingReplicas(ManualFailoverWatch):
     """Cuts two replicas off before the master dies, one after the other."""
 
     def __init__(self, numbers: Numbers) -> None:
@@ -24,30 +24,30 @@ class _TwoBehind(HandWatch):
         super().__init__(lab, rate=numbers["rate"])
         self._behind: list[str] = numbers["_behind"]
 
-    def begin(self, behind: Named | None = None, behind_seconds: float | None = None) -> Incident:
+    def begin(self, behind: NodeRef | None = None, behind_seconds: float | None = None) -> Incident:
         """Start an incident. Only the first one is the drill."""
         return super().begin(behind if self.incidents else self._behind[1], behind_seconds)
 
-    def _in_step(self) -> str:
-        master = super()._in_step()
+    def _resync_all(self) -> str:
+        master = super()._resync_all()
         if not self.incidents:
             self.lab.after(QUIET_SECONDS / 2, self.lab.cut, master, self._behind[0])
         return master
 
 
-def _numbers(draw: Draw) -> Numbers:
+def _draw_drill(draw: Draw) -> Numbers:
     return {**first.drill.numbers(draw), "_behind": draw.shuffled(_REPLICAS)[:2]}
 
 
-def _solve(numbers: Numbers) -> Solved:
-    watch = _TwoBehind(numbers)
+def _solve_drill(numbers: Numbers) -> Solution:
+    watch = _TwoLaggingReplicas(numbers)
     with watch.lab:
         watch.begin()
         offsets = offsets_of(watch)
     *others, best = sorted(offsets, key=offsets.__getitem__)
     follow = "".join(f"{12 + at} follow {name} {best}\n" for at, name in enumerate(others))
     table = "\n".join(f"{name}  slave_repl_offset:{offset}" for name, offset in offsets.items())
-    return Solved(
+    return Solution(
         answer=f"5 look\n9 promote {best}\n10 point {best}\n{follow}",
         why=f"{best} has the highest offset, so it has the most data. Point the client at it "
         "before you repair anything else, because the client is waiting.",
@@ -55,12 +55,14 @@ def _solve(numbers: Numbers) -> Solved:
     )
 
 
-def _trial(numbers: Numbers, answer: str) -> Verdict:
-    return replay(_TwoBehind(numbers), numbers["allowed"], answer, wrong_replica=0.0)
+def _judge_drill(numbers: Numbers, answer: str) -> Verdict:
+    return replay(_TwoLaggingReplicas(numbers), numbers["allowed"], answer, wrong_replica=0.0)
 
 
-def _stage(numbers: Numbers) -> Drill:
-    return Drill(_TwoBehind(numbers))
+def _make_view(numbers: Numbers) -> Drill:
+    return Drill(_TwoLaggingReplicas(numbers))
 
 
-drill = replace(first.drill, numbers=_numbers, solve=_solve, trial=_trial, stage=_stage)
+drill = replace(
+    first.drill, numbers=_draw_drill, solve=_solve_drill, trial=_judge_drill, stage=_make_view
+)

@@ -18,7 +18,7 @@ from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.edition2.sentinel import partition
 from redislab.sheets.final import lag, members_of, symptom, unreachable
 from redislab.sheets.programs import failure_of
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.worlds.base import CLIENT, OBSERVER
 
@@ -29,23 +29,23 @@ __all__ = ["durable", "lag", "partition", "payments", "symptom", "unreachable"]
 _DELAY_SECONDS = 0.05
 
 
-def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
-    wanted = [str(numbers["first"] + place) for place in range(numbers["count"])]
+def _judge_idempotent_retry(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    expected = [str(numbers["first"] + place) for place in range(numbers["count"])]
     with ReplicationLab(replicas=0, seed=numbers["_seed"]) as lab:
         (server,) = lab.nodes.values()
-        _lose_messages(lab, reply_to=wanted[numbers["_silent"] - 1], request_after=wanted[-2])
+        _lose_messages(lab, reply_to=expected[numbers["_silent"] - 1], request_after=expected[-2])
         client = lab.client(server, socket_timeout=0.3, retry=Retry(NoBackoff(), 0))
-        failure = failure_of(program, client, wanted, lab=lab)
+        failure = failure_of(program, client, expected, lab=lab)
         lab.run_for(2 * _DELAY_SECONDS)
         recorded = members_of(lab.client(server, at=OBSERVER, decode_responses=True), "paid")
-    found = set(recorded) & set(wanted)
+    found = set(recorded) & set(expected)
     if len(recorded) > len(set(recorded)):
         return Verdict(0.0, "A payment was recorded twice.")
-    outcome = f"{len(found)} of {len(wanted)} payments were recorded. {failure}".strip()
-    if len(found) < len(wanted) or failure:
-        survived = not failure and any(number in found for number in wanted[numbers["_silent"] :])
+    outcome = f"{len(found)} of {len(expected)} payments were recorded. {failure}".strip()
+    if len(found) < len(expected) or failure:
+        survived = not failure and any(number in found for number in expected[numbers["_silent"] :])
         return Verdict(0.5 if survived else 0.0, outcome)
-    if len(recorded) > len(wanted):
+    if len(recorded) > len(expected):
         return Verdict(0.5, 'All payments were recorded, but "paid" has other entries too.')
     return Verdict(1.0, "Right. Every payment was recorded exactly once.")
 
@@ -60,42 +60,42 @@ def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) ->
     lab.delay(CLIENT, server, _DELAY_SECONDS)
     # Dropping at once loses the reply. Dropping one delay later loses the next request.
     pending = [(reply_to, 0.0), (request_after, 1.2 * _DELAY_SECONDS)]
-    ends = lab.now + 60
+    deadline = lab.now + 60
 
     def watch() -> None:
         recorded = members_of(observer, "paid")
         for number, seconds in [each for each in pending if each[0] in recorded]:
             pending.remove((number, seconds))
             lab.after(seconds, lab.drop, CLIENT, server)
-        if pending and lab.now < ends:
+        if pending and lab.now < deadline:
             lab.after(0.4 * _DELAY_SECONDS, watch)
 
     lab.after(0, watch)
 
 
-payments = replace(first.payments, trial=_payments_trial)
+payments = replace(first.payments, trial=_judge_idempotent_retry)
 
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
 
-def _durable_numbers(draw: Draw) -> Numbers:
+def _draw_durable_config(draw: Draw) -> Numbers:
     return {**first.durable.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
-def _durable(numbers: Numbers) -> Solved:
+def _solve_durable_config(numbers: Numbers) -> Solution:
     solved = first.durable.solve(numbers)
     return replace(solved, answer=f"{solved.answer}maxmemory {numbers['megabytes']}mb\n")
 
 
-def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
     config = directives(answer)
-    unlimited = scoring.without_login(config) | {"maxmemory": "0"}
+    unlimited = scoring.without_auth(config) | {"maxmemory": "0"}
     requirements = [
         scoring.password_requirement(config, numbers["password"]),
         _limit_requirement(scoring.settings_of(config), numbers["megabytes"]),
-        _survival(unlimited, "a crash of the process", SingleLab.kill),
+        _durability_requirement(unlimited, "a crash of the process", SingleLab.kill),
         # With the log turned on, so that this requirement does not depend on the previous one.
-        _survival(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
+        _durability_requirement(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
     ]
     return scoring.score(requirements, "Every acknowledged order survived both kinds of failure.")
 
@@ -108,10 +108,10 @@ def _limit_requirement(settings: dict[str, str], megabytes: int) -> Requirement:
 
 
 def _cut_power(lab: SingleLab) -> None:
-    lab.power_off(kept=0.0)
+    lab.power_off(unsynced_fraction=0.0)
 
 
-def _survival(
+def _durability_requirement(
     config: dict[str, Any], failure: str, fail: Callable[[SingleLab], Any]
 ) -> Requirement:
     """Store orders and fail three times, so that not every failure follows a periodic fsync."""
@@ -133,7 +133,7 @@ def _survival(
 
 durable = replace(
     first.durable,
-    numbers=_durable_numbers,
-    solve=_durable,
-    trial=scoring.forgiving("Redis", _durable_trial),
+    numbers=_draw_durable_config,
+    solve=_solve_durable_config,
+    trial=scoring.tolerate_bad_line("Redis", _judge_durable_config),
 )

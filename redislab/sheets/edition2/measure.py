@@ -22,16 +22,16 @@ _PAGE = "x" * 20_000
 _PAGES = 150  # about three times what fits into the trial's limit
 
 
-def _cache_numbers(draw: Draw) -> Numbers:
+def _draw_cache_config(draw: Draw) -> Numbers:
     return {**first.cache.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
-def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
     config = directives(answer)
     requirements = [
         scoring.password_requirement(config, numbers["password"]),
         scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
-        _eviction_requirement(scoring.without_login(config) | {"maxmemory": "2mb"}),
+        _eviction_requirement(scoring.without_auth(config) | {"maxmemory": "2mb"}),
     ]
     return scoring.score(requirements, "The server evicted the least recently read pages.")
 
@@ -56,4 +56,8 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
     return Requirement(not kept_old, "The server keeps pages that nobody has read for a long time.")
 
 
-cache = replace(first.cache, numbers=_cache_numbers, trial=scoring.forgiving("Redis", _cache_trial))
+cache = replace(
+    first.cache,
+    numbers=_draw_cache_config,
+    trial=scoring.tolerate_bad_line("Redis", _judge_cache_config),
+)

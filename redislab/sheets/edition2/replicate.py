@@ -11,7 +11,7 @@ from redislab.labs.replication import ReplicationLab
 from redislab.sheets import replicate as first
 from redislab.sheets.forms import Choice
 from redislab.sheets.programs import failure_of
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.replicate import heir, waiting
 from redislab.sheets.seeds import Draw
 from redislab.wire.resp import request
@@ -31,11 +31,11 @@ broken = replace(first.broken, form=Choice(_OUTCOMES))
 # -- 2: size the backlog ---------------------------------------------------------------------------
 
 
-def _backlog_numbers(draw: Draw) -> Numbers:
+def _draw_backlog_size(draw: Draw) -> Numbers:
     return {**first.backlog.numbers(draw), "rate": draw.spread(12_000, 6)}
 
 
-def _backlog_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     seconds, rate = numbers["seconds"], numbers["rate"]
     written = seconds * rate
     if answer < 16 * 1024:
@@ -53,7 +53,7 @@ def _backlog_trial(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(0.0, f"The replica missed {found.missed:,} bytes, and needed a full resync.")
 
 
-backlog = replace(first.backlog, numbers=_backlog_numbers, trial=_backlog_trial)
+backlog = replace(first.backlog, numbers=_draw_backlog_size, trial=_judge_backlog_size)
 
 # -- 5: truncate the append-only file --------------------------------------------------------------
 
@@ -63,7 +63,7 @@ def _last_invoice(numbers: Numbers) -> tuple[bytes, bytes, bytes]:
     return b"SET", b"invoice:%d" % (numbers["first"] + last), b"%d" % (100 + last)
 
 
-def _rescue(numbers: Numbers) -> Solved:
+def _solve_aof_truncation(numbers: Numbers) -> Solution:
     """Add what the printed sheet shows instead of the file."""
     solved = first.rescue.solve(numbers)
     words = _last_invoice(numbers)
@@ -73,20 +73,20 @@ def _rescue(numbers: Numbers) -> Solved:
     )
 
 
-def _rescue_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
     assert first.rescue.trial is not None, "it starts a server with the truncated file"
     verdict = first.rescue.trial(numbers, answer)
-    if 0 < verdict.share < 1 and answer < _rescue(numbers).shown["begins"]:
+    if 0 < verdict.share < 1 and answer < _solve_aof_truncation(numbers).shown["begins"]:
         return Verdict(0.0, verdict.words)  # more than the last invoice is missing
     return verdict
 
 
-rescue = replace(first.rescue, solve=_rescue, trial=_rescue_trial)
+rescue = replace(first.rescue, solve=_solve_aof_truncation, trial=_judge_aof_truncation)
 
 # -- 6: read your own writes -----------------------------------------------------------------------
 
 
-def _basket_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     items = [b"item-%d" % (numbers["first"] + place) for place in range(numbers["items"] + 1)]
     slowest = 0.0
     with ReplicationLab(replicas=1) as lab:
@@ -119,4 +119,4 @@ def _as_items(page: object) -> list[object]:
     return [each.encode() if isinstance(each, str) else each for each in items]
 
 
-basket = replace(first.basket, trial=_basket_trial)
+basket = replace(first.basket, trial=_judge_read_your_writes)

@@ -12,7 +12,7 @@ import redis
 from redislab.labs.single import SingleLab
 from redislab.ring.proxy.conf import ConfError
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import in_a_line
+from redislab.sheets.configs import summarize_error
 from redislab.sheets.questions import Numbers, Verdict
 from redislab.worlds.base import WorldError
 
@@ -21,7 +21,7 @@ Trial = Callable[[Numbers, str], Verdict]
 _START_ERRORS = (StartupExit, WorldError, ConfError, ValueError, redis.RedisError)
 _LINES_MAX = 30  # each omitted line costs one trial
 _SHARE_OF_REPAIRED = 0.8  # for a correct file with one extra line that prevents startup
-_LOGIN = ("requirepass", "user")
+_AUTH_DIRECTIVES = ("requirepass", "user")
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ def score(requirements: Sequence[Requirement], success: str) -> Verdict:
     return Verdict(sum(each.is_met for each in requirements) / len(requirements), problems)
 
 
-def forgiving(program: str, trial: Trial) -> Trial:
+def tolerate_bad_line(program: str, trial: Trial) -> Trial:
     """Wrap the trial of a config file, so that one rejected line costs only that line.
 
     Args:
@@ -64,7 +64,7 @@ def forgiving(program: str, trial: Trial) -> Trial:
         try:
             return trial(numbers, answer)
         except _START_ERRORS as error:
-            refusal = f"{program} does not start with this file: {in_a_line(error)}"
+            refusal = f"{program} does not start with this file: {summarize_error(error)}"
         lines = answer.splitlines()
         directives = [at for at, line in enumerate(lines) if line.strip()[:1] not in {"", "#"}]
         for at in reversed(directives[:_LINES_MAX]):
@@ -85,14 +85,14 @@ def settings_of(config: Mapping[str, Any]) -> dict[str, str]:
     Raises:
         StartupExit: The server refuses them.
     """
-    with SingleLab(config=without_login(config)) as lab:
+    with SingleLab(config=without_auth(config)) as lab:
         settings: Any = lab.client(decode_responses=True).config_get("*")
     return dict(settings)
 
 
-def without_login(config: Mapping[str, Any]) -> dict[str, Any]:
+def without_auth(config: Mapping[str, Any]) -> dict[str, Any]:
     """Drop the password, so that the other requirements can be tested even if it is wrong."""
-    return {name: value for name, value in config.items() if name not in _LOGIN}
+    return {name: value for name, value in config.items() if name not in _AUTH_DIRECTIVES}
 
 
 def password_requirement(config: Mapping[str, Any], password: str) -> Requirement:

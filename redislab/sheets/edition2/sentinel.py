@@ -13,7 +13,7 @@ from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.drill import drill
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.programs import survivor_trial
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.sentinel import died
 from redislab.worlds.base import OBSERVER, NodeSpec
@@ -23,23 +23,25 @@ __all__ = ["acknowledged", "died", "drill", "partition", "patience", "survivor",
 # -- 2 and 3: predict a partition ------------------------------------------------------------------
 
 
-def _partition(numbers: Numbers) -> Solved:
+def _solve_partition_outcome(numbers: Numbers) -> Solution:
     return replace(first.partition.solve(numbers), also=())
 
 
-partition = replace(first.partition, solve=_partition)
+partition = replace(first.partition, solve=_solve_partition_outcome)
 
 
-def _acknowledged_numbers(draw: Draw) -> Numbers:
+def _draw_acknowledged_writes(draw: Draw) -> Numbers:
     return {**first.acknowledged.numbers(draw), "rate": draw.spread(5, 5)}
 
 
-def _acknowledged(numbers: Numbers) -> Solved:
+def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
     run = first.acknowledged.solve(numbers)
     return replace(run, answer=(numbers["lag"] + 1) * numbers["rate"], seen=run.answer, also=())
 
 
-acknowledged = replace(first.acknowledged, numbers=_acknowledged_numbers, solve=_acknowledged)
+acknowledged = replace(
+    first.acknowledged, numbers=_draw_acknowledged_writes, solve=_solve_acknowledged_writes
+)
 
 # -- 4: choose down-after-milliseconds -------------------------------------------------------------
 
@@ -47,7 +49,7 @@ _FAILOVER_SECONDS = 3  # the text's bound for the vote and the promotion
 _QUIET_SECONDS = 30  # between the stall and the death
 
 
-def _timeout_numbers(draw: Draw) -> Numbers:
+def _draw_down_after(draw: Draw) -> Numbers:
     stall_ms = draw.whole(2000, 32_000)
     return {
         "pause": stall_ms / 1000,
@@ -56,16 +58,16 @@ def _timeout_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _timeout(numbers: Numbers) -> Solved:
+def _solve_down_after(numbers: Numbers) -> Solution:
     low, high = numbers["pause"], numbers["allowed"] - _FAILOVER_SECONDS
-    return Solved(
+    return Solution(
         answer=round(500 * (low + high)),
         why=f"The timeout must be longer than the stall, {low:g} s. It must also leave "
         f"{_FAILOVER_SECONDS} s for the failover, so it can be at most {high:.3f} s.",
     )
 
 
-def _timeout_trial(numbers: Numbers, answer: float) -> Verdict:
+def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
     stall, allowed = numbers["pause"], numbers["allowed"]
     if answer < 100:
         return Verdict(0.0, "The directive takes milliseconds, not seconds.")
@@ -77,7 +79,7 @@ def _timeout_trial(numbers: Numbers, answer: float) -> Verdict:
         lab.run_for(stall)
         lab.resume("redis-1")
         lab.run_for(_QUIET_SECONDS)
-        if any(event.kind == "+switch-master" for event in lab.told()):
+        if any(event.kind == "+switch-master" for event in lab.log_events()):
             return Verdict(0.0, f"The Sentinels replaced a master that stalled for {stall:g} s.")
         writer = lab.writer(rate=10)
         lab.run_for(0.5)
@@ -95,7 +97,9 @@ def _timeout_trial(numbers: Numbers, answer: float) -> Verdict:
     return too_late
 
 
-patience = replace(first.patience, numbers=_timeout_numbers, solve=_timeout, trial=_timeout_trial)
+patience = replace(
+    first.patience, numbers=_draw_down_after, solve=_solve_down_after, trial=_judge_down_after
+)
 
 # -- 5: survive a failover -------------------------------------------------------------------------
 
@@ -104,14 +108,14 @@ survivor = replace(first.survivor, trial=survivor_trial)
 # -- 6: write sentinel.conf ------------------------------------------------------------------------
 
 
-def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
     service, password = numbers["service"], numbers["password"]
     timeout_ms = round(numbers["patience"] * 1000)
     config = {"requirepass": password}
     with ReplicationLab(seed=numbers["_seed"], replicas=1, config=config) as lab:
-        lab.place.start(NodeSpec("watcher", directives(answer), program="sentinel"))
+        lab.backend.start(NodeSpec("watcher", directives(answer), program="sentinel"))
         lab.run_for(2.0)
-        client: Any = lab.place.client("watcher", OBSERVER, decode_responses=True)
+        client: Any = lab.backend.client("watcher", OBSERVER, decode_responses=True)
         masters = client.sentinel_masters()
     masters = {name: each for name, each in masters.items() if each["port"] == 6379}
     if not masters:
@@ -139,4 +143,4 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
     return scoring.score(requirements, "Sentinel logged in to the master and found its replica.")
 
 
-watcher = replace(first.watcher, trial=scoring.forgiving("Sentinel", _watcher_trial))
+watcher = replace(first.watcher, trial=scoring.tolerate_bad_line("Sentinel", _judge_sentinel_conf))

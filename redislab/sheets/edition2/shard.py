@@ -13,7 +13,7 @@ from redislab.ring import Ring
 from redislab.sheets import shard as first
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.sheets.shard import burden, ejected, keys_by_user, proxy_spec, remapped
 from redislab.worlds.base import CLIENT
@@ -24,22 +24,22 @@ __all__ = ["burden", "ejected", "joined", "owner", "pool", "remapped"]
 # -- 2: add a server to a ring ---------------------------------------------------------------------
 
 
-def _joined_numbers(draw: Draw) -> Numbers:
+def _draw_ring_remapping(draw: Draw) -> Numbers:
     return {**first.joined.numbers(draw), "keys": draw.spread(2000, 5)}
 
 
-def _joined(numbers: Numbers) -> Solved:
+def _solve_ring_remapping(numbers: Numbers) -> Solution:
     run = first.joined.solve(numbers)
     share = round(numbers["keys"] / (numbers["servers"] + 1))
     return replace(run, answer=share, seen=run.answer, also=())
 
 
-joined = replace(first.joined, numbers=_joined_numbers, solve=_joined)
+joined = replace(first.joined, numbers=_draw_ring_remapping, solve=_solve_ring_remapping)
 
 # -- 3: find a key's server ------------------------------------------------------------------------
 
 
-def _owner_numbers(draw: Draw) -> Numbers:
+def _draw_key_owner(draw: Draw) -> Numbers:
     """Draw until the key is visibly apart from every point."""
     while True:
         numbers = first.owner.numbers(draw)
@@ -48,33 +48,33 @@ def _owner_numbers(draw: Draw) -> Numbers:
             return numbers
 
 
-owner = replace(first.owner, numbers=_owner_numbers)
+owner = replace(first.owner, numbers=_draw_key_owner)
 
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------
 
 
-def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
+def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
     service, timeout = numbers["service"], numbers["timeout"]
     speaks_redis = re.search(r"\bredis\s*:", re.sub(r"#.*", "", answer)) is not None
     if not speaks_redis:  # add the line, so that the other requirements can be tested
         answer = re.sub(r"(?m)^( +)servers *:", r"\1redis: true\n\g<0>", answer)
     with RingLab(shards=3, seed=numbers["_seed"]) as lab:
         name, spec = proxy_spec(answer, service)
-        lab.place.start(spec)
-        client = lab.place.client(spec.name, CLIENT, **CLIENT_OPTIONS)
+        lab.backend.start(spec)
+        client = lab.backend.client(spec.name, CLIENT, **CLIENT_OPTIONS)
         try:
-            homes = keys_by_user(lab, client)
+            servers_by_user = keys_by_user(lab, client)
         except redis.RedisError as error:
             return Verdict(0.0, f"A write through the proxy failed: {error}")
         waited_ms, recovered = _hang_a_server(lab, client)
     requirements = [
         Requirement(name == service, f"The pool is not named {service}.", is_personal=True),
         Requirement(
-            speaks_redis and len(set().union(*homes.values())) == 3,
+            speaks_redis and len(set().union(*servers_by_user.values())) == 3,
             "Not all three servers got keys." if speaks_redis else "The pool lacks redis: true.",
         ),
         Requirement(
-            all(len(servers) == 1 for servers in homes.values()),
+            all(len(servers) == 1 for servers in servers_by_user.values()),
             "The keys of one user ended up on different servers.",
         ),
         Requirement(
@@ -102,4 +102,4 @@ def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
     return waited, False
 
 
-pool = replace(first.pool, trial=scoring.forgiving("The proxy", _pool_trial))
+pool = replace(first.pool, trial=scoring.tolerate_bad_line("The proxy", _judge_pool_config))

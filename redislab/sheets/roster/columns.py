@@ -9,9 +9,9 @@ from functools import cached_property
 from itertools import dropwhile
 
 from redislab.sheets.roster import headings as known
-from redislab.sheets.roster.headings import id_rank, word
+from redislab.sheets.roster.headings import id_rank, normalize_heading
 from redislab.sheets.roster.platforms import Format, detect
-from redislab.sheets.roster.rows import ID_KINDS, Pattern, is_label, kind_of, starts_with_label
+from redislab.sheets.roster.rows import ID_KINDS, ValuePattern, is_label, kind_of, starts_with_label
 from redislab.sheets.roster.table import ClassListError, Row
 from redislab.sheets.roster.workbook import UNCALCULATED
 
@@ -61,9 +61,9 @@ class Layout:
         heading = self.heading(column)
         return f'column {column + 1} "{heading}"' if heading else f"column {column + 1}"
 
-    def under(self, headings: frozenset[str]) -> list[int]:
+    def columns_with(self, headings: frozenset[str]) -> list[int]:
         """Return the columns that have one of these headings."""
-        return [at for at, each in enumerate(self.headings) if word(each) in headings]
+        return [at for at, each in enumerate(self.headings) if normalize_heading(each) in headings]
 
     def find(self, choice: str) -> int:
         """Return the column that the instructor chose by heading or by number."""
@@ -71,7 +71,7 @@ class Layout:
         if re.fullmatch(r"[0-9]{1,6}", choice) and 1 <= int(choice) <= self.width:
             return int(choice) - 1
         found = [at for at, each in enumerate(self.headings) if each == choice]
-        found = found or self.under(frozenset({word(choice)} - {""}))
+        found = found or self.columns_with(frozenset({normalize_heading(choice)} - {""}))
         if len(found) == 1:
             return found[0]
         if found:
@@ -90,7 +90,7 @@ class Layout:
         return list(dropwhile(starts_with_label, reversed(self.rows)))[::-1] or self.rows
 
 
-def lay_out(rows: list[Row], id_column: str | None, name_column: str | None) -> Layout:
+def detect_layout(rows: list[Row], id_column: str | None, name_column: str | None) -> Layout:
     """Find the headings, and choose the columns that the instructor did not choose."""
     chosen = [id_column or "", name_column or "", *(name_column or "").split(",")]
     top = [row.cells for row in rows[: known.TITLE_ROWS_MAX + 1]]
@@ -113,7 +113,7 @@ def lay_out(rows: list[Row], id_column: str | None, name_column: str | None) -> 
     worksheet = [0] if layout.format is Format.MOODLE_WORKSHEET else []
     layout.identifiers = sorted({*layout.ids, *by_heading, *emails, *worksheet})
     if not id_column:
-        _warn(layout)
+        _add_warnings(layout)
     return layout
 
 
@@ -123,7 +123,7 @@ def _ids_by_heading(layout: Layout) -> list[int]:
         at: rank for at, each in enumerate(layout.headings) if (rank := id_rank(each)) is not None
     }
     filled = [at for at in sorted(ranks, key=ranks.__getitem__) if layout.values(at)]
-    return [at for at in filled if not _counts_rows(layout, at)]
+    return [at for at in filled if not _holds_row_numbers(layout, at)]
 
 
 def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
@@ -131,8 +131,8 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
         return [*by_heading, 0]
     if by_heading:
         return by_heading
-    counters = [at for at in layout.under(known.COUNTERS) if layout.values(at)]
-    names = [at for at in layout.under(known.NAMES_AS_IDS) if layout.values(at)][:1]
+    counters = [at for at in layout.columns_with(known.COUNTERS) if layout.values(at)]
+    names = [at for at in layout.columns_with(known.NAMES_AS_IDS) if layout.values(at)][:1]
     has_blank_ids = any(id_rank(each) is not None for each in layout.headings) and not counters
     by_values = _ids_by_values(layout)[:1]
     if counters:
@@ -144,7 +144,7 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
         )
     if names and not has_blank_ids and (_is_unique(layout.values(names[0])) or not by_values):
         return names
-    found = by_values or layout.under(known.NAMES | known.LAST_NAMES | known.FIRST_NAMES)[:1]
+    found = by_values or layout.columns_with(known.NAMES | known.LAST_NAMES | known.FIRST_NAMES)[:1]
     if not found:
         raise _no_id_column(layout.headings)
     return found
@@ -155,14 +155,14 @@ def _ids_by_values(layout: Layout) -> list[int]:
     found = []
     for at in range(min(layout.width, COLUMNS_SEARCHED_MAX)):
         values = layout.values(at)
-        pattern = Pattern(values)
+        pattern = ValuePattern(values)
         if (
             pattern.kind in ID_KINDS
             and pattern.length >= 4
             and 2 * len(values) >= len(layout.rows)
             and _is_unique(values)
-            and not _NOT_IDS.search(word(layout.heading(at)))
-            and not _counts_rows(layout, at)
+            and not _NOT_IDS.search(normalize_heading(layout.heading(at)))
+            and not _holds_row_numbers(layout, at)
         ):
             found.append(at)
     return found
@@ -172,7 +172,7 @@ def _without_known_headings(rows: list[Row], id_column: str | None) -> Layout:
     """Find the IDs by their values. Rows above the first ID are titles and headings."""
     whole = Layout([], (), rows)
     column = whole.find(id_column) if id_column else _unnamed_id_column(whole)
-    pattern = Pattern(whole.values(column))
+    pattern = ValuePattern(whole.values(column))
     start = 0
     if pattern.kind in ID_KINDS:
         # A login among student numbers is a student, if it has a digit as they do.
@@ -188,7 +188,10 @@ def _unnamed_id_column(layout: Layout) -> int:
     for at in searched:
         cells = [row.cell(at) for row in layout.rows]
         if all(re.search(r"\d", cell) for cell in cells) and _is_unique(cells):
-            is_id = not _counts_rows(layout, at) and kind_of(cells[-1]) not in {"date", "decimal"}
+            is_id = not _holds_row_numbers(layout, at) and kind_of(cells[-1]) not in {
+                "date",
+                "decimal",
+            }
             return at if is_id or not by_values else by_values[0]
     if by_values:
         return by_values[0]
@@ -204,9 +207,9 @@ def _no_id_column(first_row: Sequence[str]) -> ClassListError:
     )
 
 
-def _counts_rows(layout: Layout, column: int) -> bool:
+def _holds_row_numbers(layout: Layout, column: int) -> bool:
     """Whether a column holds 1, 2, 3 and so on, perhaps reordered or with a few rows deleted."""
-    heading = word(layout.heading(column))
+    heading = normalize_heading(layout.heading(column))
     if heading not in known.COUNTERS and id_rank(layout.heading(column)) is not None:
         return False
     values = layout.values(column)
@@ -242,7 +245,9 @@ def _chosen_names(layout: Layout, choice: str) -> list[int]:
 def _default_names(layout: Layout) -> list[int]:
     def first_of(headings: frozenset[str]) -> list[int]:
         columns = [
-            at for at in layout.under(headings) if Pattern(layout.values(at)).kind not in ID_KINDS
+            at
+            for at in layout.columns_with(headings)
+            if ValuePattern(layout.values(at)).kind not in ID_KINDS
         ]
         filled = [at for at in columns if layout.values(at)]
         return sorted(filled or columns, key=lambda at: at == layout.ids[0])[:1]
@@ -259,11 +264,11 @@ def _default_names(layout: Layout) -> list[int]:
     return first + whole + last
 
 
-def _warn(layout: Layout) -> None:
+def _add_warnings(layout: Layout) -> None:
     """Point out IDs that may change with the next export, and columns that were passed over."""
     column = layout.ids[0]
     label = layout.label(column)
-    if _counts_rows(layout, column):
+    if _holds_row_numbers(layout, column):
         layout.warnings.append(
             f"The IDs in {label} look like row numbers. Each student must keep the same number"
             " from hand-out to grading."
@@ -273,23 +278,27 @@ def _warn(layout: Layout) -> None:
             "Moodle numbers the participants anew for each assignment, so make and grade a sheet"
             " with the same assignment's worksheet, or choose other IDs with --id-column."
         )
-    elif column in layout.under(known.NAMES_AS_IDS) and (better := _ids_by_values(layout)):
+    elif column in layout.columns_with(known.NAMES_AS_IDS) and (better := _ids_by_values(layout)):
         if column not in better:
             layout.warnings.append(
                 f"Names serve as IDs. To use {layout.label(better[0])} instead, pass"
                 f" --id-column {better[0] + 1} both when you make sheets and when you grade them."
             )
     else:
-        before = layout.under(known.COUNTERS) if layout.headings else range(column)
+        before = layout.columns_with(known.COUNTERS) if layout.headings else range(column)
         rank = id_rank(layout.heading(column))
         layout.warnings.extend(
             f"The row numbers in {layout.label(at)} are not used as IDs. If you handed out sheets"
             f" under those numbers, pass --id-column {at + 1}."
             for at in before
-            if rank != 0 and _counts_rows(layout, at)
+            if rank != 0 and _holds_row_numbers(layout, at)
         )
-        names = layout.under(known.NAMES_AS_IDS)
-        if names and not layout.under(frozenset().union(*known.ID_GROUPS[:4])) and rank is not None:
+        names = layout.columns_with(known.NAMES_AS_IDS)
+        if (
+            names
+            and not layout.columns_with(frozenset().union(*known.ID_GROUPS[:4]))
+            and rank is not None
+        ):
             layout.warnings.append(
                 "If you handed out sheets that have names in place of these IDs, pass"
                 f" --id-column {names[0] + 1}."

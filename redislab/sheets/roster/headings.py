@@ -9,50 +9,50 @@ from collections.abc import Collection, Sequence
 TITLE_ROWS_MAX = 30
 
 
-def word(cell: str) -> str:
+def normalize_heading(cell: str) -> str:
     """Normalize a heading by removing accents, spaces, punctuation and case."""
     text = unicodedata.normalize("NFKD", cell.casefold())
     return "".join(letter for letter in text if letter.isalnum())
 
 
-def words(text: str) -> frozenset[str]:
+def heading_set(text: str) -> frozenset[str]:
     """Normalize a comma-separated list of headings into a set."""
-    return frozenset(word(each) for each in text.split(","))
+    return frozenset(normalize_heading(each) for each in text.split(","))
 
 
-COUNTERS = words("number, no, nr, nummer, numero, 编号, 編號")
+COUNTERS = heading_set("number, no, nr, nummer, numero, 编号, 編號")
 """Headings of student numbers in some lists, and of row numbers in others."""
-ROW_NUMBERS = words(
+ROW_NUMBERS = heading_set(
     "序号, 序號, 番号, 번호, lfd nr, s no, sl no, sr no, serial no, serial number, row, row no,"
     "row number, index, pos, n, lp, seq"
 )
-_STUDENT_NUMBERS = words(
+_STUDENT_NUMBERS = heading_set(
     "student id, student number, student no, student nr, matriculation number, matriculation,"
     "matrikelnummer, matrikelnr, matrikel, matr nr, matr no, martikelnummer, numéro d'étudiant,"
     "numéro étudiant, n étudiant, número de matrícula, matricula, matricola, numero matricola,"
     "studentnummer, opiskelijanumero, numer albumu, nr albumu, indeks, öğrenci no,"
     "ogrenci numarasi, 学号, 學號, 学籍番号, 学生番号, 学生编号, номер студента, номер зачетки"
 )
-_IDS = words("id, id nr, id no, sis id, sis user id, id number, id nummer, kennung, 工号")
-_LOGINS = words(
+_IDS = heading_set("id, id nr, id no, sis id, sis user id, id number, id nummer, kennung, 工号")
+_LOGINS = heading_set(
     "username, user, login, login id, sis login id, benutzername, nutzername, anmeldename,"
     "utilisateur, identifiant, usuario, utente, 用户名, 帐号, 账号"
 )
-_EMAILS = words(
+_EMAILS = heading_set(
     "email, email address, mail, e-mail-adresse, e-post, courriel, correo, 邮箱, 电子邮件,"
     "電子郵件, メール"
 )
-_MORE_IDS = words(
+_MORE_IDS = heading_set(
     "학번, 考号, 学工号, 学籍号, roll no, roll number, reg no, registration no,"
     "registration number, enrollment no, enrollment number, enrolment number, candidate number,"
     "student code, org defined id, numéro d'identification, número de id,"
     "número de identificación, número de identificação, codice identificativo, numer id,"
     "индивидуальный номер, idナンバー, id号, user id, integration id"
 )
-_MORE_LOGINS = words(
+_MORE_LOGINS = heading_set(
     "ユーザー名, ユーザ名, net id, nom d'utilisateur, nombre de usuario, gebruikersnaam, логин"
 )
-_MORE_EMAILS = words(
+_MORE_EMAILS = heading_set(
     "adresse de courriel, adresse e-mail, dirección de correo, correo electrónico,"
     "indirizzo email, endereço de email, e-mailadres, adres e-mail, адрес электронной почты,"
     "メールアドレス, 电子邮件地址, 电子邮箱, 이메일, 이메일 주소, student email"
@@ -71,25 +71,25 @@ ID_GROUPS = (
 LOGINS = _LOGINS | _MORE_LOGINS
 EMAILS = _EMAILS | _MORE_EMAILS
 # Where a list has no IDs, the first of these columns stands in. The same rule applies.
-NAMES_AS_IDS = words(
+NAMES_AS_IDS = heading_set(
     "name, full name, student, student name, display name, name of student, vollständiger name,"
     "nom complet, nombre, nombre completo, nome completo, 姓名, 名字, 氏名, имя, фио, last name,"
     "surname, family name, nachname, familienname, nom, apellido, apellidos, cognome, 姓"
 )
-LAST_NAMES = words(
+LAST_NAMES = heading_set(
     "last name, surname, family name, nachname, familienname, nom, nom de famille, apellido,"
     "apellidos, cognome, sobrenome, apelido, achternaam, nazwisko, efternamn, фамилия, 姓, 姓氏, 성"
 )
-FIRST_NAMES = words(
+FIRST_NAMES = heading_set(
     "first name, given name, given names, forename, vorname, prénom, nombres, nome próprio,"
     "voornaam, imię, förnamn, 名"
 )
-NAMES = (NAMES_AS_IDS - LAST_NAMES) | words(
+NAMES = (NAMES_AS_IDS - LAST_NAMES) | heading_set(
     "이름, 学生姓名, 全名, nome, naam, namn, volledige naam, полное имя, nom et prénom,"
     "name vorname, nachname vorname, apellidos y nombre, last name first name"
 )
-_KNOWN = NAMES.union(LAST_NAMES, FIRST_NAMES, *ID_GROUPS, words("identifier"))
-_ALSO_VALUES = words("no, student, user")
+_KNOWN = NAMES.union(LAST_NAMES, FIRST_NAMES, *ID_GROUPS, heading_set("identifier"))
+_AMBIGUOUS_HEADINGS = heading_set("no, student, user")
 _COMPOUND_ID = re.compile(
     r"学号|學號|学籍番号|matrikel|matriculation|student'?s?[ _-]?(id|number|no|nr)\b"
     r"|\b(campus|university|school|college|person|learner)[ _-]?id\b"
@@ -98,7 +98,7 @@ _COMPOUND_ID = re.compile(
 
 def id_rank(heading: str) -> int | None:
     """Rank a heading as an ID column, with 0 the best. Return None if it is not an ID."""
-    plain = word(heading)
+    plain = normalize_heading(heading)
     for rank, group in enumerate(ID_GROUPS):
         if plain in group:
             return rank
@@ -109,17 +109,21 @@ def id_rank(heading: str) -> int | None:
 
 def is_known(cell: str) -> bool:
     """Whether a cell is the heading of IDs or names."""
-    return len(cell) <= 80 and (word(cell) in _KNOWN or id_rank(cell) is not None)
+    return len(cell) <= 80 and (normalize_heading(cell) in _KNOWN or id_rank(cell) is not None)
 
 
 def heading_row(rows: Sequence[Sequence[str]], chosen: Collection[str] = ()) -> int | None:
     """Return the index of the heading row, if a heading is known or `chosen` by the instructor."""
-    asked = {word(each) for each in chosen} - {""}
+    requested = {normalize_heading(each) for each in chosen} - {""}
     best: int | None = None
     best_known: list[str] = []
     for at, cells in enumerate(rows[:TITLE_ROWS_MAX]):
-        known = [word(cell) for cell in cells if is_known(cell) or word(cell) in asked]
-        certain = [each for each in known if each not in _ALSO_VALUES]
+        known = [
+            normalize_heading(cell)
+            for cell in cells
+            if is_known(cell) or normalize_heading(cell) in requested
+        ]
+        certain = [each for each in known if each not in _AMBIGUOUS_HEADINGS]
         if known and _is_student(rows, at):
             continue
         if best is None:
@@ -131,8 +135,8 @@ def heading_row(rows: Sequence[Sequence[str]], chosen: Collection[str] = ()) -> 
             title = rows[best]
             if (
                 len(certain) > len(best_known)
-                or _filled(cells) > _filled(title)
-                or (_filled(title) <= 2 and _has_digit(title) and not _has_digit(cells))
+                or _count_filled(cells) > _count_filled(title)
+                or (_count_filled(title) <= 2 and _has_digit(title) and not _has_digit(cells))
                 or any(is_known(cell) and _has_colon([cell]) for cell in title)
             ):
                 best, best_known = at, known
@@ -155,7 +159,7 @@ def _is_student(rows: Sequence[Sequence[str]], at: int) -> bool:
             is_id = len(cell) >= 4 and re.fullmatch(r"[A-Za-z]{0,3}\d+", cell)
             if is_id and re.sub(r"\d", "0", cell) == re.sub(r"\d", "0", beside):
                 return True
-            if cell == beside and word(cell) in _ALSO_VALUES:
+            if cell == beside and normalize_heading(cell) in _AMBIGUOUS_HEADINGS:
                 return True
     # Headings can be numbers, such as weeks, but not numbers that count on from the row above.
     above = rows[at - 1] if at else ()
@@ -165,7 +169,7 @@ def _is_student(rows: Sequence[Sequence[str]], at: int) -> bool:
     )
 
 
-def _filled(cells: Sequence[str]) -> int:
+def _count_filled(cells: Sequence[str]) -> int:
     return sum(map(bool, cells))
 
 

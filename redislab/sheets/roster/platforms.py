@@ -6,15 +6,21 @@ import re
 from collections.abc import Sequence
 from enum import Enum
 
-from redislab.sheets.roster.headings import EMAILS, FIRST_NAMES, LAST_NAMES, word, words
+from redislab.sheets.roster.headings import (
+    EMAILS,
+    FIRST_NAMES,
+    LAST_NAMES,
+    heading_set,
+    normalize_heading,
+)
 from redislab.sheets.roster.table import Row
 
-_PARTICIPANT = words(
+_PARTICIPANT = heading_set(
     "participant, participante, partecipante, teilnehmer/in, teilnehmer, deelnemer, deltagare,"
     "deltaker, uczestnik, osallistuja, partaidea, участник, 参加者, 参与者, 참여자"
 )
-_MOODLE_ONLY = words("course total (real), last downloaded from this course")
-_INSTITUTION = words("institution, institución, istituzione, instituição, instituut, 机构")
+_MOODLE_ONLY = heading_set("course total (real), last downloaded from this course")
+_INSTITUTION = heading_set("institution, institución, istituzione, instituição, instituut, 机构")
 
 
 class Format(Enum):
@@ -34,15 +40,16 @@ class Format(Enum):
 
 def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
     """Detect the format of a list from its headings and rows."""
-    plain = [word(each) for each in headings]
+    plain = [normalize_heading(each) for each in headings]
     if not plain or not rows:
         return Format.PLAIN
     starts = plain[:2] == ["student", "id"] or plain[:3] == ["lastname", "firstname", "id"]
     if starts and "section" in plain:
         return Format.CANVAS
-    match = _numbered(rows[0].cell(0))
+    match = _match_numbered(rows[0].cell(0))
     if match and (
-        word(match[1]) in _PARTICIPANT or {"maximumgrade", "lastmodifiedgrade"} & {*plain}
+        normalize_heading(match[1]) in _PARTICIPANT
+        or {"maximumgrade", "lastmodifiedgrade"} & {*plain}
     ):
         return Format.MOODLE_WORKSHEET
     if any(re.search(r"\[Total Pts:|[\] ]\|\d+$", each) for each in headings) or (
@@ -61,7 +68,7 @@ def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
 
 def participant_number(identifier: str) -> str:
     """The number in a Moodle worksheet's "Participant 501", which is also in folder names."""
-    match = _numbered(identifier)
+    match = _match_numbered(identifier)
     return match[2] if match else ""
 
 
@@ -76,11 +83,13 @@ def export_time_column(headings: Sequence[str], rows: Sequence[Row]) -> int | No
 def is_points_row(row: Row, headings: Sequence[str]) -> bool:
     """Whether this is the row in which Canvas gives each assignment's maximum."""
     untranslated = any(
-        word(cell) == "pointspossible" for cell in row.cells if "ossible" in cell.lower()
+        normalize_heading(cell) == "pointspossible"
+        for cell in row.cells
+        if "ossible" in cell.lower()
     )
     # In any language it is the one row with a label and numbers, but no ID, login or section.
     has_numbers = any(re.fullmatch(r"\d+[.,]\d\d", cell) for cell in row.cells[3:])
-    is_canvas = [word(each) for each in headings[:2]] == ["student", "id"]
+    is_canvas = [normalize_heading(each) for each in headings[:2]] == ["student", "id"]
     return untranslated or (is_canvas and row.line <= 3 and has_numbers and not any(row.cells[1:3]))
 
 
@@ -92,17 +101,18 @@ def added_by_platform(row: Row, headings: Sequence[str]) -> str:
         return "Canvas's posting policy row"
     if any(cell.endswith("_previewuser") for cell in row.cells):
         return "Blackboard's preview user"
-    if {word(row.cell(0)), word(row.cell(0) + row.cell(1))} & {"studenttest", "teststudent"} or any(
-        len(cell) == 40 and re.fullmatch("[0-9a-f]+", cell) for cell in row.cells[:5]
-    ):
+    if {normalize_heading(row.cell(0)), normalize_heading(row.cell(0) + row.cell(1))} & {
+        "studenttest",
+        "teststudent",
+    } or any(len(cell) == 40 and re.fullmatch("[0-9a-f]+", cell) for cell in row.cells[:5]):
         # Its name is translated, but its login is a hash, and the registrar gave it no number.
-        cells = {word(heading): row.cell(at) for at, heading in enumerate(headings)}
+        cells = {normalize_heading(heading): row.cell(at) for at, heading in enumerate(headings)}
         if {"sisloginid", "sisuserid", "section"} & {*cells} and not cells.get("sisuserid"):
-            named = "test" in word(row.cell(0) + row.cell(1))
+            named = "test" in normalize_heading(row.cell(0) + row.cell(1))
             if named or ("sisuserid" in cells and len(cells.get("sisloginid", "")) == 40):
                 return "Canvas's Test Student"
     return ""
 
 
-def _numbered(identifier: str) -> re.Match[str] | None:
+def _match_numbered(identifier: str) -> re.Match[str] | None:
     return re.fullmatch(r"(\D+)(\d+)", identifier)

@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Iterable
 from statistics import median_low
 
-from redislab.sheets.roster.headings import word, words
+from redislab.sheets.roster.headings import heading_set, normalize_heading
 from redislab.sheets.roster.table import Row
 
-_LABELS = words(
+_LABELS = heading_set(
     "total, totals, subtotal, grand total, sum, average, class average, overall average, avg, mean,"
     "median, maximum, minimum, count, students, total students, number of students, date, signed,"
     "professor, tutor, teaching assistant, course coordinator, head of department, dean, registrar,"
@@ -49,7 +49,7 @@ def is_label(cell: str) -> bool:
     """Whether a cell reads like "Total", "25 students" or "Signature: ____"."""
     if _LABEL_MARKS.search(cell.casefold()):
         return True
-    return word(re.sub(r"\b\d+\b", "", cell)) in _LABELS
+    return normalize_heading(re.sub(r"\b\d+\b", "", cell)) in _LABELS
 
 
 def starts_with_label(row: Row) -> bool:
@@ -57,7 +57,7 @@ def starts_with_label(row: Row) -> bool:
     return is_label(next(filter(None, row.cells)))
 
 
-class Pattern:
+class ValuePattern:
     """The typical kind and length of the values in a column."""
 
     def __init__(self, cells: Iterable[str]) -> None:
@@ -78,7 +78,7 @@ class Pattern:
         return kind not in {"text", "date"} or self.kind == kind
 
 
-def why_no_student(row: Row, student_id: str, name: str | None, pattern: Pattern) -> str:
+def non_student_reason(row: Row, student_id: str, name: str | None, pattern: ValuePattern) -> str:
     """Explain why a row is not a student. Return "" if it is one, even with a missing ID.
 
     Args:

@@ -14,13 +14,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from itertools import islice
 
-from redislab.sheets.roster.headings import is_known, word
+from redislab.sheets.roster.headings import is_known, normalize_heading
 
 FILE_BYTES_MAX = 10_000_000
 ROWS_MAX = 20_000
 CELLS_MAX = 1_000_000
 _SAMPLE_CHARACTERS = 200_000
-_END = "\x03"
+_END_MARKER = "\x03"
 
 
 class ClassListError(ValueError):
@@ -65,7 +65,7 @@ def text_rows(text: str) -> list[Row]:
 
 def separator_in(text: str) -> str:
     """Return the declared separator, or else the one that yields known headings or even rows."""
-    declared = _declaration(text)
+    declared = _sep_declaration(text)
     if declared:
         return declared[1]
 
@@ -96,21 +96,23 @@ def decode(data: bytes) -> str:
         with suppress(UnicodeDecodeError):
             text = data.decode(encoding)
             cells = re.split(r'[,;\t|\r\n"]', text[:2000])
-            if any(is_known(cell) and not re.search("[a-z]", word(cell)) for cell in cells):
+            if any(
+                is_known(cell) and not re.search("[a-z]", normalize_heading(cell)) for cell in cells
+            ):
                 return text
     return data.decode("cp1252", "replace")
 
 
-def _declaration(text: str) -> re.Match[str] | None:
+def _sep_declaration(text: str) -> re.Match[str] | None:
     """Match the `sep=` line with which a file declares its separator to Excel."""
     return re.match(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)', text)
 
 
 def _lines(text: str) -> Iterator[tuple[int, list[str]]]:
-    declared = _declaration(text)
+    declared = _sep_declaration(text)
     first = 2 if declared else 1
     # An unclosed quote swallows the students below it. Then it also swallows this end mark.
-    body = text[declared.end() if declared else 0 :].replace(_END, "") + "\n" + _END
+    body = text[declared.end() if declared else 0 :].replace(_END_MARKER, "") + "\n" + _END_MARKER
     separator = separator_in(text)
     reader = csv.reader(
         io.StringIO(body, newline=""), delimiter=separator, skipinitialspace=separator != " "
@@ -118,9 +120,9 @@ def _lines(text: str) -> Iterator[tuple[int, list[str]]]:
     line = first
     try:
         for cells in reader:
-            if cells == [_END]:
+            if cells == [_END_MARKER]:
                 return
-            if cells and cells[-1].endswith(_END):
+            if cells and cells[-1].endswith(_END_MARKER):
                 raise ClassListError(f"row {line} opens a quotation mark and never closes it")
             yield line, cells
             line = first + reader.line_num

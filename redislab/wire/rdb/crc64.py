@@ -31,23 +31,23 @@ MULTIPLES = (
 )
 
 
-def crc64(data: bytes, before: int = 0) -> int:
+def crc64(data: bytes, crc: int = 0) -> int:
     """Return the checksum of `data`, continuing from the checksum `crc` of the earlier bytes."""
-    if len(data) <= _SHORT_BYTES and not before:
-        return reduce(xor, map(getitem, _by_place(len(data)), data), 0)
+    if len(data) <= _SHORT_BYTES and not crc:
+        return reduce(xor, map(getitem, _position_tables(len(data)), data), 0)
     for start in range(0, len(data), _BLOCK_BYTES):
         block = data[start : start + _BLOCK_BYTES] if len(data) > _BLOCK_BYTES else data
         if len(block) > _TABLE_BYTES:
-            block = _fold(block, before)
-            before = 0
+            block = _fold(block, crc)
+            crc = 0
         table = _TABLE
         for byte in block:
-            before = table[(before ^ byte) & 0xFF] ^ before >> 8
-    return before
+            crc = table[(crc ^ byte) & 0xFF] ^ crc >> 8
+    return crc
 
 
 @cache
-def _by_place(size: int) -> tuple[tuple[int, ...], ...]:
+def _position_tables(size: int) -> tuple[tuple[int, ...], ...]:
     """Return, for each position in `size` bytes, a table of each byte's checksum contribution.
 
     The checksum is linear, so for a short value, of which MIGRATE sends thousands, it is the XOR of
@@ -55,15 +55,15 @@ def _by_place(size: int) -> tuple[tuple[int, ...], ...]:
     """
     if size <= 1:
         return (_TABLE,) * size
-    later = _by_place(size - 1)
+    later = _position_tables(size - 1)
     return (tuple(_TABLE[each & 0xFF] ^ each >> 8 for each in later[0]), *later)
 
 
-def _fold(data: bytes, before: int) -> bytes:
+def _fold(data: bytes, crc: int) -> bytes:
     """Reduce data to fewer bytes that have the same checksum when starting from 0."""
-    value = int.from_bytes(data, "little") ^ before
+    value = int.from_bytes(data, "little") ^ crc
     bits = 8 * len(data)
-    for degree, gap, shifts in _RUNGS:
+    for degree, gap, shifts in _FOLD_STEPS:
         while bits - degree >= gap // 2:
             # Take as many of the highest terms as can be replaced by terms that are all lower.
             take = min(bits - degree, gap) & ~7
@@ -77,7 +77,7 @@ def _fold(data: bytes, before: int) -> bytes:
     return value.to_bytes(bits // 8, "little")
 
 
-def _table() -> tuple[int, ...]:
+def _build_table() -> tuple[int, ...]:
     """Return the checksum of each single byte."""
     found = []
     for byte in range(256):
@@ -88,22 +88,22 @@ def _table() -> tuple[int, ...]:
     return tuple(found)
 
 
-def _rungs() -> list[tuple[int, int, list[int]]]:
+def _build_fold_steps() -> list[tuple[int, int, list[int]]]:
     """Return the multiples for all block sizes, largest first.
 
     Each is a tuple of its degree, the gap to its second term, and the gaps to all lower terms.
     """
     found = []
-    most = 8 * _BLOCK_BYTES
+    degree_limit = 8 * _BLOCK_BYTES
     for degree, *lower in MULTIPLES:
         scale = 1
-        while degree * scale < most:
+        while degree * scale < degree_limit:
             shifts = [(degree - exponent) * scale for exponent in lower]
             found.append((degree * scale, shifts[0], shifts))
             scale *= 2
-        most = degree
+        degree_limit = degree
     return sorted(found, reverse=True)
 
 
-_TABLE = _table()
-_RUNGS = _rungs()
+_TABLE = _build_table()
+_FOLD_STEPS = _build_fold_steps()

@@ -16,7 +16,7 @@ from collections.abc import Callable, Generator
 from typing import TypeVar
 
 from redislab.wire.rdb.crc64 import crc64
-from redislab.wire.rdb.faults import Fault, RdbError, cut_short
+from redislab.wire.rdb.faults import Fault, RdbError, truncated_data
 
 T = TypeVar("T")
 
@@ -24,7 +24,7 @@ T = TypeVar("T")
 Parsing = Generator[None, None, T]
 
 
-class Short(Exception):  # noqa: N818 - not an error, but a request for more data
+class NeedData(Exception):  # noqa: N818 - not an error, but a request for more data
     """The parser needs more bytes.
 
     Attributes:
@@ -55,7 +55,7 @@ class Feed:
         self.data = b""
         self.at = 0
         self.ended = False
-        self.wanted = 1
+        self.needed = 1
         self._base = 0  # the number of bytes before `data`
         self._waiting: list[bytes] = []
         self._waiting_bytes = 0
@@ -70,29 +70,29 @@ class Feed:
         """Add input and return whether there is enough for the parser to resume."""
         self._waiting.append(data)
         self._waiting_bytes += len(data)
-        return self._waiting_bytes >= self.wanted
+        return self._waiting_bytes >= self.needed
 
-    def more(self, short: Short | None = None) -> Parsing[None]:
+    def wait_for_data(self, need_data: NeedData | None = None) -> Parsing[None]:
         """Wait for more bytes. Afterward `data` starts at the first unread byte and `at` is 0.
 
         Raises:
             RdbError: The input has ended.
         """
         end = len(self.data)
-        self.wanted = 1 if short is None else max(short.need - end, 1)
-        while self._waiting_bytes < self.wanted:
+        self.needed = 1 if need_data is None else max(need_data.need - end, 1)
+        while self._waiting_bytes < self.needed:
             if self.ended:
-                self.at = end if short is None else short.at
-                raise cut_short()
+                self.at = end if need_data is None else need_data.at
+                raise truncated_data()
             yield
-        self._forget()
+        self._discard_read()
         self.data = b"".join([self.data, *self._waiting])
         self._waiting.clear()
         self._waiting_bytes = 0
-        self.wanted = 1
+        self.needed = 1
 
     def step(
-        self, parse: Callable[[bytes, int], tuple[T, int]], cut: Fault | None = None
+        self, parse: Callable[[bytes, int], tuple[T, int]], truncation_fault: Fault | None = None
     ) -> Parsing[T]:
         """Run a parse function, waiting for more bytes as needed.
 
@@ -100,30 +100,34 @@ class Feed:
             RdbError: The data is invalid, or truncated (reported as `truncation_fault`, if given).
         """
         while True:
-            short = None
+            need_data = None
             try:
                 found, self.at = parse(self.data, self.at)
             except IndexError:
                 pass
-            except Short as fewer:
-                short = fewer
+            except NeedData as signal:
+                need_data = signal
             else:
                 return found
             try:
-                yield from self.more(short)
+                yield from self.wait_for_data(need_data)
             except RdbError as error:
-                raise RdbError(cut, short=True) if cut is not None else error from None
+                raise (
+                    RdbError(truncation_fault, truncated=True)
+                    if truncation_fault is not None
+                    else error
+                ) from None
 
     def checksum(self) -> int | None:
         """Return the checksum of all bytes read, or None if it is not computed."""
-        self._forget()
+        self._discard_read()
         return self._checksum
 
     def rest(self) -> bytes:
         """Return the bytes received but not read."""
         return b"".join([self.data[self.at :], *self._waiting])
 
-    def _forget(self) -> None:
+    def _discard_read(self) -> None:
         """Drop the bytes already read, adding them to the checksum."""
         if not self.at:
             return

@@ -14,7 +14,7 @@ from redislab.wire.rdb.feed import Feed, Parsing
 from redislab.wire.rdb.opcodes import Opcode
 from redislab.wire.rdb.strings import WriteString, read_length, read_string, string
 
-LIBRARIES = frozenset({Opcode.FUNCTION, Opcode.FUNCTION_2})
+LIBRARY_OPCODES = frozenset({Opcode.FUNCTION, Opcode.FUNCTION_2})
 
 T = TypeVar("T")
 
@@ -35,12 +35,12 @@ def read_library(feed: Feed, opcode: int) -> Parsing[bytes]:
     return b"#!%b name=%b\n%b" % (engine, name, blob)
 
 
-def _read(feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], what: str) -> Parsing[T]:
-    cut = Fault(0, f"Failed loading {what}")
+def _read(feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], part_name: str) -> Parsing[T]:
+    fault = Fault(0, f"Failed loading {part_name}")
     try:
-        return (yield from feed.step(parse, cut))
+        return (yield from feed.step(parse, fault))
     except RdbError as error:
-        raise RdbError(cut, at=error.at, short=error.short) from None
+        raise RdbError(fault, at=error.at, truncated=error.truncated) from None
 
 
 def write_library(source: bytes, write: WriteString = string) -> bytes:

@@ -14,8 +14,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-_MOST_A_BYTE = 88  # a three-byte instruction yields at most 264 bytes
-_GAIN = 4  # bytes that compression must save
+_MAX_EXPANSION = 88  # a three-byte instruction yields at most 264 bytes
+_MIN_SAVING = 4  # bytes that compression must save
 
 
 def decompress_in_python(data: bytes, length: int) -> bytes | None:
@@ -60,14 +60,14 @@ def decompress_in_python(data: bytes, length: int) -> bytes | None:
     return bytes(out) if at == end and len(out) == size == length else None
 
 
-def _choose() -> Callable[[bytes, int], bytes | None]:
+def _choose_decompression() -> Callable[[bytes, int], bytes | None]:
     try:
         from lzf import decompress as in_c
     except ImportError:
         return decompress_in_python
 
     def checked(data: bytes, length: int) -> bytes | None:
-        if not data or length > _MOST_A_BYTE * len(data):  # do not even allocate that much
+        if not data or length > _MAX_EXPANSION * len(data):  # do not even allocate that much
             return None if length else b""
         try:
             out: bytes | None = in_c(data, length)
@@ -87,13 +87,13 @@ def _choose_compression() -> Callable[[bytes], bytes | None] | None:
     def checked(data: bytes) -> bytes | None:
         """Compress a string of at least six bytes; return None if that saves fewer than four."""
         # The C function allows one more byte of output than the limit it is given.
-        out: bytes | None = in_c(data, len(data) - _GAIN - 1)
+        out: bytes | None = in_c(data, len(data) - _MIN_SAVING - 1)
         return out
 
     return checked
 
 
-decompress = _choose()
+decompress = _choose_decompression()
 
 # None if the package is not installed. As in Redis, its hash table is not cleared between strings,
 # so the output for a given string is always valid but not deterministic.

@@ -41,7 +41,7 @@ from redislab.wire.rdb.faults import (
     BAD_ZSET_LISTPACK,
     BAD_ZSET_ZIPLIST,
     DUPLICATE_FIELDS,
-    DUPLICATE_FIELDS_OF_MANY,
+    DUPLICATE_FIELDS_LARGE_HASH,
     DUPLICATE_MEMBERS,
     DUPLICATE_SORTED_MEMBERS,
     SCORE_IS_NAN,
@@ -52,7 +52,7 @@ from redislab.wire.rdb.faults import (
     unknown_type,
     unreadable,
 )
-from redislab.wire.rdb.feed import Feed, Parsing, Short
+from redislab.wire.rdb.feed import Feed, NeedData, Parsing
 from redislab.wire.rdb.opcodes import EXPIRING_HASHES, MODULES, NODE_PACKED, NODE_PLAIN, Type
 from redislab.wire.rdb.streams import read_stream
 from redislab.wire.rdb.strings import read_fixed, read_length, read_string, read_strings
@@ -60,7 +60,7 @@ from redislab.wire.rdb.strings import read_fixed, read_length, read_string, read
 _DOUBLE = Struct("<d")
 _OLD_NAN, _OLD_INFINITY, _OLD_MINUS_INFINITY = 253, 254, 255
 _LISTPACK_FIELDS = 512  # the default of hash-max-listpack-entries
-_FEW = 128  # elements or nodes of a value that is read in one step
+_SINGLE_STEP_MAX = 128  # elements or nodes of a value that is read in one step
 
 # The prefix of a text that C's `strtod` parses.
 _NUMBER = re.compile(
@@ -79,20 +79,20 @@ def read_object(feed: Feed, kind: int) -> Parsing[Any]:
         UnsupportedError: Only newer servers support the value.
         RdbError: The type is unknown, or the data is truncated or corrupt.
     """
-    read = _LONG.get(kind)
+    read = _INCREMENTAL_PARSERS.get(kind)
     if read is not None:
         return (yield from read(feed, kind))
-    parse = WHOLE.get(kind)
+    parse = BUFFERED_PARSERS.get(kind)
     if parse is not None:
         return (yield from feed.step(parse))
     if kind in MODULES:
         raise module_value((yield from feed.step(read_length)))
     if kind in EXPIRING_HASHES:
-        raise UnsupportedError(_FIELDS_EXPIRE)
+        raise UnsupportedError(_FIELD_EXPIRY_UNSUPPORTED)
     raise unknown_type(kind)
 
 
-_FIELDS_EXPIRE = (
+_FIELD_EXPIRY_UNSUPPORTED = (
     "it is a hash with fields that expire (HEXPIRE), which this server does not support"
 )
 
@@ -100,78 +100,78 @@ _FIELDS_EXPIRE = (
 # -- types written element by element -------------------------------------------------------------
 
 
-def _strings(feed: Feed, each: int) -> Parsing[list[bytes]]:
+def _read_counted_strings(feed: Feed, per_item: int) -> Parsing[list[bytes]]:
     """Read a count, then `per_item` strings for each item."""
-    count = each * (yield from feed.step(read_length))
+    count = per_item * (yield from feed.step(read_length))
     found: list[bytes] = []
     while True:
-        short, feed.at = read_strings(feed.data, feed.at, count - len(found), found)
-        if short is None:
+        need_data, feed.at = read_strings(feed.data, feed.at, count - len(found), found)
+        if need_data is None:
             return found
-        yield from feed.more(short)
+        yield from feed.wait_for_data(need_data)
 
 
-def _few_strings(each: int, data: bytes, at: int) -> tuple[list[bytes], int]:
+def _parse_counted_strings(per_item: int, data: bytes, at: int) -> tuple[list[bytes], int]:
     """Parse a count and its strings if there are few and all are buffered."""
     count, at = read_length(data, at)
-    if count > _FEW:
-        raise Short(at, at)
+    if count > _SINGLE_STEP_MAX:
+        raise NeedData(at, at)
     found: list[bytes] = []
-    short, at = read_strings(data, at, each * count, found)
-    if short is not None:
-        raise short
+    need_data, at = read_strings(data, at, per_item * count, found)
+    if need_data is not None:
+        raise need_data
     return found, at
 
 
-def _long_list(feed: Feed, kind: int) -> Parsing[list[bytes]]:
-    return (yield from _strings(feed, 1))
+def _read_list(feed: Feed, kind: int) -> Parsing[list[bytes]]:
+    return (yield from _read_counted_strings(feed, 1))
 
 
-def _long_set(feed: Feed, kind: int) -> Parsing[dict[bytes, int]]:
-    return _distinct((yield from _strings(feed, 1)), DUPLICATE_MEMBERS)
+def _read_set(feed: Feed, kind: int) -> Parsing[dict[bytes, int]]:
+    return _index_members((yield from _read_counted_strings(feed, 1)), DUPLICATE_MEMBERS)
 
 
-def _set(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
-    members, at = _few_strings(1, data, at)
-    return _distinct(members, DUPLICATE_MEMBERS), at
+def _parse_set(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
+    members, at = _parse_counted_strings(1, data, at)
+    return _index_members(members, DUPLICATE_MEMBERS), at
 
 
-def _long_hash(feed: Feed, kind: int) -> Parsing[dict[bytes, bytes]]:
-    words = yield from _strings(feed, 2)
-    many = len(words) > 2 * _LISTPACK_FIELDS
-    return _pairs(words, DUPLICATE_FIELDS_OF_MANY if many else DUPLICATE_FIELDS)
+def _read_hash(feed: Feed, kind: int) -> Parsing[dict[bytes, bytes]]:
+    words = yield from _read_counted_strings(feed, 2)
+    is_large = len(words) > 2 * _LISTPACK_FIELDS
+    return _pairs_to_dict(words, DUPLICATE_FIELDS_LARGE_HASH if is_large else DUPLICATE_FIELDS)
 
 
-def _hash(data: bytes, at: int) -> tuple[dict[bytes, bytes], int]:
-    words, at = _few_strings(2, data, at)
-    return _pairs(words, DUPLICATE_FIELDS), at
+def _parse_hash(data: bytes, at: int) -> tuple[dict[bytes, bytes], int]:
+    words, at = _parse_counted_strings(2, data, at)
+    return _pairs_to_dict(words, DUPLICATE_FIELDS), at
 
 
-def _long_sorted_set(feed: Feed, kind: int) -> Parsing[_Scored]:
+def _read_sorted_set(feed: Feed, kind: int) -> Parsing[_Scored]:
     count = yield from feed.step(read_length)
     score = _read_double if kind == Type.ZSET_2 else _read_old_double
     found: _Scored = {}
     while True:
-        short, feed.at = _read_scored(feed.data, feed.at, count - len(found), found, score)
-        if short is None:
+        need_data, feed.at = _read_scored(feed.data, feed.at, count - len(found), found, score)
+        if need_data is None:
             return found
-        yield from feed.more(short)
+        yield from feed.wait_for_data(need_data)
 
 
-def _sorted_set(score: _Score, data: bytes, at: int) -> tuple[_Scored, int]:
+def _parse_sorted_set(score: _ScoreParser, data: bytes, at: int) -> tuple[_Scored, int]:
     count, at = read_length(data, at)
-    if count > _FEW:
-        raise Short(at, at)
+    if count > _SINGLE_STEP_MAX:
+        raise NeedData(at, at)
     found: _Scored = {}
-    short, at = _read_scored(data, at, count, found, score)
-    if short is not None:
-        raise short
+    need_data, at = _read_scored(data, at, count, found, score)
+    if need_data is not None:
+        raise need_data
     return found, at
 
 
 def _read_scored(
-    data: bytes, at: int, count: int, found: _Scored, read_score: _Score
-) -> tuple[Short | None, int]:
+    data: bytes, at: int, count: int, found: _Scored, read_score: _ScoreParser
+) -> tuple[NeedData | None, int]:
     """Add up to `count` members with their scores to `found`, like `read_strings`."""
     try:
         for _ in range(count):
@@ -183,19 +183,19 @@ def _read_scored(
             found[member] = score
             at = end
     except IndexError:
-        return Short(len(data), len(data) + 1), at
-    except Short as short:
-        return short, at
+        return NeedData(len(data), len(data) + 1), at
+    except NeedData as need_data:
+        return need_data, at
     return None, at
 
 
-_Score = Callable[[bytes, int], tuple[float, int]]
+_ScoreParser = Callable[[bytes, int], tuple[float, int]]
 
 
 def _read_double(data: bytes, at: int) -> tuple[float, int]:
     end = at + 8
     if end > len(data):
-        raise Short(at, end)
+        raise NeedData(at, end)
     return _DOUBLE.unpack_from(data, at)[0], end
 
 
@@ -221,34 +221,36 @@ def _strtod(text: bytes) -> float | None:
 # -- types written as one string, or a few --------------------------------------------------------
 
 
-def _elements(unpack: _Unpack, bad: Fault, data: bytes, at: int) -> tuple[list[bytes], int]:
+def _parse_packed(unpack: _Unpack, fault: Fault, data: bytes, at: int) -> tuple[list[bytes], int]:
     """Parse a string in a compact encoding and return its elements."""
     blob, end = read_string(data, at)
     found = unpack(blob)
     if found is None:
-        raise RdbError(bad, at=end)
+        raise RdbError(fault, at=end)
     return found, end
 
 
-def _intset(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
-    members, end = _elements(packed.intset, BAD_INTSET, data, at)
-    return _distinct(members, BAD_INTSET), end
+def _parse_intset(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
+    members, end = _parse_packed(packed.intset, BAD_INTSET, data, at)
+    return _index_members(members, BAD_INTSET), end
 
 
-def _packed_set(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
-    members, end = _elements(packed.listpack, BAD_SET_LISTPACK, data, at)
-    return _distinct(members, BAD_SET_LISTPACK), end
+def _parse_packed_set(data: bytes, at: int) -> tuple[dict[bytes, int], int]:
+    members, end = _parse_packed(packed.listpack, BAD_SET_LISTPACK, data, at)
+    return _index_members(members, BAD_SET_LISTPACK), end
 
 
-def _packed_hash(
-    unpack: _Unpack, bad: Fault, data: bytes, at: int
+def _parse_packed_hash(
+    unpack: _Unpack, fault: Fault, data: bytes, at: int
 ) -> tuple[dict[bytes, bytes], int]:
-    words, end = _elements(unpack, bad, data, at)
-    return _pairs(words, bad, end), end
+    words, end = _parse_packed(unpack, fault, data, at)
+    return _pairs_to_dict(words, fault, end), end
 
 
-def _packed_sorted_set(unpack: _Unpack, bad: Fault, data: bytes, at: int) -> tuple[_Scored, int]:
-    words, end = _elements(unpack, bad, data, at)
+def _parse_packed_sorted_set(
+    unpack: _Unpack, fault: Fault, data: bytes, at: int
+) -> tuple[_Scored, int]:
+    words, end = _parse_packed(unpack, fault, data, at)
     texts = words[1::2]
     try:
         scores = [float(text) for text in texts]
@@ -257,11 +259,11 @@ def _packed_sorted_set(unpack: _Unpack, bad: Fault, data: bytes, at: int) -> tup
         scores = [nan if number is None else number for number in numbers]
     found = dict(zip(words[::2], scores, strict=False))
     if 2 * len(found) != len(words) or any(map(isnan, scores)):
-        raise RdbError(bad, at=end)
+        raise RdbError(fault, at=end)
     return found, end
 
 
-def _long_quicklist(feed: Feed, kind: int) -> Parsing[list[bytes]]:
+def _read_quicklist(feed: Feed, kind: int) -> Parsing[list[bytes]]:
     """Read a quicklist, whose nodes are ziplists (old) or listpacks and large plain elements."""
     nodes = yield from feed.step(read_length)
     read = _read_node if kind == Type.LIST_QUICKLIST_2 else _read_old_node
@@ -271,12 +273,12 @@ def _long_quicklist(feed: Feed, kind: int) -> Parsing[list[bytes]]:
     return found
 
 
-def _quicklist(
+def _parse_quicklist(
     read: Callable[[bytes, int], tuple[list[bytes], int]], data: bytes, at: int
 ) -> tuple[list[bytes], int]:
     nodes, at = read_length(data, at)
-    if nodes > _FEW:
-        raise Short(at, at)
+    if nodes > _SINGLE_STEP_MAX:
+        raise NeedData(at, at)
     found: list[bytes] = []
     for _ in range(nodes):
         elements, at = read(data, at)
@@ -310,51 +312,51 @@ def _read_old_node(data: bytes, at: int) -> tuple[list[bytes], int]:
 # -- checks ---------------------------------------------------------------------------------------
 
 
-def _distinct(members: list[bytes], repeated: Fault) -> dict[bytes, int]:
+def _index_members(members: list[bytes], fault: Fault) -> dict[bytes, int]:
     """Map each member to its index; raise `fault` for a duplicate."""
-    places = dict(zip(members, range(len(members)), strict=True))
-    if len(places) != len(members):
-        raise RdbError(repeated)
-    return places
+    indexes = dict(zip(members, range(len(members)), strict=True))
+    if len(indexes) != len(members):
+        raise RdbError(fault)
+    return indexes
 
 
-def _pairs(words: list[bytes], bad: Fault, at: int = -1) -> dict[bytes, bytes]:
+def _pairs_to_dict(words: list[bytes], fault: Fault, at: int = -1) -> dict[bytes, bytes]:
     """Build a dict from alternating fields and values; raise on a duplicate or odd count."""
     pairs = dict(zip(words[::2], words[1::2], strict=False))
     if 2 * len(pairs) != len(words):
-        raise RdbError(bad, at=at)
+        raise RdbError(fault, at=at)
     return pairs
 
 
 # -- parsers by type ------------------------------------------------------------------------------
 
-WHOLE: dict[int, Callable[[bytes, int], tuple[Any, int]]] = {
+BUFFERED_PARSERS: dict[int, Callable[[bytes, int], tuple[Any, int]]] = {
     Type.STRING: read_string,
-    Type.LIST: partial(_few_strings, 1),
-    Type.SET: _set,
-    Type.ZSET: partial(_sorted_set, _read_old_double),
-    Type.HASH: _hash,
-    Type.ZSET_2: partial(_sorted_set, _read_double),
-    Type.HASH_ZIPMAP: partial(_packed_hash, packed.zipmap, BAD_ZIPMAP),
-    Type.LIST_ZIPLIST: partial(_elements, packed.ziplist, BAD_LIST_ZIPLIST),
-    Type.SET_INTSET: _intset,
-    Type.ZSET_ZIPLIST: partial(_packed_sorted_set, packed.ziplist, BAD_ZSET_ZIPLIST),
-    Type.HASH_ZIPLIST: partial(_packed_hash, packed.ziplist, BAD_HASH_ZIPLIST),
-    Type.LIST_QUICKLIST: partial(_quicklist, _read_old_node),
-    Type.HASH_LISTPACK: partial(_packed_hash, packed.listpack, BAD_HASH_LISTPACK),
-    Type.ZSET_LISTPACK: partial(_packed_sorted_set, packed.listpack, BAD_ZSET_LISTPACK),
-    Type.LIST_QUICKLIST_2: partial(_quicklist, _read_node),
-    Type.SET_LISTPACK: _packed_set,
+    Type.LIST: partial(_parse_counted_strings, 1),
+    Type.SET: _parse_set,
+    Type.ZSET: partial(_parse_sorted_set, _read_old_double),
+    Type.HASH: _parse_hash,
+    Type.ZSET_2: partial(_parse_sorted_set, _read_double),
+    Type.HASH_ZIPMAP: partial(_parse_packed_hash, packed.zipmap, BAD_ZIPMAP),
+    Type.LIST_ZIPLIST: partial(_parse_packed, packed.ziplist, BAD_LIST_ZIPLIST),
+    Type.SET_INTSET: _parse_intset,
+    Type.ZSET_ZIPLIST: partial(_parse_packed_sorted_set, packed.ziplist, BAD_ZSET_ZIPLIST),
+    Type.HASH_ZIPLIST: partial(_parse_packed_hash, packed.ziplist, BAD_HASH_ZIPLIST),
+    Type.LIST_QUICKLIST: partial(_parse_quicklist, _read_old_node),
+    Type.HASH_LISTPACK: partial(_parse_packed_hash, packed.listpack, BAD_HASH_LISTPACK),
+    Type.ZSET_LISTPACK: partial(_parse_packed_sorted_set, packed.listpack, BAD_ZSET_LISTPACK),
+    Type.LIST_QUICKLIST_2: partial(_parse_quicklist, _read_node),
+    Type.SET_LISTPACK: _parse_packed_set,
 }
-_LONG: dict[int, Callable[[Feed, int], Parsing[Any]]] = {
-    Type.LIST: _long_list,
-    Type.SET: _long_set,
-    Type.ZSET: _long_sorted_set,
-    Type.HASH: _long_hash,
-    Type.ZSET_2: _long_sorted_set,
-    Type.LIST_QUICKLIST: _long_quicklist,
+_INCREMENTAL_PARSERS: dict[int, Callable[[Feed, int], Parsing[Any]]] = {
+    Type.LIST: _read_list,
+    Type.SET: _read_set,
+    Type.ZSET: _read_sorted_set,
+    Type.HASH: _read_hash,
+    Type.ZSET_2: _read_sorted_set,
+    Type.LIST_QUICKLIST: _read_quicklist,
     Type.STREAM_LISTPACKS: read_stream,
-    Type.LIST_QUICKLIST_2: _long_quicklist,
+    Type.LIST_QUICKLIST_2: _read_quicklist,
     Type.STREAM_LISTPACKS_2: read_stream,
     Type.STREAM_LISTPACKS_3: read_stream,
     Type.STREAM_LISTPACKS_4: read_stream,

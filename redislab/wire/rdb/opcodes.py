@@ -8,7 +8,7 @@ from __future__ import annotations
 from enum import IntEnum
 
 VERSION = 10  # the version that is written
-NEWEST = 17  # Redis 8
+NEWEST_VERSION = 17  # Redis 8
 VALKEY_VERSIONS = range(80, 82)  # Valkey 9 has its own numbering; Valkey 8 uses Redis 7.2's
 OLDEST_WITH_CHECKSUM = 5
 MAGIC = b"REDIS"
@@ -86,4 +86,4 @@ NODE_PLAIN, NODE_PACKED = 1, 2
 
 MODULE_UINT = 2  # the opcode before a number in module data
 
-NEVER_READ = 2**64 - 1  # a consumer group's unknown entries-read count: -1 in 64 bits
+ENTRIES_READ_UNKNOWN = 2**64 - 1  # a consumer group's unknown entries-read count: -1 in 64 bits

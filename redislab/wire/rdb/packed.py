@@ -11,7 +11,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from struct import Struct, error, unpack_from
 
-_SMALL = tuple(b"%d" % number for number in range(128))
+_SMALL_INTEGERS = tuple(b"%d" % number for number in range(128))
 _END = 0xFF
 COUNT_UNKNOWN = 0xFFFF
 
@@ -37,7 +37,7 @@ def listpack(data: bytes) -> list[bytes] | None:
             if first < 0x80:  # an integer of 7 bits
                 if data[at + 1] != 1:
                     return None
-                add(_SMALL[first])
+                add(_SMALL_INTEGERS[first])
                 at += 2
             elif first < 0xC0:  # a string shorter than 64 bytes
                 length = first - 0x7F
@@ -51,14 +51,14 @@ def listpack(data: bytes) -> list[bytes] | None:
             else:
                 element, at = listpack_element(data, at)
                 add(element)
-    except (IndexError, BadError):
+    except (IndexError, CorruptElementError):
         return None
     if at != size - 1 or (count != COUNT_UNKNOWN and count != len(found)):
         return None
     return found
 
 
-class BadError(Exception):
+class CorruptElementError(Exception):
     """An element of a listpack or ziplist is corrupt."""
 
 
@@ -71,7 +71,7 @@ def listpack_element(data: bytes, at: int) -> tuple[bytes, int]:
     """
     first = data[at]
     if first < 0x80:
-        element, end = _SMALL[first], at + 1
+        element, end = _SMALL_INTEGERS[first], at + 1
     elif first < 0xC0:
         end = at + 1 + (first & 0x3F)
         element = data[at + 1 : end]
@@ -89,17 +89,17 @@ def listpack_element(data: bytes, at: int) -> tuple[bytes, int]:
     else:
         width = _LISTPACK_WIDTHS.get(first)
         if width is None:
-            raise BadError
+            raise CorruptElementError
         end = at + 1 + width
         element = b"%d" % int.from_bytes(data[at + 1 : end], "little", signed=True)
     length = end - at
     if length < 0x80:
         if data[end] != length:
-            raise BadError
+            raise CorruptElementError
         return element, end + 1
     expected = back_length(length)
     if not data.startswith(expected, end):
-        raise BadError
+        raise CorruptElementError
     return element, end + len(expected)
 
 
@@ -127,7 +127,7 @@ _BACK_LENGTH_LIMITS = ((1 << 14) - 1, (1 << 21) - 1, (1 << 28) - 1)
 
 _ZIPLIST_HEADER = Struct("<IIH")
 _ZIPLIST_WIDTHS = {0xC0: 2, 0xD0: 4, 0xE0: 8, 0xF0: 3, 0xFE: 1}
-_BIG = 0xFE  # as the first byte of a length: the real length is in the next four
+_BIG_LENGTH = 0xFE  # as the first byte of a length: the real length is in the next four
 
 
 def ziplist(data: bytes) -> list[bytes] | None:
@@ -140,17 +140,17 @@ def ziplist(data: bytes) -> list[bytes] | None:
         return None
     found: list[bytes] = []
     at = _ZIPLIST_HEADER.size
-    before = last = 0
+    previous_length = last = 0
     try:
         while data[at] != _END:
             last = at
             length, at = _length_of_1_or_5(data, at)
-            if length != before:
+            if length != previous_length:
                 return None
             element, at = _ziplist_element(data, at)
-            before = at - last
+            previous_length = at - last
             found.append(element)
-    except (IndexError, error, BadError):
+    except (IndexError, error, CorruptElementError):
         return None
     if at != size - 1 or (last and last != tail):
         return None
@@ -161,7 +161,7 @@ def ziplist(data: bytes) -> list[bytes] | None:
 
 def _length_of_1_or_5(data: bytes, at: int) -> tuple[int, int]:
     first = data[at]
-    if first < _BIG:
+    if first < _BIG_LENGTH:
         return first, at + 1
     return unpack_from("<I", data, at + 1)[0], at + 5
 
@@ -179,16 +179,16 @@ def _ziplist_element(data: bytes, at: int) -> tuple[bytes, int]:
             begin = at + 5
             end = begin + int.from_bytes(data[at + 1 : begin], "big")
         if end >= len(data):
-            raise BadError
+            raise CorruptElementError
         return data[begin:end], end
     if 0xF1 <= first <= 0xFD:  # an integer from 0 to 12
-        return _SMALL[first - 0xF1], at + 1
+        return _SMALL_INTEGERS[first - 0xF1], at + 1
     width = _ZIPLIST_WIDTHS.get(first)
     if width is None:
-        raise BadError
+        raise CorruptElementError
     end = at + 1 + width
     if end >= len(data):
-        raise BadError
+        raise CorruptElementError
     return b"%d" % int.from_bytes(data[at + 1 : end], "little", signed=True), end
 
 
@@ -209,7 +209,7 @@ def zipmap(data: bytes) -> list[bytes] | None:
             for is_value in (False, True):
                 begin = at
                 length, at = _length_of_1_or_5(data, at)
-                if length < _BIG and at - begin != 1:
+                if length < _BIG_LENGTH and at - begin != 1:
                     return None
                 if is_value:
                     unused = data[at]
@@ -222,7 +222,7 @@ def zipmap(data: bytes) -> list[bytes] | None:
     except (IndexError, error):
         return None
     pairs = len(found) // 2
-    if at != size - 1 or not pairs or (data[0] < _BIG and data[0] != pairs):
+    if at != size - 1 or not pairs or (data[0] < _BIG_LENGTH and data[0] != pairs):
         return None
     return found
 

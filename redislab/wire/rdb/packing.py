@@ -13,10 +13,10 @@ from struct import pack
 
 from redislab.wire.rdb.opcodes import NODE_PACKED
 from redislab.wire.rdb.packed import COUNT_UNKNOWN, LISTPACK_HEADER, back_length
-from redislab.wire.rdb.strings import WriteString, is_spelled_integer, length
+from redislab.wire.rdb.strings import WriteString, is_canonical_integer, length
 
 _INTEGER_DIGITS = 20
-_WHOLE_MAX = 2.0**62  # larger scores are never stored as integers (`double2ll`)
+_INTEGER_SCORE_MAX = 2.0**62  # larger scores are never stored as integers (`double2ll`)
 
 # -- listpack -------------------------------------------------------------------------------------
 
@@ -24,22 +24,26 @@ _WHOLE_MAX = 2.0**62  # larger scores are never stored as integers (`double2ll`)
 def integer(number: int) -> bytes:
     """Encode a 64-bit integer as a listpack element."""
     if 0 <= number < 1 << 7:
-        return _SMALL[number]
+        return _SMALL_INTEGERS[number]
     if -(1 << 12) <= number < 1 << 12:
         return (0xC000 | number & 0x1FFF).to_bytes(2, "big") + b"\x02"
     width = next(w for w in (2, 3, 4, 8) if -(1 << 8 * w - 1) <= number < 1 << 8 * w - 1)
-    return _FIRST[width] + number.to_bytes(width, "little", signed=True) + bytes((width + 1,))
+    return (
+        _INTEGER_MARKERS[width]
+        + number.to_bytes(width, "little", signed=True)
+        + bytes((width + 1,))
+    )
 
 
 def element(text: bytes) -> bytes:
     """Encode a string as a listpack element, or as an integer if it is a canonical one."""
     size = len(text)
-    if size <= _INTEGER_DIGITS and is_spelled_integer(text):
+    if size <= _INTEGER_DIGITS and is_canonical_integer(text):
         number = int(text)
         if -(1 << 63) <= number < 1 << 63:
             return integer(number)
     if size < 1 << 6:
-        return _HEADS[size] + text + _BACKS[size]
+        return _SHORT_STRING_HEADERS[size] + text + _SHORT_BACK_LENGTHS[size]
     if size < 1 << 12:
         return (0xE000 | size).to_bytes(2, "big") + text + back_length(size + 2)
     return b"\xf0" + size.to_bytes(4, "little") + text + back_length(size + 5)
@@ -47,10 +51,10 @@ def element(text: bytes) -> bytes:
 
 def score(number: float) -> bytes:
     """Encode a sorted set score as a listpack element."""
-    if -_WHOLE_MAX <= number <= _WHOLE_MAX and number == int(number):
+    if -_INTEGER_SCORE_MAX <= number <= _INTEGER_SCORE_MAX and number == int(number):
         return integer(int(number))
     text = b"%.17g" % number
-    return _HEADS[len(text)] + text + _BACKS[len(text)]
+    return _SHORT_STRING_HEADERS[len(text)] + text + _SHORT_BACK_LENGTHS[len(text)]
 
 
 def listpack_of(elements: Collection[bytes]) -> bytes:
@@ -61,10 +65,10 @@ def listpack_of(elements: Collection[bytes]) -> bytes:
     return b"%b%b\xff" % (head, body)
 
 
-_SMALL = tuple(bytes((number, 1)) for number in range(1 << 7))
-_HEADS = tuple(bytes((0x80 | size,)) for size in range(1 << 6))
-_BACKS = tuple(bytes((size + 1,)) for size in range(1 << 6))
-_FIRST = {2: b"\xf1", 3: b"\xf2", 4: b"\xf3", 8: b"\xf4"}
+_SMALL_INTEGERS = tuple(bytes((number, 1)) for number in range(1 << 7))
+_SHORT_STRING_HEADERS = tuple(bytes((0x80 | size,)) for size in range(1 << 6))
+_SHORT_BACK_LENGTHS = tuple(bytes((size + 1,)) for size in range(1 << 6))
+_INTEGER_MARKERS = {2: b"\xf1", 3: b"\xf2", 4: b"\xf3", 8: b"\xf4"}
 
 # -- intset ---------------------------------------------------------------------------------------
 
@@ -72,11 +76,11 @@ _FIRST = {2: b"\xf1", 3: b"\xf2", 4: b"\xf3", 8: b"\xf4"}
 def intset_of(members: Iterable[bytes]) -> bytes:
     """Build an intset from the decimal digits of one or more 64-bit integers."""
     numbers = sorted(map(int, members))
-    least, most = numbers[0], numbers[-1]
+    smallest, largest = numbers[0], numbers[-1]
     fits = (
         (width, code)
         for width, code in ((2, "h"), (4, "i"), (8, "q"))
-        if -(1 << 8 * width - 1) <= least and most < 1 << 8 * width - 1
+        if -(1 << 8 * width - 1) <= smallest and largest < 1 << 8 * width - 1
     )
     width, code = next(fits)
     return pack(f"<II{len(numbers)}{code}", width, len(numbers), *numbers)
@@ -96,16 +100,16 @@ def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Ite
             size limit of a node with more than one element.
         write: The string encoder.
     """
-    count_max = fill if fill >= 0 else _ANY
+    count_max = fill if fill >= 0 else _UNLIMITED
     bytes_max = _NODE_BYTES[min(-fill, len(_NODE_BYTES)) - 1] if fill < 0 else _SAFE_BYTES
     nodes: list[bytes] = []
     node: list[bytes] = []
-    size = _LISTPACK_BYTES
+    size = _EMPTY_LISTPACK_BYTES
     for text in elements:
-        if node and (size + len(text) + _ESTIMATE > bytes_max or len(node) >= count_max):
+        if node and (size + len(text) + _ELEMENT_OVERHEAD > bytes_max or len(node) >= count_max):
             nodes.append(write(listpack_of(node)))
             node.clear()
-            size = _LISTPACK_BYTES
+            size = _EMPTY_LISTPACK_BYTES
             yield b""
         encoded = element(text)
         node.append(encoded)
@@ -113,12 +117,12 @@ def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Ite
     nodes.append(write(listpack_of(node)))
     yield length(len(nodes))
     for blob in nodes:
-        yield _PACKED + blob
+        yield _PACKED_NODE_MARKER + blob
 
 
 _NODE_BYTES = (4096, 8192, 16384, 32768, 65536)
 _SAFE_BYTES = 8192
-_ESTIMATE = 8  # Redis's estimate of an element's overhead before encoding it
-_LISTPACK_BYTES = LISTPACK_HEADER.size + 1
-_ANY = 1 << 32
-_PACKED = length(NODE_PACKED)
+_ELEMENT_OVERHEAD = 8  # Redis's estimate of an element's overhead before encoding it
+_EMPTY_LISTPACK_BYTES = LISTPACK_HEADER.size + 1
+_UNLIMITED = 1 << 32
+_PACKED_NODE_MARKER = length(NODE_PACKED)

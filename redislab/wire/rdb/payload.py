@@ -13,9 +13,9 @@ from typing import Any, TypeVar
 from redislab.wire.rdb.crc64 import crc64
 from redislab.wire.rdb.faults import Fault, RdbError
 from redislab.wire.rdb.feed import Feed, Parsing
-from redislab.wire.rdb.libraries import LIBRARIES, read_library, write_library
+from redislab.wire.rdb.libraries import LIBRARY_OPCODES, read_library, write_library
 from redislab.wire.rdb.objects import read_object
-from redislab.wire.rdb.opcodes import NEWEST, VALKEY_VERSIONS, VERSION, Type
+from redislab.wire.rdb.opcodes import NEWEST_VERSION, VALKEY_VERSIONS, VERSION, Type
 from redislab.wire.rdb.strings import WriteString, read_byte, string
 
 _VERSION_BYTES, _CHECKSUM_BYTES = 2, 8
@@ -30,18 +30,18 @@ _STRING = Type.STRING
 T = TypeVar("T")
 
 
-def seal(body: bytes) -> bytes:
+def add_footer(body: bytes) -> bytes:
     """Append the version and checksum to a body to make a payload."""
     body += _OUR_VERSION
     return body + crc64(body).to_bytes(_CHECKSUM_BYTES, "little")
 
 
-def is_sound(payload: bytes) -> bool:
+def has_valid_footer(payload: bytes) -> bool:
     """Return whether the footer has a supported version and the correct checksum."""
     if len(payload) < FOOTER_BYTES:
         return False
     version, checksum = _FOOTER.unpack_from(payload, -FOOTER_BYTES)
-    is_known = version <= NEWEST or version in VALKEY_VERSIONS
+    is_known = version <= NEWEST_VERSION or version in VALKEY_VERSIONS
     return is_known and crc64(payload[:-_CHECKSUM_BYTES]) == checksum
 
 
@@ -57,17 +57,17 @@ def read_value(payload: bytes) -> tuple[int, Any]:
     """
     if payload[0] == _STRING and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_MAX:
         return _STRING, payload[2:-FOOTER_BYTES]  # fast path for a short string
-    return _run(payload, _value)
+    return _parse_complete(payload, _read_typed_value)
 
 
-def _value(feed: Feed) -> Parsing[tuple[int, Any]]:
+def _read_typed_value(feed: Feed) -> Parsing[tuple[int, Any]]:
     kind = yield from feed.step(read_byte)
     return kind, (yield from read_object(feed, kind))
 
 
 def write_libraries(sources: Iterable[bytes], write: WriteString = string) -> bytes:
     """Return the FUNCTION DUMP payload for libraries with these sources."""
-    return seal(b"".join([write_library(source, write) for source in sources]))
+    return add_footer(b"".join([write_library(source, write) for source in sources]))
 
 
 def read_sources(payload: bytes) -> list[bytes]:
@@ -77,20 +77,20 @@ def read_sources(payload: bytes) -> list[bytes]:
         RdbError: The payload is corrupt or holds something else. The reason is FUNCTION RESTORE's
             error.
     """
-    return _run(payload, _libraries)
+    return _parse_complete(payload, _read_libraries)
 
 
-def _libraries(feed: Feed) -> Parsing[list[bytes]]:
+def _read_libraries(feed: Feed) -> Parsing[list[bytes]]:
     found = []
     while len(feed.data) - feed.at > FOOTER_BYTES:
         opcode = yield from feed.step(read_byte)
-        if opcode not in LIBRARIES:
+        if opcode not in LIBRARY_OPCODES:
             raise RdbError(Fault(0, "given type is not a function"))
         found.append((yield from read_library(feed, opcode)))
     return found
 
 
-def _run(payload: bytes, parse: Callable[[Feed], Parsing[T]]) -> T:
+def _parse_complete(payload: bytes, parse: Callable[[Feed], Parsing[T]]) -> T:
     """Run a parser on a complete payload and return its result."""
     feed = Feed()
     feed.data = payload

@@ -13,7 +13,7 @@ from struct import error as StructError  # noqa: N812 - it is a class
 from typing import Any, Protocol
 
 from redislab.wire.rdb.faults import RdbError
-from redislab.wire.rdb.feed import Short
+from redislab.wire.rdb.feed import NeedData
 from redislab.wire.rdb.opcodes import LENGTH_14_BITS, LENGTH_32_BITS, Opcode, Type
 from redislab.wire.rdb.strings import read_string
 
@@ -28,14 +28,14 @@ _EXPIRY = Struct("<qBB")
 Parse = Callable[[bytes, int], tuple[Any, int]]
 
 
-class Bulk(Protocol):
+class BulkSink(Protocol):
     """A receiver of many keys at a time, which supplies its own value parsers."""
 
     @property
     def parsers(self) -> Mapping[int, Parse]:
         """The parser for each type, which returns the value in the form to be stored."""
 
-    def take(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
+    def add_keys(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
         """Add keys in order.
 
         Args:
@@ -105,6 +105,6 @@ def read_keys(
                 expires_ms = None
             values[key] = value
             at = end
-    except (IndexError, StructError, Short, RdbError):
+    except (IndexError, StructError, NeedData, RdbError):
         pass
     return values, expires, at

@@ -16,9 +16,9 @@ from redislab.wire.rdb.faults import (
     UnsupportedError,
     bad_library,
     bad_module_aux,
+    log_text,
     module_aux,
     no_signature,
-    shown,
     unknown_database,
     unknown_type,
     unknown_version,
@@ -34,7 +34,7 @@ from redislab.wire.rdb.opcodes import (
     HEADER_BYTES,
     MAGIC,
     MODULE_UINT,
-    NEWEST,
+    NEWEST_VERSION,
     OLDEST_WITH_CHECKSUM,
     TYPES,
     VALKEY_MAGIC,
@@ -43,7 +43,7 @@ from redislab.wire.rdb.opcodes import (
     Opcode,
     Type,
 )
-from redislab.wire.rdb.quick import Bulk, read_keys
+from redislab.wire.rdb.quick import BulkSink, read_keys
 from redislab.wire.rdb.strings import read_byte, read_fixed, read_length, read_string
 
 
@@ -104,7 +104,7 @@ class Progress:
         self.kind = 0
         self.keys = 0
         self.expiring = 0
-        self.told: list[tuple[int, str]] = []
+        self.messages: list[tuple[int, str]] = []
 
 
 class RdbReader:
@@ -128,7 +128,7 @@ class RdbReader:
         *,
         checksum: bool = True,
         databases: int | None = None,
-        bulk: Bulk | None = None,
+        bulk: BulkSink | None = None,
     ) -> None:
         self.progress = Progress()
         self.done = False
@@ -137,9 +137,9 @@ class RdbReader:
         self._sink = sink
         self._databases = databases
         self._bulk = bulk
-        self._one_by_one_to = 0  # `bulk` is not tried again before this offset
+        self._bulk_resume_offset = 0  # `bulk` is not tried again before this offset
         self._feed = Feed(checksum=checksum)
-        self._parsing = self._file()
+        self._parsing = self._parse_file()
         next(self._parsing)
 
     @property
@@ -185,15 +185,15 @@ class RdbReader:
 
     # -- the parser ------------------------------------------------------------------------------
 
-    def _file(self) -> Parsing[None]:
+    def _parse_file(self) -> Parsing[None]:
         feed, progress, bulk = self._feed, self.progress, self._bulk
         yield
         header = yield from feed.step(_read_header)
-        self.version = _version(header)
+        self.version = _parse_version(header)
         expires_ms = idle_s = frequency = None
         while True:
             if bulk is not None and expires_ms is idle_s is frequency is None:
-                self._read_whole_keys(bulk)
+                self._read_buffered_keys(bulk)
             progress.doing = "read-type"
             opcode = yield from feed.step(read_byte)
             match opcode:
@@ -216,23 +216,23 @@ class RdbReader:
                     yield from self._read_key(opcode, expires_ms, idle_s, frequency)
                     expires_ms = idle_s = frequency = None
         if self.version >= OLDEST_WITH_CHECKSUM:
-            yield from self._check()
+            yield from self._verify_checksum()
 
-    def _read_whole_keys(self, bulk: Bulk) -> None:
+    def _read_buffered_keys(self, bulk: BulkSink) -> None:
         """Read consecutive, completely buffered keys on the fast path.
 
         This never waits and handles most keys. `_read_key` handles the rest, including corrupt
         ones.
         """
         feed, progress = self._feed, self.progress
-        if feed.offset < self._one_by_one_to:
+        if feed.offset < self._bulk_resume_offset:
             return
         values, expires, end = read_keys(feed.data, feed.at, bulk.parsers)
         if not values:
             return
         keys, expiring = len(values), len(expires)
-        if not bulk.take(values, expires):
-            self._one_by_one_to = feed.offset + end - feed.at
+        if not bulk.add_keys(values, expires):
+            self._bulk_resume_offset = feed.offset + end - feed.at
             return
         feed.at = end
         progress.keys += keys
@@ -254,7 +254,7 @@ class RdbReader:
         try:
             value = yield from read_object(feed, kind)
         except UnsupportedError as error:
-            raise UnsupportedError(error.what, key) from None
+            raise UnsupportedError(error.detail, key) from None
         progress.key, progress.kind = None, -1
         if expires_ms is not None:
             progress.expiring += 1
@@ -269,7 +269,7 @@ class RdbReader:
         if opcode == Opcode.SELECT_DB:
             progress.doing = "read-len"
             database = yield from feed.step(read_length)
-            progress.told.append((feed.offset, f"Selecting DB ID {database}"))
+            progress.messages.append((feed.offset, f"Selecting DB ID {database}"))
             if self._databases is not None and database >= self._databases:
                 raise unknown_database(self._databases)
             sink.select(database)
@@ -282,25 +282,27 @@ class RdbReader:
             progress.doing = "read-aux"
             name = yield from feed.step(read_string)
             value = yield from feed.step(read_string)
-            progress.told.append((feed.offset, f"AUX FIELD {shown(name)} = '{shown(value)}'"))
+            progress.messages.append(
+                (feed.offset, f"AUX FIELD {log_text(name)} = '{log_text(value)}'")
+            )
             sink.aux(name, value)
         elif opcode == Opcode.MODULE_AUX:
             progress.doing = "read-module-aux"
             module = yield from feed.step(read_length)
-            follows = yield from feed.step(read_length)
+            when_opcode = yield from feed.step(read_length)
             yield from feed.step(read_length)
-            raise module_aux(module) if follows == MODULE_UINT else bad_module_aux()
+            raise module_aux(module) if when_opcode == MODULE_UINT else bad_module_aux()
         else:
             progress.doing = "read-functions"
             try:
                 source = yield from read_library(feed, opcode)
             except RdbError as error:
-                raise bad_library(error.reason, short=error.short) from None
+                raise bad_library(error.reason, truncated=error.truncated) from None
             problem = sink.library(source)
             if problem is not None:
                 raise bad_library(problem)
 
-    def _check(self) -> Parsing[None]:
+    def _verify_checksum(self) -> Parsing[None]:
         """Compare the computed checksum with the one stored in the file."""
         computed = self._feed.checksum()
         self.progress.doing = "check-sum"
@@ -314,7 +316,7 @@ def _read_header(data: bytes, at: int) -> tuple[bytes, int]:
     return read_fixed(data, at, HEADER_BYTES)
 
 
-def _version(header: bytes) -> int:
+def _parse_version(header: bytes) -> int:
     """Return the RDB version in a header.
 
     Raises:
@@ -323,7 +325,9 @@ def _version(header: bytes) -> int:
     is_valkey = header.startswith(VALKEY_MAGIC)
     if not is_valkey and not header.startswith(MAGIC):
         raise no_signature()
-    magic, known = (VALKEY_MAGIC, VALKEY_VERSIONS) if is_valkey else (MAGIC, range(1, NEWEST + 1))
+    magic, known = (
+        (VALKEY_MAGIC, VALKEY_VERSIONS) if is_valkey else (MAGIC, range(1, NEWEST_VERSION + 1))
+    )
     digits = re.match(rb"[ \t\n\v\f\r]*([+-]?\d+)", header[len(magic) :])
     version = 0 if digits is None else int(digits[1])
     if version not in known:

@@ -7,7 +7,7 @@ output, and exits. `checker_report` produces the same report.
 from __future__ import annotations
 
 from redislab.wire.cnumbers import strtoll
-from redislab.wire.rdb.faults import Ending, RdbError, shown
+from redislab.wire.rdb.faults import ExitMode, RdbError, log_text
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.reader import Progress, RdbReader
 
@@ -30,8 +30,8 @@ def fault_lines(error: RdbError, loaded: int = 0) -> list[str]:
         loaded: The bytes loaded at the last progress update (`loading_loaded_bytes`), which happens
             every `loading-process-events-interval-bytes`.
     """
-    before = error.before.splitlines()
-    if error.ending is not Ending.CHECKED:
+    before = error.log_before.splitlines()
+    if error.exit_mode is not ExitMode.CHECKED:
         return [*before, error.reason]
     return [*before, internal_error(error, loaded)]
 
@@ -51,12 +51,12 @@ def aux_line(name: bytes, value: bytes, now_s: int) -> str | None:
         now_s: The current time in seconds since the epoch.
     """
     if name.startswith(b"%"):
-        return f"RDB '{shown(name)}': {shown(value)}"
+        return f"RDB '{log_text(name)}': {log_text(value)}"
     match name.lower():
         case b"redis-ver":
-            return f"Loading RDB produced by version {shown(value)}"
+            return f"Loading RDB produced by version {log_text(value)}"
         case b"valkey-ver":
-            return f"Loading RDB produced by Valkey version {shown(value)}"
+            return f"Loading RDB produced by Valkey version {log_text(value)}"
         case b"ctime":
             return f"RDB age {max(now_s - leading_integer(value), 0)} seconds"
         case b"used-mem":
@@ -87,7 +87,7 @@ def checker_report(
     """
     progress = reader.progress
     lines = [f"[offset 0] Checking RDB file {name}"]
-    lines += [f"[offset {offset}] {what}" for offset, what in progress.told]
+    lines += [f"[offset {offset}] {message}" for offset, message in progress.messages]
     if error is None:
         checked = "Checksum OK" if not reader.unchecked else LOADED_WITHOUT_CHECKSUM
         lines += [f"[offset {reader.offset}] {checked}"]
@@ -103,16 +103,20 @@ def checker_report(
 
 
 def _fault_report(error: RdbError, progress: Progress) -> list[str]:
-    what = error.checked or error.reason
-    if error.ending is Ending.CHECKED and error.line and not (error.checked or error.before):
-        what = internal_error(error)
+    message = error.checker_message or error.reason
+    if (
+        error.exit_mode is ExitMode.CHECKED
+        and error.line
+        and not (error.checker_message or error.log_before)
+    ):
+        message = internal_error(error)
     lines = [
         "--- RDB ERROR DETECTED ---",
-        f"[offset {error.offset}] {what}",
+        f"[offset {error.offset}] {message}",
         f"[additional info] While doing: {progress.doing}",
     ]
     if progress.key is not None:
-        lines.append(f"[additional info] Reading key '{shown(progress.key)}'")
+        lines.append(f"[additional info] Reading key '{log_text(progress.key)}'")
     kind = progress.kind
     if kind >= 0:
         known = _TYPE_NAMES[kind] if kind < len(_TYPE_NAMES) else "unknown"

@@ -29,7 +29,7 @@ from struct import Struct
 from redislab.wire.rdb import faults, packed
 from redislab.wire.rdb.faults import Fault, RdbError, UnsupportedError
 from redislab.wire.rdb.feed import Feed, Parsing
-from redislab.wire.rdb.opcodes import NEVER_READ, Type
+from redislab.wire.rdb.opcodes import ENTRIES_READ_UNKNOWN, Type
 from redislab.wire.rdb.packing import element, integer, listpack_of
 from redislab.wire.rdb.strings import (
     WriteString,
@@ -47,7 +47,7 @@ _DELETED, _SAME_FIELDS = 1, 2
 _ID = Struct(">QQ")
 _TIME = Struct("<q")
 _INT64_MAX = 2**63 - 1
-_ID_PARTS = 2**64
+_ID_MODULUS = 2**64
 
 
 @dataclass(slots=True)
@@ -66,7 +66,7 @@ class NodeData:
     master: Id
     fields: list[bytes]
     entries: list[Entry]
-    gone: list[Entry] = field(default_factory=list)
+    deleted: list[Entry] = field(default_factory=list)
     last: Id = (0, 0)
     size: int = 0
 
@@ -124,19 +124,19 @@ def read_stream(feed: Feed, kind: int) -> Parsing[StreamData]:
         RdbError: The data is truncated or corrupt.
     """
     nodes = yield from _read_nodes(feed)
-    cut = faults.STREAM_FACTS_CUT
-    count = yield from feed.step(read_length, cut)
-    last = yield from _read_id(feed, cut)
-    present = nodes[0].entries[0][0] if nodes and nodes[0].entries else (0, 0)
-    stream = StreamData(nodes, count, last, present, (0, 0), count, [])
+    truncation_fault = faults.STREAM_METADATA_TRUNCATED
+    count = yield from feed.step(read_length, truncation_fault)
+    last = yield from _read_id(feed, truncation_fault)
+    first_id = nodes[0].entries[0][0] if nodes and nodes[0].entries else (0, 0)
+    stream = StreamData(nodes, count, last, first_id, (0, 0), count, [])
     if kind >= Type.STREAM_LISTPACKS_2:
-        stream.first = yield from _read_id(feed, cut)
-        stream.max_deleted = yield from _read_id(feed, cut)
-        stream.entries_added = yield from feed.step(read_length, cut)
+        stream.first = yield from _read_id(feed, truncation_fault)
+        stream.max_deleted = yield from _read_id(feed, truncation_fault)
+        stream.entries_added = yield from feed.step(read_length, truncation_fault)
     if count != sum(len(node.entries) for node in nodes):
         raise RdbError(faults.STREAM_LENGTH_WRONG)
     names: set[bytes] = set()
-    groups = yield from feed.step(read_length, faults.GROUPS_CUT)
+    groups = yield from feed.step(read_length, faults.GROUPS_TRUNCATED)
     for _ in range(groups):
         stream.groups.append((yield from _read_group(feed, kind, names)))
     if kind >= Type.STREAM_LISTPACKS_4:
@@ -161,13 +161,13 @@ def _skip_producers(feed: Feed) -> Parsing[None]:
 
 def _read_nodes(feed: Feed) -> Parsing[list[NodeData]]:
     nodes: list[NodeData] = []
-    count = yield from feed.step(read_length, faults.STREAM_NODES_CUT)
+    count = yield from feed.step(read_length, faults.STREAM_NODES_TRUNCATED)
     for _ in range(count):
-        key = yield from feed.step(read_string, faults.STREAM_MASTER_ID_CUT)
+        key = yield from feed.step(read_string, faults.STREAM_MASTER_ID_TRUNCATED)
         if len(key) != _ID.size:
             raise RdbError(faults.STREAM_MASTER_ID_SIZE)
         master: Id = _ID.unpack(key)
-        blob = yield from feed.step(read_string, faults.STREAM_LISTPACK_CUT)
+        blob = yield from feed.step(read_string, faults.STREAM_LISTPACK_TRUNCATED)
         elements = packed.listpack(blob)
         node = _read_node(master, elements) if elements else None
         if node is None:
@@ -193,8 +193,8 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
             begin = at
             flags = int(elements[at])
             entry = (
-                (master[0] + int(elements[at + 1])) % _ID_PARTS,
-                (master[1] + int(elements[at + 2])) % _ID_PARTS,
+                (master[0] + int(elements[at + 1])) % _ID_MODULUS,
+                (master[1] + int(elements[at + 2])) % _ID_MODULUS,
             )
             at += 3
             if flags & _SAME_FIELDS:
@@ -203,36 +203,36 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
                 words[1::2] = elements[at : at + width]
                 at += width
             else:
-                own = int(elements[at])
-                if own < 0:
+                field_count = int(elements[at])
+                if field_count < 0:
                     return None
                 at += 1
-                words = elements[at : at + 2 * own]
-                at += 2 * own
-            if int(elements[at]) != at - begin or not _is_next(node, entry):
+                words = elements[at : at + 2 * field_count]
+                at += 2 * field_count
+            if int(elements[at]) != at - begin or not _can_follow(node, entry):
                 return None
             at += 1
             node.last = entry
-            (node.gone if flags & _DELETED else node.entries).append((entry, words))
+            (node.deleted if flags & _DELETED else node.entries).append((entry, words))
     except (ValueError, IndexError):
         return None
-    return node if len(node.entries) == present and len(node.gone) == deleted else None
+    return node if len(node.entries) == present and len(node.deleted) == deleted else None
 
 
-def _is_next(node: NodeData, entry: Id) -> bool:
+def _can_follow(node: NodeData, entry: Id) -> bool:
     """Return whether an ID may come next in a node. The first entry may equal the master ID."""
-    is_first = not node.entries and not node.gone and entry == node.master
+    is_first = not node.entries and not node.deleted and entry == node.master
     return is_first or entry > node.last
 
 
-def _read_id(feed: Feed, cut: Fault) -> Parsing[Id]:
-    milliseconds = yield from feed.step(read_length, cut)
-    number = yield from feed.step(read_length, cut)
+def _read_id(feed: Feed, truncation_fault: Fault) -> Parsing[Id]:
+    milliseconds = yield from feed.step(read_length, truncation_fault)
+    number = yield from feed.step(read_length, truncation_fault)
     return milliseconds, number
 
 
-def _read_raw_id(feed: Feed, cut: Fault) -> Parsing[Id]:
-    raw = yield from feed.step(_fixed_id, cut)
+def _read_raw_id(feed: Feed, truncation_fault: Fault) -> Parsing[Id]:
+    raw = yield from feed.step(_fixed_id, truncation_fault)
     found: Id = _ID.unpack(raw)
     return found
 
@@ -241,8 +241,8 @@ def _fixed_id(data: bytes, at: int) -> tuple[bytes, int]:
     return read_fixed(data, at, _ID.size)
 
 
-def _read_time(feed: Feed, cut: Fault) -> Parsing[int]:
-    raw = yield from feed.step(_fixed_time, cut)
+def _read_time(feed: Feed, truncation_fault: Fault) -> Parsing[int]:
+    raw = yield from feed.step(_fixed_time, truncation_fault)
     found: int = _TIME.unpack(raw)[0]
     return found
 
@@ -253,62 +253,62 @@ def _fixed_time(data: bytes, at: int) -> tuple[bytes, int]:
 
 def _read_group(feed: Feed, kind: int, names: set[bytes]) -> Parsing[GroupData]:
     """Read a consumer group, whose name must not be in `names` yet."""
-    name = yield from feed.step(read_string, faults.GROUP_NAME_CUT)
-    last = yield from _read_id(feed, faults.GROUP_ID_CUT)
+    name = yield from feed.step(read_string, faults.GROUP_NAME_TRUNCATED)
+    last = yield from _read_id(feed, faults.GROUP_ID_TRUNCATED)
     read = None
     if kind >= Type.STREAM_LISTPACKS_2:
-        number = yield from feed.step(read_length, faults.GROUP_OFFSET_CUT)
+        number = yield from feed.step(read_length, faults.GROUP_OFFSET_TRUNCATED)
         read = number if number <= _INT64_MAX else None
     if name in names:
         raise RdbError(faults.duplicated_group(name))
     names.add(name)
     group = GroupData(name, last, read)
-    count = yield from feed.step(read_length, faults.PENDING_COUNT_CUT)
+    count = yield from feed.step(read_length, faults.PENDING_COUNT_TRUNCATED)
     for _ in range(count):
-        entry = yield from _read_raw_id(feed, faults.PENDING_ID_CUT)
-        delivered_ms = yield from _read_time(feed, faults.PENDING_CUT)
-        times = yield from feed.step(read_length, faults.PENDING_CUT)
+        entry = yield from _read_raw_id(feed, faults.PENDING_ID_TRUNCATED)
+        delivered_ms = yield from _read_time(feed, faults.PENDING_TRUNCATED)
+        delivery_count = yield from feed.step(read_length, faults.PENDING_TRUNCATED)
         if entry in group.pending:
             raise RdbError(faults.DUPLICATE_PENDING)
-        group.pending[entry] = delivered_ms, times
-    free = set(group.pending)
+        group.pending[entry] = delivered_ms, delivery_count
+    unclaimed = set(group.pending)
     known: set[bytes] = set()
-    count = yield from feed.step(read_length, faults.CONSUMERS_CUT)
+    count = yield from feed.step(read_length, faults.CONSUMERS_TRUNCATED)
     for _ in range(count):
-        group.consumers.append((yield from _read_consumer(feed, kind, group, free, known)))
+        group.consumers.append((yield from _read_consumer(feed, kind, group, unclaimed, known)))
     if kind >= Type.STREAM_LISTPACKS_5 and (yield from feed.step(read_length)):
-        raise UnsupportedError(_HANDED_BACK)
-    if free:
+        raise UnsupportedError(_XNACK_UNSUPPORTED)
+    if unclaimed:
         raise RdbError(faults.PENDING_WITHOUT_CONSUMER)
     return group
 
 
-_HANDED_BACK = (
+_XNACK_UNSUPPORTED = (
     "it is a stream with pending entries that no consumer owns (XNACK), which this server does not "
     "support"
 )
 
 
 def _read_consumer(
-    feed: Feed, kind: int, group: GroupData, free: set[Id], names: set[bytes]
+    feed: Feed, kind: int, group: GroupData, unclaimed: set[Id], names: set[bytes]
 ) -> Parsing[ConsumerData]:
     """Read a consumer, and remove its pending IDs from the group's `unclaimed` set."""
-    name = yield from feed.step(read_string, faults.CONSUMER_NAME_CUT)
+    name = yield from feed.step(read_string, faults.CONSUMER_NAME_TRUNCATED)
     if name in names:
         raise RdbError(faults.DUPLICATE_CONSUMER)
     names.add(name)
-    seen_ms = yield from _read_time(feed, faults.SEEN_TIME_CUT)
+    seen_ms = yield from _read_time(feed, faults.SEEN_TIME_TRUNCATED)
     if kind >= Type.STREAM_LISTPACKS_3:
-        yield from _read_time(feed, faults.SEEN_TIME_CUT)
-    count = yield from feed.step(read_length, faults.CONSUMER_PENDING_COUNT_CUT)
+        yield from _read_time(feed, faults.SEEN_TIME_TRUNCATED)
+    count = yield from feed.step(read_length, faults.CONSUMER_PENDING_COUNT_TRUNCATED)
     pending = []
     for _ in range(count):
-        entry = yield from _read_raw_id(feed, faults.CONSUMER_PENDING_ID_CUT)
+        entry = yield from _read_raw_id(feed, faults.CONSUMER_PENDING_ID_TRUNCATED)
         if entry not in group.pending:
             raise RdbError(faults.CONSUMER_PENDING_UNKNOWN)
-        if entry not in free:
+        if entry not in unclaimed:
             raise RdbError(faults.CONSUMER_PENDING_TAKEN)
-        free.remove(entry)
+        unclaimed.remove(entry)
         pending.append(entry)
     return ConsumerData(name, seen_ms, pending)
 
@@ -332,7 +332,11 @@ def write_stream(
         key = length(_ID.size) + _ID.pack(*node.master)  # too short to be compressed
         yield key + write(write_node(node))
     ids = (stream.last, stream.first, stream.max_deleted)
-    numbers = [stream.length, *(part for one in ids for part in one), stream.entries_added]
+    numbers = [
+        stream.length,
+        *(part for stream_id in ids for part in stream_id),
+        stream.entries_added,
+    ]
     yield b"".join([length(number) for number in [*numbers, len(stream.groups)]])
     for group in stream.groups:
         yield from _write_group(group, write)
@@ -341,12 +345,12 @@ def write_stream(
 def write_node(node: NodeData) -> bytes:
     """Encode a node as a listpack."""
     fields = node.fields
-    out = [integer(number) for number in (len(node.entries), len(node.gone), len(fields))]
+    out = [integer(number) for number in (len(node.entries), len(node.deleted), len(fields))]
     out += map(element, fields)
     out.append(integer(0))
     marked = [(entry, 0) for entry in node.entries]
-    if node.gone:
-        marked = sorted(marked + [(entry, _DELETED) for entry in node.gone])
+    if node.deleted:
+        marked = sorted(marked + [(entry, _DELETED) for entry in node.deleted])
     for ((milliseconds, number), words), mark in marked:
         names = words[::2]
         same = names == fields
@@ -357,26 +361,26 @@ def write_node(node: NodeData) -> bytes:
         )
         if same:
             out += map(element, words[1::2])
-            own = 3 + len(fields)
+            element_count = 3 + len(fields)
         else:
             out.append(integer(len(names)))
             out += map(element, words)
-            own = 4 + len(words)
-        out.append(integer(own))
+            element_count = 4 + len(words)
+        out.append(integer(element_count))
     return listpack_of(out)
 
 
-def _difference(number: int, of: int) -> int:
+def _difference(number: int, base: int) -> int:
     """Subtract unsigned integers and wrap the result to a signed 64-bit integer, as C does."""
-    return (number - of + _INT64_MAX + 1) % _ID_PARTS - _INT64_MAX - 1
+    return (number - base + _INT64_MAX + 1) % _ID_MODULUS - _INT64_MAX - 1
 
 
 def _write_group(group: GroupData, write: WriteString) -> Iterator[bytes]:
-    read = NEVER_READ if group.entries_read is None else group.entries_read
+    read = ENTRIES_READ_UNKNOWN if group.entries_read is None else group.entries_read
     yield write(group.name) + b"".join([length(number) for number in (*group.last, read)])
     yield length(len(group.pending))
-    for entry, (delivered_ms, times) in sorted(group.pending.items()):
-        yield b"%b%b%b" % (_ID.pack(*entry), _TIME.pack(delivered_ms), length(times))
+    for entry, (delivered_ms, delivery_count) in sorted(group.pending.items()):
+        yield b"%b%b%b" % (_ID.pack(*entry), _TIME.pack(delivered_ms), length(delivery_count))
     yield length(len(group.consumers))
     for consumer in group.consumers:
         head = write(consumer.name), _TIME.pack(consumer.seen_ms), length(len(consumer.pending))

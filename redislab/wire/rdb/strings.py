@@ -14,7 +14,7 @@ from itertools import pairwise
 from struct import Struct
 
 from redislab.wire.rdb.faults import INVALID_LZF, RdbError, unknown_length, unknown_string
-from redislab.wire.rdb.feed import Short
+from redislab.wire.rdb.feed import NeedData
 from redislab.wire.rdb.lzf import decompress
 from redislab.wire.rdb.opcodes import (
     ENCODED,
@@ -35,7 +35,7 @@ _INTEGER_32 = Struct("<Bi")
 
 # The length of the longest text that can be a 32-bit integer.
 _INTEGER_TEXT_BYTES = 11
-_TOO_SHORT = 20  # Redis does not try to compress strings up to this length
+_UNCOMPRESSED_MAX = 20  # Redis does not try to compress strings up to this length
 _ZERO = ord("0")
 
 
@@ -47,7 +47,7 @@ def read_fixed(data: bytes, at: int, count: int) -> tuple[bytes, int]:
     end = at + count
     found = data[at:end]
     if len(found) < count:
-        raise Short(at, end)
+        raise NeedData(at, end)
     return found, end
 
 
@@ -87,11 +87,13 @@ def read_string(data: bytes, at: int) -> tuple[bytes, int]:
     else:
         return _read_encoded(data, at, first)
     if end > len(data):
-        raise Short(at, end)
+        raise NeedData(at, end)
     return data[at:end], end
 
 
-def read_strings(data: bytes, at: int, count: int, found: list[bytes]) -> tuple[Short | None, int]:
+def read_strings(
+    data: bytes, at: int, count: int, found: list[bytes]
+) -> tuple[NeedData | None, int]:
     """Append up to `count` strings to `found`.
 
     Returns:
@@ -113,13 +115,13 @@ def read_strings(data: bytes, at: int, count: int, found: list[bytes]) -> tuple[
                 add(string)
                 continue
             if end > size:
-                return Short(begin, end), at
+                return NeedData(begin, end), at
             add(data[begin:end])
             at = end
     except IndexError:
-        return Short(size, size + 1), at
-    except Short as short:
-        return short, at
+        return NeedData(size, size + 1), at
+    except NeedData as need_data:
+        return need_data, at
     return None, at
 
 
@@ -141,7 +143,7 @@ def _read_encoded(data: bytes, at: int, first: int) -> tuple[bytes, int]:
             length, at = read_length(data, at)
         end = at + compressed
         if end > len(data):
-            raise Short(at, end)
+            raise NeedData(at, end)
         string = decompress(data[at:end], length)
         if string is None:
             raise RdbError(INVALID_LZF, at=end)
@@ -172,7 +174,7 @@ def length(number: int) -> bytes:
 def string(text: bytes) -> bytes:
     """Encode a string: as an integer if it is one of at most 32 bits, otherwise raw."""
     size = len(text)
-    if size <= _INTEGER_TEXT_BYTES and is_spelled_integer(text):
+    if size <= _INTEGER_TEXT_BYTES and is_canonical_integer(text):
         number = int(text)
         if -(1 << 31) <= number < 1 << 31:
             return _integer(number)
@@ -182,7 +184,7 @@ def string(text: bytes) -> bytes:
 
 
 @lru_cache(maxsize=4)
-def writing(compress: Compress | None) -> WriteString:
+def make_string_writer(compress: Compress | None) -> WriteString:
     """Return a string encoder that compresses longer strings if that makes them shorter.
 
     Args:
@@ -193,7 +195,7 @@ def writing(compress: Compress | None) -> WriteString:
 
     def write(text: bytes) -> bytes:
         size = len(text)
-        if size > _TOO_SHORT:
+        if size > _UNCOMPRESSED_MAX:
             packed = compress(text)
             if packed is not None:
                 return b"%c%b%b%b" % (STRING_LZF, length(len(packed)), length(size), packed)
@@ -210,7 +212,7 @@ def long_string(text: bytes, compress: Compress | None) -> Iterator[bytes]:
     are empty.
     """
     size = len(text)
-    starts = range(0, size - LONG + 1, LONG)
+    starts = range(0, size - LONG_STRING_BYTES + 1, LONG_STRING_BYTES)
     blocks = [*pairwise(starts), (starts[-1], size)]
     packed: list[bytes] = []
     if compress is not None:
@@ -230,10 +232,10 @@ def long_string(text: bytes, compress: Compress | None) -> Iterator[bytes]:
             yield text[begin:end]
 
 
-LONG = 1 << 18
+LONG_STRING_BYTES = 1 << 18
 
 
-def is_spelled_integer(text: bytes) -> bool:
+def is_canonical_integer(text: bytes) -> bool:
     """Return whether a text is an integer in canonical form, unlike `01` or `-0`."""
     if text.isdigit():
         return text[0] != _ZERO or len(text) == 1

@@ -17,7 +17,7 @@ from redislab.wire.rdb.opcodes import CHECKSUM_BYTES, MAGIC, VERSION, Opcode
 from redislab.wire.rdb.strings import WriteString, length, string
 
 CHUNK_BYTES = 1 << 13  # a few hundred small keys, or a millisecond or two of work
-_SLICE = 128
+_ELEMENTS_PER_PIECE = 128
 
 _SCORE = Struct("<d")
 _EXPIRES = Struct("<Bq")
@@ -30,7 +30,7 @@ def write_elements(elements: Collection[bytes], write: WriteString = string) -> 
     """Encode a set as Type.SET or a list as Type.LIST, using the string encoder `write`."""
     yield length(len(elements))
     rest = iter(elements)
-    while piece := b"".join([write(element) for element in islice(rest, _SLICE)]):
+    while piece := b"".join([write(element) for element in islice(rest, _ELEMENTS_PER_PIECE)]):
         yield piece
 
 
@@ -40,7 +40,9 @@ def write_pairs(
     """Encode the fields and values of a hash as Type.HASH."""
     yield length(len(pairs))
     rest = iter(pairs)
-    while piece := b"".join([write(text) for pair in islice(rest, _SLICE) for text in pair]):
+    while piece := b"".join(
+        [write(text) for pair in islice(rest, _ELEMENTS_PER_PIECE) for text in pair]
+    ):
         yield piece
 
 
@@ -58,7 +60,7 @@ def write_scores(
     yield length(len(order))
     rest = reversed(order)
     pack = _SCORE.pack
-    while part := list(islice(rest, _SLICE)):
+    while part := list(islice(rest, _ELEMENTS_PER_PIECE)):
         yield b"".join([write(member) + pack(score) for score, member in part])
 
 
@@ -115,7 +117,7 @@ def in_chunks(pieces: Iterable[bytes], *, checksum: bool = True) -> Iterator[byt
         pieces: Everything before the end opcode, starting with the header.
         checksum: Whether to write the checksum instead of zeros (`rdbchecksum`).
     """
-    before = size = 0
+    crc = size = 0
     parts: list[bytes] = []
     for piece in pieces:
         parts.append(piece)
@@ -125,9 +127,9 @@ def in_chunks(pieces: Iterable[bytes], *, checksum: bool = True) -> Iterator[byt
             parts.clear()
             size = 0
             if checksum:
-                before = crc64(chunk, before)
+                crc = crc64(chunk, crc)
             yield chunk
     parts.append(_END)
     chunk = b"".join(parts)
-    computed = crc64(chunk, before) if checksum else 0
+    computed = crc64(chunk, crc) if checksum else 0
     yield chunk + computed.to_bytes(CHECKSUM_BYTES, "little")

@@ -76,24 +76,26 @@ def _wrap(owner: type, name: str, simulated: Callable[..., Any]) -> None:
     setattr(owner, name, wraps(original)(call_async if iscoroutinefunction(original) else call))
 
 
-def _driver_of(thing: Any) -> Driver | None:
+def _driver_of(obj: Any) -> Driver | None:
     """Return the driver behind a lock, client, subscription or pool; None outside a simulation."""
     for name in ("redis", "cluster", "connection_pool"):
-        if (owner := _stored(thing, name)) is not None:
+        if (owner := _data_attribute(obj, name)) is not None:
             return _driver_of(owner)
     found = (
-        _stored(thing, "connection_class")  # a pool
-        or (_stored(thing, "connection_kwargs") or {}).get("connection_class")  # an asyncio cluster
-        or type(thing)  # a blocking cluster client
+        _data_attribute(obj, "connection_class")  # a pool
+        or (_data_attribute(obj, "connection_kwargs") or {}).get(
+            "connection_class"
+        )  # an asyncio cluster
+        or type(obj)  # a blocking cluster client
     )
     driver: Driver | None = getattr(found, "sim_driver", None) if isinstance(found, type) else None
     return driver
 
 
-def _stored(thing: Any, name: str) -> Any:
+def _data_attribute(obj: Any, name: str) -> Any:
     """Return a data attribute or None. `cluster` is also a command, and a mock has every name."""
     try:
-        value = object.__getattribute__(thing, name)
+        value = object.__getattribute__(obj, name)
     except AttributeError:
         return None
     return None if ismethod(value) else value
@@ -146,16 +148,18 @@ def _get_message(
 def _get_connection(driver: Driver, original: Any, pool: Any, /, *args: Any, **kwargs: Any) -> Any:
     """Wait in virtual time where redis-py would wait for a thread to release a connection."""
 
-    def has_one() -> bool:
+    def has_free_connection() -> bool:
         return not pool.pool.empty()
 
-    if not has_one() and not _wait_for_user(driver, has_one, pool.timeout, "a free connection"):
+    if not has_free_connection() and not _wait_for_user(
+        driver, has_free_connection, pool.timeout, "a free connection"
+    ):
         raise redis.ConnectionError("No connection available.")
     return original(pool, *args, **kwargs)
 
 
 def _wait_for_user(
-    driver: Driver, ready: Callable[[], bool], timeout: float | None, what: str
+    driver: Driver, ready: Callable[[], bool], timeout: float | None, description: str
 ) -> bool:
     """Wait for a condition that only user code can make true; return whether it became true."""
     if timeout is not None:
@@ -164,7 +168,7 @@ def _wait_for_user(
     driver.wait(lambda: ready() or not user_code_can_run(driver.loop), None)
     if not ready():
         raise DeadlockError(
-            f"this call waits for {what} without a timeout, and no other code is scheduled that"
+            f"this call waits for {description} without a timeout, and no other code is scheduled that"
             f" could provide one. {THREADS_ADVICE}"
         )
     return True
@@ -182,30 +186,30 @@ class _LockWait:
         self._loop = driver.loop
         self._name = lock.name
         self.task: asyncio.Task[Any] | None = None  # the waiting task; None for a blocking client
-        self._gives_up_at = self._loop.now + self._loop.patience_seconds
+        self._deadline = self._loop.now + self._loop.max_wait_s
         self._check_at = self._loop.now + LOCK_CHECK_SECONDS
         # The asyncio lock has no `sleep` before `blocking` and `blocking_timeout`.
         position = 1 if isinstance(lock, redis.asyncio.lock.Lock) else 2
         timeout = args[position] if len(args) > position else kwargs.get("blocking_timeout")
         timeout = lock.blocking_timeout if timeout is None else timeout
-        self._has_timeout = timeout is not None and timeout <= self._loop.patience_seconds
+        self._has_timeout = timeout is not None and timeout <= self._loop.max_wait_s
 
     def is_check_due(self) -> bool:
-        return not self._has_timeout and self._loop.now >= min(self._check_at, self._gives_up_at)
+        return not self._has_timeout and self._loop.now >= min(self._check_at, self._deadline)
 
     def check(self, ttl_ms: int) -> None:
         """Raise DeadlockError if the lock will not expire and nothing can release it."""
         loop = self._loop
         self._check_at = loop.now + LOCK_CHECK_SECONDS
-        expires = ttl_ms != -1 and loop.now + ttl_ms / 1000 <= self._gives_up_at
+        expires = ttl_ms != -1 and loop.now + ttl_ms / 1000 <= self._deadline
         if expires:
             loop.stuck_on_locks.discard(self.task)
         else:
             loop.stuck_on_locks.add(self.task)
-        if loop.now < self._gives_up_at and (expires or user_code_can_run(loop)):
+        if loop.now < self._deadline and (expires or user_code_can_run(loop)):
             return
         raise DeadlockError(
-            f"the lock {self._name!r} is held, does not expire within {loop.patience_seconds:,.0f}"
+            f"the lock {self._name!r} is held, does not expire within {loop.max_wait_s:,.0f}"
             " s, and nothing releases it. Give the lock a timeout, give acquire a blocking_timeout,"
             f" or release it with `lab.after(seconds, holder.release)`. {THREADS_ADVICE}"
         )

@@ -30,7 +30,7 @@ from redis.retry import Retry
 
 from redislab.worlds import progress
 from redislab.worlds.base import CLIENT_RETRIES
-from redislab.worlds.forks import Origin
+from redislab.worlds.forks import ForkGuard
 from redislab.worlds.retries import set_async_retry
 from redislab.worlds.sim import blocking
 from redislab.worlds.sim.errors import os_error
@@ -50,7 +50,7 @@ _NO_WAIT = -1.0
 _LONG_WAIT_SECONDS = 60.0
 # A timeout longer than a year is treated as no timeout.
 _ENDLESS_SECONDS = 365 * 24 * 3600.0
-_OUTSIDE = (
+_OUTSIDE_LOOP_MESSAGE = (
     "an asyncio client of a simulation connects only within lab.run; a RedisCluster begins a"
     " transaction in a thread of its own unless `await client.initialize()` comes first"
 )
@@ -69,7 +69,7 @@ class Driver:
         self.loop = loop
         self.random = random
         self._process = process
-        self._origin = Origin()
+        self._fork_guard = ForkGuard()
         self._waiting = 0  # the number of `wait` calls in progress
         blocking.install()
 
@@ -82,7 +82,7 @@ class Driver:
 
         Code that makes `ready()` true must call `wake`. Raises RuntimeError in a forked child.
         """
-        self._origin.check()
+        self._fork_guard.check()
         self.loop.one_thread.note_use()
         with self.loop.one_thread:
             if seconds is not None and seconds <= _LONG_WAIT_SECONDS:
@@ -100,9 +100,9 @@ class Driver:
         horizon = loop._horizon
         timer = None
         if seconds is None or not seconds <= _ENDLESS_SECONDS:
-            loop._horizon = loop.now + loop.patience_seconds
+            loop._horizon = loop.now + loop.max_wait_s
         else:
-            timer = loop.kernel_timer(loop.now + seconds, self._over, None)
+            timer = loop.kernel_timer(loop.now + seconds, self._on_timeout, None)
         self._waiting += 1
         try:
             while not ready() and not (timer is not None and timer.when() <= loop.now):
@@ -122,11 +122,11 @@ class Driver:
         if self._waiting:
             self.loop.stop()
 
-    def _over(self, _: object) -> None:
+    def _on_timeout(self, _: object) -> None:
         self.loop.stop()
 
 
-class _Inbox(asyncio.Protocol):
+class _ReceiveBuffer(asyncio.Protocol):
     """A protocol that buffers incoming data for a `BlockingSocket`."""
 
     def __init__(self, driver: Driver) -> None:
@@ -165,7 +165,7 @@ class BlockingSocket:
     def __init__(self, driver: Driver, host: str, port: int, timeout: float | None) -> None:
         self._driver = driver
         self._timeout = timeout
-        self._inbox = _Inbox(driver)
+        self._inbox = _ReceiveBuffer(driver)
         self._closed = False
         self._transport = self._connect(host, port)
 
@@ -375,11 +375,11 @@ def blocking_connections(driver: Driver, options: dict[str, Any]) -> type[SimCon
 
 
 def asyncio_connections(
-    driver: Driver, options: dict[str, Any], *, elsewhere: bool
+    driver: Driver, options: dict[str, Any], *, on_other_host: bool
 ) -> type[redis.asyncio.Connection]:
     """Return an asyncio connection class; `on_other_host` if its host is not the caller's."""
     set_async_retry(options, SeededBackoff(driver.random))
-    base = _AsyncConnection if elsewhere else _ConfinedConnection
+    base = _AsyncConnection if on_other_host else _ConfinedConnection
     return type("SimAsyncConnection", (base,), {"sim_driver": driver})
 
 
@@ -388,7 +388,7 @@ class _ConfinedConnection(redis.asyncio.Connection):
 
     async def _connect(self) -> None:
         if not isinstance(asyncio.get_running_loop(), SimLoop):
-            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - this is not an argument type error
+            raise RuntimeError(_OUTSIDE_LOOP_MESSAGE)  # noqa: TRY004 - this is not an argument type error
         await super()._connect()  # type: ignore[no-untyped-call]
 
 
@@ -399,8 +399,8 @@ class _AsyncConnection(_ConfinedConnection):
 
     async def _connect(self) -> None:
         process = self.sim_driver.context()[CURRENT]
-        before = CURRENT.set(process)
+        token = CURRENT.set(process)
         try:
             await super()._connect()
         finally:
-            CURRENT.reset(before)
+            CURRENT.reset(token)

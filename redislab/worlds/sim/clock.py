@@ -59,7 +59,7 @@ class ClientClock:
                     "a coroutine keeps reading the clock, which does not advance until it awaits"
                     " something: use `await asyncio.sleep(...)`"
                 )
-        return self._host.local(loop.now)
+        return self._host.to_local(loop.now)
 
     def sleep(self, seconds: float) -> None:
         """Run the simulation until this clock has advanced by at least `seconds`."""
@@ -72,10 +72,10 @@ class ClientClock:
                 "time.sleep in a coroutine would block the whole simulation:"
                 " use `await asyncio.sleep(...)`"
             )
-        began, span = host.local(loop.now), seconds / host.rate
+        began, span = host.to_local(loop.now), seconds / host.rate
         # Rounding must not make a sleep look shorter than it was asked to be.
         for _ in range(4):
-            ends = host.local(loop.now + span)
+            ends = host.to_local(loop.now + span)
             if min(ends - began, (EPOCH + ends) - (EPOCH + began)) >= seconds:
                 break
             span += math.ulp(EPOCH) / 2 / host.rate

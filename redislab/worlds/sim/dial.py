@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.network import Address, Network
 
 
-class Dial:
+class ConnectAttempt:
     """One connect() call, which retransmits SYN until it is answered or times out."""
 
     def __init__(self, network: Network, process: Process, local: Address, remote: Address) -> None:
@@ -34,40 +34,40 @@ class Dial:
         self.local = local
         self.remote = remote
         self.floating = network.floating(remote)
-        self._aim(network.owner(remote, process))
+        self._set_target(network.owner(remote, process))
         self.future: asyncio.Future[SimTransport] = self.loop.create_future()
-        self.over = False
+        self.finished = False
         self.began = self.loop.now
         self.timer: asyncio.TimerHandle | None = None
 
-    def begin(self) -> None:
+    def start(self) -> None:
         """Send the first SYN; each SYN schedules the next."""
-        self._syn(0)
+        self._send_syn(0)
 
-    def give_up(self) -> None:
+    def cancel(self) -> None:
         """Abandon the attempt, and abort the connection if it is already established."""
-        if not self.over:
+        if not self.finished:
             self._finish()
         elif self.future.done() and not self.future.cancelled() and not self.future.exception():
             self.future.result().abort()
 
-    def _aim(self, target: Host) -> None:
+    def _set_target(self, target: Host) -> None:
         """Direct further SYNs to the given host."""
         self.target = target
-        self.there = self.network.link(self.process.host, target)
+        self.forward = self.network.link(self.process.host, target)
         self.back = self.network.link(target, self.process.host)
 
     def _finish(self) -> None:
-        self.over = True
+        self.finished = True
         if self.timer is not None:
             self.timer.cancel()
 
-    def _syn(self, attempt: int) -> None:
-        if self.over or self.process.state == "dead":
+    def _send_syn(self, attempt: int) -> None:
+        if self.finished or self.process.state == "dead":
             return
         if attempt + 1 < len(SYN_SECONDS):
             later = self.began + SYN_SECONDS[attempt + 1]
-            self.timer = self.loop.kernel_timer(later, self._syn, attempt + 1)
+            self.timer = self.loop.kernel_timer(later, self._send_syn, attempt + 1)
         else:
             later = self.began + CONNECT_GIVES_UP_SECONDS
             self.timer = self.loop.kernel_timer(later, self._time_out, None)
@@ -75,15 +75,15 @@ class Dial:
             holder = self.network.holder(self.floating, self.process.host)
             if holder is None:
                 return
-            self._aim(holder)
-        if not self.there.is_cut:
+            self._set_target(holder)
+        if not self.forward.is_cut:
             now = self.loop.now
-            arrival = now + self.there.travel_seconds(now, 0)
-            self.loop.schedule(arrival, self._syn_arrives, self.there.cuts)
+            arrival = now + self.forward.travel_seconds(now, 0)
+            self.loop.schedule(arrival, self._syn_arrives, self.forward.cuts)
 
     def _syn_arrives(self, cuts: int) -> None:
         """Handle a SYN at the target host, whose kernel answers if the return link is up."""
-        if self.there.is_cut or cuts != self.there.cuts or not self.target.up or self.over:
+        if self.forward.is_cut or cuts != self.forward.cuts or not self.target.up or self.finished:
             return
         listener = self.network.listener(self.remote, self.target)
         if listener is not None and len(listener.queue) >= listener.backlog:
@@ -92,30 +92,32 @@ class Dial:
             return
         now = self.loop.now
         arrival = now + self.back.travel_seconds(now, 0)
-        answer: Callable[[Any], object] = self._refused if listener is None else self._answered
+        answer: Callable[[Any], object] = (
+            self._refused if listener is None else self._syn_ack_arrives
+        )
         self.loop.schedule(arrival, answer, self.back.cuts)
 
     def _refused(self, cuts: int) -> None:
-        if self._hears(cuts):
+        if self._reply_is_delivered(cuts):
             self._fail(ConnectionRefusedError, errno.ECONNREFUSED)
 
-    def _answered(self, cuts: int) -> None:
+    def _syn_ack_arrives(self, cuts: int) -> None:
         """Establish the connection on this side; the peer follows when the ACK arrives."""
-        if not self._hears(cuts):
+        if not self._reply_is_delivered(cuts):
             return
         self._finish()
-        near = connect_pair(self.network, self.process, self.target, self.local, self.remote)
-        near.own(self.process, self.context)
-        near.flow.floating = self.floating
-        self.future.set_result(near)
+        transport = connect_pair(self.network, self.process, self.target, self.local, self.remote)
+        transport.set_owner(self.process, self.context)
+        transport.flow.floating = self.floating
+        self.future.set_result(transport)
 
-    def _hears(self, cuts: int) -> bool:
-        return not (self.over or self.back.is_cut or cuts != self.back.cuts) and (
+    def _reply_is_delivered(self, cuts: int) -> bool:
+        return not (self.finished or self.back.is_cut or cuts != self.back.cuts) and (
             not self.future.done() and self.process.state != "dead"
         )
 
     def _time_out(self, _: object) -> None:
-        if not self.over and not self.future.done():
+        if not self.finished and not self.future.done():
             self._fail(TimeoutError, errno.ETIMEDOUT)
 
     def _fail(self, kind: type[OSError], code: int) -> None:

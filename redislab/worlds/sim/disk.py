@@ -32,7 +32,7 @@ from posixpath import basename, dirname, normpath
 from random import Random
 from typing import TYPE_CHECKING, Literal
 
-from redislab.worlds.sim.medium import DIRECTORY, Inode, Naming, Tree
+from redislab.worlds.sim.medium import DIRECTORY, EntryChange, Inode, Tree
 
 if TYPE_CHECKING:
     from redislab.server.environment import OpenMode
@@ -67,7 +67,7 @@ class Fault:
     skip: int
     times: int | None
 
-    def strikes(self, operation: Operation, path: str) -> bool:
+    def triggers(self, operation: Operation, path: str) -> bool:
         """Return whether the fault affects this call, and update `skip` and `times`."""
         if operation != self.operation or not fnmatchcase(basename(path), self.path):
             return False
@@ -84,9 +84,9 @@ class SimDisk:
 
     Args:
         random: Decides what survives a power failure.
-        later: Schedules a callback after a delay, even if the calling process dies.
+        call_later: Schedules a callback after a delay, even if the calling process dies.
         directory: A directory that exists initially.
-        note: Called with a description of each fault that triggers.
+        on_fault: Called with a description of each fault that triggers.
 
     Attributes:
         sync_seconds: The duration of a sync.
@@ -99,10 +99,10 @@ class SimDisk:
     def __init__(
         self,
         random: Random,
-        later: Callable[[float, Callable[[], None]], object],
+        call_later: Callable[[float, Callable[[], None]], object],
         *,
         directory: str = "/data",
-        note: Callable[[str], None] = lambda _text: None,
+        on_fault: Callable[[str], None] = lambda _text: None,
     ) -> None:
         self.sync_seconds = SYNC_SECONDS
         self.capacity_bytes: int | None = None
@@ -111,8 +111,8 @@ class SimDisk:
         self.faults: list[Fault] = []
         self.directory = directory
         self._random = random
-        self._later = later
-        self._note = note
+        self._call_later = call_later
+        self._on_fault = on_fault
         self._tree = Tree("/", directory)
         self._mount: Mount | None = None
 
@@ -134,21 +134,25 @@ class SimDisk:
         self.faults.append(fault)
         return fault
 
-    def lose_power(self, kept: float | None = None) -> None:
+    def lose_power(self, unsynced_fraction: float | None = None) -> None:
         """Simulate a power failure, which discards the page cache.
 
         Args:
-            kept: The fraction of pending changes that reached the medium anyway; None picks it at
+            unsynced_fraction: The fraction of pending changes that reached the medium anyway; None picks it at
                 random.
         """
 
         def keep(count: int) -> int:
-            return self._random.randint(0, count) if kept is None else round(kept * count)
+            return (
+                self._random.randint(0, count)
+                if unsynced_fraction is None
+                else round(unsynced_fraction * count)
+            )
 
         self.detach()
-        self._tree.lose((lambda count: count) if self.names_survive else keep)
-        for path in sorted(self._tree.seen.files):
-            self._tree.seen.files[path].lose(keep)
+        self._tree.lose_power((lambda count: count) if self.names_survive else keep)
+        for path in sorted(self._tree.visible.files):
+            self._tree.visible.files[path].lose_power(keep)
 
     def wipe(self) -> None:
         """Erase the disk."""
@@ -157,19 +161,21 @@ class SimDisk:
 
     def files(self) -> dict[str, bytes]:
         """Return the contents of every file as programs see it, by path."""
-        return {path: bytes(inode.content) for path, inode in sorted(self._tree.seen.files.items())}
+        return {
+            path: bytes(inode.content) for path, inode in sorted(self._tree.visible.files.items())
+        }
 
     def medium(self) -> dict[str, bytes]:
         """Return the durable contents of every file, without any pending changes."""
-        return {path: inode.durable for path, inode in sorted(self._tree.kept.files.items())}
+        return {path: inode.durable for path, inode in sorted(self._tree.durable.files.items())}
 
     def put(self, files: Mapping[str, bytes]) -> None:
         """Write files durably, replacing existing ones. This also syncs all directory entries."""
         tree = self._tree
-        tree.settle(tree.made)
+        tree.flush(tree.change_count)
         for path, data in files.items():
             inode = Inode(data)
-            for names in (tree.seen, tree.kept):
+            for names in (tree.visible, tree.durable):
                 names.files[path] = inode
                 parent = dirname(path)
                 while parent not in names.directories:
@@ -192,16 +198,16 @@ class SimDisk:
 
     # -- for `Mount` -------------------------------------------------------------------------------
 
-    def strike(self, operation: Operation, path: str) -> Fault | None:
+    def trigger_fault(self, operation: Operation, path: str) -> Fault | None:
         """Return the fault that affects this call, if any; raise its error, except for a sync."""
         for fault in self.faults:
-            if not fault.strikes(operation, path):
+            if not fault.triggers(operation, path):
                 continue
             if fault.times == 0:
                 self.faults.remove(fault)
             slow_or_short = "slow" if fault.short is None else "short"
-            what = os.strerror(fault.error) if fault.error else slow_or_short
-            self._note(f"{operation} {path}: {what}")
+            description = os.strerror(fault.error) if fault.error else slow_or_short
+            self._on_fault(f"{operation} {path}: {description}")
             if fault.error and operation not in {"sync", "sync_directory"}:
                 raise OSError(fault.error, os.strerror(fault.error), path)
             return fault
@@ -211,40 +217,40 @@ class SimDisk:
         """Return the inode at a path; raise OSError if there is none."""
         inode = self.find(path)
         if inode is None:
-            code = errno.EISDIR if path in self._tree.seen.directories else errno.ENOENT
+            code = errno.EISDIR if path in self._tree.visible.directories else errno.ENOENT
             raise OSError(code, os.strerror(code), path)
         return inode
 
     def create(self, path: str) -> Inode:
         """Return the inode at a path, creating the file if needed."""
-        if path not in self._tree.seen.files:
+        if path not in self._tree.visible.files:
             self._check_new(path)
-            self._name((path, Inode()))
-        return self._tree.seen.files[path]
+            self._change_entry((path, Inode()))
+        return self._tree.visible.files[path]
 
     def rename(self, source: str, target: str) -> None:
         """Rename a file."""
         self.inode(source)
-        if target not in self._tree.seen.files:
+        if target not in self._tree.visible.files:
             self._check_new(target)
         if source != target:
-            self._name((target, source))
+            self._change_entry((target, source))
 
     def unlink(self, path: str) -> None:
         """Remove a file's directory entry."""
         self.inode(path)
-        self._name((path, None))
+        self._change_entry((path, None))
 
     def mkdir(self, path: str) -> None:
         """Create a directory."""
-        if path in self._tree.seen.directories or path in self._tree.seen.files:
+        if path in self._tree.visible.directories or path in self._tree.visible.files:
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), path)
         self._check_new(path)
-        self._name((path, DIRECTORY))
+        self._change_entry((path, DIRECTORY))
 
     def listdir(self, path: str) -> Iterator[str]:
         """Return the names in a directory, sorted."""
-        names = self._tree.seen
+        names = self._tree.visible
         if path not in names.directories:
             code = errno.ENOTDIR if path in names.files else errno.ENOENT
             raise OSError(code, os.strerror(code), path)
@@ -253,28 +259,28 @@ class SimDisk:
 
     def find(self, path: str) -> Inode | None:
         """Return the inode at a path, or None."""
-        return self._tree.seen.files.get(path)
+        return self._tree.visible.files.get(path)
 
-    def changed(self, what: Inode | Tree) -> None:
+    def mark_dirty(self, target: Inode | Tree) -> None:
         """Schedule writeback for a modified file or directory tree."""
         if self.writes_back:
-            what.age(self._later)
+            target.schedule_writeback(self._call_later)
 
-    def room(self) -> int | None:
+    def free_bytes(self) -> int | None:
         """Return the free space in bytes, or None if unlimited."""
         if self.capacity_bytes is None:
             return None
-        used = sum(len(inode.content) for inode in self._tree.seen.files.values())
+        used = sum(len(inode.content) for inode in self._tree.visible.files.values())
         return max(0, self.capacity_bytes - used)
 
-    async def wait(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
+    async def sync(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
         """Wait for a sync; `done` is called with its success even if the process has died."""
-        fault = self.strike(operation, path)
+        fault = self.trigger_fault(operation, path)
         error = fault.error if fault is not None else 0
         seconds = self.sync_seconds + (fault.seconds if fault is not None else 0.0)
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-        def over() -> None:
+        def finish() -> None:
             done(not error)
             if future.done():
                 return
@@ -283,18 +289,18 @@ class SimDisk:
             else:
                 future.set_result(None)
 
-        self._later(seconds, over)
+        self._call_later(seconds, finish)
         await future
 
-    def settle(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
+    def sync_now(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
         """Perform a blocking sync, which takes no virtual time; `done` gets its success."""
-        fault = self.strike(operation, path)
+        fault = self.trigger_fault(operation, path)
         error = fault.error if fault is not None else 0
         done(not error)
         if error:
             raise OSError(error, os.strerror(error), path)
 
-    def names_synced(self, path: str) -> Callable[[bool], None]:
+    def directory_sync_callback(self, path: str) -> Callable[[bool], None]:
         """Return a callback that persists a directory's current entries if the sync succeeds."""
         tree, last = self._tree, 0
         for at, (target, source) in enumerate(tree.pending, 1):
@@ -303,20 +309,20 @@ class SimDisk:
                 last = at
         until = tree.synced + last
 
-        def done(went_well: bool) -> None:
-            if went_well:
-                tree.settle(until)
+        def done(succeeded: bool) -> None:
+            if succeeded:
+                tree.flush(until)
 
         return done
 
-    def _name(self, naming: Naming) -> None:
-        self._tree.name(naming)
-        self.changed(self._tree)
+    def _change_entry(self, change: EntryChange) -> None:
+        self._tree.record_change(change)
+        self.mark_dirty(self._tree)
 
     def _check_new(self, path: str) -> None:
-        if path in self._tree.seen.directories:
+        if path in self._tree.visible.directories:
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
-        if dirname(path) not in self._tree.seen.directories:
+        if dirname(path) not in self._tree.visible.directories:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
 
 
@@ -333,7 +339,7 @@ class Mount:
         inode = self._disk.inode(path) if mode == "read" else self._disk.create(path)
         file = SimFile(self, self._disk, path, inode, is_read=mode == "read")
         if mode == "create":
-            file.empty()
+            file.clear()
         return file
 
     def rename(self, source: str, target: str) -> None:
@@ -364,7 +370,7 @@ class Mount:
         self.check()
         path = normpath(path)
         self._disk.listdir(path)
-        await self._disk.wait("sync_directory", path, self._disk.names_synced(path))
+        await self._disk.sync("sync_directory", path, self._disk.directory_sync_callback(path))
 
     def read(self, path: str) -> bytes:
         """Return a file's contents."""
@@ -373,19 +379,21 @@ class Mount:
 
     def overwrite(self, path: str, data: bytes) -> None:
         """Replace a file atomically; this takes no virtual time."""
-        fresh = f"{path}.rewrite"
-        file = self.open(fresh, "create")
+        temporary = f"{path}.rewrite"
+        file = self.open(temporary, "create")
         try:
             while data:
                 data = data[file.write(data) :]
-            file.settle()
-            self.rename(fresh, path)
+            file.sync_now()
+            self.rename(temporary, path)
         except OSError:
             with contextlib.suppress(OSError):
-                self.unlink(fresh)
+                self.unlink(temporary)
             raise
         directory = dirname(normpath(path))
-        self._disk.settle("sync_directory", directory, self._disk.names_synced(directory))
+        self._disk.sync_now(
+            "sync_directory", directory, self._disk.directory_sync_callback(directory)
+        )
 
     def claim(self, path: str) -> SimClaim:
         """Open a file exclusively. No lock is needed, since only one program uses this disk."""
@@ -400,12 +408,12 @@ class Mount:
     def _begin(self, operation: Operation, path: str) -> str:
         self.check()
         path = normpath(path)
-        self._disk.strike(operation, path)
+        self._disk.trigger_fault(operation, path)
         return path
 
 
 class SimClaim:
-    """An exclusively held file that is rewritten whole; a `redislab.server.environment.Claim`."""
+    """An exclusively held file that is rewritten whole; a `redislab.server.environment.LockedFile`."""
 
     def __init__(self, mount: Mount, path: str) -> None:
         self._mount = mount
@@ -434,55 +442,55 @@ class SimFile:
 
     def read(self, size: int) -> bytes:
         """Read up to `size` bytes from the current position; return b"" at EOF."""
-        inode = self._open(to_read=True)
-        self._disk.strike("read", self._path)
+        inode = self._checked_inode(to_read=True)
+        self._disk.trigger_fault("read", self._path)
         data = bytes(inode.content[self._position : self._position + size])
         self._position += len(data)
         return data
 
     def write(self, data: bytes | bytearray | memoryview) -> int:
         """Append to the page cache, and return the number of bytes written."""
-        inode = self._open(to_read=False)
-        fault = self._disk.strike("write", self._path)
+        inode = self._checked_inode(to_read=False)
+        fault = self._disk.trigger_fault("write", self._path)
         taken = bytes(data)
         if fault is not None and fault.short is not None:
             taken = taken[: fault.short]
-        room = self._disk.room()
+        room = self._disk.free_bytes()
         if room is not None and len(taken) > room:
             if not room:
                 raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), self._path)
             taken = taken[:room]
         if taken:
             inode.write(taken)
-            self._disk.changed(inode)
+            self._disk.mark_dirty(inode)
         return len(taken)
 
     def truncate(self, size: int) -> None:
         """Truncate the file to `size` bytes."""
-        self._open(to_read=False)
-        self._disk.strike("truncate", self._path)
-        self._cut(size)
+        self._checked_inode(to_read=False)
+        self._disk.trigger_fault("truncate", self._path)
+        self._truncate(size)
 
     def size(self) -> int:
         """Return the file's size in bytes."""
-        return len(self._open().content)
+        return len(self._checked_inode().content)
 
     async def sync(self) -> None:
         """Wait until earlier writes are durable; raise OSError if the sync fails."""
-        await self._disk.wait("sync", self._path, self._synced())
+        await self._disk.sync("sync", self._path, self._sync_callback())
 
-    def settle(self) -> None:
+    def sync_now(self) -> None:
         """Sync without taking virtual time; raise OSError if the sync fails."""
-        self._disk.settle("sync", self._path, self._synced())
+        self._disk.sync_now("sync", self._path, self._sync_callback())
 
-    def _synced(self) -> Callable[[bool], None]:
+    def _sync_callback(self) -> Callable[[bool], None]:
         """Return a callback that persists the current changes, or loses them if the sync fails."""
-        inode = self._open()
-        until = inode.made
+        inode = self._checked_inode()
+        until = inode.change_count
 
-        def done(went_well: bool) -> None:
-            if went_well:
-                inode.settle(until)
+        def done(succeeded: bool) -> None:
+            if succeeded:
+                inode.flush(until)
             else:
                 inode.poison(until)
 
@@ -492,19 +500,19 @@ class SimFile:
         """Close the file. Idempotent."""
         self._inode = None
 
-    def empty(self) -> None:
+    def clear(self) -> None:
         """Truncate the file to zero bytes, as opening it in "create" mode does."""
-        self._cut(0)
+        self._truncate(0)
 
-    def _cut(self, size: int) -> None:
-        inode = self._open()
+    def _truncate(self, size: int) -> None:
+        inode = self._checked_inode()
         if size > len(inode.content):
             raise OSError(errno.EINVAL, "a simulated file only shrinks", self._path)
         if size < len(inode.content):
-            inode.cut(size)
-            self._disk.changed(inode)
+            inode.truncate(size)
+            self._disk.mark_dirty(inode)
 
-    def _open(self, *, to_read: bool | None = None) -> Inode:
+    def _checked_inode(self, *, to_read: bool | None = None) -> Inode:
         self._mount.check()
         if self._inode is None or to_read not in {None, self._is_read}:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF))

@@ -29,7 +29,7 @@ def os_error(kind: type[Failure], code: int, text: str = "") -> Failure:
         code: The platform's `errno`.
         text: The message; "" uses Linux's text.
     """
-    number, usual = _LINUX[code]
-    failure = kind(number, text or usual)
+    number, default_text = _LINUX[code]
+    failure = kind(number, text or default_text)
     failure.errno = code
     return failure

@@ -26,7 +26,7 @@ from redislab.worlds.sim.faults import (
 from redislab.worlds.sim.journal import Kind, Segment
 
 if TYPE_CHECKING:
-    from redislab.worlds.floating import Floating
+    from redislab.worlds.floating import FloatingAddress
     from redislab.worlds.sim.transport import SimTransport
 
 # The most bytes per direction that can be sent but not yet read.
@@ -51,8 +51,8 @@ class Flow:
         "sender",
         "sent",
         "silent_since",
+        "unacknowledged",
         "unread",
-        "untold",
     )
 
     def __init__(self, number: int, sender: SimTransport, receiver: SimTransport) -> None:
@@ -62,7 +62,7 @@ class Flow:
         self.receiver = receiver
         self.link = self.network.link(sender.host, receiver.host)
         # The floating address that it is addressed to, if any.
-        self.floating: Floating | None = None
+        self.floating: FloatingAddress | None = None
         # Bytes sent that the receiving program has not read, as far as the sender knows.
         self.unread = 0
         self.last_arrival = 0.0
@@ -72,7 +72,7 @@ class Flow:
         self.attempts = 0
         self.silent_since = 0.0
         # Bytes that were read while the return link was cut, and the number of window probes.
-        self.untold = 0
+        self.unacknowledged = 0
         self.probes = 0
 
     def send(self, kind: Kind, data: bytes) -> None:
@@ -83,7 +83,7 @@ class Flow:
         segment.number = self.sent
         self.sent += 1
         self.unread += len(data)
-        self.network.journal.segment(segment)
+        self.network.journal.record_segment(segment)
         if self.lost:
             self.lost.append(segment)
         else:
@@ -95,14 +95,14 @@ class Flow:
         self.lost.clear()
         segment = Segment(link.source.name, link.target.name, self.number, "rst", b"")
         segment.sent = loop._now
-        self.network.journal.segment(segment)
+        self.network.journal.record_segment(segment)
         if link.is_cut or not link.source.up:
             segment.lost = 1
             return
         segment.cuts = link.cuts
         self._schedule(segment, self._reset_arrives)
 
-    def opened(self, size: int) -> None:
+    def acknowledge(self, size: int) -> None:
         """Open the sender's window by `size` bytes, which the receiving program has read.
 
         A blocked sender is notified when the acknowledgment arrives. Otherwise the window is
@@ -110,7 +110,7 @@ class Flow:
         """
         back, loop = self.receiver.flow.link, self.network.loop
         if back.is_cut:
-            self.untold += size
+            self.unacknowledged += size
             if not self.probes:
                 self._probe_later(loop._now)
         elif self.sender.wants_window:
@@ -126,11 +126,11 @@ class Flow:
         self.probes += 1
 
     def _probe(self, since: float) -> None:
-        if self.sender.is_gone_for_good:
+        if self.sender.is_aborted:
             return
         if not self.receiver.flow.link.is_cut:
-            size, self.untold, self.probes = self.untold, 0, 0
-            self.opened(size)
+            size, self.unacknowledged, self.probes = self.unacknowledged, 0, 0
+            self.acknowledge(size)
         elif self.network.loop._now - since >= RETRANSMISSION_GIVES_UP_SECONDS:
             self.sender.fail(errno.ETIMEDOUT)
         else:
@@ -142,24 +142,24 @@ class Flow:
 
     def _transmit(self, segment: Segment) -> None:
         link = self.link
-        if self.floating is not None and self._is_astray(segment):
+        if self.floating is not None and self._is_misrouted(segment):
             return
         if link.is_cut:
             self._lose(segment)
             return
-        if link.breaks():
+        if link.should_reset():
             segment.lost += 1
             self.network.journal.event(
                 link.source.name, "reset", f"connection {self.number} to {link.target.name} broke"
             )
             loop = self.network.loop
-            loop.schedule(loop._now, self.sender.hear_reset, None)
-            loop.schedule(loop._now, self.receiver.hear_reset, None)
+            loop.schedule(loop._now, self.sender.receive_reset, None)
+            loop.schedule(loop._now, self.receiver.receive_reset, None)
             return
         segment.cuts = link.cuts
         self._schedule(segment, self._arrive)
 
-    def _is_astray(self, segment: Segment) -> bool:
+    def _is_misrouted(self, segment: Segment) -> bool:
         """Return whether the floating address has left the connection's host, and handle it.
 
         The new holder does not know the connection, and answers with RST. A host that has released
@@ -173,12 +173,12 @@ class Flow:
             self._lose(segment)
             return True
         loop, sender = self.network.loop, self.sender.host
-        there, back = self.network.link(sender, holder), self.network.link(holder, sender)
-        seconds = there.travel_seconds(loop.now, len(segment.data)) + back.travel_seconds(
+        forward, back = self.network.link(sender, holder), self.network.link(holder, sender)
+        seconds = forward.travel_seconds(loop.now, len(segment.data)) + back.travel_seconds(
             loop.now, 0
         )
         segment.lost += 1
-        loop.schedule(loop.now + seconds, self.sender.hear_reset, None)
+        loop.schedule(loop.now + seconds, self.sender.receive_reset, None)
         return True
 
     def _schedule(self, segment: Segment, arrive: Callable[[Segment], None]) -> None:
@@ -196,7 +196,7 @@ class Flow:
             return
         self.attempts = 0
         segment.delivered = self.network.loop._now
-        self.receiver.arrived(segment)
+        self.receiver.receive_segment(segment)
 
     def _reset_arrives(self, segment: Segment) -> None:
         link = self.link
@@ -204,30 +204,30 @@ class Flow:
             segment.lost += 1
             return
         segment.delivered = self.network.loop._now
-        self.receiver.hear_reset(None)
+        self.receiver.receive_reset(None)
 
     def _lose(self, segment: Segment) -> None:
         """Queue an undelivered segment, and schedule its retransmission."""
         segment.lost += 1
-        if self.sender.is_gone_for_good:
+        if self.sender.is_aborted:
             return
         if not self.lost:
             if not self.attempts:
                 self.silent_since = self.network.loop._now
-            self._plan()
+            self._schedule_retransmission()
         # A segment that was in flight at the cut goes before those that were never sent.
-        place = len(self.lost)
-        while place and self.lost[place - 1].number > segment.number:
-            place -= 1
-        self.lost.insert(place, segment)
+        index = len(self.lost)
+        while index and self.lost[index - 1].number > segment.number:
+            index -= 1
+        self.lost.insert(index, segment)
 
-    def _plan(self) -> None:
+    def _schedule_retransmission(self) -> None:
         loop = self.network.loop
-        loop.schedule(loop._now + _timeout(self.attempts), self._send_again, None)
+        loop.schedule(loop._now + _timeout(self.attempts), self._retransmit, None)
         self.attempts += 1
 
-    def _send_again(self, _: object) -> None:
-        if not self.lost or self.sender.is_gone_for_good:
+    def _retransmit(self, _: object) -> None:
+        if not self.lost or self.sender.is_aborted:
             self.lost.clear()
             return
         silent = self.network.loop._now - self.silent_since
@@ -235,10 +235,10 @@ class Flow:
             self.lost.clear()
             self.sender.fail(errno.ETIMEDOUT)
         elif self.floating is None and (self.link.is_cut or not self.link.target.up):
-            self._plan()
+            self._schedule_retransmission()
         else:
-            again, self.lost = self.lost, deque()
-            for segment in again:
+            segments, self.lost = self.lost, deque()
+            for segment in segments:
                 self._transmit(segment)
 
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 CURRENT: ContextVar[Process | None] = ContextVar("redislab_process", default=None)
 
-_LEAST_WAIT_SECONDS = 1e-7
+_MIN_WAIT_SECONDS = 1e-7
 
 
 class HostClock:
@@ -39,23 +39,23 @@ class HostClock:
         self._true = 0.0
         self._local = 0.0
 
-    def local(self, true: float) -> float:
+    def to_local(self, true: float) -> float:
         """Convert a true time to this clock's time."""
         return self._local + (true - self._true) * self.rate
 
-    def true(self, local: float) -> float:
+    def to_true(self, local: float) -> float:
         """Convert this clock's time to true time."""
         return self._true + (local - self._local) / self.rate
 
-    def due(self, local: float, now: float) -> float:
+    def timer_deadline(self, local: float, now: float) -> float:
         """Return the true time at which a timer set `now` for the local time `local` fires.
 
         Rounding can make a timer slightly early. Waiting for the remainder must then advance time,
         or the caller would loop forever.
         """
-        true = self.true(local)
-        if true <= now and self.local(now) < local:
-            return now + _LEAST_WAIT_SECONDS
+        true = self.to_true(local)
+        if true <= now and self.to_local(now) < local:
+            return now + _MIN_WAIT_SECONDS
         return true
 
     def adjust(self, now: float, *, rate: float | None = None, jump: float = 0.0) -> None:
@@ -64,7 +64,7 @@ class HostClock:
         Existing timers keep their true deadline, like timers on a monotonic clock when the system
         time is set.
         """
-        self._local = self.local(now) + jump
+        self._local = self.to_local(now) + jump
         self._true = now
         self.jumped += jump
         if rate is not None:
@@ -77,11 +77,11 @@ class Process:
     __slots__ = (
         "context",
         "deferred",
-        "held",
         "host",
         "listeners",
         "number",
         "state",
+        "suspended",
         "transports",
         "worker",
     )
@@ -91,7 +91,7 @@ class Process:
         self.number = number
         self.state: Literal["running", "paused", "dead"] = "running"
         # True while paused or dead; the loop checks this before each event.
-        self.held = False
+        self.suspended = False
         self.deferred: list[asyncio.Handle] = []
         # Dicts are used as sets, because their insertion order is deterministic.
         self.transports: dict[SimTransport, None] = {}
@@ -104,7 +104,7 @@ class Process:
     def __repr__(self) -> str:
         return f"<Process {self.number} of {self.host.name}, {self.state}>"
 
-    def hold(self, handle: asyncio.Handle) -> None:
+    def defer(self, handle: asyncio.Handle) -> None:
         """Defer an event until the process resumes, or drop it if the process is dead."""
         if self.state == "paused":
             self.deferred.append(handle)

@@ -25,23 +25,23 @@ class InterruptBetweenEvents:
     main thread.
     """
 
-    __slots__ = ("_pending", "_stop", "_watches")
+    __slots__ = ("_installed", "_pending", "_stop")
 
     def __init__(self, stop: Callable[[], None]) -> None:
         self._stop = stop
         self._pending = False
-        self._watches = False
+        self._installed = False
 
     def __enter__(self) -> None:
-        self._watches = (
+        self._installed = (
             threading.current_thread() is threading.main_thread()
             and _signal.getsignal(SIGINT) is _signal.default_int_handler
         )
-        if self._watches:
+        if self._installed:
             _signal.signal(SIGINT, self._interrupt)
 
     def __exit__(self, *_: object) -> None:
-        if self._watches:
+        if self._installed:
             _signal.signal(SIGINT, _signal.default_int_handler)
         if self._pending:
             raise KeyboardInterrupt

@@ -146,12 +146,12 @@ class Journal:
         sent = self.messages_forgotten + len(self._segments)
         self._events.append((sent, Event(self._clock(), node, kind, detail)))
 
-    def segment(self, segment: Segment) -> None:
+    def record_segment(self, segment: Segment) -> None:
         """Record a sent segment. Its delivery status is read from it later."""
         self._segments.append(segment)
         self._bytes_held += len(segment.data)
         if len(self._segments) > self._messages_max or self._bytes_held > self._bytes_max:
-            self._forget()
+            self._evict_oldest()
 
     def to_json(self) -> str:
         """Serialize the journal as a JSON array, one entry per line, with bytes as Latin-1."""
@@ -163,7 +163,7 @@ class Journal:
             lines.append(json.dumps(fields, separators=(",", ":")))
         return "[" + ",\n".join(lines) + "]"
 
-    def _forget(self) -> None:
+    def _evict_oldest(self) -> None:
         """Drop the oldest tenth of the messages. Events are few, so they are all kept."""
         messages, size = 0.9 * self._messages_max, 0.9 * self._bytes_max
         while len(self._segments) > max(1, messages) or (

@@ -59,7 +59,7 @@ class Link:
                 timeout *= 2
         return seconds
 
-    def breaks(self) -> bool:
+    def should_reset(self) -> bool:
         """Decide at random whether the next message resets its connection."""
         probability = self.faults.reset_probability
         return bool(probability) and self.random.random() < probability

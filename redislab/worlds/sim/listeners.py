@@ -45,7 +45,7 @@ class Listener:
 
     def accept(self) -> None:
         """Accept the connections in the backlog, unless the process is suspended."""
-        while self.queue and not self.process.held and self.server.is_serving():
+        while self.queue and not self.process.suspended and self.server.is_serving():
             transport = self.queue.pop(0)
             transport.accept(self.process.context.copy(), self.factory, self.server)
 
@@ -75,7 +75,7 @@ class SimServer(asyncio.AbstractServer):
         """Return whether the server accepts connections."""
         return self._serving
 
-    def begin(self) -> None:
+    def start_accepting(self) -> None:
         """Start accepting connections."""
         self._serving = True
         for listener in self.listeners:
@@ -83,11 +83,11 @@ class SimServer(asyncio.AbstractServer):
 
     async def start_serving(self) -> None:
         """Start accepting connections, if not already started."""
-        self.begin()
+        self.start_accepting()
 
     async def serve_forever(self) -> None:
         """Accept connections until canceled."""
-        self.begin()
+        self.start_accepting()
         try:
             await self._loop.create_future()
         finally:

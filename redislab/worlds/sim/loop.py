@@ -38,8 +38,8 @@ from redislab.worlds.sim.hosts import CURRENT, Process
 from redislab.worlds.sim.interrupt import InterruptBetweenEvents
 from redislab.worlds.sim.journal import Journal
 from redislab.worlds.sim.network import Network
-from redislab.worlds.sim.threads import THREADS_ADVICE, OneThread
-from redislab.worlds.sim.waits import who_waits
+from redislab.worlds.sim.threads import THREADS_ADVICE, SingleThreadGuard
+from redislab.worlds.sim.waits import deadlock_report
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.transport import SimTransport
@@ -50,10 +50,10 @@ T = TypeVar("T")
 # with `await asyncio.sleep(0)` would starve all timers.
 ROUNDS_MAX = 10_000
 # After this many iterations with no timer, it is a busy loop that nothing can end.
-ROUNDS_HOPELESS = 1_000_000
+ROUNDS_DEADLOCK = 1_000_000
 # The virtual seconds that `run_until_complete` waits while only unrelated timers fire. Without a
 # limit, a server's cron would keep it waiting forever.
-PATIENCE_SECONDS = 24 * 3600.0
+MAX_WAIT_SECONDS = 24 * 3600.0
 # Canceled timers are purged when they exceed both this count and half of all timers.
 CANCELLED_MAX = 64
 # The progress line is updated once per this many timers.
@@ -75,7 +75,7 @@ class SimLoop(asyncio.BaseEventLoop):
         seed: The seed of the network's random source, which drives all of its randomness.
         faults: The network's fault settings.
         journal: The journal for messages and events; a new one by default.
-        patience_seconds: The virtual seconds after which `run_until_complete` gives up.
+        max_wait_s: The virtual seconds after which `run_until_complete` gives up.
 
     `asyncio.Runner(loop_factory=SimLoop)` works, and so does `run_until_complete` inside a running
     loop, which asyncio's own loops refuse.
@@ -93,7 +93,7 @@ class SimLoop(asyncio.BaseEventLoop):
         seed: int | str = 0,
         faults: Faults | None = None,
         journal: Journal | None = None,
-        patience_seconds: float = PATIENCE_SECONDS,
+        max_wait_s: float = MAX_WAIT_SECONDS,
     ) -> None:
         super().__init__()
         self._now = 0.0
@@ -109,17 +109,17 @@ class SimLoop(asyncio.BaseEventLoop):
         self._until_tick = TICK_TIMERS
         self._in_executor = False
         # Held by the thread that runs the simulation or sends into it.
-        self.one_thread = OneThread()
+        self.one_thread = SingleThreadGuard()
         # The tasks that wait for a redis-py lock that won't expire, and the source of lock tokens.
         self.stuck_on_locks: set[asyncio.Task[Any] | None] = set()
         self.tokens = Random(f"lock tokens/{seed}")
         # A context that belongs to no process.
-        self.kernel = Context()
+        self.kernel_context = Context()
         # Actions to run as soon as the current run has stopped.
-        self._put_off: deque[Callable[[], object]] = deque()
+        self._pending_actions: deque[Callable[[], object]] = deque()
         # Whether any host's clock differs from true time; if not, the host lookup is skipped.
         self.skewed = False
-        self.patience_seconds = patience_seconds
+        self.max_wait_s = max_wait_s
         self.journal = journal if journal is not None else Journal(lambda: self._now)
         self.network = Network(self, seed, faults or Faults(), self.journal)
 
@@ -139,7 +139,7 @@ class SimLoop(asyncio.BaseEventLoop):
         if self.skewed:
             process = CURRENT.get()
             if process is not None:
-                return process.host.clock.local(self._now)
+                return process.host.clock.to_local(self._now)
         return self._now
 
     def call_soon(  # type: ignore[override]
@@ -178,7 +178,7 @@ class SimLoop(asyncio.BaseEventLoop):
         if self.skewed:
             process = CURRENT.get()
             if process is not None:
-                when = process.host.clock.due(when, self._now)
+                when = process.host.clock.timer_deadline(when, self._now)
         self._sequence += 1
         heapq.heappush(self._timers, (when, self._sequence, timer, None, None))
         return timer
@@ -192,19 +192,19 @@ class SimLoop(asyncio.BaseEventLoop):
         self, when: float, callback: Callable[[Any], object], argument: Any
     ) -> asyncio.TimerHandle:
         """Schedule a kernel callback like `schedule`, and return a handle to cancel it."""
-        timer = events.TimerHandle(when, callback, (argument,), self, self.kernel)
+        timer = events.TimerHandle(when, callback, (argument,), self, self.kernel_context)
         timer._scheduled = True  # type: ignore[attr-defined]
         self._sequence += 1
         heapq.heappush(self._timers, (when, self._sequence, timer, None, None))
         return timer
 
-    def put_off(self, seconds: float, action: Callable[[], object]) -> None:
+    def schedule_between_runs(self, seconds: float, action: Callable[[], object]) -> None:
         """Call `action` after `seconds` of true time, outside the running loop.
 
         The current run is suspended during the call, so the action may run the simulation itself.
         """
         self._check_closed()
-        self.schedule(self._now + seconds, self._stand_still, action)
+        self.schedule(self._now + seconds, self._stop_for_action, action)
 
     def check_idle(self) -> None:
         """Raise RuntimeError if this loop is running, since it cannot be waited for from inside."""
@@ -234,11 +234,11 @@ class SimLoop(asyncio.BaseEventLoop):
         """
         self._check_closed()
         self.check_idle()
-        if not self._put_off:  # otherwise an interrupt has left an action pending
+        if not self._pending_actions:  # otherwise an interrupt has left an action pending
             with self.one_thread, InterruptBetweenEvents(self.stop):
                 self._run_in_place()
-        while self._put_off:
-            self._put_off.popleft()()
+        while self._pending_actions:
+            self._pending_actions.popleft()()
 
     def run_until_complete(self, future: Generator[Any, None, T] | Awaitable[T]) -> T:
         """Run until a future or coroutine is done, and return its result.
@@ -251,8 +251,8 @@ class SimLoop(asyncio.BaseEventLoop):
         task = cast("asyncio.Future[T]", asyncio.ensure_future(future, loop=self))  # type: ignore[arg-type]
         if is_new:
             task._log_destroy_pending = False  # type: ignore[attr-defined]
-        task.add_done_callback(self._stop_for)
-        self._horizon, horizon = self._now + self.patience_seconds, self._horizon
+        task.add_done_callback(self._stop_on_done)
+        self._horizon, horizon = self._now + self.max_wait_s, self._horizon
         try:
             while not task.done():
                 self.run_forever()
@@ -262,7 +262,7 @@ class SimLoop(asyncio.BaseEventLoop):
             raise
         finally:
             self._horizon = horizon
-            task.remove_done_callback(self._stop_for)
+            task.remove_done_callback(self._stop_on_done)
         return task.result()
 
     def run_for(self, seconds: float) -> None:
@@ -271,12 +271,12 @@ class SimLoop(asyncio.BaseEventLoop):
 
     def run_until(self, moment: float) -> None:
         """Let time pass up to a moment of true time."""
-        over: list[bool] = []
-        timer = self.kernel_timer(moment, self._end_span, over)
+        done: list[bool] = []
+        timer = self.kernel_timer(moment, self._stop_at_deadline, done)
         # An enclosing wait may have an earlier deadline, which must not apply here.
         self._horizon, horizon = float("inf"), self._horizon
         try:
-            while not over:
+            while not done:
                 self.run_forever()
         finally:
             self._horizon = horizon
@@ -296,12 +296,12 @@ class SimLoop(asyncio.BaseEventLoop):
 
     # -- processes -----------------------------------------------------------------------------
 
-    def release(self, process: Process) -> None:
+    def resume_process(self, process: Process) -> None:
         """Queue a resumed process's deferred events in order, after those that are ready."""
         deferred, process.deferred = process.deferred, []
         self._ready.extend(deferred)
 
-    def bury(self, process: Process) -> None:
+    def discard_process(self, process: Process) -> None:
         """Discard all events and tasks of a dead process."""
         alive = [timer for timer in self._timers if not _belongs(timer[2], process)]
         if len(alive) < len(self._timers):
@@ -440,12 +440,12 @@ class SimLoop(asyncio.BaseEventLoop):
                     if handle._cancelled:
                         continue
                     process = handle._context.get(CURRENT)
-                    if process is not None and process.held:
-                        process.hold(handle)
+                    if process is not None and process.suspended:
+                        process.defer(handle)
                     else:
                         handle._run()
-                if self._rounds > ROUNDS_HOPELESS:
-                    raise DeadlockError(who_waits(self, "only busy loops are left"))
+                if self._rounds > ROUNDS_DEADLOCK:
+                    raise DeadlockError(deadlock_report(self, "only busy loops are left"))
             else:
                 self._rounds = 0
                 self._run_next_timer()
@@ -458,11 +458,13 @@ class SimLoop(asyncio.BaseEventLoop):
             self._until_tick = TICK_TIMERS
             progress.tick()
         if not self._has_timer():
-            raise DeadlockError(who_waits(self, "nothing is scheduled, so nothing can happen"))
+            raise DeadlockError(
+                deadlock_report(self, "nothing is scheduled, so nothing can happen")
+            )
         when, _, handle, callback, argument = self._timers[0]
         if when > self._horizon:
             raise DeadlockError(
-                who_waits(self, f"{self.patience_seconds:g} s of virtual time have passed")
+                deadlock_report(self, f"{self.max_wait_s:g} s of virtual time have passed")
             )
         heapq.heappop(self._timers)
         self._now = max(self._now, when)
@@ -471,8 +473,8 @@ class SimLoop(asyncio.BaseEventLoop):
             return
         handle._scheduled = False
         process = handle._context.get(CURRENT)
-        if process is not None and process.held:
-            process.hold(handle)
+        if process is not None and process.suspended:
+            process.defer(handle)
         else:
             handle._run()
 
@@ -494,15 +496,15 @@ class SimLoop(asyncio.BaseEventLoop):
             heapq.heapify(self._timers)
             self._cancelled = 0
 
-    def _stop_for(self, _: object) -> None:
+    def _stop_on_done(self, _: object) -> None:
         self.stop()
 
-    def _end_span(self, over: list[bool]) -> None:
-        over.append(True)
+    def _stop_at_deadline(self, done: list[bool]) -> None:
+        done.append(True)
         self.stop()
 
-    def _stand_still(self, action: Callable[[], object]) -> None:
-        self._put_off.append(action)
+    def _stop_for_action(self, action: Callable[[], object]) -> None:
+        self._pending_actions.append(action)
         self.stop()
 
     def _discard(self, task: asyncio.Task[Any]) -> None:

@@ -21,7 +21,7 @@ WRITE_BACK_STEP_SECONDS = 5.0
 WRITE_BACK_STEPS = 6
 
 
-class Unsynced(ABC, Generic[ChangeT]):
+class WriteBackBuffer(ABC, Generic[ChangeT]):
     """An object with pending changes that have not reached the medium.
 
     Attributes:
@@ -33,15 +33,15 @@ class Unsynced(ABC, Generic[ChangeT]):
         self.pending: list[ChangeT] = []
         self.synced = 0
         # The total number of changes at each of the recent writeback checks.
-        self._looks: deque[int] = deque()
-        self._is_looked_at = False
+        self._writeback_marks: deque[int] = deque()
+        self._writeback_scheduled = False
 
     @abstractmethod
     def apply(self, change: ChangeT) -> None:
         """Write a change to the medium."""
 
     @abstractmethod
-    def weigh(self, change: ChangeT) -> int:
+    def step_count(self, change: ChangeT) -> int:
         """Return the number of atomic steps in which a change reaches the medium."""
 
     @abstractmethod
@@ -49,15 +49,15 @@ class Unsynced(ABC, Generic[ChangeT]):
         """Write the first steps of a change to the medium."""
 
     @abstractmethod
-    def forget(self) -> None:
+    def revert(self) -> None:
         """Reset the visible state to the state on the medium."""
 
     @property
-    def made(self) -> int:
+    def change_count(self) -> int:
         """The total number of changes ever made."""
         return self.synced + len(self.pending)
 
-    def settle(self, until: int) -> None:
+    def flush(self, until: int) -> None:
         """Write changes to the medium, until a total of `until` have been written."""
         count = until - self.synced
         if count > 0:
@@ -66,13 +66,13 @@ class Unsynced(ABC, Generic[ChangeT]):
             del self.pending[:count]
             self.synced = until
 
-    def lose(self, keep: Callable[[int], int]) -> None:
+    def lose_power(self, keep: Callable[[int], int]) -> None:
         """Simulate a power failure; `keep` returns how many of the pending steps survive."""
-        left = keep(sum(self.weigh(change) for change in self.pending))
+        left = keep(sum(self.step_count(change) for change in self.pending))
         for change in self.pending:
             if left <= 0:
                 break
-            weight = self.weigh(change)
+            weight = self.step_count(change)
             if weight <= left:
                 self.apply(change)
             else:
@@ -80,27 +80,27 @@ class Unsynced(ABC, Generic[ChangeT]):
             left -= weight
         self.synced += len(self.pending)
         self.pending.clear()
-        self.forget()
+        self.revert()
 
-    def age(self, later: Callable[[float, Callable[[], None]], object]) -> None:
+    def schedule_writeback(self, call_later: Callable[[float, Callable[[], None]], object]) -> None:
         """Schedule periodic writeback checks until no changes are pending."""
 
-        def look() -> None:
-            self._looks.append(self.made)
-            if len(self._looks) > WRITE_BACK_STEPS:
-                self.settle(self._looks.popleft())
-            self._is_looked_at = bool(self.pending)
-            if self._is_looked_at:
-                later(WRITE_BACK_STEP_SECONDS, look)
+        def check() -> None:
+            self._writeback_marks.append(self.change_count)
+            if len(self._writeback_marks) > WRITE_BACK_STEPS:
+                self.flush(self._writeback_marks.popleft())
+            self._writeback_scheduled = bool(self.pending)
+            if self._writeback_scheduled:
+                call_later(WRITE_BACK_STEP_SECONDS, check)
             else:
-                self._looks.clear()
+                self._writeback_marks.clear()
 
-        if not self._is_looked_at:
-            self._is_looked_at = True
-            later(WRITE_BACK_STEP_SECONDS, look)
+        if not self._writeback_scheduled:
+            self._writeback_scheduled = True
+            call_later(WRITE_BACK_STEP_SECONDS, check)
 
 
-class Inode(Unsynced["bytes | int"]):
+class Inode(WriteBackBuffer["bytes | int"]):
     """A file. Each change is either appended data or a size that it was truncated to.
 
     Attributes:
@@ -122,7 +122,7 @@ class Inode(Unsynced["bytes | int"]):
         self.content += data
         self.pending.append(data)
 
-    def cut(self, size: int) -> None:
+    def truncate(self, size: int) -> None:
         """Truncate the file to `size` bytes."""
         del self.content[size:]
         self.pending.append(size)
@@ -141,7 +141,7 @@ class Inode(Unsynced["bytes | int"]):
         else:
             self._durable += change
 
-    def weigh(self, change: bytes | int) -> int:
+    def step_count(self, change: bytes | int) -> int:
         """Return one step per byte for a write, and one for a truncation."""
         return 1 if isinstance(change, int) else len(change)
 
@@ -150,18 +150,18 @@ class Inode(Unsynced["bytes | int"]):
         if not isinstance(change, int):
             self._durable += change[:steps]
 
-    def forget(self) -> None:
+    def revert(self) -> None:
         """Reset the contents to those on the medium."""
         self.content = bytearray(self._durable)
 
 
 # A directory operation: (target, source) renames, (path, inode) creates a file, (path, None)
 # deletes one, and (path, DIRECTORY) creates a directory.
-Naming = tuple[str, "str | Inode | None"]
+EntryChange = tuple[str, "str | Inode | None"]
 DIRECTORY = "/"
 
 
-class Names:
+class Namespace:
     """A flat representation of a directory tree: files by path, and the set of directories."""
 
     __slots__ = ("directories", "files")
@@ -170,20 +170,20 @@ class Names:
         self.files: dict[str, Inode] = {}
         self.directories: dict[str, None] = {}
 
-    def apply(self, naming: Naming) -> None:
+    def apply(self, change: EntryChange) -> None:
         """Apply a directory operation."""
-        path, what = naming
-        if what is None:
+        path, operand = change
+        if operand is None:
             self.files.pop(path, None)
-        elif what == DIRECTORY:
+        elif operand == DIRECTORY:
             self.directories[path] = None
-        elif isinstance(what, str):
-            self.files[path] = self.files.pop(what)
+        elif isinstance(operand, str):
+            self.files[path] = self.files.pop(operand)
         else:
-            self.files[path] = what
+            self.files[path] = operand
 
 
-class Tree(Unsynced[Naming]):
+class Tree(WriteBackBuffer[EntryChange]):
     """A file system's directory tree, whose changes are directory operations.
 
     Args:
@@ -196,28 +196,28 @@ class Tree(Unsynced[Naming]):
 
     def __init__(self, *directories: str) -> None:
         super().__init__()
-        self.seen = Names()
-        self.kept = Names()
-        self.seen.directories = dict.fromkeys(directories)
-        self.kept.directories = dict.fromkeys(directories)
+        self.visible = Namespace()
+        self.durable = Namespace()
+        self.visible.directories = dict.fromkeys(directories)
+        self.durable.directories = dict.fromkeys(directories)
 
-    def name(self, naming: Naming) -> None:
+    def record_change(self, change: EntryChange) -> None:
         """Apply a directory operation to the visible tree, and queue it for the medium."""
-        self.seen.apply(naming)
-        self.pending.append(naming)
+        self.visible.apply(change)
+        self.pending.append(change)
 
-    def apply(self, change: Naming) -> None:
+    def apply(self, change: EntryChange) -> None:
         """Write a directory operation to the medium."""
-        self.kept.apply(change)
+        self.durable.apply(change)
 
-    def weigh(self, change: Naming) -> int:
+    def step_count(self, change: EntryChange) -> int:
         """Return 1, since directory operations are atomic."""
         return 1
 
-    def apply_part(self, change: Naming, steps: int) -> None:
+    def apply_part(self, change: EntryChange, steps: int) -> None:
         """Do nothing, since directory operations are atomic."""
 
-    def forget(self) -> None:
+    def revert(self) -> None:
         """Reset the visible entries to those on the medium."""
-        self.seen.files = dict(self.kept.files)
-        self.seen.directories = dict(self.kept.directories)
+        self.visible.files = dict(self.durable.files)
+        self.visible.directories = dict(self.durable.directories)

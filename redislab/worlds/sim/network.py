@@ -20,8 +20,8 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from redislab.worlds.base import OBSERVER
-from redislab.worlds.floating import Floating
-from redislab.worlds.sim.dial import Dial
+from redislab.worlds.floating import FloatingAddress
+from redislab.worlds.sim.dial import ConnectAttempt
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import CURRENT, Host, Process
 from redislab.worlds.sim.journal import Journal, Segment
@@ -60,7 +60,7 @@ class Network:
         # The host that owns each address, even while nothing listens there; cuts depend on it.
         self._owners: dict[Address, Host] = {}
         # Floating addresses, each with the address of the program behind it on each host.
-        self._floating: dict[Address, tuple[Floating, dict[str, Address]]] = {}
+        self._floating: dict[Address, tuple[FloatingAddress, dict[str, Address]]] = {}
         self._used_ports: dict[Address, None] = {}
         self._next_port = EPHEMERAL_PORTS.start
         self._next_process = _FIRST_PROCESS_ID
@@ -86,39 +86,39 @@ class Network:
             self._next_process += 1
         return host.process
 
-    def own(self, address: Address, name: str) -> None:
+    def assign_address(self, address: Address, name: str) -> None:
         """Assign an address to a host before anything listens on it."""
         self._owners[address] = self.host(name)
 
     def kill(self, name: str) -> None:
         """Kill a host's process like `kill -9`; its kernel closes the connections."""
-        self._end(self._known(name), by_power=False)
+        self._end_process(self._existing_host(name), by_power=False)
 
     def crash(self, name: str) -> None:
         """Cut a host's power; its connections disappear without notifying the peers."""
-        host = self._known(name)
+        host = self._existing_host(name)
         host.up = False
-        self._end(host, by_power=True)
+        self._end_process(host, by_power=True)
 
     def boot(self, name: str) -> None:
         """Restore a host's power; its kernel responds again but knows no old connections."""
-        self._known(name).up = True
+        self._existing_host(name).up = True
 
     def pause(self, name: str) -> None:
         """Suspend a host's process like `SIGSTOP`; its kernel keeps running."""
-        process = self._known(name).process
+        process = self._existing_host(name).process
         if process is not None and process.state == "running":
             process.state = "paused"
-            process.held = True
+            process.suspended = True
 
     def resume(self, name: str) -> None:
         """Resume a host's process like `SIGCONT`, running deferred events and pending reads."""
-        process = self._known(name).process
+        process = self._existing_host(name).process
         if process is None or process.state != "paused":
             return
         process.state = "running"
-        process.held = False
-        self.loop.release(process)
+        process.suspended = False
+        self.loop.resume_process(process)
         self.loop.schedule(self.loop.now, self._catch_up, process)
 
     def set_clock(self, name: str, *, rate: float | None = None, jump: float = 0.0) -> None:
@@ -127,14 +127,14 @@ class Network:
             raise ValueError(f"a clock's rate is above 0 (1.0 is right), not {rate!r}")
         if not isfinite(jump):
             raise ValueError(f"a clock jumps by a number of seconds, not {jump!r}")
-        self._known(name).clock.adjust(self.loop.now, rate=rate, jump=jump)
+        self._existing_host(name).clock.adjust(self.loop.now, rate=rate, jump=jump)
         self.loop.skewed = True
 
     def close(self) -> None:
         """End all processes without notifying their peers."""
         for host in self.hosts.values():
             if host.process is not None:
-                self._end(host, by_power=True)
+                self._end_process(host, by_power=True)
 
     # -- links ---------------------------------------------------------------------------------
 
@@ -170,8 +170,8 @@ class Network:
             if one.process is not None:
                 for transport in list(one.process.transports):
                     if transport.peer.host is other:
-                        self.loop.schedule(self.loop.now, transport.hear_reset, None)
-                        self.loop.schedule(self.loop.now, transport.peer.hear_reset, None)
+                        self.loop.schedule(self.loop.now, transport.receive_reset, None)
+                        self.loop.schedule(self.loop.now, transport.peer.receive_reset, None)
 
     def heal(self) -> None:
         """Remove all cuts and delays. Lost data is delivered at TCP's next retransmission."""
@@ -182,12 +182,14 @@ class Network:
         """Remove the cut and the delay from `source` to `target`."""
         self.link(self.host(source), self.host(target)).heal()
 
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram, which is not retransmitted if it is lost."""
         link, loop = self.link(self.host(source), self.host(target)), self.loop
         segment = Segment(source, target, 0, "datagram", data)
         segment.sent = loop.now
-        self.journal.segment(segment)
+        self.journal.record_segment(segment)
         cuts, loss = link.cuts, link.faults.loss_probability
         if link.is_cut or not link.source.up or (loss and self.random.random() < loss):
             segment.lost = 1
@@ -198,7 +200,7 @@ class Network:
                 segment.lost = 1
                 return
             segment.delivered = loop.now
-            arrived(data)
+            on_arrival(data)
 
         loop.schedule(loop.now + link.travel_seconds(loop.now, len(data)), arrive, None)
 
@@ -237,7 +239,7 @@ class Network:
             self._owners[address] = process.host
             port = port or address[1]
         if start_serving:
-            server.begin()
+            server.start_accepting()
         return server
 
     def unlisten(self, listener: Listener) -> None:
@@ -246,7 +248,7 @@ class Network:
         if self._listeners.get(listener.address) is listener:
             del self._listeners[listener.address]
         for transport in listener.queue:
-            transport.vanish(reset=True)
+            transport.close_orphaned(reset=True)
         listener.queue.clear()
 
     def listener(self, address: Address, host: Host) -> Listener | None:
@@ -256,16 +258,16 @@ class Network:
             address = floating[1].get(host.name, address)
         return self._listeners.get(address)
 
-    def add_floating(self, floating: Floating, behind: dict[str, Address]) -> None:
+    def add_floating(self, floating: FloatingAddress, backends: dict[str, Address]) -> None:
         """Add a floating address; `backends` maps each host to its program's listen address."""
-        self._floating[floating.handle.host, floating.handle.port] = floating, behind
+        self._floating[floating.handle.host, floating.handle.port] = floating, backends
 
-    def floating(self, address: Address) -> Floating | None:
+    def floating(self, address: Address) -> FloatingAddress | None:
         """Return the floating address at `address`, or None."""
         found = self._floating.get(address)
         return None if found is None else found[0]
 
-    def holder(self, floating: Floating, source: Host) -> Host | None:
+    def holder(self, floating: FloatingAddress, source: Host) -> Host | None:
         """Return the host that receives what `source` sends to a floating address, or None."""
         name = floating.route(source.name, self.reaches, self.loop.now)
         return self.hosts[name] if name else None
@@ -295,12 +297,12 @@ class Network:
         remote = (self.resolve(host), port)
         local_ip = local_addr[0] if local_addr else process.host.ip
         local = (local_ip, self._ephemeral_port(local_ip, local_addr))
-        dial = Dial(self, process, local, remote)
-        dial.begin()
+        attempt = ConnectAttempt(self, process, local, remote)
+        attempt.start()
         try:
-            return await dial.future
+            return await attempt.future
         except BaseException:
-            dial.give_up()
+            attempt.cancel()
             raise
 
     def owner(self, address: Address, process: Process) -> Host:
@@ -331,9 +333,9 @@ class Network:
             )
         return ip, port
 
-    def _ephemeral_port(self, ip: str, wanted: tuple[str, int] | None) -> int:
-        if wanted is not None and wanted[1]:
-            return wanted[1]
+    def _ephemeral_port(self, ip: str, requested: tuple[str, int] | None) -> int:
+        if requested is not None and requested[1]:
+            return requested[1]
         for _ in EPHEMERAL_PORTS:
             port = self._next_port
             self._next_port += 1
@@ -349,26 +351,26 @@ class Network:
         process = CURRENT.get()
         return process if process is not None else self.process("client")
 
-    def _known(self, name: str) -> Host:
+    def _existing_host(self, name: str) -> Host:
         try:
             return self.hosts[name]
         except KeyError:
             raise KeyError(f"no host {name!r}; there are {', '.join(self.hosts)}") from None
 
-    def _end(self, host: Host, *, by_power: bool) -> None:
+    def _end_process(self, host: Host, *, by_power: bool) -> None:
         process = host.process
         if process is None or process.state == "dead":
             return
         process.state = "dead"
-        process.held = True
+        process.suspended = True
         for listener in list(process.listeners):
             listener.server._serving = False
             if by_power:
                 listener.queue.clear()
             self.unlisten(listener)
         for transport in list(process.transports):
-            transport.vanish(silent=by_power)
-        self.loop.bury(process)
+            transport.close_orphaned(silent=by_power)
+        self.loop.discard_process(process)
 
     def _catch_up(self, process: Process) -> None:
         if process.worker is not None:

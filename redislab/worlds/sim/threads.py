@@ -22,7 +22,7 @@ _VIEWS = "redislab.views."
 _LIBRARIES = frozenset({"redislab", "redis", "contextlib"})
 
 
-class OneThread:
+class SingleThreadGuard:
     """A reentrant lock that raises RuntimeError instead of waiting.
 
     Waiting for a turn would make the history depend on the scheduler. Whether two calls overlap

@@ -46,13 +46,13 @@ def connect_pair(
     """Create both ends of a connection, notify the server's end and return the client's."""
     network.connections += 1
     number = network.connections
-    near = SimTransport(network, process.host, local, remote)
-    far = SimTransport(network, target, remote, local)
-    near._is_client = True
-    near.flow, far.flow = Flow(number, near, far), Flow(number, far, near)
-    near.peer, far.peer = far, near
-    near.flow.send("open", b"")
-    return near
+    client = SimTransport(network, process.host, local, remote)
+    server = SimTransport(network, target, remote, local)
+    client._is_client = True
+    client.flow, server.flow = Flow(number, client, server), Flow(number, server, client)
+    client.peer, server.peer = server, client
+    client.flow.send("open", b"")
+    return client
 
 
 class SimTransport(_FlowControlMixin):
@@ -126,7 +126,7 @@ class SimTransport(_FlowControlMixin):
         if not data or self._closing or self._lost:
             return
         if self._error is not None:
-            self._learn_error()
+            self._report_error()
             return
         flow = self.flow
         size = len(data)
@@ -190,11 +190,11 @@ class SimTransport(_FlowControlMixin):
         return bool(self._buffer)
 
     @property
-    def is_gone_for_good(self) -> bool:
+    def is_aborted(self) -> bool:
         """Whether retransmission has ended, because of a reset or a power failure."""
         return self._gone and (self._error is not None or not self.host.up)
 
-    def own(self, process: Process, context: Context) -> None:
+    def set_owner(self, process: Process, context: Context) -> None:
         """Assign the transport to a process, and set the context for its callbacks."""
         self._process = process
         self._context = context
@@ -219,10 +219,10 @@ class SimTransport(_FlowControlMixin):
         self._call(protocol.connection_made, self)
         self.drain()
 
-    def arrived(self, segment: Segment) -> None:
+    def receive_segment(self, segment: Segment) -> None:
         """Queue a received segment, and deliver it if the program is reading."""
         if segment.kind == "open":
-            self._opened()
+            self._complete_handshake()
             return
         if self._gone:
             if segment.kind == "data":
@@ -236,9 +236,9 @@ class SimTransport(_FlowControlMixin):
         inbox, process = self._inbox, self._process
         if self._protocol is None or process is None:
             return
-        while inbox and not (self._paused or self._closing or process.held):
+        while inbox and not (self._paused or self._closing or process.suspended):
             if process.worker is not None and inbox[0] is not _FIN:
-                process.worker.ask(self)
+                process.worker.enqueue(self)
                 return
             item = inbox.popleft()
             if item is _FIN:
@@ -246,18 +246,18 @@ class SimTransport(_FlowControlMixin):
                 continue
             if inbox and len(item) < READ_BYTES_MAX:
                 item = self._gather(item)
-            self.peer.flow.opened(len(item))
+            self.peer.flow.acknowledge(len(item))
             self._feed(item)
-        if self._error is not None and not inbox and not (self._paused or process.held):
-            self._learn_error()
+        if self._error is not None and not inbox and not (self._paused or process.suspended):
+            self._report_error()
 
-    def take(self) -> bytes:
+    def read_pending(self) -> bytes:
         """Read the pending data on behalf of a worker; return b"" if nothing can be read."""
         inbox = self._inbox
         if not inbox or inbox[0] is _FIN or self._paused or self._closing:
             return b""
         data: bytes = self._gather(inbox.popleft())
-        self.peer.flow.opened(len(data))
+        self.peer.flow.acknowledge(len(data))
         return data
 
     def feed(self, data: bytes) -> int:
@@ -282,7 +282,7 @@ class SimTransport(_FlowControlMixin):
         if self._closing:
             self._finish(None)
 
-    def hear_reset(self, _: object) -> None:
+    def receive_reset(self, _: object) -> None:
         """Handle an RST. The program sees the error on its next read or write."""
         self.fail(errno.ECONNRESET)
 
@@ -300,7 +300,7 @@ class SimTransport(_FlowControlMixin):
         else:
             self.drain()
 
-    def vanish(self, *, reset: bool = False, silent: bool = False) -> None:
+    def close_orphaned(self, *, reset: bool = False, silent: bool = False) -> None:
         """Close the socket of a dead process; with `silent` (power failure), send nothing."""
         if self._gone:
             return
@@ -315,18 +315,18 @@ class SimTransport(_FlowControlMixin):
 
     # -- internals ----------------------------------------------------------------------------
 
-    def _opened(self) -> None:
+    def _complete_handshake(self) -> None:
         """Queue the connection on its listener, or reset it if the listener is gone."""
         listener = self.network.listener(self.local, self.host)
         if listener is None:
             self._gone = True
             self.flow.reset()
             return
-        self.own(listener.process, listener.process.context)
+        self.set_owner(listener.process, listener.process.context)
         listener.connected(self)
 
     def _drain_soon(self) -> None:
-        self._loop.call_soon(self.drain, context=self._loop.kernel)
+        self._loop.call_soon(self.drain, context=self._loop.kernel_context)
 
     def _send_buffered(self) -> None:
         """Send as much of the buffer as the window has room for."""
@@ -387,7 +387,7 @@ class SimTransport(_FlowControlMixin):
         if not (keep_open and keep_open[0]):
             self.close()
 
-    def _learn_error(self) -> None:
+    def _report_error(self) -> None:
         """Report the connection's error to the program."""
         if not self._lost:
             self._finish(self._error)

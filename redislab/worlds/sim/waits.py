@@ -18,13 +18,13 @@ TASKS_MAX = 20
 _ASYNCIO = str(Path(asyncio.__file__).parent)
 
 
-def who_waits(loop: SimLoop, reason: str) -> str:
+def deadlock_report(loop: SimLoop, reason: str) -> str:
     """Return a report of each unfinished task: its host, its location and what it awaits."""
     waiting = [(task, owner) for task, owner in loop._task_processes.items() if not task.done()]
     lines = [f"deadlock at {loop.now:.6f} s: {reason}, and these wait:"]
     for task, owner in waiting[:TASKS_MAX]:
         where = f" on {owner.host.name!r}" if owner is not None else ""
-        state = f" ({owner.state})" if owner is not None and owner.held else ""
+        state = f" ({owner.state})" if owner is not None and owner.suspended else ""
         lines.append(f"  {task.get_name()}{where}{state}: {_describe(task)}")
     if len(waiting) > TASKS_MAX:
         lines.append(f"  ... and {len(waiting) - TASKS_MAX} more")
@@ -38,20 +38,22 @@ def user_code_can_run(loop: SimLoop) -> bool:
 
     That means a `lab.after` action, a user task, or a timeout that would end the wait.
     """
-    if loop._put_off or any(callback == loop._stand_still for *_, callback, _ in loop._timers):
+    if loop._pending_actions or any(
+        callback == loop._stop_for_action for *_, callback, _ in loop._timers
+    ):
         return True
     for task in loop._task_processes:
-        if task.done() or task in loop.stuck_on_locks or _is_ours(task):
+        if task.done() or task in loop.stuck_on_locks or _is_internal_task(task):
             continue
         # A task that only awaits others runs when they end, and they are in this list too.
         awaited = getattr(task, "_fut_waiter", None)
         is_parent = isinstance(awaited, asyncio.Task) or hasattr(awaited, "_children")
         if not is_parent and "TaskGroup.__aexit__" not in _describe(task):
             return True
-    return any(_is_users(timer) for _, _, timer, _, _ in loop._timers)
+    return any(_is_user_timer(timer) for _, _, timer, _, _ in loop._timers)
 
 
-def _is_ours(task: asyncio.Task[Any]) -> bool:
+def _is_internal_task(task: asyncio.Task[Any]) -> bool:
     """Return whether a task runs a node or one of the lab's own clients."""
     frame: FrameType | None = getattr(task.get_coro(), "cr_frame", None)
     if frame is None or frame.f_code.co_name == "_within":  # it awaits user code
@@ -59,7 +61,7 @@ def _is_ours(task: asyncio.Task[Any]) -> bool:
     return str(frame.f_globals.get("__name__")).startswith("redislab.")
 
 
-def _is_users(timer: Any) -> bool:
+def _is_user_timer(timer: Any) -> bool:
     """Return whether a timer belongs to the host "client" and is not a plain sleep."""
     if timer is None or timer._cancelled:
         return False
@@ -71,20 +73,20 @@ def _is_users(timer: Any) -> bool:
 def _describe(task: asyncio.Task[Any]) -> str:
     """Describe a task's await chain, its current line and what it is blocked on."""
     names: list[str] = []
-    place = ""
+    location = ""
     awaited: Any = task.get_coro()
     while isinstance(awaited, Coroutine):
         names.append(getattr(awaited, "__qualname__", type(awaited).__name__))
         frame: FrameType | None = getattr(awaited, "cr_frame", None)
         if frame is not None and not frame.f_code.co_filename.startswith(_ASYNCIO):
-            place = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
+            location = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
         awaited = getattr(awaited, "cr_await", None)
     chain = " > ".join(names)
-    last = _what(task, awaited)
-    return f"{chain} at {place}, waits on {last}" if place else f"{chain}, waits on {last}"
+    last = _describe_awaited(task, awaited)
+    return f"{chain} at {location}, waits on {last}" if location else f"{chain}, waits on {last}"
 
 
-def _what(task: asyncio.Task[Any], awaited: Any) -> str:
+def _describe_awaited(task: asyncio.Task[Any], awaited: Any) -> str:
     future = getattr(task, "_fut_waiter", None)
     if isinstance(future, asyncio.Task):
         return f"{future.get_name()}"

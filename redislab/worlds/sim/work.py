@@ -44,20 +44,20 @@ class Work:
             if getattr(self, option.name) < 0:
                 raise ValueError(f"{option.name} cannot be negative: {getattr(self, option.name)}")
 
-    def before(self, data: bytes) -> float:
+    def request_seconds(self, data: bytes) -> float:
         """Return the cost of reading `data` and running the commands in it."""
         return (
             self.read_seconds
-            + self.command_seconds * commands_in(data)
+            + self.command_seconds * count_commands(data)
             + self.byte_seconds * len(data)
         )
 
-    def after(self, written: int) -> float:
+    def reply_seconds(self, written: int) -> float:
         """Return the cost of writing `written` bytes of replies."""
         return self.byte_seconds * written
 
 
-def commands_in(data: bytes) -> int:
+def count_commands(data: bytes) -> int:
     """Estimate the number of RESP arrays or inline commands in a read; at least one."""
     if data[:1] == b"*":
         return data.count(b"\r\n*") + 1
@@ -67,7 +67,7 @@ def commands_in(data: bytes) -> int:
 class Worker:
     """The single thread of a simulated process, with its queue of readable connections."""
 
-    __slots__ = ("_held_back", "_loop", "_process", "_waiting", "_work", "busy")
+    __slots__ = ("_deferred_request", "_loop", "_process", "_waiting", "_work", "busy")
 
     def __init__(self, work: Work, process: Process, loop: SimLoop) -> None:
         self._work = work
@@ -75,10 +75,10 @@ class Worker:
         self._loop = loop
         # A dict used as an ordered set.
         self._waiting: dict[SimTransport, None] = {}
-        self._held_back: tuple[SimTransport, bytes] | None = None
+        self._deferred_request: tuple[SimTransport, bytes] | None = None
         self.busy = False
 
-    def ask(self, transport: SimTransport) -> None:
+    def enqueue(self, transport: SimTransport) -> None:
         """Queue a connection that has data to read."""
         self._waiting.setdefault(transport)
         if not self.busy:
@@ -86,32 +86,32 @@ class Worker:
 
     def resume(self) -> None:
         """Finish the request that was in progress when the process was paused."""
-        if self._held_back is not None:
-            served, self._held_back = self._held_back, None
+        if self._deferred_request is not None:
+            served, self._deferred_request = self._deferred_request, None
             self._answer(served)
 
     def _next(self) -> None:
         self.busy = False
-        while self._waiting and not self._process.held:
+        while self._waiting and not self._process.suspended:
             transport = next(iter(self._waiting))
             del self._waiting[transport]
-            data = transport.take()
+            data = transport.read_pending()
             if data:
                 self.busy = True
-                done = self._loop.now + self._work.before(data)
+                done = self._loop.now + self._work.request_seconds(data)
                 self._loop.schedule(done, self._answer, (transport, data))
                 return
 
     def _answer(self, served: tuple[SimTransport, bytes]) -> None:
         if self._process.state == "dead":
             return
-        if self._process.held:
-            self._held_back = served
+        if self._process.suspended:
+            self._deferred_request = served
             return
         transport, data = served
         written = transport.feed(data)
         transport.drain()  # data that arrived meanwhile goes to the back of the queue
-        self._loop.schedule(self._loop.now + self._work.after(written), self._free, None)
+        self._loop.schedule(self._loop.now + self._work.reply_seconds(written), self._free, None)
 
     def _free(self, _: object) -> None:
         self._next()

@@ -26,40 +26,40 @@ from redislab.worlds.base import (
     State,
     WorldError,
     add_jump,
-    check_share,
-    check_span,
+    check_fraction,
+    check_seconds,
     host_name,
 )
 from redislab.worlds.common import CommonWorld
-from redislab.worlds.floating import Floating
+from redislab.worlds.floating import FloatingAddress
 from redislab.worlds.kept import aclose_client
 from redislab.worlds.nodes import (
     Directives,
     LogLines,
     NodeFactory,
-    Rereading,
+    Reloadable,
     Runnable,
-    asked_port,
     check_program,
     check_reload,
     config_name,
-    configuration,
     directives,
     has_bus,
     node_factory,
     node_name,
     pool_config,
+    render_config,
+    requested_port,
     start,
 )
 from redislab.worlds.ports import BUS_PORT_OFFSET
-from redislab.worlds.provided import Call, Provided
+from redislab.worlds.provided import ScriptFunction, ScriptRegistry
 from redislab.worlds.proxies import is_proxy, stats_port
 from redislab.worlds.sim.client import Driver, asyncio_connections, blocking_connections
 from redislab.worlds.sim.disk import SimDisk
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import Process
 from redislab.worlds.sim.journal import BYTES_MAX, MESSAGES_MAX, Journal
-from redislab.worlds.sim.loop import PATIENCE_SECONDS, SimLoop
+from redislab.worlds.sim.loop import MAX_WAIT_SECONDS, SimLoop
 from redislab.worlds.sim.network import LOCALHOST
 from redislab.worlds.sim.work import Work, Worker
 
@@ -103,7 +103,7 @@ class SimWorld(CommonWorld[_SimNode]):
         work: The CPU cost of serving requests; with None, nodes are never busy.
         messages_max: The number of messages that the journal keeps; None keeps all.
         bytes_max: The total size of the messages that it keeps; None keeps all.
-        patience_seconds: The virtual seconds after which a call without a timeout is treated as a
+        max_wait_s: The virtual seconds after which a call without a timeout is treated as a
             deadlock.
         make_node: A factory for all nodes, for tests; see `nodes.py`.
 
@@ -123,17 +123,17 @@ class SimWorld(CommonWorld[_SimNode]):
         work: Work | None = None,
         messages_max: int | None = MESSAGES_MAX,
         bytes_max: int | None = BYTES_MAX,
-        patience_seconds: float = PATIENCE_SECONDS,
+        max_wait_s: float = MAX_WAIT_SECONDS,
         make_node: NodeFactory | None = None,
     ) -> None:
         self._journal = Journal(lambda: self.loop.now, messages_max, bytes_max)
         super().__init__(seed, self._journal)
         self._make_node = make_node
         self._work = work
-        self.loop = SimLoop(seed, faults, self._journal, patience_seconds)
+        self.loop = SimLoop(seed, faults, self._journal, max_wait_s)
         self.network = self.loop.network
         self.log_watchers: list[Callable[[str, LogLine], object]] = []
-        self._provided = Provided(self.put_off)
+        self._provided = ScriptRegistry(self.schedule)
         self._client_random = Random(f"clients/{seed}")
         self.network.process(CLIENT)
         self.network.process(OBSERVER)
@@ -155,16 +155,16 @@ class SimWorld(CommonWorld[_SimNode]):
         check_program(spec)
         if spec.real:
             raise WorldError("the world 'sim' has no real programs: use world='live' or 'redis'")
-        port = asked_port(spec) or self._free_port(spec)
+        port = requested_port(spec) or self._free_port(spec)
         name = node_name(spec, port)
         self._check_new(name)
         handle = NodeHandle(name, self.network.host(name).ip, port)
         node = self._nodes[name] = _SimNode(spec, handle, self._new_disk(spec, name))
-        self.network.own((handle.host, port), name)
+        self.network.assign_address((handle.host, port), name)
         if is_proxy(spec):
-            self.network.own((handle.host, stats_port(port)), name)
+            self.network.assign_address((handle.host, stats_port(port)), name)
         if has_bus(spec):
-            self.network.own((handle.host, port + BUS_PORT_OFFSET), name)
+            self.network.assign_address((handle.host, port + BUS_PORT_OFFSET), name)
         try:
             self._launch(node)
         except BaseException:
@@ -182,22 +182,22 @@ class SimWorld(CommonWorld[_SimNode]):
         self.loop.one_thread.check()
         node = self._node(name)
         self.network.kill(name)
-        self._ended(node, "killed", "kill")
+        self._record_exit(node, "killed", "kill")
 
-    def power_off(self, name: str, kept: float | None = None) -> None:
+    def power_off(self, name: str, unsynced_fraction: float | None = None) -> None:
         """Cut the power of a node's host. Its connections go silent without notifying peers.
 
         Args:
             name: The host name.
-            kept: The fraction of unsynced data that reached the disk anyway; see
+            unsynced_fraction: The fraction of unsynced data that reached the disk anyway; see
                 `SimDisk.lose_power`.
         """
         node = self._node(name)
-        if kept is not None:
-            check_share(kept, "unsynced_fraction")
+        if unsynced_fraction is not None:
+            check_fraction(unsynced_fraction, "unsynced_fraction")
         self.network.crash(name)
-        self._ended(node, "crashed", "crash")
-        node.disk.lose_power(kept)
+        self._record_exit(node, "crashed", "crash")
+        node.disk.lose_power(unsynced_fraction)
 
     def restart(self, name: str, *, wipe: bool = False) -> None:
         """Restart a node at the same address, with its existing disk unless `wipe` is set."""
@@ -261,7 +261,7 @@ class SimWorld(CommonWorld[_SimNode]):
         handle = self._node(name).handle
         return handle.host, handle.port
 
-    def provide(self, name: str, call: Call) -> str:
+    def provide(self, name: str, call: ScriptFunction) -> str:
         """Register a function as a script that nodes can run, and return its path."""
         path = f"{PROGRAM_DIRECTORY}/{name}"
         self._provided.calls[path] = call
@@ -271,18 +271,20 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def announce(self, name: str, node: str) -> None:
         """Send gratuitous ARP for a floating address from a node's host."""
-        hearers = [each for each in self.network.hosts if self.network.reaches(node, each)]
-        self._floating[name].announce(node, hearers, self.now)
+        receivers = [each for each in self.network.hosts if self.network.reaches(node, each)]
+        self._floating[name].announce(node, receivers, self.now)
 
-    def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
         """Send a datagram from one host to another."""
-        self.network.send(source, target, data, arrived)
+        self.network.send(source, target, data, on_arrival)
 
-    def _float(self, name: str, handles: Sequence[NodeHandle]) -> Floating:
+    def _create_floating_address(self, name: str, handles: Sequence[NodeHandle]) -> FloatingAddress:
         port = FLOATING_PORT + len(self._floating)
-        floating = Floating(NodeHandle(name, LOCALHOST, port))
-        behind = {each.name: (each.host, each.port) for each in handles}
-        self.network.add_floating(floating, behind)
+        floating = FloatingAddress(NodeHandle(name, LOCALHOST, port))
+        backends = {each.name: (each.host, each.port) for each in handles}
+        self.network.add_floating(floating, backends)
         return floating
 
     # -- disks ---------------------------------------------------------------------------------
@@ -318,11 +320,11 @@ class SimWorld(CommonWorld[_SimNode]):
             DeadlockError: If it can never finish.
         """
         if timeout is not None:
-            coroutine = _within(coroutine, timeout)
+            coroutine = _run_with_timeout(coroutine, timeout)
         return self._run_as(self.network.process(CLIENT), coroutine)
 
     def check_thread(self) -> None:
-        """Warn or raise RuntimeError if this is a second thread; see `OneThread.note_use`."""
+        """Warn or raise RuntimeError if this is a second thread; see `SingleThreadGuard.note_use`."""
         self.loop.one_thread.note_use()
 
     def check_idle(self) -> None:
@@ -332,17 +334,17 @@ class SimWorld(CommonWorld[_SimNode]):
     def run_for(self, seconds: float) -> None:
         """Advance virtual time by `seconds`."""
         with self.loop.one_thread:
-            self.loop.run_for(check_span(seconds))
+            self.loop.run_for(check_seconds(seconds))
 
     def run_until(self, moment: float) -> None:
         """Advance virtual time to exactly `moment`."""
-        check_span(moment - self.now)
+        check_seconds(moment - self.now)
         with self.loop.one_thread:
             self.loop.run_until(moment)
 
-    def put_off(self, seconds: float, action: Callable[[], object]) -> None:
+    def schedule(self, seconds: float, action: Callable[[], object]) -> None:
         """Call `action` after `seconds` of virtual time, suspending the current run meanwhile."""
-        self.loop.put_off(check_span(seconds), action)
+        self.loop.schedule_between_runs(check_seconds(seconds), action)
 
     def close(self) -> None:
         """Close all clients and stop the simulation."""
@@ -365,7 +367,7 @@ class SimWorld(CommonWorld[_SimNode]):
             process.worker = Worker(self._work, process, self.loop)
         node.runs += 1
         if node.runs == 1:
-            config = configuration(node.spec, self.direct(name), _directives(node))
+            config = render_config(node.spec, self.direct(name), _directives(node))
             node.disk.put({node.file: config})
         make_node = self._make_node or node_factory(node.spec, node.handle.port)
         running = process.context.run(make_node, node.file, self._environment(node, process))
@@ -388,15 +390,15 @@ class SimWorld(CommonWorld[_SimNode]):
 
         def log(line: str) -> None:
             if process.state != "dead":
-                told = node.log.append(self.loop.now, line)
+                entry = node.log.append(self.loop.now, line)
                 for watcher in self.log_watchers:
-                    watcher(node.handle.name, told)
+                    watcher(node.handle.name, entry)
 
         return Environment(
             name=node.handle.name,
             random=Random(f"{node.handle.name}/{node.runs}/{self.seed}"),
-            unix_time=lambda: EPOCH + clock.local(self.loop.now),
-            clock=lambda: clock.local(self.loop.now),
+            unix_time=lambda: EPOCH + clock.to_local(self.loop.now),
+            clock=lambda: clock.to_local(self.loop.now),
             log=log,
             process_id=process.number,
             cpu_time=lambda: (0.0, 0.0),
@@ -417,16 +419,16 @@ class SimWorld(CommonWorld[_SimNode]):
         async def wait() -> None:
             await stopped.wait()
             # Let the node's last messages go out before its process ends.
-            self.loop.schedule(self.loop.now, over, None)
+            self.loop.schedule(self.loop.now, end_process, None)
 
-        def over(_: object) -> None:
+        def end_process(_: object) -> None:
             if process.state != "dead":
                 self.network.kill(node.handle.name)
-                self._ended(node, "stopped", "stop")
+                self._record_exit(node, "stopped", "stop")
 
         self.loop.create_task(wait(), context=process.context.copy())
 
-    def _ended(self, node: _SimNode, state: State, kind: str) -> None:
+    def _record_exit(self, node: _SimNode, state: State, kind: str) -> None:
         if node.state in {"running", "paused"}:
             self._journal.event(node.handle.name, kind)
         node.state = state
@@ -469,7 +471,7 @@ class SimWorld(CommonWorld[_SimNode]):
             Random(f"disk/{name}/{self.seed}"),
             later,
             directory=str(spec.config.get("dir", DATA_DIRECTORY)),
-            note=lambda text: self._journal.event(name, "disk", text),
+            on_fault=lambda text: self._journal.event(name, "disk", text),
         )
 
     # -- implementation of `CommonWorld` ------------------------------------------------------
@@ -479,22 +481,22 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def _reload(self, node: _SimNode) -> None:
         name, listen = node.handle.name, self.direct(node.handle.name)
-        node.disk.put({node.file: configuration(node.spec, listen, {})})
+        node.disk.put({node.file: render_config(node.spec, listen, {})})
         if node.running is None:
             return
-        proxy = cast("Rereading", node.running)
+        proxy = cast("Reloadable", node.running)
         process = self.network.process(name)
 
-        def reading() -> Coroutine[Any, Any, bool]:
+        def reload_config() -> Coroutine[Any, Any, bool]:
             return proxy.reload(pool_config(node.spec, listen, node.handle.port))
 
         if process.state == "running":
-            self._run_as(process, reading())
+            self._run_as(process, reload_config())
             return
 
         def later() -> None:
             # Use the configuration current at resume time, since pending signals coalesce.
-            node.task = self.loop.create_task(reading())
+            node.task = self.loop.create_task(reload_config())
 
         self.loop.call_soon(later, context=process.context.copy())
 
@@ -516,13 +518,15 @@ class SimWorld(CommonWorld[_SimNode]):
     def _heal_one(self, source: str, target: str) -> None:
         self.network.heal_one(source, target)
 
-    def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
         return blocking_connections(self._driver(at), options)
 
-    def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
-        return asyncio_connections(self._driver(at), options, elsewhere=at != CLIENT)
+        return asyncio_connections(self._driver(at), options, on_other_host=at != CLIENT)
 
 
 def _directives(node: _SimNode) -> Directives:
@@ -539,7 +543,7 @@ async def _close_all(clients: list[AnyClient]) -> None:
         await aclose_client(client)
 
 
-async def _within(coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
+async def _run_with_timeout(coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
     async with asyncio.timeout(seconds):
         return await coroutine
 

@@ -25,11 +25,21 @@ import subprocess
 import sys
 from types import ModuleType
 
-OURS = ("redislab", "book", "__main__")
-NO_MODULES = {"fcntl", "grp", "posix", "pty", "pwd", "resource", "syslog", "termios", "tty"}
-TEXT_TO_BYTES = 1 << 30  # without O_BINARY, Windows writes \n as \r\n
+PROJECT_PACKAGES = ("redislab", "book", "__main__")
+UNAVAILABLE_MODULES = {
+    "fcntl",
+    "grp",
+    "posix",
+    "pty",
+    "pwd",
+    "resource",
+    "syslog",
+    "termios",
+    "tty",
+}
+FAKE_O_BINARY = 1 << 30  # without O_BINARY, Windows writes \n as \r\n
 
-HIDDEN = {
+HIDDEN_ATTRIBUTES = {
     os: """
         O_CLOEXEC O_DIRECTORY O_DSYNC O_NOCTTY O_NOFOLLOW O_NONBLOCK O_SYNC chown chroot environb
         fchmod fchown fdatasync fork forkpty getegid geteuid getgid getgroups getloadavg getpgid
@@ -48,18 +58,18 @@ HIDDEN = {
     asyncio: "create_unix_server DefaultChildWatcher open_unix_connection start_unix_server",
     sys: "abiflags",
 }
-SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGABRT, signal.SIGFPE, signal.SIGILL}
-frame_of = sys._getframe
+WINDOWS_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGABRT, signal.SIGFPE, signal.SIGILL}
+get_frame = sys._getframe
 BREAK = signal.SIGQUIT  # stands in for Ctrl-Break on Windows
 
 
-def is_ours(depth: int = 2) -> bool:
+def called_from_project(depth: int = 2) -> bool:
     """Return whether the caller's caller is project code."""
     try:
-        name = frame_of(depth).f_globals.get("__name__", "")
+        name = get_frame(depth).f_globals.get("__name__", "")
     except ValueError:  # the interpreter itself
         return False
-    return name.partition(".")[0] in OURS
+    return name.partition(".")[0] in PROJECT_PACKAGES
 
 
 def is_socket(descriptor: object) -> bool:
@@ -71,42 +81,42 @@ def is_open(path: object) -> bool:
     """Return whether this process has a file open, which on Windows blocks moves and deletes."""
     if isinstance(path, int):
         return False
-    wanted = os.path.realpath(os.fsdecode(path))
+    real_path = os.path.realpath(os.fsdecode(path))
     for descriptor in os.listdir("/proc/self/fd"):
         try:
-            if os.readlink(f"/proc/self/fd/{descriptor}") == wanted:
+            if os.readlink(f"/proc/self/fd/{descriptor}") == real_path:
                 return True
         except OSError:
             continue
     return False
 
 
-def unmoved(call, files):
+def reject_open_files(call, path_count):
     """Wrap a function so that it fails if one of its first `path_count` arguments is open."""
 
-    def changed(*arguments, **options):
-        for path in arguments[:files]:
+    def wrapper(*arguments, **options):
+        for path in arguments[:path_count]:
             if is_open(path):
                 raise PermissionError(13, "Windows: file is in use by another process", str(path))
         return call(*arguments, **options)
 
-    return changed
+    return wrapper
 
 
-def for_files_only(call):
-    def changed(descriptor, *arguments):
+def reject_sockets(call):
+    def wrapper(descriptor, *arguments):
         if is_socket(descriptor):
             raise OSError(9, "a socket is not a file on Windows")
         return call(descriptor, *arguments)
 
-    return changed
+    return wrapper
 
 
 def open_file(path, flags, mode=0o777, **options):
     if os.path.isdir(path):
         raise PermissionError(13, "Windows cannot open directories", str(path))
-    assert flags & (TEXT_TO_BYTES | os.O_CLOEXEC), f"{path} is opened as text, without O_BINARY"
-    return os.open(path, flags & ~TEXT_TO_BYTES, mode, **options)
+    assert flags & (FAKE_O_BINARY | os.O_CLOEXEC), f"{path} is opened as text, without O_BINARY"
+    return os.open(path, flags & ~FAKE_O_BINARY, mode, **options)
 
 
 def select_sockets(*arguments):
@@ -117,68 +127,70 @@ def select_sockets(*arguments):
 
 
 def handle_signal(number, handler):
-    if number not in SIGNALS | {BREAK}:
+    if number not in WINDOWS_SIGNALS | {BREAK}:
         raise ValueError("invalid signal value")
     return signal.signal(number, handler)
 
 
-class Selector(selectors.SelectSelector):
+class WindowsSelector(selectors.SelectSelector):
     """The only selector on Windows, which accepts only sockets."""
 
     def register(self, fileobj, events, data=None):
-        if is_ours() and not is_socket(fileobj):
+        if called_from_project() and not is_socket(fileobj):
             raise OSError(10038, "select accepts only sockets on Windows")
         return super().register(fileobj, events, data)
 
 
-CHANGED = {
+REPLACED_ATTRIBUTES = {
     os: {
         "name": "nt",
-        "O_BINARY": TEXT_TO_BYTES,
+        "O_BINARY": FAKE_O_BINARY,
         "open": open_file,
-        "replace": unmoved(os.replace, 2),
-        "rename": unmoved(os.rename, 2),
-        "unlink": unmoved(os.unlink, 1),
-        "remove": unmoved(os.remove, 1),
-        "close": for_files_only(os.close),
-        "dup": for_files_only(os.dup),
-        "read": for_files_only(os.read),
-        "write": for_files_only(os.write),
+        "replace": reject_open_files(os.replace, 2),
+        "rename": reject_open_files(os.rename, 2),
+        "unlink": reject_open_files(os.unlink, 1),
+        "remove": reject_open_files(os.remove, 1),
+        "close": reject_sockets(os.close),
+        "dup": reject_sockets(os.dup),
+        "read": reject_sockets(os.read),
+        "write": reject_sockets(os.write),
     },
     select: {"select": select_sockets},
-    selectors: {"DefaultSelector": Selector},
+    selectors: {"DefaultSelector": WindowsSelector},
     signal: {"SIGBREAK": BREAK, "signal": handle_signal},
     subprocess: {"CREATE_NEW_PROCESS_GROUP": 0, "CREATE_NO_WINDOW": 0},
     sys: {"platform": "win32"},
 }
 
 
-class Module(ModuleType):
+class WindowsModule(ModuleType):
     """A module type that hides or replaces attributes when project code accesses them."""
 
     def __getattribute__(self, name):
-        if is_ours():
-            if name in HIDDEN_NAMES.get(id(self), ()):
+        if called_from_project():
+            if name in HIDDEN_BY_MODULE_ID.get(id(self), ()):
                 raise AttributeError(f"there is no {name} on Windows")
-            changed = CHANGED_NAMES.get(id(self), {})
-            if name in changed:
-                return changed[name]
+            replacements = REPLACED_BY_MODULE_ID.get(id(self), {})
+            if name in replacements:
+                return replacements[name]
         return super().__getattribute__(name)
 
 
-HIDDEN_NAMES = {id(module): frozenset(names.split()) for module, names in HIDDEN.items()}
-CHANGED_NAMES = {id(module): names for module, names in CHANGED.items()}
-for module in HIDDEN | CHANGED:
-    module.__class__ = Module
+HIDDEN_BY_MODULE_ID = {
+    id(module): frozenset(names.split()) for module, names in HIDDEN_ATTRIBUTES.items()
+}
+REPLACED_BY_MODULE_ID = {id(module): names for module, names in REPLACED_ATTRIBUTES.items()}
+for module in HIDDEN_ATTRIBUTES | REPLACED_ATTRIBUTES:
+    module.__class__ = WindowsModule
 
-plain_import = builtins.__import__
+original_import = builtins.__import__
 
 
 def import_module(name, globals=None, locals=None, fromlist=(), level=0):  # noqa: A002
-    asks = (globals or {}).get("__name__", "").partition(".")[0]
-    if name in NO_MODULES and asks in OURS:
+    importer = (globals or {}).get("__name__", "").partition(".")[0]
+    if name in UNAVAILABLE_MODULES and importer in PROJECT_PACKAGES:
         raise ModuleNotFoundError(f"No module named {name!r} on Windows", name=name)
-    return plain_import(name, globals, locals, fromlist, level)
+    return original_import(name, globals, locals, fromlist, level)
 
 
 builtins.__import__ = import_module
@@ -187,24 +199,24 @@ sys.modules["uvloop"] = None
 # -- event loops: unsupported methods raise NotImplementedError, as in AbstractEventLoop ---------
 
 
-def not_there(self, *_arguments, **_options):
+def not_implemented(self, *_arguments, **_options):
     raise NotImplementedError
 
 
 def add_reader(self, descriptor, callback, *arguments):
-    if is_ours() and not is_socket(descriptor):
+    if called_from_project() and not is_socket(descriptor):
         raise OSError(10038, "select accepts only sockets on Windows")
-    return plain_add_reader(self, descriptor, callback, *arguments)
+    return original_add_reader(self, descriptor, callback, *arguments)
 
 
 async def create_unix(self, *_arguments, **_options):
     raise NotImplementedError
 
 
-plain_add_reader = asyncio.selector_events.BaseSelectorEventLoop.add_reader
+original_add_reader = asyncio.selector_events.BaseSelectorEventLoop.add_reader
 asyncio.SelectorEventLoop.add_reader = add_reader
-asyncio.SelectorEventLoop.add_signal_handler = not_there
-asyncio.SelectorEventLoop.remove_signal_handler = not_there
+asyncio.SelectorEventLoop.add_signal_handler = not_implemented
+asyncio.SelectorEventLoop.remove_signal_handler = not_implemented
 asyncio.SelectorEventLoop.create_unix_server = create_unix
 asyncio.SelectorEventLoop.create_unix_connection = create_unix
 
@@ -213,9 +225,9 @@ class ProactorEventLoop(asyncio.SelectorEventLoop):
     """A stand-in for the default event loop on Windows, which does not support `add_reader`."""
 
     def add_reader(self, descriptor, callback, *arguments):
-        if is_ours():
+        if called_from_project():
             raise NotImplementedError
-        return plain_add_reader(self, descriptor, callback, *arguments)
+        return original_add_reader(self, descriptor, callback, *arguments)
 
 
 asyncio.DefaultEventLoopPolicy._loop_factory = ProactorEventLoop
@@ -223,13 +235,16 @@ asyncio.DefaultEventLoopPolicy._loop_factory = ProactorEventLoop
 # -- files that only Linux has ---------------------------------------------------------------------
 
 
-def no_proc(event, arguments):
+def block_proc_files(event, arguments):
     if event == "open" and isinstance(arguments[0], str) and arguments[0].startswith("/proc/"):
-        frame = frame_of(1)
+        frame = get_frame(1)
         while frame is not None and frame.f_globals.get("__name__") in {"pathlib", "io"}:
             frame = frame.f_back
-        if frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] in OURS:
+        if (
+            frame is not None
+            and frame.f_globals.get("__name__", "").partition(".")[0] in PROJECT_PACKAGES
+        ):
             raise FileNotFoundError(2, "there is no /proc on Windows", arguments[0])
 
 
-sys.addaudithook(no_proc)
+sys.addaudithook(block_proc_files)

@@ -19,15 +19,15 @@ from redislab.ring.proxy import ProxyNode
 from redislab.ring.proxy.conf import read_conf
 from redislab.server.main import environment
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 from tests.ring.nutcracker import nutcracker
 from tests.servers import HOST
 
-START_TIMEOUT_S = 30.0 * PATIENCE
-REPLY_TIMEOUT_S = 10.0 * PATIENCE
+START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
+REPLY_TIMEOUT_S = 10.0 * TIMEOUT_SCALE
 # After this long without a byte, assume that nothing more is coming.
 SILENCE_S = 0.15
-HANGS_UP = math.inf
+UNTIL_CLOSED = math.inf
 
 
 @dataclass(frozen=True)
@@ -52,13 +52,13 @@ def request(*words: bytes) -> bytes:
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
 
 
-def configuration(port: int, servers: Sequence[int | str], more: str = "") -> str:
+def configuration(port: int, servers: Sequence[int | str], directives: str = "") -> str:
     """Return a config file with one pool and the extra `directives`, one per line.
 
     Servers are given as local ports or as addresses. They get names, so that key placement does not
     depend on their ports.
     """
-    lines = [f"listen: {HOST}:{port}", "redis: true", *more.splitlines(), "servers:"]
+    lines = [f"listen: {HOST}:{port}", "redis: true", *directives.splitlines(), "servers:"]
     for at, server in enumerate(servers):
         address = server if isinstance(server, str) else f"{HOST}:{server}"
         lines.append(f"- {address}:1 shard-{at}")
@@ -66,19 +66,19 @@ def configuration(port: int, servers: Sequence[int | str], more: str = "") -> st
 
 
 @contextlib.asynccontextmanager
-async def real_proxy(servers: Sequence[int | str], more: str = "") -> AsyncIterator[Proxy]:
+async def real_proxy(servers: Sequence[int | str], directives: str = "") -> AsyncIterator[Proxy]:
     """Run real nutcracker."""
     program = nutcracker()
     port, stats_port = free_port(), free_port()
     with tempfile.TemporaryDirectory(prefix="redislab-proxy-") as folder:
         file = Path(folder) / "nutcracker.yml"
-        file.write_text(configuration(port, servers, more), encoding="utf-8")
+        file.write_text(configuration(port, servers, directives), encoding="utf-8")
         argv = ["-c", str(file), "-o", f"{folder}/log", "-p", f"{folder}/pid"]
         argv += ["-s", str(stats_port), "-a", HOST, "-i", "50"]
         process = await asyncio.create_subprocess_exec(program, *argv)
         try:
             async with asyncio.timeout(START_TIMEOUT_S):
-                while not await _listens(port):
+                while not await _is_listening(port):
                     assert process.returncode is None, (Path(folder) / "log").read_text()
                     await asyncio.sleep(0.01)
             yield Proxy("nutcracker", port, stats_port)
@@ -90,13 +90,13 @@ async def real_proxy(servers: Sequence[int | str], more: str = "") -> AsyncItera
 @contextlib.asynccontextmanager
 async def our_proxy(
     servers: Sequence[int | str],
-    more: str = "",
+    directives: str = "",
     log: Callable[[str], None] = lambda _line: None,
     files: int = 0,
 ) -> AsyncIterator[Proxy]:
     """Run our proxy in this process."""
     port, stats_port = free_port(), free_port()
-    config = read_conf(configuration(port, servers, more).encode(), "nutcracker.yml")
+    config = read_conf(configuration(port, servers, directives).encode(), "nutcracker.yml")
     config = replace(config, stats_port=stats_port)
     node = ProxyNode(config, environment(log, "proxy"), files=files)
     await node.start()
@@ -107,13 +107,15 @@ async def our_proxy(
 
 
 @contextlib.asynccontextmanager
-async def both(servers: Sequence[int | str], more: str = "") -> AsyncIterator[tuple[Proxy, Proxy]]:
+async def both_proxies(
+    servers: Sequence[int | str], directives: str = ""
+) -> AsyncIterator[tuple[Proxy, Proxy]]:
     """Run real nutcracker and our proxy."""
-    async with real_proxy(servers, more) as real, our_proxy(servers, more) as ours:
+    async with real_proxy(servers, directives) as real, our_proxy(servers, directives) as ours:
         yield real, ours
 
 
-async def _listens(port: int) -> bool:
+async def _is_listening(port: int) -> bool:
     try:
         _, writer = await asyncio.open_connection(HOST, port)
     except OSError:
@@ -123,21 +125,21 @@ async def _listens(port: int) -> bool:
 
 
 @dataclass(frozen=True)
-class Heard:
+class Received:
     """The bytes that a client received, and whether the proxy closed the connection."""
 
     data: bytes
     is_closed: bool
 
 
-async def ask(
+async def exchange(
     proxy: Proxy,
     data: bytes,
     *,
     lines: float = 1,
     silence: float = SILENCE_S,
     end: bytes | None = None,
-) -> Heard:
+) -> Received:
     """Send bytes on a new connection and collect the response until silence or `end`.
 
     Args:
@@ -150,16 +152,16 @@ async def ask(
     """
     reader, writer = await asyncio.open_connection(HOST, proxy.port)
     writer.write(data)
-    heard = b""
+    received = b""
     is_closed = False
     try:
         while not is_closed:
-            is_due = heard.count(b"\r\n") < lines
+            is_due = received.count(b"\r\n") < lines
             seconds = REPLY_TIMEOUT_S if is_due else silence
             piece = await asyncio.wait_for(reader.read(65536), seconds)
-            heard += piece
+            received += piece
             is_closed = not piece
-            if end is not None and heard.endswith(end):
+            if end is not None and received.endswith(end):
                 break
     except TimeoutError:
         pass
@@ -167,7 +169,7 @@ async def ask(
         is_closed = True
     finally:
         writer.close()
-    return Heard(heard, is_closed)
+    return Received(received, is_closed)
 
 
 async def call(proxy: Proxy, *words: bytes) -> bytes:
@@ -184,8 +186,8 @@ async def stats(proxy: Proxy) -> dict[str, object]:
     """Return the parsed JSON from the stats port."""
     reader, writer = await asyncio.open_connection(HOST, proxy.stats_port)
     try:
-        shown = json.loads(await asyncio.wait_for(reader.read(), REPLY_TIMEOUT_S))
+        parsed = json.loads(await asyncio.wait_for(reader.read(), REPLY_TIMEOUT_S))
     finally:
         writer.close()
-    assert isinstance(shown, dict)
-    return shown
+    assert isinstance(parsed, dict)
+    return parsed

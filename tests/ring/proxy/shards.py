@@ -13,17 +13,17 @@ from redislab.wire.requests import ProtocolError, RequestParser
 from tests.servers import HOST
 
 # A function that handles one command on a fake server.
-Manner = Callable[["Visit", list[bytes]], None]
+Behavior = Callable[["FakeConnection", list[bytes]], None]
 
 
-class Visit(asyncio.Protocol):
+class FakeConnection(asyncio.Protocol):
     """A connection to a fake server.
 
     Attributes:
         commands: The commands received on this connection.
     """
 
-    def __init__(self, shard: Shard) -> None:
+    def __init__(self, shard: FakeShard) -> None:
         self.shard = shard
         self.commands: list[list[bytes]] = []
         self._parser = RequestParser()
@@ -31,29 +31,29 @@ class Visit(asyncio.Protocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self.transport = transport
-        self.shard.visits.append(self)
+        self.shard.connections.append(self)
 
     def data_received(self, data: bytes) -> None:
         try:
             commands = self._parser.feed(data)
         except ProtocolError as broken:
-            self._take(broken.args[1])
-            self.say(b"-ERR %b\r\n" % broken.args[0].encode())
-            self.hang_up()
+            self._handle(broken.args[1])
+            self.send(b"-ERR %b\r\n" % broken.args[0].encode())
+            self.close()
         else:
-            self._take(commands)
+            self._handle(commands)
 
-    def _take(self, commands: list[list[bytes]]) -> None:
+    def _handle(self, commands: list[list[bytes]]) -> None:
         for words in commands:
             self.commands.append(words)
-            self.shard.manner(self, words)
+            self.shard.behavior(self, words)
 
-    def say(self, data: bytes) -> None:
+    def send(self, data: bytes) -> None:
         """Send bytes unless the connection is closing."""
         if not self.transport.is_closing():
             self.transport.write(data)
 
-    def hang_up(self) -> None:
+    def close(self) -> None:
         """Close the connection gracefully, after flushing pending output."""
         self.transport.close()
 
@@ -64,7 +64,7 @@ class Visit(asyncio.Protocol):
         self.transport.abort()
 
 
-class Shard:
+class FakeShard:
     """A fake server.
 
     Attributes:
@@ -73,70 +73,72 @@ class Shard:
         connections: All connections accepted so far.
     """
 
-    def __init__(self, manner: Manner) -> None:
-        self.manner = manner
-        self.visits: list[Visit] = []
+    def __init__(self, behavior: Behavior) -> None:
+        self.behavior = behavior
+        self.connections: list[FakeConnection] = []
         self.port = 0
 
     @property
     def commands(self) -> list[list[bytes]]:
         """The commands received on all connections, grouped by connection."""
-        return [words for visit in self.visits for words in visit.commands]
+        return [words for connection in self.connections for words in connection.commands]
 
 
 @contextlib.asynccontextmanager
-async def shard(manner: Manner, port: int = 0, *, path: Path | None = None) -> AsyncIterator[Shard]:
+async def fake_shard(
+    behavior: Behavior, port: int = 0, *, path: Path | None = None
+) -> AsyncIterator[FakeShard]:
     """Run a fake server on a port or a Unix socket for the duration of the block."""
-    made = Shard(manner)
+    fake = FakeShard(behavior)
     loop = asyncio.get_running_loop()
     if path is not None:
-        server = await loop.create_unix_server(lambda: Visit(made), path)
+        server = await loop.create_unix_server(lambda: FakeConnection(fake), path)
     else:
-        server = await loop.create_server(lambda: Visit(made), HOST, port)
-        made.port = server.sockets[0].getsockname()[1]
+        server = await loop.create_server(lambda: FakeConnection(fake), HOST, port)
+        fake.port = server.sockets[0].getsockname()[1]
     try:
-        yield made
+        yield fake
     finally:
         server.close()
-        for visit in made.visits:
-            visit.transport.abort()
+        for connection in fake.connections:
+            connection.transport.abort()
         await asyncio.sleep(0)  # let the connections close
 
 
 # -- behaviors -------------------------------------------------------------------------------------
 
 
-def well(visit: Visit, words: list[bytes]) -> None:
+def replies_ok(connection: FakeConnection, words: list[bytes]) -> None:
     """Reply OK to every command."""
-    visit.say(b"+OK\r\n")
+    connection.send(b"+OK\r\n")
 
 
-def silent(visit: Visit, words: list[bytes]) -> None:
+def silent(connection: FakeConnection, words: list[bytes]) -> None:
     """Never reply."""
 
 
-def says(data: bytes) -> Manner:
+def replies_with(data: bytes) -> Behavior:
     """Return a behavior that replies to every command with these bytes."""
 
-    def manner(visit: Visit, words: list[bytes]) -> None:
-        visit.say(data)
+    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+        connection.send(data)
 
-    return manner
+    return behavior
 
 
-def says_and_hangs_up(data: bytes) -> Manner:
+def replies_and_closes(data: bytes) -> Behavior:
     """Return a behavior that sends these bytes and closes the connection shortly after.
 
     nutcracker can miss an EOF that arrives together with the last bytes, and wait for its timeout.
     """
 
-    def manner(visit: Visit, words: list[bytes]) -> None:
-        visit.say(data)
-        asyncio.get_running_loop().call_later(0.03, visit.hang_up)
+    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+        connection.send(data)
+        asyncio.get_running_loop().call_later(0.03, connection.close)
 
-    return manner
+    return behavior
 
 
-def resets(visit: Visit, words: list[bytes]) -> None:
+def resets(connection: FakeConnection, words: list[bytes]) -> None:
     """Reset the connection."""
-    visit.reset()
+    connection.reset()

@@ -13,29 +13,29 @@ from redislab.ring.proxy import conf
 from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.ring.proxy.main import _resolves
 from tests.ring.nutcracker import nutcracker
-from tests.ring.proxy.bad_files import BAD, GOOD
+from tests.ring.proxy.bad_files import INVALID_CONFIGS, VALID_CONFIG
 
 # Prefixes of nutcracker log lines that are not about the config file.
-_OTHER = ("address resolution", "nutcracker-", "run, rabbit", "done, rabbit")
+_UNRELATED_PREFIXES = ("address resolution", "nutcracker-", "run, rabbit", "done, rabbit")
 # What our message adds: the YAML parser's description and the location.
-_MORE = re.compile(r"(: [^(]+)?( \(line \d+, column \d+\))?").fullmatch
-AT_ONCE = 8
+_ADDED_DETAIL = re.compile(r"(: [^(]+)?( \(line \d+, column \d+\))?").fullmatch
+CONCURRENCY = 8
 FILE = "nutcracker.yml"
 
 
-def refused(text: str) -> str:
+def rejection_message(text: str) -> str:
     with pytest.raises(ConfError) as caught:
         read_conf(text.encode("utf-8", "surrogateescape"), FILE, resolves=_resolves)
     return str(caught.value)
 
 
-async def _real(folder: Path, number: int, text: str) -> tuple[int | None, list[str]]:
+async def _run_nutcracker(folder: Path, number: int, text: str) -> tuple[int | None, list[str]]:
     """Save a config as FILE; return nutcracker's exit code and its log lines about it."""
-    where = folder / str(number)
-    where.mkdir()
-    (where / FILE).write_bytes(text.encode("utf-8", "surrogateescape"))
+    directory = folder / str(number)
+    directory.mkdir()
+    (directory / FILE).write_bytes(text.encode("utf-8", "surrogateescape"))
     argv = ["-c", FILE, "-o", "log", "-p", "pid", "-a", "127.0.0.1"]
-    process = await asyncio.create_subprocess_exec(nutcracker(), *argv, cwd=where, stderr=-3)
+    process = await asyncio.create_subprocess_exec(nutcracker(), *argv, cwd=directory, stderr=-3)
     try:
         code = await asyncio.wait_for(process.wait(), 20)
     except TimeoutError:
@@ -43,28 +43,30 @@ async def _real(folder: Path, number: int, text: str) -> tuple[int | None, list[
         await process.wait()
         code = None
     # [date time] file.c:line message
-    lines = [line.split(" ", 3)[3] for line in (where / "log").read_text().splitlines()]
-    return code, [line for line in lines if not line.startswith(_OTHER)]
+    lines = [line.split(" ", 3)[3] for line in (directory / "log").read_text().splitlines()]
+    return code, [line for line in lines if not line.startswith(_UNRELATED_PREFIXES)]
 
 
-def test_nutcracker_refuses_each_in_the_same_words(tmp_path: Path) -> None:
+def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) -> None:
     """Our message appends the YAML parser's description and the location."""
 
-    async def judge() -> dict[str, tuple[int | None, list[str]]]:
-        gate = asyncio.Semaphore(AT_ONCE)
+    async def run_all() -> dict[str, tuple[int | None, list[str]]]:
+        gate = asyncio.Semaphore(CONCURRENCY)
 
-        async def one(number: int, name: str) -> tuple[int | None, list[str]]:
+        async def run_one(number: int, name: str) -> tuple[int | None, list[str]]:
             async with gate:
-                return await _real(tmp_path, number, BAD[name])
+                return await _run_nutcracker(tmp_path, number, INVALID_CONFIGS[name])
 
-        results = await asyncio.gather(*(one(at, name) for at, name in enumerate(BAD)))
-        return dict(zip(BAD, results, strict=True))
+        results = await asyncio.gather(
+            *(run_one(at, name) for at, name in enumerate(INVALID_CONFIGS))
+        )
+        return dict(zip(INVALID_CONFIGS, results, strict=True))
 
-    for name, (code, lines) in asyncio.run(judge()).items():
-        ours = refused(BAD[name])
+    for name, (code, lines) in asyncio.run(run_all()).items():
+        ours = rejection_message(INVALID_CONFIGS[name])
         assert (code, len(lines)) == (1, 1), name
         assert ours.startswith(lines[0]), name
-        assert _MORE(ours[len(lines[0]) :]), name
+        assert _ADDED_DETAIL(ours[len(lines[0]) :]), name
 
 
 @pytest.mark.parametrize(
@@ -79,31 +81,31 @@ def test_nutcracker_refuses_each_in_the_same_words(tmp_path: Path) -> None:
         ("no listen", 1, 1),
     ],
 )
-def test_it_is_told_where(name: str, line: int, column: int) -> None:
-    told = refused(BAD[name])
-    assert told.endswith(f" (line {line}, column {column})")
-    assert ("it is a tab: indent with spaces" in told) == (name == "a tab")
+def test_error_message_includes_line_and_column(name: str, line: int, column: int) -> None:
+    message = rejection_message(INVALID_CONFIGS[name])
+    assert message.endswith(f" (line {line}, column {column})")
+    assert ("it is a tab: indent with spaces" in message) == (name == "a tab")
 
 
-def test_the_words_are_the_same_where_yaml_is_python_only(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_messages_are_the_same_without_libyaml(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the YAML parser's own descriptions differ."""
-    compiled = {name: refused(text) for name, text in BAD.items()}
+    compiled = {name: rejection_message(text) for name, text in INVALID_CONFIGS.items()}
     monkeypatch.setattr(conf, "_LOADER", yaml.Loader)
-    for name, text in BAD.items():
+    for name, text in INVALID_CONFIGS.items():
         if compiled[name].startswith("conf: failed (err"):
             head = compiled[name].split(":")[1]
-            assert refused(text).startswith(f"conf:{head}:"), name
+            assert rejection_message(text).startswith(f"conf:{head}:"), name
         else:
-            assert refused(text) == compiled[name]
+            assert rejection_message(text) == compiled[name]
 
 
-def test_no_depth_crashes_the_reader() -> None:
+def test_deep_nesting_does_not_crash_the_parser() -> None:
     """PyYAML composes recursively, and with libyaml it does so in C."""
-    assert "has sequence at depth 0" in refused(f"{'- ' * 100_000}a\n")
+    assert "has sequence at depth 0" in rejection_message(f"{'- ' * 100_000}a\n")
 
 
-def test_the_file_of_the_course_is_taken_as_it_stands() -> None:
-    (pool,) = read_conf(GOOD.encode(), FILE).pools
+def test_course_config_is_accepted_unchanged() -> None:
+    (pool,) = read_conf(VALID_CONFIG.encode(), FILE).pools
     assert pool.name == "alpha"
     assert (pool.listen.host, pool.listen.port) == ("127.0.0.1", 22121)
     assert (pool.hash, pool.distribution, pool.timeout) == ("fnv1a_64", "ketama", -1)
@@ -112,7 +114,7 @@ def test_the_file_of_the_course_is_taken_as_it_stands() -> None:
     assert [server.port for server in pool.servers] == [7601, 7602, 7603]
 
 
-def test_what_is_not_said_is_what_nutcracker_takes() -> None:
+def test_defaults_match_nutcracker() -> None:
     text = "a:\n  listen: /tmp/a.sock 600\n  redis: true\n  servers:\n   - /tmp/b.sock:2 b\n"
     (pool,) = read_conf(text.encode(), FILE).pools
     assert (pool.listen.host, pool.listen.port, pool.listen.permissions) == (
@@ -126,22 +128,22 @@ def test_what_is_not_said_is_what_nutcracker_takes() -> None:
     assert (server.host, server.port, server.weight, server.name) == ("/tmp/b.sock", 0, 2, "b")
 
 
-def test_a_pool_of_memcached_is_refused_by_name() -> None:
+def test_memcached_pool_is_rejected_by_name() -> None:
     for other in ("redis: false", "timeout: 1"):
-        message = refused(GOOD.replace("redis: true", other))
+        message = rejection_message(VALID_CONFIG.replace("redis: true", other))
         assert "pool 'alpha' is one of memcached" in message
 
 
-def test_a_number_that_no_int_holds_is_none() -> None:
+def test_number_overflowing_c_int_is_rejected() -> None:
     """nutcracker reads 4294967297 as 1."""
-    line = GOOD.replace("2000", "4294967297")
-    assert 'directive "server_retry_timeout" is not a number' in refused(line)
+    line = VALID_CONFIG.replace("2000", "4294967297")
+    assert 'directive "server_retry_timeout" is not a number' in rejection_message(line)
 
 
 def test_pools_are_in_the_order_of_nutcracker() -> None:
     """Shorter names come first, which is also the order in the stats."""
     text = "".join(
-        GOOD.replace("alpha", name).replace("22121", str(port))
+        VALID_CONFIG.replace("alpha", name).replace("22121", str(port))
         for name, port in (("beta", 22122), ("omega", 22123), ("a", 22124))
     )
     assert [pool.name for pool in read_conf(text.encode(), FILE).pools] == ["a", "beta", "omega"]

@@ -11,52 +11,61 @@ from collections.abc import Iterator
 import pytest
 
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE
-from tests.ring.proxy.proxies import HOST, Proxy, ask, both, call, our_proxy, request, stats
+from tests.patience import TIMEOUT_SCALE
+from tests.ring.proxy.proxies import (
+    HOST,
+    Proxy,
+    both_proxies,
+    call,
+    exchange,
+    our_proxy,
+    request,
+    stats,
+)
 from tests.ring.proxy.shards import (
-    Manner,
-    Visit,
+    Behavior,
+    FakeConnection,
+    fake_shard,
+    replies_and_closes,
+    replies_ok,
+    replies_with,
     resets,
-    says,
-    says_and_hangs_up,
-    shard,
     silent,
-    well,
 )
 
-AT_ONCE = 6
+CONCURRENCY = 6
 GET = request(b"GET", b"a")
-MANNERS: dict[str, Manner] = {
+BEHAVIORS: dict[str, Behavior] = {
     "says nothing": silent,
-    "hangs up": says_and_hangs_up(b""),
-    "dies in a reply": says_and_hangs_up(b"$5\r\nab"),
-    "dies after a reply, in the next": says_and_hangs_up(b"+OK\r\n$5\r\nab"),
+    "hangs up": replies_and_closes(b""),
+    "dies in a reply": replies_and_closes(b"$5\r\nab"),
+    "dies after a reply, in the next": replies_and_closes(b"+OK\r\n$5\r\nab"),
     "resets": resets,
-    "says what is no reply": says(b"hello\r\n"),
-    "begins what is no reply": says(b"$j"),
-    "says a number that is none": says(b":1 2\r\n"),
-    "has half a line end in a line": says(b"+a\rb\r\n"),
-    "says a reply, and then what is none": says(b"+OK\r\nhello\r\n"),
-    "speaks RESP3": says(b"_\r\n"),
-    "says more than it announced": says(b"$2\r\nabc\r\n"),
-    "says what nobody asked for": says(b"+OK\r\n+OK\r\n"),
-    "is loading": says(b"-LOADING Redis is loading the dataset in memory\r\n"),
-    "is out of memory": says(b"-OOM command not allowed\r\n"),
-    "is busy": says(b"-BUSY Redis is busy\r\n"),
-    "has the key already": says(b"-BUSYKEY Target key name already exists.\r\n"),
-    "says arrays in arrays": says(b"*2\r\n*1\r\n:1\r\n*2\r\n$1\r\na\r\n$-1\r\n"),
-    "says no array": says(b"*-1\r\n"),
-    "is well": well,
+    "says what is no reply": replies_with(b"hello\r\n"),
+    "begins what is no reply": replies_with(b"$j"),
+    "says a number that is none": replies_with(b":1 2\r\n"),
+    "has half a line end in a line": replies_with(b"+a\rb\r\n"),
+    "says a reply, and then what is none": replies_with(b"+OK\r\nhello\r\n"),
+    "speaks RESP3": replies_with(b"_\r\n"),
+    "says more than it announced": replies_with(b"$2\r\nabc\r\n"),
+    "says what nobody asked for": replies_with(b"+OK\r\n+OK\r\n"),
+    "is loading": replies_with(b"-LOADING Redis is loading the dataset in memory\r\n"),
+    "is out of memory": replies_with(b"-OOM command not allowed\r\n"),
+    "is busy": replies_with(b"-BUSY Redis is busy\r\n"),
+    "has the key already": replies_with(b"-BUSYKEY Target key name already exists.\r\n"),
+    "says arrays in arrays": replies_with(b"*2\r\n*1\r\n:1\r\n*2\r\n$1\r\na\r\n$-1\r\n"),
+    "says no array": replies_with(b"*-1\r\n"),
+    "is well": replies_ok,
 }
-STATS_S = 0.12 * PATIENCE
+STATS_DELAY_S = 0.12 * TIMEOUT_SCALE
 """The maximum age of real nutcracker's stats."""
 
-COUNTED = ("server_eof", "server_err", "server_timedout")
-COUNTED += ("requests", "request_bytes", "responses", "response_bytes")
+SERVER_COUNTERS = ("server_eof", "server_err", "server_timedout")
+SERVER_COUNTERS += ("requests", "request_bytes", "responses", "response_bytes")
 
 
 @pytest.fixture(autouse=True)
-def judge() -> Iterator[None]:
+def require_nutcracker() -> Iterator[None]:
     """Skip the test if nutcracker is not installed."""
     from tests.ring.nutcracker import nutcracker
 
@@ -64,52 +73,52 @@ def judge() -> Iterator[None]:
     return
 
 
-def timeout(manner: str) -> str:
+def timeout_directive(behavior: str) -> str:
     """Return a short timeout only for the silent server; others may be slow on a busy machine."""
-    return f"timeout: {100 * PATIENCE if manner == 'says nothing' else 5000 * PATIENCE:.0f}"
+    return f"timeout: {100 * TIMEOUT_SCALE if behavior == 'says nothing' else 5000 * TIMEOUT_SCALE:.0f}"
 
 
-async def _counted(proxy: Proxy) -> list[object]:
+async def _counters(proxy: Proxy) -> list[object]:
     """Return a proxy's forwarding errors and the counters of its first server."""
-    await asyncio.sleep(STATS_S)
+    await asyncio.sleep(STATS_DELAY_S)
     pool = (await stats(proxy))["alpha"]
     assert isinstance(pool, dict)
     server = pool["shard-0"]
-    return [pool["forward_error"], *(server[name] for name in COUNTED)]
+    return [pool["forward_error"], *(server[name] for name in SERVER_COUNTERS)]
 
 
-def test_clients_are_told_the_same() -> None:
-    gate = asyncio.Semaphore(AT_ONCE)
+def test_server_faults_give_the_same_replies_and_stats_as_nutcracker() -> None:
+    gate = asyncio.Semaphore(CONCURRENCY)
 
     async def compare(name: str) -> None:
         async with (
             gate,
-            shard(MANNERS[name]) as server,
-            both([server.port], timeout(name)) as proxies,
+            fake_shard(BEHAVIORS[name]) as server,
+            both_proxies([server.port], timeout_directive(name)) as proxies,
         ):
-            heard = [await ask(proxy, GET + GET, lines=2) for proxy in proxies]
-            assert heard[0] == heard[1], name
-            assert heard[0].data.count(b"\r\n") >= 2, name
-            assert not heard[0].is_closed, name
-            assert await _counted(proxies[0]) == await _counted(proxies[1]), name
+            received = [await exchange(proxy, GET + GET, lines=2) for proxy in proxies]
+            assert received[0] == received[1], name
+            assert received[0].data.count(b"\r\n") >= 2, name
+            assert not received[0].is_closed, name
+            assert await _counters(proxies[0]) == await _counters(proxies[1]), name
 
     async def compare_all() -> None:
-        await asyncio.gather(*map(compare, MANNERS))
+        await asyncio.gather(*map(compare, BEHAVIORS))
 
     asyncio.run(compare_all())
 
 
-def test_nobody_listens() -> None:
+def test_connection_refused_is_reported_immediately() -> None:
     """This also holds for the fragments of a split request."""
 
     async def compare() -> None:
-        async with both([free_port(), free_port()], "timeout: 5000") as proxies:
+        async with both_proxies([free_port(), free_port()], "timeout: 5000") as proxies:
             for proxy in proxies:
                 for words in ([b"GET", b"a"], [b"DEL", b"a", b"b", b"c", b"d"]):
-                    heard = await asyncio.wait_for(call(proxy, *words), 1 * PATIENCE)
-                    assert heard == b"-ERR Connection refused\r\n"
+                    received = await asyncio.wait_for(call(proxy, *words), 1 * TIMEOUT_SCALE)
+                    assert received == b"-ERR Connection refused\r\n"
             # One error per request, not per fragment.
-            counted = [await _counted(proxy) for proxy in proxies]
+            counted = [await _counters(proxy) for proxy in proxies]
             assert counted[0] == counted[1]
             assert counted[0][0] == 2
 
@@ -117,41 +126,43 @@ def test_nobody_listens() -> None:
 
 
 @pytest.mark.parametrize("host", ["no.such.host.invalid", "a" * 80, "..."])
-def test_a_host_that_is_none_is_told_at_once(host: str) -> None:
+def test_unresolvable_host_is_reported_immediately(host: str) -> None:
     async def compare() -> None:
-        async with both([f"{host}:7601"]) as proxies:
+        async with both_proxies([f"{host}:7601"]) as proxies:
             for proxy in proxies:
-                heard = await asyncio.wait_for(call(proxy, b"GET", b"a"), 5 * PATIENCE)
-                assert heard == b"-ERR Host is down\r\n"
+                received = await asyncio.wait_for(call(proxy, b"GET", b"a"), 5 * TIMEOUT_SCALE)
+                assert received == b"-ERR Host is down\r\n"
 
     asyncio.run(compare())
 
 
-def test_a_server_that_is_back_is_used_at_once() -> None:
+def test_restarted_server_is_used_immediately() -> None:
     async def compare() -> None:
         port = free_port()
-        async with both([port]) as proxies:
+        async with both_proxies([port]) as proxies:
             for proxy in proxies:
                 assert await call(proxy, b"GET", b"a") == b"-ERR Connection refused\r\n"
-            async with shard(well, port):
+            async with fake_shard(replies_ok, port):
                 for proxy in proxies:
                     assert await call(proxy, b"GET", b"a") == b"+OK\r\n"
 
     asyncio.run(compare())
 
 
-def _joins(visit: Visit, words: list[bytes]) -> None:
+def _answer_fragments(connection: FakeConnection, words: list[bytes]) -> None:
     """Reply to the fragments of split requests."""
     name, keys = words[0].lower(), words[1:]
     if name == b"mget":
-        visit.say(b"*%d\r\n" % len(keys) + b"".join(b"$%d\r\n%b\r\n" % (len(k), k) for k in keys))
+        connection.send(
+            b"*%d\r\n" % len(keys) + b"".join(b"$%d\r\n%b\r\n" % (len(k), k) for k in keys)
+        )
     else:
-        visit.say(b"+OK\r\n" if name == b"mset" else b":%d\r\n" % len(keys))
+        connection.send(b"+OK\r\n" if name == b"mset" else b":%d\r\n" % len(keys))
 
 
 # With fnv1a_64, keys that differ only at the end get similar hashes.
 KEYS = [b"%d-key" % number for number in range(8)]
-SPLIT = [
+SPLIT_REQUESTS = [
     [b"MGET", *KEYS, KEYS[0]],
     [b"DEL", *KEYS],
     [b"UNLINK", *KEYS],
@@ -161,27 +172,31 @@ SPLIT = [
 
 
 @pytest.mark.parametrize("name", ["is well", "hangs up", "says nothing", "refuses"])
-def test_split_requests_are_joined(name: str) -> None:
+def test_split_request_replies_are_merged(name: str) -> None:
     """If one fragment fails, the whole request fails. Both proxies send the same fragments."""
-    manner = {**MANNERS, "is well": _joins, "refuses": says(b"-WRONGTYPE no\r\n")}[name]
+    behavior = {
+        **BEHAVIORS,
+        "is well": _answer_fragments,
+        "refuses": replies_with(b"-WRONGTYPE no\r\n"),
+    }[name]
 
     async def compare() -> None:
         async with (
-            shard(_joins) as good,
-            shard(manner) as other,
-            both([good.port, other.port], timeout(name)) as proxies,
+            fake_shard(_answer_fragments) as good,
+            fake_shard(behavior) as other,
+            both_proxies([good.port, other.port], timeout_directive(name)) as proxies,
         ):
             outcomes = []
             for proxy in proxies:
-                good.visits.clear()
-                other.visits.clear()
-                heard = [await call(proxy, *words) for words in SPLIT]
-                errors, *_ = await _counted(proxy)
-                outcomes.append((heard, good.commands, other.commands, errors))
+                good.connections.clear()
+                other.connections.clear()
+                received = [await call(proxy, *words) for words in SPLIT_REQUESTS]
+                errors, *_ = await _counters(proxy)
+                outcomes.append((received, good.commands, other.commands, errors))
             assert outcomes[0] == outcomes[1]
-            names = [words[0].lower() for words in SPLIT]
-            asked = [[words[0] for words in commands] for commands in outcomes[0][1:3]]
-            assert asked == [names] * 2
+            names = [words[0].lower() for words in SPLIT_REQUESTS]
+            forwarded = [[words[0] for words in commands] for commands in outcomes[0][1:3]]
+            assert forwarded == [names] * 2
 
     asyncio.run(compare())
 
@@ -189,81 +204,88 @@ def test_split_requests_are_joined(name: str) -> None:
 AUTH = "redis_auth: secret"
 
 
-def test_a_password_is_asked_for_and_given() -> None:
+def test_redis_auth_is_required_from_clients_and_sent_to_servers() -> None:
     async def compare() -> None:
-        async with shard(well) as server, both([server.port], AUTH) as proxies:
+        async with fake_shard(replies_ok) as server, both_proxies([server.port], AUTH) as proxies:
             outcomes = []
             for proxy in proxies:
-                server.visits.clear()
+                server.connections.clear()
                 calls = ["GET a", "PING", "AUTH no", "MGET a b", "AUTH secret", "PING", "SET b x"]
                 calls += ["AUTH bad", "PING", "GET a"]
-                asked = b"".join(request(*words.encode().split()) for words in calls)
-                outcomes.append((await ask(proxy, asked, lines=len(calls)), server.commands))
+                sent = b"".join(request(*words.encode().split()) for words in calls)
+                outcomes.append((await exchange(proxy, sent, lines=len(calls)), server.commands))
             assert outcomes[0] == outcomes[1]
             assert outcomes[0][1] == [[b"AUTH", b"secret"], [b"SET", b"b", b"x"]]
             # The proxy's own AUTH does not count as a client request.
-            assert await _counted(proxies[0]) == await _counted(proxies[1])
+            assert await _counters(proxies[0]) == await _counters(proxies[1])
 
     asyncio.run(compare())
 
 
-def test_a_database_is_chosen_on_each_connection() -> None:
+def test_redis_db_is_selected_on_each_connection() -> None:
     async def compare() -> None:
-        async with shard(well) as server, both([server.port], "redis_db: 3") as proxies:
+        async with (
+            fake_shard(replies_ok) as server,
+            both_proxies([server.port], "redis_db: 3") as proxies,
+        ):
             for proxy in proxies:
-                server.visits.clear()
+                server.connections.clear()
                 assert await call(proxy, b"GET", b"a") == b"+OK\r\n"
                 assert server.commands == [[b"SELECT", b"3"], [b"GET", b"a"]]
 
     asyncio.run(compare())
 
 
-def test_logging_in_comes_before_choosing_the_database() -> None:
+def test_auth_is_sent_before_select() -> None:
     """twemproxy sends them in the opposite order, and so ends up using database 0."""
 
-    async def tell() -> None:
-        async with shard(well) as server, our_proxy([server.port], f"{AUTH}\nredis_db: 3") as proxy:
-            await ask(proxy, request(b"AUTH", b"secret") + GET, lines=2)
+    async def check() -> None:
+        async with (
+            fake_shard(replies_ok) as server,
+            our_proxy([server.port], f"{AUTH}\nredis_db: 3") as proxy,
+        ):
+            await exchange(proxy, request(b"AUTH", b"secret") + GET, lines=2)
             assert [words[0] for words in server.commands] == [b"AUTH", b"SELECT", b"GET"]
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
 @pytest.mark.parametrize("more", ["preconnect: true", "server_connections: 3", ""])
-def test_as_many_connections_are_made(more: str) -> None:
+def test_server_connection_count_matches_nutcracker(more: str) -> None:
     """Connections are counted before any request and after four clients' requests."""
 
     async def compare() -> None:
         counts = []
         for start in (0, 1):
-            async with shard(well) as server, both([server.port], more) as proxies:
+            async with (
+                fake_shard(replies_ok) as server,
+                both_proxies([server.port], more) as proxies,
+            ):
                 proxy = proxies[start]
                 await asyncio.sleep(0.05)
-                counts.append([len(server.visits)])
-                server.visits.clear()
+                counts.append([len(server.connections)])
+                server.connections.clear()
                 for _ in range(4):
                     assert await call(proxy, b"GET", b"a") == b"+OK\r\n"
-                counts[-1].append(len(server.visits))
+                counts[-1].append(len(server.connections))
         assert counts[0] == counts[1]
 
     asyncio.run(compare())
 
 
-AWAY_S = 0.4 * PATIENCE
-EJECT = (
-    f"auto_eject_hosts: true\nserver_failure_limit: 2\nserver_retry_timeout: {AWAY_S * 1000:.0f}"
-)
+RETRY_TIMEOUT_S = 0.4 * TIMEOUT_SCALE
+EJECTION_DIRECTIVES = f"auto_eject_hosts: true\nserver_failure_limit: 2\nserver_retry_timeout: {RETRY_TIMEOUT_S * 1000:.0f}"
 
 
 def test_a_server_is_ejected_and_comes_back() -> None:
     """Its keys go to the other server meanwhile. Both proxies return the same errors."""
 
     async def compare() -> None:
-        async with shard(says(b"+one\r\n")) as stays:
+        async with fake_shard(replies_with(b"+one\r\n")) as stays:
             port = free_port()
-            async with both([stays.port, port], EJECT) as proxies:
+            async with both_proxies([stays.port, port], EJECTION_DIRECTIVES) as proxies:
                 key = KEYS[0]
-                async with shard(says(b"+two\r\n"), port):
+                async with fake_shard(replies_with(b"+two\r\n"), port):
                     for key in KEYS:
                         if await call(proxies[0], b"GET", key) == b"+two\r\n":
                             break
@@ -271,15 +293,15 @@ def test_a_server_is_ejected_and_comes_back() -> None:
                         assert await call(proxy, b"GET", key) == b"+two\r\n"
                 # Killing the server closed its connections, which already counts as one failure.
                 for proxy in proxies:
-                    heard = [await call(proxy, b"GET", key) for _ in range(3)]
-                    assert heard == [b"-ERR Connection refused\r\n", b"+one\r\n", b"+one\r\n"]
-                async with shard(says(b"+two\r\n"), port):
+                    received = [await call(proxy, b"GET", key) for _ in range(3)]
+                    assert received == [b"-ERR Connection refused\r\n", b"+one\r\n", b"+one\r\n"]
+                async with fake_shard(replies_with(b"+two\r\n"), port):
                     for proxy in proxies:
                         assert await call(proxy, b"GET", key) == b"+one\r\n"
-                    await asyncio.sleep(AWAY_S + 0.05)
+                    await asyncio.sleep(RETRY_TIMEOUT_S + 0.05)
                     for proxy in proxies:
                         assert await call(proxy, b"GET", key) == b"+two\r\n"
-                await asyncio.sleep(STATS_S)
+                await asyncio.sleep(STATS_DELAY_S)
                 for proxy in proxies:
                     pool = (await stats(proxy))["alpha"]
                     assert isinstance(pool, dict)
@@ -290,18 +312,18 @@ def test_a_server_is_ejected_and_comes_back() -> None:
 
 
 @pytest.mark.parametrize("limit", [1, 0])
-def test_with_all_ejected_there_is_an_error_and_no_hang(limit: int) -> None:
+def test_requests_fail_promptly_when_all_servers_are_ejected(limit: int) -> None:
     """A limit of 0 ejects at the first failure, too."""
 
     async def compare() -> None:
         more = f"auto_eject_hosts: true\nserver_failure_limit: {limit}\n"
         more += "server_retry_timeout: 30000"
-        async with both([free_port(), free_port()], more) as proxies:
+        async with both_proxies([free_port(), free_port()], more) as proxies:
             for proxy in proxies:
                 for key in KEYS:
-                    heard = await asyncio.wait_for(call(proxy, b"GET", key), 1 * PATIENCE)
-                    assert heard == b"-ERR Connection refused\r\n"
-            await asyncio.sleep(STATS_S)
+                    received = await asyncio.wait_for(call(proxy, b"GET", key), 1 * TIMEOUT_SCALE)
+                    assert received == b"-ERR Connection refused\r\n"
+            await asyncio.sleep(STATS_DELAY_S)
             for proxy in proxies:
                 pool = (await stats(proxy))["alpha"]
                 assert isinstance(pool, dict)
@@ -310,14 +332,14 @@ def test_with_all_ejected_there_is_an_error_and_no_hang(limit: int) -> None:
     asyncio.run(compare())
 
 
-def test_a_slow_server_keeps_nobody_else_waiting() -> None:
+def test_slow_server_does_not_block_other_clients() -> None:
     """The client waiting for it gets its earlier replies, and other clients get all of theirs."""
 
     async def compare() -> None:
         async with (
-            shard(well) as quick,
-            shard(silent) as slow,
-            both([quick.port, slow.port], f"timeout: {400 * PATIENCE:.0f}") as proxies,
+            fake_shard(replies_ok) as quick,
+            fake_shard(silent) as slow,
+            both_proxies([quick.port, slow.port], f"timeout: {400 * TIMEOUT_SCALE:.0f}") as proxies,
         ):
             assert proxies[1].node is not None
             (pool,) = proxies[1].node.pools.values()
@@ -326,11 +348,15 @@ def test_a_slow_server_keeps_nobody_else_waiting() -> None:
             for proxy in proxies:
                 reader, writer = await asyncio.open_connection(HOST, proxy.port)
                 writer.write(on_quick + on_slow + on_quick)
-                assert await asyncio.wait_for(reader.readexactly(5), 0.2 * PATIENCE) == b"+OK\r\n"
+                assert (
+                    await asyncio.wait_for(reader.readexactly(5), 0.2 * TIMEOUT_SCALE) == b"+OK\r\n"
+                )
                 for _ in range(3):
-                    assert await asyncio.wait_for(call(proxy, b"GET", placed[0]), 0.2 * PATIENCE)
+                    assert await asyncio.wait_for(
+                        call(proxy, b"GET", placed[0]), 0.2 * TIMEOUT_SCALE
+                    )
                 rest = (
-                    await asyncio.wait_for(reader.readline(), 2 * PATIENCE),
+                    await asyncio.wait_for(reader.readline(), 2 * TIMEOUT_SCALE),
                     await reader.readline(),
                 )
                 assert rest == (b"-ERR Connection timed out\r\n", b"+OK\r\n")

@@ -10,13 +10,13 @@ import pytest
 
 from redislab.server.facts import COMMANDS as FACTS
 from tests.ring.proxy.proxies import (
-    HANGS_UP,
     REPLY_TIMEOUT_S,
-    Heard,
+    UNTIL_CLOSED,
     Proxy,
-    ask,
-    both,
+    Received,
+    both_proxies,
     call,
+    exchange,
     request,
 )
 from tests.servers import HOST, real_server
@@ -59,25 +59,25 @@ CALLS = [
 def test_requests_are_answered_in_order(servers: list[int]) -> None:
     """Send all calls in one pipeline, then each on its own connection."""
 
-    async def told(proxy: Proxy, *calls: list[bytes]) -> Heard:
+    async def send_calls(proxy: Proxy, *calls: list[bytes]) -> Received:
         data = b"".join(request(*words) for words in (*calls, [b"GET", b"the end"]))
-        return await ask(proxy, data, silence=REPLY_TIMEOUT_S, end=b"$7\r\nthe end\r\n")
+        return await exchange(proxy, data, silence=REPLY_TIMEOUT_S, end=b"$7\r\nthe end\r\n")
 
     async def compare() -> None:
-        async with both(servers) as proxies:
-            heard = []
+        async with both_proxies(servers) as proxies:
+            received = []
             assert await call(proxies[0], b"SET", b"the end", b"the end") == b"+OK\r\n"
             for proxy in proxies:
-                together = await told(proxy, *CALLS)
-                alone = [await told(proxy, words) for words in CALLS]
-                heard.append((together, alone))
-            assert heard[0] == heard[1]
-            assert b"+OK\r\n$1\r\nb\r\n$-1\r\n" in heard[0][0].data
+                together = await send_calls(proxy, *CALLS)
+                alone = [await send_calls(proxy, words) for words in CALLS]
+                received.append((together, alone))
+            assert received[0] == received[1]
+            assert b"+OK\r\n$1\r\nb\r\n$-1\r\n" in received[0][0].data
 
     asyncio.run(compare())
 
 
-def test_the_same_commands_go_through(servers: list[int]) -> None:
+def test_supported_commands_match_nutcracker(servers: list[int]) -> None:
     """Try every Redis 7.0 command with up to seven arguments: is it answered or closed?"""
     names = sorted(name for name in FACTS if b"|" not in name)
 
@@ -92,7 +92,7 @@ def test_the_same_commands_go_through(servers: list[int]) -> None:
         return "goes" if got else "closed"
 
     async def compare() -> None:
-        async with both(servers) as (real, ours):
+        async with both_proxies(servers) as (real, ours):
             for name in names:
                 theirs, mine = [
                     await asyncio.gather(*(outcome(proxy, name, count) for count in range(8)))
@@ -135,24 +135,26 @@ GARBAGE = {
     "a refused one after QUIT": request(b"PING") + request(b"QUIT") + request(b"KEYS", b"*"),
 }
 # The cases that leave the connection open, with the number of reply lines.
-STAYS = {"not all of a request": 0, "the longest key": 1, "the longest password": 1}
+STAYS_OPEN = {"not all of a request": 0, "the longest key": 1, "the longest password": 1}
 
 
 @pytest.mark.parametrize("name", GARBAGE)
-def test_garbage_closes_the_connection_and_no_other(
+def test_garbage_closes_only_the_offending_connection(
     name: str, proxies: tuple[Proxy, Proxy], runner: asyncio.Runner
 ) -> None:
     async def compare() -> None:
-        heard = []
+        received = []
         for proxy in proxies:
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
             writer.write(request(b"PING"))
             await reader.readexactly(7)
-            heard.append(await ask(proxy, GARBAGE[name], lines=STAYS.get(name, HANGS_UP)))
+            received.append(
+                await exchange(proxy, GARBAGE[name], lines=STAYS_OPEN.get(name, UNTIL_CLOSED))
+            )
             writer.write(request(b"GET", b"not-there"))
             assert await reader.readexactly(5) == b"$-1\r\n"
             writer.close()
-        assert heard[0] == heard[1]
+        assert received[0] == received[1]
 
     runner.run(compare())
 
@@ -165,6 +167,6 @@ def runner() -> Iterator[asyncio.Runner]:
 
 @pytest.fixture(scope="module")
 def proxies(servers: list[int], runner: asyncio.Runner) -> Iterator[tuple[Proxy, Proxy]]:
-    made = both(servers)
-    yield runner.run(made.__aenter__())
-    runner.run(made.__aexit__(None, None, None))
+    manager = both_proxies(servers)
+    yield runner.run(manager.__aenter__())
+    runner.run(manager.__aexit__(None, None, None))

@@ -11,22 +11,24 @@ from collections.abc import Iterator
 import pytest
 
 from redislab import RingLab
-from redislab.ring.proxy.patience import Patience
+from redislab.ring.proxy.patience import RequestTimeout
 from redislab.worlds.sim.loop import SimLoop
-from tests.ring.proxy.proxies import HOST, REPLY_TIMEOUT_S, ask, our_proxy, request, stats
+from tests.ring.proxy.proxies import HOST, REPLY_TIMEOUT_S, exchange, our_proxy, request, stats
 
-STRICT = "auto_eject_hosts: true\nserver_failure_limit: 1\ntimeout: "
+EJECT_ON_FIRST_TIMEOUT = "auto_eject_hosts: true\nserver_failure_limit: 1\ntimeout: "
 
 
-class Stage:
+class TimeoutHarness:
     """A `RequestTimeout` on a clock that can jump, like that of a suspended or busy process."""
 
     def __init__(self) -> None:
         self.loop = SimLoop()
         self.jumped = 0.0
-        self.gave_up: list[float] = []
-        self.patience = Patience(
-            self.loop, lambda: self.loop.now + self.jumped, lambda: self.gave_up.append(self.now)
+        self.timed_out_at: list[float] = []
+        self.timer = RequestTimeout(
+            self.loop,
+            lambda: self.loop.now + self.jumped,
+            lambda: self.timed_out_at.append(self.now),
         )
 
     @property
@@ -35,42 +37,42 @@ class Stage:
 
 
 @pytest.fixture
-def stage() -> Iterator[Stage]:
-    made = Stage()
-    yield made
-    made.loop.close()
+def harness() -> Iterator[TimeoutHarness]:
+    created = TimeoutHarness()
+    yield created
+    created.loop.close()
 
 
-def test_a_reply_may_take_as_long_as_the_file_says(stage: Stage) -> None:
-    stage.patience.ask(1, 0.4)
-    stage.loop.run_for(0.3)
-    stage.patience.ask(2, 0.4)
-    stage.patience.answered += 1
-    stage.loop.run_for(0.39)
-    assert not stage.gave_up
-    stage.loop.run_for(1)
-    assert stage.gave_up == [pytest.approx(0.7)]
+def test_request_times_out_after_the_configured_timeout(harness: TimeoutHarness) -> None:
+    harness.timer.track(1, 0.4)
+    harness.loop.run_for(0.3)
+    harness.timer.track(2, 0.4)
+    harness.timer.answered += 1
+    harness.loop.run_for(0.39)
+    assert not harness.timed_out_at
+    harness.loop.run_for(1)
+    assert harness.timed_out_at == [pytest.approx(0.7)]
 
 
-def test_an_answered_request_is_no_concern_of_the_clock(stage: Stage) -> None:
+def test_answered_requests_never_time_out(harness: TimeoutHarness) -> None:
     for _ in range(1000):
-        stage.patience.ask(1, 0.4)
-        stage.patience.answered += 1
-        stage.loop.run_for(0.01)
-    stage.loop.run_for(1)
-    assert not stage.gave_up
+        harness.timer.track(1, 0.4)
+        harness.timer.answered += 1
+        harness.loop.run_for(0.01)
+    harness.loop.run_for(1)
+    assert not harness.timed_out_at
 
 
-def test_who_comes_late_gives_as_much_time_again_but_once(stage: Stage) -> None:
-    stage.patience.ask(1, 0.4)
-    stage.jumped = 0.1
-    stage.loop.run_for(0.49)
-    assert not stage.gave_up
-    stage.loop.run_for(0.02)
-    assert stage.gave_up == [pytest.approx(0.6)]
+def test_late_check_extends_the_deadline_once_by_the_delay(harness: TimeoutHarness) -> None:
+    harness.timer.track(1, 0.4)
+    harness.jumped = 0.1
+    harness.loop.run_for(0.49)
+    assert not harness.timed_out_at
+    harness.loop.run_for(0.02)
+    assert harness.timed_out_at == [pytest.approx(0.6)]
 
 
-def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None:
+def test_reply_waiting_in_the_socket_of_a_busy_proxy_is_not_a_timeout() -> None:
     """The server runs in its own thread and replies while the proxy's loop is blocked."""
     answered = threading.Event()
 
@@ -81,11 +83,13 @@ def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None
                 connection.sendall(b"+OK\r\n")
                 answered.set()
 
-    async def tell() -> None:
+    async def check() -> None:
         with socket.create_server((HOST, 0)) as listener:
             thread = threading.Thread(target=serve, args=(listener,))
             thread.start()
-            async with our_proxy([listener.getsockname()[1]], STRICT + "100") as proxy:
+            async with our_proxy(
+                [listener.getsockname()[1]], EJECT_ON_FIRST_TIMEOUT + "100"
+            ) as proxy:
                 reader, writer = await asyncio.open_connection(HOST, proxy.port)
                 for _ in range(3):
                     answered.clear()
@@ -101,10 +105,10 @@ def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None
                 writer.close()
             await asyncio.to_thread(thread.join, REPLY_TIMEOUT_S)
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-class Counting(asyncio.Protocol):
+class CheapMsetServer(asyncio.Protocol):
     """A fake server that answers an MSET by counting its "x" values, at almost no CPU cost."""
 
     left = 0
@@ -121,29 +125,29 @@ class Counting(asyncio.Protocol):
             self.transport.write(b"+OK\r\n")
 
 
-def test_an_mset_of_40_000_keys_ejects_nobody() -> None:
+def test_mset_of_40_000_keys_ejects_no_server() -> None:
     words = [b"MSET"]
     for number in range(40_000):
         words += [b"key:%d" % number, b"x"]
 
-    async def tell() -> None:
+    async def check() -> None:
         loop = asyncio.get_running_loop()
-        servers = [await loop.create_server(Counting, HOST, 0) for _ in range(3)]
+        servers = [await loop.create_server(CheapMsetServer, HOST, 0) for _ in range(3)]
         ports = [server.sockets[0].getsockname()[1] for server in servers]
-        async with our_proxy(ports, STRICT + "400") as proxy:
-            heard = await ask(proxy, request(*words), end=b"\r\n")
-            assert heard.data == b"+OK\r\n"
+        async with our_proxy(ports, EJECT_ON_FIRST_TIMEOUT + "400") as proxy:
+            received = await exchange(proxy, request(*words), end=b"\r\n")
+            assert received.data == b"+OK\r\n"
             pool = (await stats(proxy))["alpha"]
             assert isinstance(pool, dict)
             assert pool["server_ejects"] == 0
         for server in servers:
             server.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])
-def test_a_proxy_that_was_paused_ejects_nobody(world: str) -> None:
+def test_paused_proxy_ejects_no_server(world: str) -> None:
     with RingLab(world=world, seed=7, timeout_ms=200) as lab:
         load = lab.load(rate=100, keys=30)
         lab.run_for(0.1)

@@ -21,35 +21,35 @@ from redislab.ring.proxy.main import main
 from redislab.ring.proxy.options import OptionError, read_options
 from redislab.ring.proxy.stats import POOL_FIELDS, SERVER_FIELDS
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE, until
+from tests.patience import TIMEOUT_SCALE, until
 from tests.ring.nutcracker import nutcracker
-from tests.ring.proxy.bad_files import BAD, GOOD
+from tests.ring.proxy.bad_files import INVALID_CONFIGS, VALID_CONFIG
 from tests.ring.proxy.proxies import configuration, request
 from tests.servers import HOST
 
-OURS = (sys.executable, "-m", "redislab", "proxy")
-WAIT_S = 20.0 * PATIENCE
+OUR_COMMAND = (sys.executable, "-m", "redislab", "proxy")
+WAIT_S = 20.0 * TIMEOUT_SCALE
 
 
-def real(*argv: str) -> tuple[int, str]:
+def run_nutcracker(*argv: str) -> tuple[int, str]:
     """Run nutcracker to completion and return its exit code and stderr."""
     argv = (nutcracker(), *argv)
     done = subprocess.run(argv, check=False, capture_output=True, text=True, timeout=WAIT_S)
     return done.returncode, done.stderr
 
 
-def ours(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
+def run_ours(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
     """Run our proxy's `main` and return its exit code and stderr."""
     code = main(list(argv))
     return code, capsys.readouterr().err
 
 
-def printed(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
+def run_ours_stdout(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
     """Run our proxy's `main` and return its exit code and stdout, asserting an empty stderr."""
     code = main(list(argv))
-    shown = capsys.readouterr()
-    assert not shown.err
-    return code, shown.out
+    captured = capsys.readouterr()
+    assert not captured.err
+    return code, captured.out
 
 
 def written_pid(file: Path) -> int:
@@ -61,20 +61,22 @@ def written_pid(file: Path) -> int:
 # -- options that exit immediately -----------------------------------------------------------------
 
 
-def test_a_file_is_tested(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_conf_option_validates_the_file_like_nutcracker(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     file = tmp_path / "nutcracker.yml"
-    file.write_text(GOOD)
-    assert ours(capsys, "-t", "-c", str(file)) == real("-t", "-c", str(file))
-    file.write_text(BAD["an unknown hash"])
-    code, text = ours(capsys, "-t", "-c", str(file))
-    real_code, real_text = real("-t", "-c", str(file))
+    file.write_text(VALID_CONFIG)
+    assert run_ours(capsys, "-t", "-c", str(file)) == run_nutcracker("-t", "-c", str(file))
+    file.write_text(INVALID_CONFIGS["an unknown hash"])
+    code, text = run_ours(capsys, "-t", "-c", str(file))
+    real_code, real_text = run_nutcracker("-t", "-c", str(file))
     assert code == real_code == 1
     # nutcracker prints this line twice, without the reason.
     assert text.splitlines()[-1] == real_text.splitlines()[-1]
     assert text.startswith('conf: directive "hash" is not a valid hash (line 3, column 9)\n')
     missing = str(tmp_path / "none.yml")
-    code, text = ours(capsys, "--test-conf", f"--conf-file={missing}")
-    assert code == real("--test-conf", f"--conf-file={missing}")[0] == 1
+    code, text = run_ours(capsys, "--test-conf", f"--conf-file={missing}")
+    assert code == run_nutcracker("--test-conf", f"--conf-file={missing}")[0] == 1
     assert "failed to open configuration" in text
     assert "No such file or directory" in text
 
@@ -102,19 +104,19 @@ def test_a_file_is_tested(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
         ["-a"],
     ],
 )
-def test_options_are_refused_in_the_same_words(
+def test_invalid_options_get_nutcrackers_messages(
     argv: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    code, text = real(*argv)
+    code, text = run_nutcracker(*argv)
     assert (code, text.split("\n")[0].split(": ", 1)[0]) == (1, "nutcracker")
-    mine, told = ours(capsys, *argv)
-    assert mine == 1
-    assert told.split("\n")[0] == text.split("\n")[0].replace("nutcracker:", "redislab proxy:")
-    assert "Usage:" in told
-    assert len(told.splitlines()) < 10, "the error message must not scroll off the screen"
+    our_code, output = run_ours(capsys, *argv)
+    assert our_code == 1
+    assert output.split("\n")[0] == text.split("\n")[0].replace("nutcracker:", "redislab proxy:")
+    assert "Usage:" in output
+    assert len(output.splitlines()) < 10, "the error message must not scroll off the screen"
 
 
-def test_options_are_read_as_getopt_does() -> None:
+def test_options_are_parsed_like_getopt() -> None:
     options = read_options(["-td", "-s2222", "--conf=a.yml", "--verbose", "11", "-m", "512"])
     assert (options.test_conf, options.daemonize, options.stats_port) == (True, True, 2222)
     assert (options.conf_file, options.verbose, options.mbuf_size) == ("a.yml", 11, 512)
@@ -125,39 +127,41 @@ def test_options_are_read_as_getopt_does() -> None:
         read_options(["--explain"])
 
 
-def test_the_stats_are_described_alike(capsys: pytest.CaptureFixture[str]) -> None:
-    code, text = printed(capsys, "-D")
-    real_code, real_text = real("-D")
+def test_describe_stats_matches_nutcracker(capsys: pytest.CaptureFixture[str]) -> None:
+    code, text = run_ours_stdout(capsys, "-D")
+    real_code, real_text = run_nutcracker("-D")
     assert code == real_code == 0
     assert text.partition("\n\n")[2] == real_text.partition("\n\n")[2]
 
 
-def test_version_and_help_are_told(capsys: pytest.CaptureFixture[str]) -> None:
-    code, text = printed(capsys, "-V")
-    assert (code, real("-V")[0]) == (0, 0)
+def test_version_and_help_are_printed(capsys: pytest.CaptureFixture[str]) -> None:
+    code, text = run_ours_stdout(capsys, "-V")
+    assert (code, run_nutcracker("-V")[0]) == (0, 0)
     assert "nutcracker-0.5.0" in text
-    code, text = printed(capsys, "--help")
-    assert code == real("--help")[0] == 0
+    code, text = run_ours_stdout(capsys, "--help")
+    assert code == run_nutcracker("--help")[0] == 0
     # The help mentions every nutcracker option.
-    for option in re.findall(r"^  -\w, --([\w-]+)", real("-h")[1], re.MULTILINE):
+    for option in re.findall(r"^  -\w, --([\w-]+)", run_nutcracker("-h")[1], re.MULTILINE):
         assert f"--{option}" in text
 
 
-def test_a_key_is_explained(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_explain_option_shows_hash_and_server(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     file = tmp_path / "nutcracker.yml"
-    file.write_text(GOOD.replace("  redis: true", '  redis: true\n  hash_tag: "{}"'))
+    file.write_text(VALID_CONFIG.replace("  redis: true", '  redis: true\n  hash_tag: "{}"'))
     assert main(["-c", str(file), "--explain", "user:{1000}:name"]) == 0
-    told = capsys.readouterr().out
-    assert "hashed  1000, between the signs of hash_tag {}" in told
-    assert re.search(r"hash    \d+ \(0x[0-9a-f]{8}\), fnv1a_64", told)
-    assert re.search(r"server  127\.0\.0\.1:760[123]", told)
+    output = capsys.readouterr().out
+    assert "hashed  1000, between the signs of hash_tag {}" in output
+    assert re.search(r"hash    \d+ \(0x[0-9a-f]{8}\), fnv1a_64", output)
+    assert re.search(r"server  127\.0\.0\.1:760[123]", output)
 
 
 # -- running proxies -------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
-class Running:
+class ProxyProcess:
     """A running proxy process and its files."""
 
     process: subprocess.Popen[bytes]
@@ -165,7 +169,7 @@ class Running:
     port: int
     stats_port: int
 
-    def ask(self, *words: bytes) -> bytes:
+    def call(self, *words: bytes) -> bytes:
         """Send one request on a new connection and return the reply."""
         with socket.create_connection((HOST, self.port), WAIT_S) as client:
             client.sendall(request(*words))
@@ -175,29 +179,29 @@ class Running:
         """Return the log so far."""
         return (self.folder / "log").read_text()
 
-    def write(self, servers: list[int], more: str = "") -> None:
+    def write_config(self, servers: list[int], directives: str = "") -> None:
         """Overwrite the config file."""
-        text = configuration(self.port, servers, more)
+        text = configuration(self.port, servers, directives)
         (self.folder / "nutcracker.yml").write_text(text)
 
 
 @contextlib.contextmanager
-def running(folder: Path, program: tuple[str, ...], *more: str) -> Iterator[Running]:
+def run_proxy(folder: Path, program: tuple[str, ...], *extra_args: str) -> Iterator[ProxyProcess]:
     """Run a proxy whose only server is a port that nothing listens on."""
     port, stats_port = free_port(), free_port()
     (folder / "nutcracker.yml").write_text(configuration(port, [free_port()]))
     argv = ["-c", "nutcracker.yml", "-o", "log", "-p", "pid", "-s", str(stats_port), "-a", HOST]
-    process = subprocess.Popen([*program, *argv, "-i", "20", *more], cwd=folder)
+    process = subprocess.Popen([*program, *argv, "-i", "20", *extra_args], cwd=folder)
     try:
-        proxy = Running(process, folder, port, stats_port)
-        until(lambda: _answers(port))
+        proxy = ProxyProcess(process, folder, port, stats_port)
+        until(lambda: _is_listening(port))
         yield proxy
     finally:
         process.kill()
         process.wait()
 
 
-def _answers(port: int) -> bool:
+def _is_listening(port: int) -> bool:
     with contextlib.suppress(OSError), socket.create_connection((HOST, port), 0.2):
         return True
     return False
@@ -209,24 +213,24 @@ def _stats(port: int) -> bytes:
 
 
 def test_the_stats_have_the_same_fields_in_the_same_order(tmp_path: Path) -> None:
-    shown = []
-    for name, program in (("real", (nutcracker(),)), ("ours", OURS)):
+    all_stats = []
+    for name, program in (("real", (nutcracker(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()
-        with running(tmp_path / name, program) as proxy:
+        with run_proxy(tmp_path / name, program) as proxy:
             data = _stats(proxy.stats_port)
             assert data.endswith(b"}\n")
-            shown.append(json.loads(data))
-    keys = [[list(each), list(each["alpha"]), list(each["alpha"]["shard-0"])] for each in shown]
+            all_stats.append(json.loads(data))
+    keys = [[list(each), list(each["alpha"]), list(each["alpha"]["shard-0"])] for each in all_stats]
     assert keys[0] == keys[1]
     assert keys[0][1] == [*POOL_FIELDS, "shard-0"]
     assert keys[0][2] == list(SERVER_FIELDS)
     for field in ("service", "version"):
-        assert shown[0][field] == shown[1][field]
+        assert all_stats[0][field] == all_stats[1][field]
 
 
-def test_a_program_lives_by_signals(tmp_path: Path) -> None:
+def test_signals_reload_change_log_level_and_stop_the_proxy(tmp_path: Path) -> None:
     """Also checks that the pid file is written and removed."""
-    with running(tmp_path, OURS) as proxy:
+    with run_proxy(tmp_path, OUR_COMMAND) as proxy:
         assert written_pid(tmp_path / "pid") == proxy.process.pid
         with socket.create_connection((HOST, proxy.port), WAIT_S) as client:
             client.sendall(request(b"GET", b"a"))
@@ -239,7 +243,7 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
             assert client.recv(100) == b"+PONG\r\n"
             # A valid file takes effect, and the client stays connected.
             with socket.create_server((HOST, 0)) as server:
-                proxy.write([server.getsockname()[1]])
+                proxy.write_config([server.getsockname()[1]])
                 proxy.process.send_signal(signal.SIGHUP)
                 until(lambda: "is in force" in proxy.log())
                 client.sendall(request(b"GET", b"a"))
@@ -256,7 +260,7 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
         for _ in range(5):
             proxy.process.send_signal(signal.SIGHUP)
             time.sleep(0.001)
-        until(lambda: _answers(other) and not _answers(proxy.port))
+        until(lambda: _is_listening(other) and not _is_listening(proxy.port))
         assert "Address already in use" not in proxy.log()
         for number in (signal.SIGUSR1, signal.SIGUSR2):  # nutcracker ignores these too
             proxy.process.send_signal(number)
@@ -267,21 +271,21 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
         assert not (tmp_path / "pid").exists()
 
 
-def test_the_interrupt_ends_both_with_code_1(tmp_path: Path) -> None:
-    for name, program in (("real", (nutcracker(),)), ("ours", OURS)):
+def test_sigint_exits_with_code_1_like_nutcracker(tmp_path: Path) -> None:
+    for name, program in (("real", (nutcracker(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()
-        with running(tmp_path / name, program) as proxy:
+        with run_proxy(tmp_path / name, program) as proxy:
             proxy.process.send_signal(signal.SIGINT)
             assert proxy.process.wait(WAIT_S) == 1
 
 
-def test_it_runs_in_the_background(tmp_path: Path) -> None:
+def test_daemonize_runs_in_the_background(tmp_path: Path) -> None:
     """As in the course: with -d the command returns, the proxy runs, and its files are 0644."""
-    with running(tmp_path, OURS, "-d") as proxy:
+    with run_proxy(tmp_path, OUR_COMMAND, "-d") as proxy:
         assert proxy.process.wait(WAIT_S) == 0
         background = written_pid(tmp_path / "pid")
         try:
-            assert proxy.ask(b"PING") == b"+PONG\r\n"
+            assert proxy.call(b"PING") == b"+PONG\r\n"
             modes = {name: (tmp_path / name).stat().st_mode & 0o777 for name in ("log", "pid")}
             assert modes == {"log": 0o644, "pid": 0o644}
         finally:
@@ -289,13 +293,13 @@ def test_it_runs_in_the_background(tmp_path: Path) -> None:
         until(lambda: not (tmp_path / "pid").exists())
 
 
-def test_nothing_starts_with_a_bad_file_or_an_address_in_use(
+def test_startup_fails_with_an_invalid_file_or_an_address_in_use(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     file = tmp_path / "nutcracker.yml"
     argv = ["-c", str(file), "-o", "log", "-p", "pid", "-a", HOST]
-    file.write_text(BAD["an unknown one"])
+    file.write_text(INVALID_CONFIGS["an unknown one"])
     assert main([*argv, "-s", str(free_port())]) == 1
     assert 'conf: directive "hsh" is unknown (line 9, column 3)' in Path("log").read_text()
     assert not Path("pid").exists()
@@ -305,8 +309,8 @@ def test_nothing_starts_with_a_bad_file_or_an_address_in_use(
         Path("pid").write_text("1")  # the proxy that holds the address
         assert main([*argv, "-s", str(free_port())]) == 1
         assert Path("pid").read_text() == "1"
-        where = f"bind to addr '{HOST}:{port}' failed: Address already in use"
-        assert where in Path("log").read_text()
+        message = f"bind to addr '{HOST}:{port}' failed: Address already in use"
+        assert message in Path("log").read_text()
         file.write_text(configuration(free_port(), [free_port()]))
         assert main([*argv, "-s", str(port)]) == 1
     assert main([*argv[:2], "-o", "/nowhere/log"]) == 1

@@ -9,11 +9,11 @@ from pathlib import Path
 
 from redislab.ring.proxy.conf import read_conf
 from redislab.worlds.ports import free_port
-from tests.patience import PATIENCE, soon
-from tests.ring.proxy.proxies import HOST, Proxy, ask, call, configuration, our_proxy, request
-from tests.ring.proxy.shards import says, shard, silent
+from tests.patience import TIMEOUT_SCALE, async_until
+from tests.ring.proxy.proxies import HOST, Proxy, call, configuration, exchange, our_proxy, request
+from tests.ring.proxy.shards import fake_shard, replies_with, silent
 
-ONE, TWO = says(b"+one\r\n"), says(b"+two\r\n")
+REPLIES_ONE, REPLIES_TWO = replies_with(b"+one\r\n"), replies_with(b"+two\r\n")
 
 
 async def _reload(proxy: Proxy, text: str) -> bool:
@@ -28,7 +28,7 @@ class Client:
         self._reader, self._writer = reader, writer
 
     @classmethod
-    async def of(cls, proxy: Proxy) -> Client:
+    async def connect(cls, proxy: Proxy) -> Client:
         return cls(*await asyncio.open_connection(HOST, proxy.port))
 
     def send(self, key: bytes = b"a") -> None:
@@ -38,7 +38,7 @@ class Client:
         self._writer.write(data)
 
     async def line(self) -> bytes:
-        return await asyncio.wait_for(self._reader.readline(), 2 * PATIENCE)
+        return await asyncio.wait_for(self._reader.readline(), 2 * TIMEOUT_SCALE)
 
     async def get(self) -> bytes:
         self.send()
@@ -48,63 +48,67 @@ class Client:
         self._writer.close()
 
 
-def test_what_is_under_way_goes_on_and_what_comes_goes_to_the_new_servers() -> None:
-    async def tell() -> None:
+def test_in_flight_requests_finish_and_new_ones_go_to_the_new_servers() -> None:
+    async def check() -> None:
         async with (
-            shard(ONE) as one,
-            shard(TWO) as two,
+            fake_shard(REPLIES_ONE) as one,
+            fake_shard(REPLIES_TWO) as two,
             our_proxy([one.port]) as proxy,
         ):
-            client = await Client.of(proxy)
+            client = await Client.connect(proxy)
             assert await client.get() == b"+one\r\n"
-            one.manner = silent
+            one.behavior = silent
             client.send()
-            await soon(lambda: len(one.commands) == 2)
+            await async_until(lambda: len(one.commands) == 2)
             assert await _reload(proxy, configuration(proxy.port, [two.port]))
             client.send()
-            await soon(lambda: two.commands)
-            (visit,) = one.visits
-            assert not visit.transport.is_closing()
-            visit.say(b"+late\r\n")
+            await async_until(lambda: two.commands)
+            (connection,) = one.connections
+            assert not connection.transport.is_closing()
+            connection.send(b"+late\r\n")
             assert [await client.line(), await client.line()] == [b"+late\r\n", b"+two\r\n"]
             # The old server has no pending requests left, so its connection closes.
-            await soon(visit.transport.is_closing)
+            await async_until(connection.transport.is_closing)
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_a_server_that_stays_keeps_its_connection() -> None:
-    async def tell() -> None:
-        async with shard(ONE) as one, shard(ONE) as two, our_proxy([one.port]) as proxy:
-            client = await Client.of(proxy)
+def test_remaining_server_keeps_its_connection() -> None:
+    async def check() -> None:
+        async with (
+            fake_shard(REPLIES_ONE) as one,
+            fake_shard(REPLIES_ONE) as two,
+            our_proxy([one.port]) as proxy,
+        ):
+            client = await Client.connect(proxy)
             assert await client.get() == b"+one\r\n"
-            more = "hash: md5\ndistribution: modula\nauto_eject_hosts: true"
-            assert await _reload(proxy, configuration(proxy.port, [two.port, one.port], more))
+            directives = "hash: md5\ndistribution: modula\nauto_eject_hosts: true"
+            assert await _reload(proxy, configuration(proxy.port, [two.port, one.port], directives))
             for number in range(8):
                 client.send(b"%d-key" % number)
                 assert await client.line() == b"+one\r\n"
-            assert (len(one.visits), len(two.visits)) == (1, 1)
+            assert (len(one.connections), len(two.connections)) == (1, 1)
             # A different database needs a new connection.
             assert await _reload(proxy, configuration(proxy.port, [one.port], "redis_db: 1"))
             assert await client.get() == b"+one\r\n"
-            assert len(one.visits) == 2
+            assert len(one.connections) == 2
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_an_address_that_cannot_be_had_changes_nothing() -> None:
+def test_reload_with_an_unbindable_address_changes_nothing() -> None:
     """This includes the pools that come earlier in the file."""
 
-    async def tell() -> None:
+    async def check() -> None:
         lines: list[str] = []
         async with (
-            shard(ONE) as one,
-            shard(TWO) as two,
+            fake_shard(REPLIES_ONE) as one,
+            fake_shard(REPLIES_TWO) as two,
             our_proxy([one.port], log=lines.append) as proxy,
         ):
-            client = await Client.of(proxy)
+            client = await Client.connect(proxy)
             new = free_port()
             text = configuration(new, [two.port])
             text += configuration(two.port, [two.port]).replace("alpha", "omega")
@@ -114,14 +118,14 @@ def test_an_address_that_cannot_be_had_changes_nothing() -> None:
             assert "the present configuration is kept" in lines[-1]
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_who_has_come_to_an_address_that_is_given_up_is_hung_up_on() -> None:
+def test_failed_reload_disconnects_clients_of_the_new_pool() -> None:
     """A new pool starts listening before a later pool fails to bind."""
 
-    async def tell() -> None:
-        async with shard(ONE) as one, our_proxy([one.port]) as proxy:
+    async def check() -> None:
+        async with fake_shard(REPLIES_ONE) as one, our_proxy([one.port]) as proxy:
             new = free_port()
             text = configuration(new, [one.port]).replace("alpha", "beta")
             text += configuration(proxy.port, [one.port])
@@ -138,15 +142,19 @@ def test_who_has_come_to_an_address_that_is_given_up_is_hung_up_on() -> None:
                     await asyncio.sleep(0.03)
                     assert client.recv(16) == b""
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_one_comes_after_the_other_and_none_after_the_end() -> None:
+def test_reloads_are_serialized_and_fail_after_stop() -> None:
     """Run concurrent reloads to the same new address, then one while the proxy is stopping."""
 
-    async def tell() -> None:
-        async with shard(ONE) as one, shard(TWO) as two, our_proxy([one.port]) as proxy:
-            client = await Client.of(proxy)
+    async def check() -> None:
+        async with (
+            fake_shard(REPLIES_ONE) as one,
+            fake_shard(REPLIES_TWO) as two,
+            our_proxy([one.port]) as proxy,
+        ):
+            client = await Client.connect(proxy)
             new, last = free_port(), free_port()
             texts = [configuration(new, [server.port]) for server in (one, two)]
             assert await asyncio.gather(*(_reload(proxy, text) for text in texts)) == [True, True]
@@ -160,7 +168,7 @@ def test_one_comes_after_the_other_and_none_after_the_end() -> None:
             assert not await _connects(last)
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
 async def _connects(port: int) -> bool:
@@ -172,10 +180,10 @@ async def _connects(port: int) -> bool:
     return True
 
 
-def test_clients_stay_when_a_pool_moves_or_is_named_anew() -> None:
-    async def tell() -> None:
-        async with shard(ONE) as one, our_proxy([one.port]) as proxy:
-            client = await Client.of(proxy)
+def test_clients_stay_connected_when_a_pool_is_moved_or_renamed() -> None:
+    async def check() -> None:
+        async with fake_shard(REPLIES_ONE) as one, our_proxy([one.port]) as proxy:
+            client = await Client.connect(proxy)
             new = free_port()
             assert await _reload(proxy, configuration(new, [one.port]))
             assert await client.get() == b"+one\r\n"
@@ -189,50 +197,53 @@ def test_clients_stay_when_a_pool_moves_or_is_named_anew() -> None:
             assert await client.line() == b""
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_who_is_ejected_comes_back_with_a_new_configuration() -> None:
-    async def tell() -> None:
+def test_reload_restores_ejected_servers() -> None:
+    async def check() -> None:
         eject = "auto_eject_hosts: true\nserver_failure_limit: 1\nserver_retry_timeout: 60000"
         port = free_port()
         async with our_proxy([port], eject) as proxy:
             for _ in range(2):
                 assert await call(proxy, b"GET", b"a") == b"-ERR Connection refused\r\n"
-            async with shard(ONE, port):
+            async with fake_shard(REPLIES_ONE, port):
                 assert await call(proxy, b"GET", b"a") == b"-ERR Connection refused\r\n"
                 assert await _reload(proxy, configuration(proxy.port, [port], eject))
                 assert await call(proxy, b"GET", b"a") == b"+one\r\n"
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_paths_of_sockets_do_for_both_sides(tmp_path: Path) -> None:
+def test_unix_sockets_work_for_clients_and_servers(tmp_path: Path) -> None:
     """The pool listens on a socket with the configured permissions; its server uses another."""
 
-    async def tell() -> None:
+    async def check() -> None:
         front, back = tmp_path / "front", tmp_path / "back"
-        async with shard(says(b"+path\r\n"), path=back), our_proxy([free_port()]) as proxy:
+        async with (
+            fake_shard(replies_with(b"+path\r\n"), path=back),
+            our_proxy([free_port()]) as proxy,
+        ):
             text = f"alpha:\n  listen: {front} 600\n  redis: true\n  servers:\n   - {back}:1\n"
             assert await _reload(proxy, text)
             assert front.stat().st_mode & 0o777 == 0o600
             reader, writer = await asyncio.open_unix_connection(front)
             writer.write(request(b"GET", b"a"))
-            assert await asyncio.wait_for(reader.readline(), 2 * PATIENCE) == b"+path\r\n"
+            assert await asyncio.wait_for(reader.readline(), 2 * TIMEOUT_SCALE) == b"+path\r\n"
             writer.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_refusals_are_explained_from_then_on() -> None:
+def test_reload_enables_explain_refusals() -> None:
     """This applies to existing clients too, even if a request arrives in pieces."""
 
-    async def tell() -> None:
-        async with shard(ONE) as one, our_proxy([one.port]) as proxy:
-            client = await Client.of(proxy)
+    async def check() -> None:
+        async with fake_shard(REPLIES_ONE) as one, our_proxy([one.port]) as proxy:
+            client = await Client.connect(proxy)
             assert await client.get() == b"+one\r\n"
-            more = "explain_refusals: true"
-            assert await _reload(proxy, configuration(proxy.port, [one.port], more))
+            directives = "explain_refusals: true"
+            assert await _reload(proxy, configuration(proxy.port, [one.port], directives))
             for piece in (request(b"KEYS", b"*")[:-1], b"\n"):
                 client.write(piece)
                 await asyncio.sleep(0.01)
@@ -240,21 +251,21 @@ def test_refusals_are_explained_from_then_on() -> None:
             assert await client.get() == b"+one\r\n"
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())
 
 
-def test_without_a_password_all_may_ask() -> None:
+def test_removing_the_password_authenticates_existing_clients() -> None:
     """A password that is added later is required from new clients."""
 
-    async def tell() -> None:
-        async with shard(ONE) as one, our_proxy([one.port], "redis_auth: a") as proxy:
-            client = await Client.of(proxy)
+    async def check() -> None:
+        async with fake_shard(REPLIES_ONE) as one, our_proxy([one.port], "redis_auth: a") as proxy:
+            client = await Client.connect(proxy)
             assert await client.get() == b"-NOAUTH Authentication required\r\n"
             assert await _reload(proxy, configuration(proxy.port, [one.port]))
             assert await client.get() == b"+one\r\n"
             assert await _reload(proxy, configuration(proxy.port, [one.port], "redis_auth: b"))
-            heard = await ask(proxy, request(b"GET", b"a"))
-            assert heard.data == b"-NOAUTH Authentication required\r\n"
+            received = await exchange(proxy, request(b"GET", b"a"))
+            assert received.data == b"-NOAUTH Authentication required\r\n"
             client.close()
 
-    asyncio.run(tell())
+    asyncio.run(check())

@@ -15,9 +15,9 @@ import time
 from pathlib import Path
 
 from redislab.ring.vrrp import Advertisement
-from tests.patience import PATIENCE
+from tests.patience import TIMEOUT_SCALE
 
-CAPTURE = """
+CAPTURE_SCRIPT = """
 import json, socket, struct, time
 link = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
 link.bind(("br0", 0))
@@ -29,7 +29,7 @@ while True:
         packet = socket.inet_ntoa(frame[26:30]), frame[begin:end].hex()
         print(json.dumps([time.monotonic(), *packet]), flush=True)
 """
-WAIT_S = 20 * PATIENCE
+WAIT_S = 20 * TIMEOUT_SCALE
 
 
 def ip(*words):
@@ -37,7 +37,7 @@ def ip(*words):
     subprocess.run(["ip", *map(str, words)], check=True, capture_output=True, text=True)
 
 
-def why_not():
+def skip_reason():
     """Return why this machine cannot run the segment, or "" if it can."""
     for program in ("keepalived", "ip"):
         if shutil.which(program) is None:
@@ -86,9 +86,9 @@ class Segment:
         for name in (self._switch, *self._names.values()):
             subprocess.run(["ip", "netns", "del", name], check=False, capture_output=True)
 
-    def plug(self, address, *, is_in):
+    def plug(self, address, *, is_connected):
         """Connect a host to the switch, or disconnect it."""
-        where = ["master", "br0"] if is_in else ["nomaster"]
+        where = ["master", "br0"] if is_connected else ["nomaster"]
         ip("-n", self._switch, "link", "set", f"port{address.split('.')[-1]}", *where)
 
     def advertisements(self):
@@ -101,10 +101,10 @@ class Segment:
 
     def wait_for(self, source, priority, since=0.0):
         """Wait for an advertisement and return its arrival time."""
-        ends = time.monotonic() + WAIT_S
-        while time.monotonic() < ends:
-            for at, sender, told, _ in self.advertisements():
-                if at > since and (sender, told.priority) == (source, priority):
+        deadline = time.monotonic() + WAIT_S
+        while time.monotonic() < deadline:
+            for at, sender, advertisement, _ in self.advertisements():
+                if at > since and (sender, advertisement.priority) == (source, priority):
                     return at
             time.sleep(0.05)
         raise TimeoutError(f"no advertisement of {source} with priority {priority}")
@@ -114,7 +114,7 @@ class Segment:
         ip("-n", self._switch, "link", "add", "br0", "type", "bridge")
         ip("-n", self._switch, "link", "set", "br0", "up")
         with self._log.open("w") as log:
-            self._run(self._switch, [sys.executable, "-c", CAPTURE], log)
+            self._run(self._switch, [sys.executable, "-c", CAPTURE_SCRIPT], log)
         for address, name in self._names.items():
             port = f"port{address.split('.')[-1]}"
             ip("netns", "add", name)
@@ -136,9 +136,9 @@ class Segment:
             ip("-n", name, "addr", "add", f"{address}/24", "dev", "eth0")
             ip("-n", name, "link", "set", "eth0", "up")
             ip("-n", self._switch, "link", "set", port, "up")
-            self.plug(address, is_in=True)
-        ends = time.monotonic() + WAIT_S
-        while not self._log.read_text() and time.monotonic() < ends:
+            self.plug(address, is_connected=True)
+        deadline = time.monotonic() + WAIT_S
+        while not self._log.read_text() and time.monotonic() < deadline:
             time.sleep(0.02)
         for address, name in self._names.items():
             file = self._folder / f"{name}.conf"

@@ -8,9 +8,9 @@ import pytest
 from redislab import StackLab
 from redislab.labs.stackaddress import priority_of
 from redislab.ring.vrrp import Advertisement
-from redislab.ring.vrrp.messages import RESIGNS
-from tests.patience import PATIENCE
-from tests.ring.vrrp.segment import Segment, why_not
+from redislab.ring.vrrp.messages import RESIGN_PRIORITY
+from tests.patience import TIMEOUT_SCALE
+from tests.ring.vrrp.segment import Segment, skip_reason
 from tests.tidy.tree import ROOT
 
 FILE = ROOT / "notebooks/06-choosing/stack/keepalived.conf"
@@ -31,38 +31,38 @@ def configuration(address: str, check: str) -> str:
     return text
 
 
-def of_the_lab():
+def measure_lab_takeover():
     """Return the seconds until the second proxy advertises: after silence, and after resigning."""
     with StackLab(shards=1, replicas=0, sentinels=1, quorum=1) as lab:
         lab.partition(["proxy-1"])
         lab.run_for(5)
-        told = [
-            (each.sent, each.source, Advertisement.from_bytes(each.data, PLACES[each.source]))
+        messages = [
+            (each.sent, each.source, Advertisement.from_bytes(each.data, ADDRESSES[each.source]))
             for each in lab.journal.messages
             if each.kind == "datagram" and (each.source != "proxy-1" or each.delivered)
         ]
-        silence = next(at for at, who, _ in told if who == "proxy-2")
-        silence -= max(at for at, who, _ in told if who == "proxy-1")
+        silence = next(at for at, sender, _ in messages if sender == "proxy-2")
+        silence -= max(at for at, sender, _ in messages if sender == "proxy-1")
         lab.heal()
         lab.run_for(2)
         lab.kill("proxy-1")
         lab.run_for(4)
-        told = [each for each in lab.journal.messages if each.kind == "datagram"]
-        resigned = next(each.sent for each in told if each.data[2] == RESIGNS)
-        after = next(e.sent for e in told if e.sent > resigned and e.source == "proxy-2")
+        messages = [each for each in lab.journal.messages if each.kind == "datagram"]
+        resigned = next(each.sent for each in messages if each.data[2] == RESIGN_PRIORITY)
+        after = next(e.sent for e in messages if e.sent > resigned and e.source == "proxy-2")
         return silence, after - resigned
 
 
-PLACES = {"proxy-1": FIRST, "proxy-2": SECOND}
+ADDRESSES = {"proxy-1": FIRST, "proxy-2": SECOND}
 
 
 @pytest.mark.slow
-@pytest.mark.turns(5)
-def test_the_address_moves_as_soon_as_with_keepalived(tmp_path: Path):
-    reason = why_not()
+@pytest.mark.tick_order(5)
+def test_failover_timing_matches_keepalived(tmp_path: Path):
+    reason = skip_reason()
     if reason:
         pytest.skip(reason)
-    silence, after_resigning = of_the_lab()
+    silence, after_resigning = measure_lab_takeover()
     broken = tmp_path / "broken"
     checks = {FIRST: tmp_path / "check.sh", SECOND: Path("/bin/true")}
     checks[FIRST].write_text(f"#!/bin/sh\ntest ! -e {broken}\n")
@@ -70,19 +70,23 @@ def test_the_address_moves_as_soon_as_with_keepalived(tmp_path: Path):
     files = {address: configuration(address, str(check)) for address, check in checks.items()}
     with Segment(tmp_path, files) as segment:
         segment.wait_for(FIRST, 150)
-        segment.plug(FIRST, is_in=False)
+        segment.plug(FIRST, is_connected=False)
         cut = time.monotonic()
         took = segment.wait_for(SECOND, 100, since=cut)
-        heard = [at for at, source, _, _ in segment.advertisements() if source == FIRST]
+        first_times = [at for at, source, _, _ in segment.advertisements() if source == FIRST]
         # A timer never fires early, but on a busy machine it can be arbitrarily late.
-        assert silence - 0.05 < took - max(at for at in heard if at < took) < silence + PATIENCE
-        segment.plug(FIRST, is_in=True)
+        assert (
+            silence - 0.05
+            < took - max(at for at in first_times if at < took)
+            < silence + TIMEOUT_SCALE
+        )
+        segment.plug(FIRST, is_connected=True)
         back = segment.wait_for(FIRST, 150, since=took)
         broken.touch()
-        resigned = segment.wait_for(FIRST, RESIGNS, since=back)
+        resigned = segment.wait_for(FIRST, RESIGN_PRIORITY, since=back)
         took = segment.wait_for(SECOND, 100, since=resigned)
-        assert after_resigning - 0.05 < took - resigned < after_resigning + PATIENCE
+        assert after_resigning - 0.05 < took - resigned < after_resigning + TIMEOUT_SCALE
         broken.unlink()
         segment.wait_for(FIRST, 150, since=took)
-        for _, source, told, data in segment.advertisements():
-            assert told.to_bytes(source) == data
+        for _, source, advertisement, data in segment.advertisements():
+            assert advertisement.to_bytes(source) == data

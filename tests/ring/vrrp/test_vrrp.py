@@ -6,101 +6,108 @@ import pytest
 
 from redislab.ring.vrrp import TABLE, Advertisement, Event, Router, Settings, State
 from redislab.ring.vrrp.messages import NotVrrpError
-from redislab.ring.vrrp.table import Do, heard, silence_seconds, skew_seconds
+from redislab.ring.vrrp.table import (
+    Action,
+    classify_advertisement,
+    master_down_seconds,
+    skew_seconds,
+)
 from redislab.worlds.sim.loop import SimLoop
 
 # Sent by keepalived 2.2.7 from 10.0.0.11, with "vrrp_version 3".
-OF_KEEPALIVED = bytes.fromhex("31336501006474690a000064")
+KEEPALIVED_PACKET = bytes.fromhex("31336501006474690a000064")
 
 
-def test_an_advertisement_is_the_one_of_keepalived():
-    told = Advertisement.from_bytes(OF_KEEPALIVED, "10.0.0.11")
-    assert told == Advertisement(51, 101, 100, ("10.0.0.100",))
-    assert told.to_bytes("10.0.0.11") == OF_KEEPALIVED
+def test_advertisement_round_trips_a_keepalived_packet():
+    advertisement = Advertisement.from_bytes(KEEPALIVED_PACKET, "10.0.0.11")
+    assert advertisement == Advertisement(51, 101, 100, ("10.0.0.100",))
+    assert advertisement.to_bytes("10.0.0.11") == KEEPALIVED_PACKET
 
 
 @pytest.mark.parametrize(
     ("data", "source", "why"),
     [
         (b"", "10.0.0.11", "version 3"),
-        (b"\x21" + OF_KEEPALIVED[1:], "10.0.0.11", "version 3"),
-        (OF_KEEPALIVED[:-1], "10.0.0.11", "take 4 bytes"),
-        (OF_KEEPALIVED, "10.0.0.12", "checksum"),
+        (b"\x21" + KEEPALIVED_PACKET[1:], "10.0.0.11", "version 3"),
+        (KEEPALIVED_PACKET[:-1], "10.0.0.11", "take 4 bytes"),
+        (KEEPALIVED_PACKET, "10.0.0.12", "checksum"),
     ],
 )
-def test_other_bytes_are_none(data, source, why):
+def test_invalid_advertisements_are_rejected(data, source, why):
     with pytest.raises(NotVrrpError, match=why):
         Advertisement.from_bytes(data, source)
 
 
-def test_who_gives_way_to_whom():
+def test_advertisements_are_classified_by_priority_and_address():
     low, high, as_high = (100, "10.0.0.1"), (150, "10.0.0.2"), (150, "10.0.0.10")
-    assert heard(State.MASTER, low, high) is Event.BETTER
-    assert heard(State.MASTER, high, low) is Event.WORSE
-    assert heard(State.MASTER, high, as_high) is Event.BETTER  # as numbers, not as text
-    assert heard(State.BACKUP, high, as_high) is Event.BETTER
-    assert heard(State.BACKUP, high, low) is Event.WORSE
-    assert heard(State.BACKUP, high, low, preempts=False) is Event.BETTER
-    assert heard(State.BACKUP, high, (0, "10.0.0.1")) is Event.RESIGNED
+    assert classify_advertisement(State.MASTER, low, high) is Event.BETTER
+    assert classify_advertisement(State.MASTER, high, low) is Event.WORSE
+    assert (
+        classify_advertisement(State.MASTER, high, as_high) is Event.BETTER
+    )  # as numbers, not as text
+    assert classify_advertisement(State.BACKUP, high, as_high) is Event.BETTER
+    assert classify_advertisement(State.BACKUP, high, low) is Event.WORSE
+    assert classify_advertisement(State.BACKUP, high, low, preempts=False) is Event.BETTER
+    assert classify_advertisement(State.BACKUP, high, (0, "10.0.0.1")) is Event.RESIGNED
 
 
-def test_the_higher_the_priority_the_sooner():
+def test_higher_priority_takes_over_sooner():
     assert skew_seconds(100, 1.0) == pytest.approx(0.609, abs=0.001)
-    assert silence_seconds(100, 1.0) == pytest.approx(3.609, abs=0.001)
-    assert silence_seconds(254, 1.0) < silence_seconds(100, 1.0)
+    assert master_down_seconds(100, 1.0) == pytest.approx(3.609, abs=0.001)
+    assert master_down_seconds(254, 1.0) < master_down_seconds(100, 1.0)
 
 
-def test_the_address_is_given_up_on_every_way_out_of_master():
-    for way in TABLE[State.MASTER].values():
-        assert (way.target is State.MASTER) == (Do.LEAVE not in way.does)
+def test_every_transition_out_of_master_removes_the_address():
+    for transition in TABLE[State.MASTER].values():
+        assert (transition.target is State.MASTER) == (Action.LEAVE not in transition.actions)
 
 
-class Wire:
+class RecordingSegment:
     """A fake segment that connects two routers and records their actions."""
 
-    def __init__(self, name, done, routers):
-        self.name, self.done, self.routers = name, done, routers
+    def __init__(self, name, actions, routers):
+        self.name, self.actions, self.routers = name, actions, routers
 
     def send(self, data):
         for name, router in self.routers.items():
             if name != self.name:
-                router.hear(data, f"10.0.0.{self.name}")
+                router.receive(data, f"10.0.0.{self.name}")
 
-    def take(self):
-        self.note("take")
+    def add_address(self):
+        self.record("take")
 
-    def leave(self):
-        self.note("leave")
+    def remove_address(self):
+        self.record("leave")
 
     def announce(self):
-        self.note("announce")
+        self.record("announce")
 
     def log(self, text):
         pass
 
-    def note(self, what):
-        self.done.append((round(asyncio.get_running_loop().time(), 2), self.name, what))
+    def record(self, action):
+        self.actions.append((round(asyncio.get_running_loop().time(), 2), self.name, action))
 
 
 def test_two_routers_share_an_address():
-    loop, routers, done = SimLoop(0), {}, []
+    loop, routers, actions = SimLoop(0), {}, []
     for name, priority in ((11, 101), (12, 100)):
         settings = Settings(f"10.0.0.{name}", "10.0.0.100", priority)
-        routers[name] = Router(settings, Wire(name, done, routers))
+        routers[name] = Router(settings, RecordingSegment(name, actions, routers))
     first, second = routers.values()
 
-    async def story():
-        first.take(Event.STARTED)
-        second.take(Event.STARTED)
+    async def fail_and_recover():
+        first.handle_event(Event.STARTED)
+        second.handle_event(Event.STARTED)
         await asyncio.sleep(10)
-        first.take(Event.FAILED)
+        first.handle_event(Event.FAILED)
         await asyncio.sleep(5)
-        first.take(Event.RECOVERED)
+        first.handle_event(Event.RECOVERED)
         await asyncio.sleep(5)
 
-    loop.run_until_complete(story())
+    loop.run_until_complete(fail_and_recover())
     loop.close()
-    assert done == [
+    assert actions == [
         (3.61, 11, "take"),
         (3.61, 11, "announce"),
         (10.0, 11, "leave"),

@@ -15,11 +15,11 @@ class Recorder:
     """A sink that records every call, in order."""
 
     def __init__(self) -> None:
-        self.told: list[tuple[Any, ...]] = []
+        self.calls: list[tuple[Any, ...]] = []
         self.keys: dict[bytes, Any] = {}
 
     def select(self, database: int) -> None:
-        self.told.append(("select", database))
+        self.calls.append(("select", database))
 
     def key(
         self,
@@ -30,20 +30,20 @@ class Recorder:
         idle_s: int | None = None,
         frequency: int | None = None,
     ) -> None:
-        self.told.append(("key", key, kind, value, expires_ms, idle_s, frequency))
+        self.calls.append(("key", key, kind, value, expires_ms, idle_s, frequency))
         self.keys[key] = value
 
     def empty(self, key: bytes) -> None:
-        self.told.append(("empty", key))
+        self.calls.append(("empty", key))
 
     def aux(self, name: bytes, value: bytes) -> None:
-        self.told.append(("aux", name, value))
+        self.calls.append(("aux", name, value))
 
     def resize(self, keys: int, expiring: int) -> None:
-        self.told.append(("resize", keys, expiring))
+        self.calls.append(("resize", keys, expiring))
 
     def library(self, source: bytes) -> str | None:
-        self.told.append(("library", source))
+        self.calls.append(("library", source))
         return None if source.startswith(b"#!") else "Missing library metadata"
 
 
@@ -57,10 +57,10 @@ def read(data: bytes, piece: int = 1 << 16, databases: int | None = None) -> Rec
     return recorder
 
 
-def file_of(*parts: bytes, version: int = 10, sealed: bool = True) -> bytes:
+def file_of(*parts: bytes, version: int = 10, has_checksum: bool = True) -> bytes:
     """Build a file from these parts; without `has_checksum`, its checksum is zero."""
     body = b"REDIS%04d" % version + b"".join(parts) + b"\xff"
-    return body + pack("<Q", crc64(body) if sealed else 0)
+    return body + pack("<Q", crc64(body) if has_checksum else 0)
 
 
 def key_of(kind: int, body: bytes, key: bytes = b"k") -> bytes:
@@ -76,14 +76,18 @@ def blob(data: bytes) -> bytes:
 def ziplist(*elements: bytes | int) -> bytes:
     """Build a ziplist, with integers in their smallest encoding."""
     parts: list[bytes] = []
-    before = 0
+    previous_length = 0
     for element in elements:
-        head = bytes((before,)) if before < 254 else b"\xfe" + pack("<I", before)
+        head = (
+            bytes((previous_length,))
+            if previous_length < 254
+            else b"\xfe" + pack("<I", previous_length)
+        )
         body = _ziplist_integer(element) if isinstance(element, int) else _ziplist_string(element)
         parts.append(head + body)
-        before = len(parts[-1])
+        previous_length = len(parts[-1])
     content = b"".join(parts)
-    tail = 10 + len(content) - before
+    tail = 10 + len(content) - previous_length
     return pack("<IIH", 11 + len(content), tail, len(elements)) + content + b"\xff"
 
 
@@ -107,9 +111,9 @@ def _ziplist_integer(number: int) -> bytes:
 def zipmap(*words: bytes, unused: int = 0) -> bytes:
     """Build a zipmap of alternating fields and values, with `unused` bytes after each value."""
     parts = [bytes((min(len(words) // 2, 254),))]
-    for place, word in enumerate(words):
+    for index, word in enumerate(words):
         parts.append(bytes((len(word),)) if len(word) < 254 else b"\xfe" + pack("<I", len(word)))
-        if place % 2:
+        if index % 2:
             parts += (bytes((unused,)), word, b"\0" * unused)
         else:
             parts.append(word)

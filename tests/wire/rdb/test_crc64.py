@@ -8,16 +8,16 @@ from redislab.wire.rdb.crc64 import MULTIPLES, crc64
 
 # x**64 + x**63 + ...; `src/crc64.c` omits the highest term and has the next in the top bit.
 POLYNOMIAL = 1 << 64 | 0xAD93D23594C935A9
-KNOWN = 0xE9C6D914C4B8D9CA  # the CRC of 123456789, as in the test in `src/crc64.c`
+CHECK_VALUE = 0xE9C6D914C4B8D9CA  # the CRC of 123456789, as in the test in `src/crc64.c`
 
 
-def bit_by_bit(data: bytes, before: int = 0) -> int:
+def bit_by_bit(data: bytes, crc: int = 0) -> int:
     reflected = int(f"{POLYNOMIAL & (1 << 64) - 1:064b}"[::-1], 2)
     for byte in data:
-        before ^= byte
+        crc ^= byte
         for _ in range(8):
-            before = before >> 1 ^ (reflected if before & 1 else 0)
-    return before
+            crc = crc >> 1 ^ (reflected if crc & 1 else 0)
+    return crc
 
 
 def remainder(value: int) -> int:
@@ -27,12 +27,12 @@ def remainder(value: int) -> int:
 
 
 def test_known_value():
-    assert crc64(b"123456789") == KNOWN == bit_by_bit(b"123456789")
+    assert crc64(b"123456789") == CHECK_VALUE == bit_by_bit(b"123456789")
     assert crc64(b"") == 0
 
 
 @pytest.mark.parametrize("exponents", MULTIPLES, ids=str)
-def test_each_multiple_is_one(exponents):
+def test_each_multiple_is_divisible_by_the_polynomial(exponents):
     assert remainder(sum(1 << exponent for exponent in exponents)) == 0
     assert list(exponents) == sorted(exponents, reverse=True)
     assert exponents[-1] == 0
@@ -41,11 +41,11 @@ def test_each_multiple_is_one(exponents):
 @pytest.mark.parametrize("size", [1, 7, 8, 100, 319, 320, 321, 400, 1000, 1711, 4096, 20000])
 def test_same_as_bit_by_bit(size):
     data = Random(size).randbytes(size)
-    before = Random(-size).getrandbits(64)
-    assert crc64(data, before) == bit_by_bit(data, before)
+    crc = Random(-size).getrandbits(64)
+    assert crc64(data, crc) == bit_by_bit(data, crc)
 
 
-def test_goes_on_over_any_cut():
+def test_checksum_can_be_continued_at_any_offset():
     random = Random(5)
     data = random.randbytes(200_000)
     whole = crc64(data)
@@ -54,6 +54,6 @@ def test_goes_on_over_any_cut():
         assert crc64(data[cut:], crc64(data[:cut])) == whole
 
 
-def test_zeros_count():
+def test_trailing_zero_bytes_affect_the_checksum():
     data = b"\1" + bytes(70_000)
     assert crc64(data) == bit_by_bit(data)

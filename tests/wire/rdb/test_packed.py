@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from redislab.wire.rdb import lzf, packed, packing
-from tests.turns import due
+from tests.turns import rotating_subset
 from tests.wire.rdb import handmade
 
 NUMBERS = sorted(
@@ -52,7 +52,7 @@ def test_digits_become_integers_and_others_stay_strings():
         (1 << 28, "0180808080"),
     ],
 )  # fmt: skip
-def test_length_behind_an_element(length, expected):
+def test_back_length_encoding(length, expected):
     assert packed.back_length(length).hex() == expected
 
 
@@ -75,7 +75,7 @@ def test_zipmap():
         assert packed.zipmap(handmade.zipmap(*words, unused=unused)) == words
 
 
-def test_intset_must_rise():
+def test_intset_must_be_nonempty_and_strictly_ascending():
     assert packed.intset(handmade.intset(-3, 2, 8)) == [b"-3", b"2", b"8"]
     assert packed.intset(handmade.intset(3, 2)) is None
     assert packed.intset(handmade.intset(2, 2)) is None
@@ -91,7 +91,7 @@ SAMPLES = {
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_cut_anywhere_it_is_none(name):
+def test_truncated_encoding_is_rejected(name):
     unpack, blob = SAMPLES[name]
     assert unpack(blob) is not None
     assert [cut for cut in range(len(blob)) if unpack(blob[:cut]) is not None] == []
@@ -99,13 +99,13 @@ def test_cut_anywhere_it_is_none(name):
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_damaged_anywhere_it_is_none_or_other_elements(name):
+def test_flipped_bit_is_rejected_or_changes_the_elements(name):
     unpack, blob = SAMPLES[name]
     whole = unpack(blob)
-    for place in range(len(blob)):
+    for index in range(len(blob)):
         for bit in range(8):
             damaged = bytearray(blob)
-            damaged[place] ^= 1 << bit
+            damaged[index] ^= 1 << bit
             found = unpack(bytes(damaged))
             # A zipmap's unused bytes can change without affecting its elements.
             assert found is None or found != whole or name == "zipmap"
@@ -149,7 +149,7 @@ def test_lzf(decompress, packed_hex, text):
         assert decompress(data[:cut], len(text)) is None
 
 
-def test_lzf_reaches_before_the_start(decompress):
+def test_lzf_back_reference_before_the_start_is_rejected(decompress):
     assert decompress(b"\x00a\x20\x05", 4) is None
 
 
@@ -160,17 +160,17 @@ def test_lzf_garbage_raises_nothing(decompress):
         assert found is None or type(found) is bytes
 
 
-def test_lzf_in_c_says_what_ours_says():
+def test_lzf_in_c_matches_lzf_in_python():
     if lzf.decompress is lzf.decompress_in_python:
         pytest.skip("python-neo-lzf is not installed (extra fast)")
-    known = 0
-    seeds = due(range(20_000))
+    valid = 0
+    seeds = rotating_subset(range(20_000))
     for seed in seeds:
         random = Random(seed)
-        few = random.choice((4, 64, 256))
-        data = bytes(random.randrange(few) for _ in range(random.randrange(12)))
+        alphabet_size = random.choice((4, 64, 256))
+        data = bytes(random.randrange(alphabet_size) for _ in range(random.randrange(12)))
         for size in (random.randrange(40), *range(3, 12)):
             found = lzf.decompress(data, size)
-            known += found is not None
+            valid += found is not None
             assert found == lzf.decompress_in_python(data, size), (data, size)
-    assert known > len(seeds) / 20
+    assert valid > len(seeds) / 20

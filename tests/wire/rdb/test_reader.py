@@ -6,7 +6,7 @@ from struct import pack
 
 import pytest
 
-from redislab.wire.rdb.faults import Ending, RdbError
+from redislab.wire.rdb.faults import ExitMode, RdbError
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.reader import RdbReader
 from redislab.wire.rdb.streams import (
@@ -18,7 +18,7 @@ from redislab.wire.rdb.streams import (
 )
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux, database_head, key_head
-from tests.turns import due
+from tests.turns import rotating_subset
 from tests.wire.rdb.handmade import OLD_ENCODINGS, Recorder, blob, file_of, intset, key_of, read
 
 AT_MS = 1_700_000_000_000
@@ -55,7 +55,7 @@ STREAM_BODY = b"".join(write_stream(STREAM, STREAM.nodes, len(STREAM.nodes)))
 LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 
 
-def everything() -> bytes:
+def build_full_file() -> bytes:
     """Build a file with one item of every kind."""
     old = [key_of(kind, body, name.encode()) for name, (kind, body, _) in OLD_ENCODINGS.items()]
     return file_of(
@@ -75,16 +75,16 @@ def everything() -> bytes:
     )
 
 
-EVERYTHING = everything()
+FULL_FILE = build_full_file()
 
 
 @pytest.fixture(scope="module")
-def told() -> list:
-    return read(EVERYTHING).told
+def sink_calls() -> list:
+    return read(FULL_FILE).calls
 
 
-def test_all_is_told(told):
-    keys = {item[1]: item for item in told if item[0] == "key"}
+def test_sink_receives_every_item(sink_calls):
+    keys = {item[1]: item for item in sink_calls if item[0] == "key"}
     for name, (kind, _, value) in OLD_ENCODINGS.items():
         assert keys[name.encode()][2:4] == (kind, value), name
     assert keys[b"plain"][2:] == (Type.STRING, b"text", None, None, None)
@@ -92,7 +92,7 @@ def test_all_is_told(told):
     assert keys[b"idle"][2:] == (Type.STRING, b"100", AT_MS, 9000, None)
     assert keys[b"used"][2:] == (Type.STRING, b"y" * 200, None, None, 200)
     assert keys[b"k"][2:] == (Type.STRING, b"a" * 20, AT_MS, None, None)
-    others = [item for item in told if item[0] != "key"]
+    others = [item for item in sink_calls if item[0] != "key"]
     assert others == [
         ("aux", b"redis-ver", b"7.0.15"),
         ("aux", b"ctime", b"1700000000"),
@@ -105,65 +105,65 @@ def test_all_is_told(told):
     ]
 
 
-def test_a_stream_comes_back(told):
-    found = told[-1][3]
+def test_stream_round_trips(sink_calls):
+    found = sink_calls[-1][3]
     nodes = [replace(node, last=(0, 0), size=0) for node in found.nodes]
     assert replace(found, nodes=nodes) == STREAM
     assert [node.last for node in found.nodes] == [(7, 0), (8, 0)]
 
 
 @pytest.mark.parametrize("piece", [1, 2, 3, 7, 64, 1000])
-def test_pieces_make_no_difference(piece, told):
-    assert [item[:4] for item in read(EVERYTHING, piece).told] == [item[:4] for item in told]
+def test_chunk_size_does_not_change_the_result(piece, sink_calls):
+    assert [item[:4] for item in read(FULL_FILE, piece).calls] == [item[:4] for item in sink_calls]
 
 
-def test_cut_anywhere_it_is_short():
+def test_truncation_at_any_offset_is_reported_as_truncated():
     wrong = []
-    for cut in due(range(len(EVERYTHING))):
+    for cut in rotating_subset(range(len(FULL_FILE))):
         for piece in (1 << 16, 13):
             with pytest.raises(RdbError) as caught:
-                read(EVERYTHING[:cut], piece)
-            if not caught.value.short or not 0 <= caught.value.offset <= cut:
+                read(FULL_FILE[:cut], piece)
+            if not caught.value.truncated or not 0 <= caught.value.offset <= cut:
                 wrong.append((cut, caught.value, caught.value.offset))
     assert wrong == []
 
 
-def test_nothing_is_read_twice_where_little_comes_at_a_time():
+def test_offset_never_exceeds_the_bytes_fed():
     reader = RdbReader(Recorder())
-    for place in range(len(EVERYTHING)):
-        reader.feed(EVERYTHING[place : place + 1])
-        assert reader.offset <= place + 1
+    for index in range(len(FULL_FILE)):
+        reader.feed(FULL_FILE[index : index + 1])
+        assert reader.offset <= index + 1
     assert reader.done
     assert reader.rest == b""
 
 
-def test_what_stands_behind_is_left():
+def test_bytes_after_the_end_are_kept_in_rest():
     reader = RdbReader(Recorder())
-    reader.feed(EVERYTHING + b"*1\r\n")
+    reader.feed(FULL_FILE + b"*1\r\n")
     reader.feed(b"$4\r\nPING\r\n")
     assert reader.done
     assert reader.rest == b"*1\r\n$4\r\nPING\r\n"
 
 
-def test_a_flipped_bit_is_found():
+def test_flipped_bit_is_detected():
     missed = []
-    for place in due(range(9, len(EVERYTHING) - 8)):
-        damaged = bytearray(EVERYTHING)
-        damaged[place] ^= 1 << place % 8
+    for index in rotating_subset(range(9, len(FULL_FILE) - 8)):
+        damaged = bytearray(FULL_FILE)
+        damaged[index] ^= 1 << index % 8
         try:
             read(bytes(damaged))
         except RdbError:
             continue
-        missed.append(place)
+        missed.append(index)
     assert missed == []
 
 
-def test_damage_without_checksum_raises_nothing_else():
-    seeds = due(range(4000))
+def test_corruption_without_checksum_raises_only_rdb_error():
+    seeds = rotating_subset(range(4000))
     offsets = []
     for seed in seeds:
         random = Random(seed)
-        damaged = bytearray(EVERYTHING[:-8] + bytes(8))
+        damaged = bytearray(FULL_FILE[:-8] + bytes(8))
         for _ in range(random.randrange(1, 5)):
             damaged[random.randrange(9, len(damaged) - 8)] = random.randrange(256)
         try:
@@ -235,18 +235,18 @@ FAULTS = {
 
 @pytest.mark.parametrize("piece", [1, 1 << 16])
 @pytest.mark.parametrize("name", FAULTS)
-def test_faults_are_named_and_placed(name, piece):
+def test_errors_have_the_expected_reason_and_offset(name, piece):
     data, reason, offset = FAULTS[name]
     with pytest.raises(RdbError) as caught:
         read(data, piece, databases=16)
     assert (caught.value.reason, caught.value.offset) == (reason, offset)
-    assert not caught.value.short
+    assert not caught.value.truncated
 
 
-def test_refused_versions_end_in_another_way():
+def test_unknown_version_has_exit_mode_refused():
     with pytest.raises(RdbError) as caught:
         read(b"REDIS0099")
-    assert caught.value.ending is Ending.REFUSED
+    assert caught.value.exit_mode is ExitMode.REFUSED
 
 
 def test_old_versions_have_no_checksum():
@@ -254,19 +254,19 @@ def test_old_versions_have_no_checksum():
     assert read(body).keys == {b"k": b"v"}
 
 
-def test_a_file_without_checksum_is_taken():
+def test_file_without_checksum_is_accepted():
     reader = RdbReader(Recorder())
-    reader.feed(file_of(key_of(Type.STRING, string(b"v")), sealed=False))
+    reader.feed(file_of(key_of(Type.STRING, string(b"v")), has_checksum=False))
     assert reader.done
     assert reader.unchecked
 
 
-def test_libraries_of_the_release_candidates():
+def test_release_candidate_library_format_is_converted():
     old = b"\xf6" + string(b"lib") + string(b"LUA") + length(1) + string(b"text") + string(b"code")
-    assert read(file_of(old)).told == [("library", b"#!LUA name=lib\ncode")]
+    assert read(file_of(old)).calls == [("library", b"#!LUA name=lib\ncode")]
 
 
-def test_a_large_value_comes_in_many_steps():
+def test_large_value_is_read_incrementally():
     members = [b"member:%d" % number for number in range(20_000)]
     body = length(len(members)) + b"".join(map(string, members))
     data = file_of(key_of(Type.SET, body))

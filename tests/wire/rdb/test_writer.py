@@ -10,13 +10,20 @@ from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.packing import write_nodes
 from redislab.wire.rdb.payload import (
     FOOTER_BYTES,
-    is_sound,
+    add_footer,
+    has_valid_footer,
     read_sources,
     read_value,
-    seal,
     write_libraries,
 )
-from redislab.wire.rdb.strings import LONG, Compress, long_string, read_length, read_string, writing
+from redislab.wire.rdb.strings import (
+    LONG_STRING_BYTES,
+    Compress,
+    long_string,
+    make_string_writer,
+    read_length,
+    read_string,
+)
 from redislab.wire.rdb.strings import length as write_length
 from redislab.wire.rdb.strings import string as write_string
 from redislab.wire.rdb.writer import (
@@ -60,7 +67,7 @@ def compressor() -> Compress:
 
 def test_compressed_strings():
     """A string is compressed only if that saves space, so the output is never longer."""
-    write, random, shorter = writing(compressor()), Random(3), 0
+    write, random, shorter = make_string_writer(compressor()), Random(3), 0
     for size in (*range(30), 100, 1000, 9000, 100_000):
         for letters in (b"a", b"ab", b"the quick brown fox ", bytes(range(256))):
             text = bytes(random.choices(letters, k=size))
@@ -75,10 +82,18 @@ def test_compressed_strings():
                 assert lzf.decompress_in_python(written[-packed:], size) == text
                 assert read_length(written, at)[0] == size
     assert shorter > 20
-    assert writing(None) is write_string
+    assert make_string_writer(None) is write_string
 
 
-@pytest.mark.parametrize("size", [LONG, LONG + 1, 2 * LONG - 1, 3 * LONG + 7])
+@pytest.mark.parametrize(
+    "size",
+    [
+        LONG_STRING_BYTES,
+        LONG_STRING_BYTES + 1,
+        2 * LONG_STRING_BYTES - 1,
+        3 * LONG_STRING_BYTES + 7,
+    ],
+)
 def test_long_strings(size):
     """A long string is written in small pieces and read back as one string."""
     random = Random(size)
@@ -86,14 +101,14 @@ def test_long_strings(size):
     for text, compress, is_short in (
         (even[:size], compressor(), True),
         (noise, compressor(), False),
-        (even[: size - LONG] + noise[:LONG], compressor(), False),
+        (even[: size - LONG_STRING_BYTES] + noise[:LONG_STRING_BYTES], compressor(), False),
         (even[:size], None, False),
     ):
         pieces = list(long_string(text, compress))
         written = b"".join(pieces)
         assert read_string(written, 0) == (text, len(written))
         assert (len(written) < len(text) // 10) == is_short
-        assert max(map(len, pieces)) < 2 * LONG
+        assert max(map(len, pieces)) < 2 * LONG_STRING_BYTES
 
 
 def test_long_lists():
@@ -107,11 +122,11 @@ def test_long_lists():
         pieces = list(write_nodes(texts, fill, write_string))
         nodes = -(-len(texts) // each)
         assert pieces[nodes - 1] == write_length(nodes)
-        payload = seal(bytes((Type.LIST_QUICKLIST_2,)) + b"".join(pieces))
+        payload = add_footer(bytes((Type.LIST_QUICKLIST_2,)) + b"".join(pieces))
         assert read_value(payload) == (Type.LIST_QUICKLIST_2, texts)
 
 
-def test_integers_are_written_short():
+def test_integer_strings_use_the_integer_encoding():
     assert write_string(b"-129") == b"\xc1\x7f\xff"
     assert write_string(b"12345678901") == b"\x0b12345678901"
 
@@ -150,38 +165,38 @@ def test_values_of_every_size():
     assert read(b"".join(in_chunks(pieces, checksum=False))).keys == expected
 
 
-def test_a_payload():
-    payload = seal(bytes((Type.HASH,)) + b"".join(write_pairs({b"f": b"v"}.items())))
-    assert is_sound(payload)
+def test_dump_payload_round_trips():
+    payload = add_footer(bytes((Type.HASH,)) + b"".join(write_pairs({b"f": b"v"}.items())))
+    assert has_valid_footer(payload)
     assert read_value(payload) == (Type.HASH, {b"f": b"v"})
 
 
-def test_no_damaged_payload_is_sound():
-    payload = seal(bytes((Type.STRING,)) + write_string(b"hello"))
-    for place in range(len(payload)):
+def test_corrupt_or_truncated_payload_fails_the_footer_check():
+    payload = add_footer(bytes((Type.STRING,)) + write_string(b"hello"))
+    for index in range(len(payload)):
         for bit in range(8):
             damaged = bytearray(payload)
-            damaged[place] ^= 1 << bit
-            assert not is_sound(bytes(damaged))
-        assert not is_sound(payload[:place])
+            damaged[index] ^= 1 << bit
+            assert not has_valid_footer(bytes(damaged))
+        assert not has_valid_footer(payload[:index])
 
 
-def test_a_payload_of_an_unknown_version_is_not_sound():
+def test_payload_of_an_unknown_version_fails_the_footer_check():
     body = bytes((Type.STRING,)) + write_string(b"hello")
-    later = seal(body)[:-FOOTER_BYTES] + b"\x0b\x00"
-    assert not is_sound(later + bytes(8))
+    later = add_footer(body)[:-FOOTER_BYTES] + b"\x0b\x00"
+    assert not has_valid_footer(later + bytes(8))
 
 
 @pytest.mark.parametrize("body", [b"", b"\x00", b"\x00\x10hell", b"\x08\x00", b"\xff", b"\x10\x00"])
-def test_a_payload_without_value(body):
+def test_payload_without_a_value_is_rejected(body):
     with pytest.raises(RdbError):
-        read_value(seal(body))
+        read_value(add_footer(body))
 
 
-def test_libraries():
+def test_library_payload_round_trips():
     sources = [b"#!lua name=a\n...", b"#!lua name=b\n" + b"-" * 500]
     payload = write_libraries(sources)
-    assert is_sound(payload)
+    assert has_valid_footer(payload)
     assert read_sources(payload) == sources
     assert read_sources(write_libraries([])) == []
 
@@ -195,7 +210,7 @@ def test_libraries():
         (b"\xf6\x01a\x20abc", "Failed loading engine name"),
     ],
 )
-def test_no_libraries(body, reason):
+def test_invalid_library_payload_is_rejected(body, reason):
     with pytest.raises(RdbError) as caught:
-        read_sources(seal(body))
+        read_sources(add_footer(body))
     assert caught.value.reason == reason
