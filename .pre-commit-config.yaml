@@ -31,6 +31,6 @@ repos:
         pass_filenames: false
       - id: tidy
         name: the rules of the house
-        entry: .venv/bin/python -m pytest -q --no-header tests/tidy
+        entry: .venv/bin/python -m pytest -q --no-header tests/conventions
         language: system
         pass_filenames: false

@@ -1,5 +1,5 @@
 # For conda and for Binder: Python, Node.js, a real redis-server, and the versions of pyproject.toml
-# (tests/tidy holds the two against each other).
+# (tests/conventions holds the two against each other).
 #
 #     conda env create --file environment.yml
 #     conda activate redislab

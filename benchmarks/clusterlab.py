@@ -21,8 +21,8 @@ from statistics import median
 from benchmarks.rows import Plan, Row
 from benchmarks.servers import find_program
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import ClusterLab
-from redislab.labs.clusterwriter import ClusterWriter
+from redislab.labs.cluster.lab import ClusterLab
+from redislab.labs.cluster.writer import ClusterWriter
 
 ROUNDS = 10
 TIMEOUT_MS = 2000
@@ -31,7 +31,7 @@ WAIT_S = 120.0
 POLL_S = 0.1
 WARM_UP = """
 import time
-from redislab.labs.cluster import ClusterLab
+from redislab.labs.cluster.lab import ClusterLab
 with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measured
     lab.writer()
     lab.run_for(1)

@@ -20,7 +20,7 @@ from statistics import median
 
 from benchmarks.rows import Plan, Row, redis_benchmark
 from benchmarks.servers import HOST, MissingError, find_program, real
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 
 SERVERS = 3
 KEYSPACE = 100_000

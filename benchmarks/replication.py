@@ -27,7 +27,7 @@ NO_SYNC_DELAY = ("--repl-diskless-sync-delay", "0")
 WAIT_S = 120.0
 IDLE_HOUR_CODE = """
 import time
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 with ReplicationLab("sim", replicas=3) as lab:
     began = time.perf_counter()
     lab.run_for(3600)

@@ -19,8 +19,8 @@ from statistics import median
 
 from benchmarks.rows import Plan, Row
 from benchmarks.servers import find_program
-from redislab.labs.sentinel import SentinelLab
-from redislab.labs.writer import SentinelWriter
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.sentinel.writer import SentinelWriter
 
 ROUNDS = 20
 WRITES_PER_SECOND = 50.0
@@ -29,7 +29,7 @@ POLL_S = 0.1
 SCHEDULE_MINUTES = 10
 SIM_FAILOVER = """
 import time
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinel.lab import SentinelLab
 with SentinelLab(world="sim", seed={seed}) as lab:
     old = lab.master
     began = time.perf_counter()
@@ -42,7 +42,7 @@ with SentinelLab(world="sim", seed={seed}) as lab:
 """
 SIM_HOUR = """
 import time
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinel.lab import SentinelLab
 with SentinelLab(world="sim", replicas=2, sentinels=3) as lab:
     began = time.perf_counter()
     lab.run_for(3600)

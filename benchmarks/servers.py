@@ -11,7 +11,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 
 HOST = "127.0.0.1"
 START_TIMEOUT_S = 20.0

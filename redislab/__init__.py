@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from redislab.attached.labs import attach
-    from redislab.labs.cluster import ClusterLab
-    from redislab.labs.replication import ReplicationLab
-    from redislab.labs.ring import RingLab
-    from redislab.labs.sentinel import SentinelLab
+    from redislab.labs.cluster.lab import ClusterLab
+    from redislab.labs.proxy.ring_lab import RingLab
+    from redislab.labs.replication.lab import ReplicationLab
+    from redislab.labs.sentinel.lab import SentinelLab
     from redislab.labs.single import SingleLab
-    from redislab.labs.stack import StackLab
+    from redislab.labs.stack.lab import StackLab
     from redislab.magics import load_ipython_extension
 
 __version__ = "0.1.0"
@@ -37,12 +37,12 @@ __all__ = [
 ]
 
 _MODULES = {
-    "ClusterLab": "redislab.labs.cluster",
-    "ReplicationLab": "redislab.labs.replication",
-    "RingLab": "redislab.labs.ring",
-    "SentinelLab": "redislab.labs.sentinel",
+    "ClusterLab": "redislab.labs.cluster.lab",
+    "ReplicationLab": "redislab.labs.replication.lab",
+    "RingLab": "redislab.labs.proxy.ring_lab",
+    "SentinelLab": "redislab.labs.sentinel.lab",
     "SingleLab": "redislab.labs.single",
-    "StackLab": "redislab.labs.stack",
+    "StackLab": "redislab.labs.stack.lab",
     "attach": "redislab.attached.labs",
     "load_ipython_extension": "redislab.magics",
 }

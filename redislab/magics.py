@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 from IPython.core.error import UsageError
 from IPython.core.magic import Magics, line_cell_magic, magics_class
 
-from redislab.labs.typed import NoLabError, find_lab, run_command, run_session
+from redislab.labs.core.cli_input import NoLabError, find_lab, run_command, run_session
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell
@@ -57,7 +57,7 @@ class RedisMagics(Magics):
 
 def complete_command(shell: InteractiveShell, event: object) -> list[str]:
     """Return the command names that complete the word after `%redis`."""
-    from redislab.server.facts import COMMANDS
+    from redislab.server.command_specs import COMMANDS
 
     symbol = str(getattr(event, "symbol", ""))
     names = [name.decode().upper() for name in COMMANDS if b"|" not in name]

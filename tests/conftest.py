@@ -19,7 +19,7 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.patience import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE
 
 BROWSER_FIXTURES = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
@@ -46,7 +46,7 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
     """Use the scheduler in `xdist_scheduler.py` for `--dist loadgroup`."""
-    from tests.sharing import CrashTolerantScheduling
+    from tests.xdist_scheduler import CrashTolerantScheduling
 
     return CrashTolerantScheduling(config, log) if config.getoption("dist") == "loadgroup" else None
 

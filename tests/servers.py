@@ -20,8 +20,8 @@ from typing import Self
 import pytest
 
 from redislab.wire.replies import Reply, ReplyParser
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
+from tests.waiting import TIMEOUT_SCALE
 
 HOST = "127.0.0.1"
 # A lab's worlds, as pytest parameters.

@@ -32,7 +32,7 @@ from book.alive.output import Output, Stream
 from book.alive.syntax import to_python
 
 if TYPE_CHECKING:
-    from redislab.views.display import View
+    from redislab.views.core.display import View
 
 SendMessage = Callable[..., None]
 RegisterView = Callable[[str, "View"], dict[str, Any]]
@@ -47,8 +47,8 @@ class Cells:
 
     Args:
         send: Sends a message, given as keyword arguments, to the page.
-        register_view: Registers a view under a name that the page can send commands to, and returns the
-            view's opening message.
+        register_view: Registers a view under a name that the page can send commands to, and returns
+            the view's opening message.
     """
 
     def __init__(self, send: SendMessage, register_view: RegisterView) -> None:
@@ -111,7 +111,7 @@ class Cells:
 
     async def _run(self, source: str, file: str) -> None:
         if source.lstrip().startswith("%%redis"):
-            from redislab.labs.typed import find_lab, run_session
+            from redislab.labs.core.cli_input import find_lab, run_session
 
             head, _, commands = source.lstrip().partition("\n")
             for answer in run_session(
@@ -141,7 +141,7 @@ class Cells:
 
     def _run_redis_magic(self, command: str) -> None:
         """Run the line magic `%redis ...` and print the reply."""
-        from redislab.labs.typed import find_lab, run_command
+        from redislab.labs.core.cli_input import find_lab, run_command
 
         print(run_command(find_lab(self.names), command))
 
@@ -153,9 +153,9 @@ class Cells:
             self._show(value)
 
     def _show(self, value: Any) -> None:
-        from redislab.views.display import View
+        from redislab.views.core.display import View
+        from redislab.views.core.static_html import recording_html
         from redislab.views.predictions import Prediction
-        from redislab.views.static import recording_html
 
         output = self._output
         if isinstance(value, Prediction):  # the page stores the answers itself

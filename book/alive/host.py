@@ -25,8 +25,8 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from book.alive.cells import Cells
-    from redislab.views.channel import Channel
-    from redislab.views.display import View
+    from redislab.views.core.channel import Channel
+    from redislab.views.core.display import View
 
 Message = dict[str, Any]
 HandlerResult = Awaitable[None] | None
@@ -82,7 +82,7 @@ async def _await_handler(message: Message, result: Awaitable[None]) -> None:
 
 
 def _report_failure(message: Message, failure: Exception) -> None:
-    from redislab.views.errors import describe
+    from redislab.views.core.errors import describe
 
     send(
         type="failed",
@@ -117,7 +117,7 @@ def open_view(message: Message) -> None:
 
     "scenario" and "recording" are JSON text, and "time" is in seconds.
     """
-    from redislab.views.alive import resume_recording
+    from redislab.views.resume import resume_recording
 
     name = message["view"]
     view = _prebuilt_views.pop(_view_key(message), None) or resume_recording(
@@ -128,7 +128,7 @@ def open_view(message: Message) -> None:
 
 def register_view(name: str, view: View) -> Message:
     """Register a view under a name that the page can address, and return its opening message."""
-    from redislab.views.channel import Channel
+    from redislab.views.core.channel import Channel
 
     _channels[name] = Channel(view, lambda message: send(type="view", view=name, message=message))
     return _channels[name].opening()
@@ -158,9 +158,9 @@ def prepare(kind: str, scenario: str, time: float) -> None:
     First run every action that a reader can take on a throwaway copy of the view, so that all
     modules those actions need are imported.
     """
-    import redislab.views.errors  # noqa: F401 - `_report_failure` needs it
-    from redislab.views.alive import resume_scenario
-    from redislab.views.channel import Channel
+    import redislab.views.core.errors  # noqa: F401 - `_report_failure` needs it
+    from redislab.views.core.channel import Channel
+    from redislab.views.resume import resume_scenario
 
     warm_up_view = resume_scenario(kind, scenario, time)
     channel = Channel(warm_up_view, lambda _: None)

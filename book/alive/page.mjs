@@ -214,7 +214,7 @@ function gate(drawing, tell) {
 
 // ---- controls --------------------------------------------------------------------------------
 
-// The controls of a view, which `controls.py` describes, as rows of buttons and fields.
+// The controls of a view, which `views/core/controls.py` describes, as rows of buttons and fields.
 function panelOf({ rows, complaint }, tell) {
   const made = new Map();
   const said = make("p", { className: "lab-complaint" });

@@ -20,11 +20,11 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from book.tools.crew import LessonRunner
 from book.tools.execute import Run
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
 from book.tools.node import NodeError, prepare_lessons, program_folders, provide
 from book.tools.pages import PagesError
+from book.tools.runner import LessonRunner
 from book.tools.schedule import Job
 from book.tools.serve import BuildProgress, address, open_server
 from book.tools.site import Site

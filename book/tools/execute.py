@@ -19,7 +19,7 @@ from typing import Any
 
 import nbformat
 
-from book.tools.depends import Dependencies, read_dependencies, recorder_environment
+from book.tools.dependencies import Dependencies, read_dependencies, recorder_environment
 from book.tools.lessons import Lesson
 from redislab.worlds.programs import server_here
 

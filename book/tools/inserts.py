@@ -27,10 +27,10 @@ import yaml
 
 import redislab
 from book.tools.lessons import Lesson, LessonError
-from redislab.views.failover import KILL, record_failover
-from redislab.views.recording import Recording
-from redislab.views.static import recording_html
-from redislab.views.timed import PLAY
+from redislab.views.core.recording import Recording
+from redislab.views.core.static_html import recording_html
+from redislab.views.core.timed import PLAY
+from redislab.views.lessons.failover_demo import KILL, record_failover
 
 _INSERT = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
 _PREREQUISITES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")

@@ -24,12 +24,12 @@ from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
 from book.tools.inserts import expand_inserts
 from book.tools.lessons import Lesson, pages
-from book.tools.moved import redirect_pages
 from book.tools.notices import add_not_run_notice, error_output
 from book.tools.outputs import OutputError, make_static, with_outputs
 from book.tools.pages import SphinxProcess
+from book.tools.redirects import redirect_pages
 from book.tools.status import status_page
-from redislab.views.static import STATIC_PATH
+from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"
 MANIFEST_FILE = manifest.NAME

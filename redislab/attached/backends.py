@@ -19,28 +19,28 @@ from redis.retry import Retry
 
 from redislab.attached.connections import UNKNOWN_HOST
 from redislab.attached.directory import Node
-from redislab.attached.finding import NOT_FOLLOWED, SentinelFinder, node_views_by_id
+from redislab.attached.discovery import NOT_FOLLOWED, SentinelFinder, node_views_by_id
 from redislab.attached.watcher import Watcher
 from redislab.cluster.slots import ALL
-from redislab.labs.base import QUERY_TIMEOUT_SECONDS, NodeRef
-from redislab.labs.cluster import CLIENT_TIMEOUT_SECONDS, ClusterLab
-from redislab.labs.clusterstate import ClusterSnapshot, Member, NodeView
-from redislab.labs.clusterwriter import ClusterWriter
-from redislab.labs.network import NetworkLab
-from redislab.labs.refusals import refusal
-from redislab.labs.replication import (
+from redislab.labs.cluster.lab import CLIENT_TIMEOUT_SECONDS, ClusterLab
+from redislab.labs.cluster.slot_client import SlotClient
+from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView
+from redislab.labs.cluster.writer import ClusterWriter
+from redislab.labs.core.lab import QUERY_TIMEOUT_SECONDS, NodeRef
+from redislab.labs.core.network import NetworkLab
+from redislab.labs.core.refusals import refusal
+from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.replication.lab import (
     ReplicaStatus,
     ReplicationLab,
     ReplicationSnapshot,
     replica_status,
 )
 from redislab.labs.scenarios.recorded import RecordedLab
-from redislab.labs.sentinel import SentinelLab
-from redislab.labs.sentinelstate import SentinelSnapshot, SentinelStatus, parse_sentinel_status
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus, parse_sentinel_status
+from redislab.labs.sentinel.writer import MasterTerm, SentinelWriter
 from redislab.labs.single import SingleLab
-from redislab.labs.slotclient import SlotClient
-from redislab.labs.snapshot import NodeSnapshot
-from redislab.labs.writer import MasterTerm, SentinelWriter
 from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, World
 
 KEYS_EXPIRE_SECONDS = 3600

@@ -24,23 +24,23 @@ from redislab.attached.backends import (
     Backend,
 )
 from redislab.attached.connections import CONNECT_SECONDS, NodeCliSession
+from redislab.attached.delegation import Delegated, DelegatedMethod
 from redislab.attached.directory import Node
-from redislab.attached.finding import ReplicationFinder
-from redislab.attached.offering import Delegated, DelegatedMethod
-from redislab.attached.recognizing import UnverifiedError
+from redislab.attached.discovery import ReplicationFinder
+from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, refuse
-from redislab.labs.base import Lab, NodeRef
-from redislab.labs.byhand import FixedWriter
-from redislab.labs.events import EventTable
-from redislab.labs.numbered import NumberedWriter
-from redislab.labs.talk import (
+from redislab.experiments.manual_failover import FixedWriter
+from redislab.labs.core.events import EventTable
+from redislab.labs.core.lab import Lab, NodeRef
+from redislab.labs.core.resp_client import (
     REPLY_TIMEOUT_S,
     SILENCE_S,
     CliConnection,
     cli_connection,
     exchange_over,
 )
+from redislab.labs.core.writer import NumberedWriter
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
 
@@ -173,7 +173,7 @@ class AttachedLab:
         Args:
             seconds: The duration for which to count reads and writes. Sample at peak load.
         """
-        from redislab.attached.counting import measure_usage
+        from redislab.attached.usage import measure_usage
 
         nodes = [node for node in self._watcher.topology if not node.is_sentinel]
         before = {node.name: self._statistics(node) for node in nodes}

@@ -23,13 +23,13 @@ from redis.exceptions import AskError
 
 from redislab.attached.addresses import Access, AddressError
 from redislab.attached.directory import Endpoint, Node, ip_addresses
-from redislab.attached.recognizing import UnverifiedError, verification, verification_error
+from redislab.attached.identity import UnverifiedError, verification, verification_error
 from redislab.benchmark.connection import tls_context
 from redislab.benchmark.settings import Tls
-from redislab.labs.talk import CliConnection
+from redislab.labs.core.resp_client import CliConnection
 from redislab.wire.replies import Reply, ReplyParser
-from redislab.worlds.background import OWNER
 from redislab.worlds.base import Address, NodeHandle
+from redislab.worlds.real.loop_thread import OWNER
 
 T = TypeVar("T")
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import redis
 
 from redislab.attached.addresses import format_address
-from redislab.attached.recognizing import Evidence
+from redislab.attached.identity import Evidence
 from redislab.worlds.base import Address
 from redislab.worlds.programs import Server
 

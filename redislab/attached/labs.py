@@ -17,16 +17,16 @@ from redislab.attached.backends import (
     ServerBackend,
 )
 from redislab.attached.base import AttachedLab
+from redislab.attached.delegation import Delegated, DelegatedMethod
 from redislab.attached.directory import endpoints_of
-from redislab.attached.finding import ReplicationFinder
-from redislab.attached.offering import Delegated, DelegatedMethod
+from redislab.attached.discovery import ReplicationFinder
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.watcher import Watcher
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
-from redislab.labs.base import NodeRef
-from redislab.labs.byhand import FixedWriter
-from redislab.labs.refusals import refusal
+from redislab.experiments.manual_failover import FixedWriter
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.refusals import refusal
 from redislab.worlds.base import Event, LogLine, NodeHandle
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from redis.exceptions import NoPermissionError
 
 from redislab.attached.addresses import Access
 from redislab.attached.directory import UNKNOWN, Endpoint, Node
-from redislab.attached.recognizing import Kind, own_id
+from redislab.attached.identity import Kind, own_id
 from redislab.attached.world import ExternalWorld
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.programs import Server

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from redislab.server.facts import COMMANDS
+from redislab.server.command_specs import COMMANDS
 from redislab.worlds.base import WorldError
 
 PAUSE_SECONDS_MAX = 30.0

@@ -14,12 +14,17 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.attached.directory import Node
 from redislab.attached.world import refuse
-from redislab.views.cluster import ClusterView
-from redislab.views.controls import Control
-from redislab.views.labview import LabView
-from redislab.views.replication import BacklogView, NodeState, ReplicationWatch, TopologyView
-from redislab.views.sentinel import SentinelView, SentinelWatch
-from redislab.views.server import ServerView, ServerWatch
+from redislab.views.core.controls import Control
+from redislab.views.core.lab_view import LabView
+from redislab.views.topologies.cluster import ClusterView
+from redislab.views.topologies.replication import (
+    BacklogView,
+    NodeState,
+    ReplicationWatch,
+    TopologyView,
+)
+from redislab.views.topologies.sentinel import SentinelView, SentinelWatch
+from redislab.views.topologies.server import ServerView, ServerWatch
 
 if TYPE_CHECKING:
     from redislab.attached.labs import (

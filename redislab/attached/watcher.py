@@ -17,7 +17,7 @@ from redis.exceptions import NoPermissionError
 
 from redislab.attached.addresses import AddressError
 from redislab.attached.directory import Endpoint, Node
-from redislab.attached.finding import (
+from redislab.attached.discovery import (
     ClusterFinder,
     Finder,
     ProbeResult,

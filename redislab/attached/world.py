@@ -15,13 +15,13 @@ import redis.asyncio
 from redislab.attached.addresses import Access
 from redislab.attached.connections import Connector
 from redislab.attached.directory import UNKNOWN, Directory, Node
-from redislab.worlds.background import CLOSE_SECONDS_MAX
 from redislab.worlds.base import CLIENT, LogLine, NodeHandle, NodeSpec, WorldError
+from redislab.worlds.client_cleanup import connections_of
 from redislab.worlds.common import stock_async_client, stock_client
-from redislab.worlds.kept import connections_of
 from redislab.worlds.programs import Server
-from redislab.worlds.real import RealNode, RealWorld
-from redislab.worlds.routes import NodeSite
+from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX
+from redislab.worlds.real.routes import NodeSite
+from redislab.worlds.real.world import RealNode, RealWorld
 from redislab.worlds.tasks import cancel_tasks
 
 

@@ -29,8 +29,8 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from redislab.chaos.sights import SentinelObservation
-from redislab.labs.sentinelstate import parse_sentinel_event
+from redislab.chaos.observations import SentinelObservation
+from redislab.labs.sentinel.snapshot import parse_sentinel_event
 from redislab.sentinel.model import Master, Replica, SentinelState
 from redislab.worlds.base import LogLine
 

@@ -14,8 +14,8 @@ from typing import Any
 
 import redis
 
-from redislab.labs.base import Lab
-from redislab.labs.numbered import NumberedWriter
+from redislab.labs.core.lab import Lab
+from redislab.labs.core.writer import NumberedWriter
 from redislab.worlds.tasks import cancel_task
 
 

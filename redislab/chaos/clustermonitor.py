@@ -23,7 +23,7 @@ import re
 from typing import Any
 
 from redislab.chaos.checks import Failure
-from redislab.chaos.custody import Removal
+from redislab.chaos.keytracking import Removal
 from redislab.chaos.monitor import Monitor
 from redislab.cluster.model import Cluster, Member
 from redislab.cluster.node import ClusterNode

@@ -22,10 +22,10 @@ from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
 from redislab.cluster.model import Cluster
 from redislab.cluster.slots import iter_slots, key_slot, lowest
-from redislab.labs.arguments import WorldName
-from redislab.labs.cluster import MIGRATE_BATCH_SIZE, ClusterLab
-from redislab.labs.clusterstate import ClusterSnapshot
-from redislab.labs.writer import LostWrite, MasterTerm
+from redislab.labs.cluster.lab import MIGRATE_BATCH_SIZE, ClusterLab
+from redislab.labs.cluster.snapshot import ClusterSnapshot
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.sentinel.writer import LostWrite, MasterTerm
 from redislab.wire.bus import SLOTS
 
 _MOVE_TIMEOUT_MS = 5_000

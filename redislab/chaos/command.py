@@ -19,7 +19,7 @@ from typing import TextIO
 from redislab.chaos.checks import Failure
 from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.compare import Comparison, summary
-from redislab.chaos.draw import generate_schedule
+from redislab.chaos.generate import generate_schedule
 from redislab.chaos.run import Report, Run
 from redislab.chaos.schedule import LABS, Schedule
 from redislab.chaos.sentinelrun import SentinelRun
@@ -223,7 +223,7 @@ def _write_artifacts(directory: Path, report: Report, run: Run | StackRun | None
     if report.world != "sim" or not isinstance(run, SentinelRun):
         return
     from redislab.chaos.diagram import default_moment, diagram
-    from redislab.views.static import page_html
+    from redislab.views.core.static_html import page_html
 
     moment = report.failures[0].time if report.failures else default_moment(run.lab)
     with contextlib.suppress(ValueError):

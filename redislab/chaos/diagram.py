@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import Event
 
 if TYPE_CHECKING:
-    from redislab.views.messages import Label, SpaceTimeView
+    from redislab.views.diagrams.spacetime import Label, SpaceTimeView
     from redislab.worlds.sim.journal import Message
 
 BEFORE_SECONDS = 8.0
@@ -40,7 +40,7 @@ def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
     Raises:
         ValueError: There is nothing to draw.
     """
-    from redislab.views.messages import ENTRIES_MAX, SpaceTimeView, entries, merge_chunks
+    from redislab.views.diagrams.spacetime import ENTRIES_MAX, SpaceTimeView, entries, merge_chunks
 
     hosts = [*lab.nodes, *dict.fromkeys(_clients(lab))]
     journal: Any = lab.journal
@@ -74,7 +74,7 @@ def default_moment(lab: SentinelLab) -> float:
 
 def _describe(message: Message) -> Label | None:
     """Return the label of an arrow, or None for periodic traffic."""
-    from redislab.views.messages import describe
+    from redislab.views.diagrams.spacetime import describe
 
     if message.kind != "data":
         return None

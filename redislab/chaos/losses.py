@@ -21,8 +21,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from redislab.chaos.custody import Copy, KeyLossChecker
-from redislab.labs.writer import LostWrite
+from redislab.chaos.keytracking import Copy, KeyLossChecker
+from redislab.labs.sentinel.writer import LostWrite
 from redislab.server.replication.stream import Encoder
 
 # A write may be preceded by a SELECT, after which a replica can stop.

@@ -19,7 +19,7 @@ from functools import partial
 from typing import Any
 
 from redislab.chaos.checks import Failure
-from redislab.chaos.custody import KeyLossChecker, NodeKeys, Removal
+from redislab.chaos.keytracking import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.losses import Evidence
 from redislab.chaos.schedule import REPL_TIMEOUT_S
 from redislab.engine.keyspace import Keyspace

@@ -22,7 +22,7 @@ from redislab.labs.scenarios.actions import (
     code_with_delays,
 )
 from redislab.labs.scenarios.kinds import KINDS, NODES_MAX
-from redislab.labs.scenarios.reading import (
+from redislab.labs.scenarios.validation import (
     check_size,
     dataclass_from_json,
     read_actions,

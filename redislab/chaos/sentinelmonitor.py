@@ -12,9 +12,9 @@ from __future__ import annotations
 from typing import Any
 
 from redislab.chaos.checks import Failure, SentinelChecks
+from redislab.chaos.observations import observe_sentinel
 from redislab.chaos.schedule import Setup
-from redislab.chaos.sights import observe_sentinel
-from redislab.labs.sentinelstate import parse_sentinel_event
+from redislab.labs.sentinel.snapshot import parse_sentinel_event
 from redislab.sentinel.model import SentinelState
 from redislab.worlds.base import LogLine
 

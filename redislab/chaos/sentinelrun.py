@@ -12,15 +12,15 @@ from typing import Any, cast
 import redis
 
 from redislab.chaos.checks import SentinelChecks
+from redislab.chaos.observations import query_sentinels
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
-from redislab.chaos.sights import query_sentinels
-from redislab.labs.arguments import WorldName
-from redislab.labs.numbered import mget_in_batches
-from redislab.labs.sentinel import SentinelLab
-from redislab.labs.sentinelstate import SentinelSnapshot
-from redislab.labs.writer import LostWrite, MasterTerm, explain_loss
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.core.writer import mget_in_batches
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.sentinel.snapshot import SentinelSnapshot
+from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import OBSERVER
 
 

@@ -23,13 +23,13 @@ from redislab.chaos.monitor import Monitor
 from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, start_probes
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
-from redislab.labs.arguments import WorldName
-from redislab.labs.load import Request
-from redislab.labs.numbered import Write
-from redislab.labs.stack import StackLab
-from redislab.labs.writer import LostWrite, MasterTerm, explain_loss
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.core.writer import Write
+from redislab.labs.proxy.load import Request
+from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
+from redislab.labs.stack.lab import StackLab
 from redislab.worlds.base import WorldError
-from redislab.worlds.floating import ARP_TIMEOUT_SECONDS
+from redislab.worlds.floating_ip import ARP_TIMEOUT_SECONDS
 
 _STEP_SECONDS = 0.5
 _SETTLE_STEP_SECONDS = 1.0

@@ -10,9 +10,9 @@ page's JavaScript evaluate, so a page without Python plans by the same rules. `p
 plan for each mode, and `formatting.py` formats the figures for people.
 """
 
+from redislab.choosing.formatting import ANY
 from redislab.choosing.formulas import FormulaError
 from redislab.choosing.plans import Choice, Plan, choose
 from redislab.choosing.rules import RULES, Rules
-from redislab.choosing.words import ANY
 
 __all__ = ["ANY", "RULES", "Choice", "FormulaError", "Plan", "Rules", "choose"]

@@ -13,9 +13,9 @@ from html import escape
 from numbers import Real
 from typing import Any
 
+from redislab.choosing.formatting import format_figure
 from redislab.choosing.formulas import evaluate
 from redislab.choosing.rules import RULES, Rules, did_you_mean
-from redislab.choosing.words import format_figure
 
 
 @dataclass(frozen=True, slots=True)

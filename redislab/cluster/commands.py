@@ -9,7 +9,15 @@ from collections.abc import Callable, Sequence
 from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
-from redislab.cluster import claims, down, election, gossip, handover, nodesfile, slots
+from redislab.cluster import (
+    claims,
+    election,
+    failure_detection,
+    gossip,
+    manual_failover,
+    nodesfile,
+    slots,
+)
 from redislab.cluster.membership import BUS_PORT_OFFSET
 from redislab.cluster.model import Todo
 from redislab.engine.arguments import parse_int
@@ -172,7 +180,9 @@ def _describe_link(link: Link, resp: int) -> bytes:
 def count_failure_reports(c: Client, args: list[bytes]) -> Reply:
     """CLUSTER COUNT-FAILURE-REPORTS node-id."""
     membership = node_of(c).membership
-    return integer(down.count_reports(membership, member_named(membership.cluster, args[2])))
+    return integer(
+        failure_detection.count_reports(membership, member_named(membership.cluster, args[2]))
+    )
 
 
 # -- membership changes and failover ---------------------------------------------------------------
@@ -224,7 +234,7 @@ def failover(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR I'm a replica but my master is unknown to me")
     if not mode and (master.has_failed or master.link is None):
         raise CommandError("ERR Master is down or failed, please use CLUSTER FAILOVER FORCE")
-    handover.begin(membership)
+    manual_failover.begin(membership)
     if mode == b"takeover":
         log.warning("Taking over the master (user request).")
         claims.bump_epoch(membership)
@@ -234,7 +244,7 @@ def failover(c: Client, args: list[bytes]) -> Reply:
         membership.cluster.manual_failover.can_start = True
     else:
         log.warning("Manual failover user request accepted.")
-        handover.send_mfstart(membership, master)
+        manual_failover.send_mfstart(membership, master)
     return OK
 
 
@@ -255,7 +265,7 @@ def reset(c: Client, args: list[bytes]) -> Reply:
         node.stop_replicating()
         node.flush_data()
     slots.close_all(cluster)
-    handover.reset(membership)
+    manual_failover.reset(membership)
     membership.unassign_slots(slots.ALL)
     for member in [each for each in cluster.members.values() if each is not myself]:
         membership.remove(member)

@@ -9,9 +9,9 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from redislab.cluster import election, gossip, handover, orphans
+from redislab.cluster import election, gossip, manual_failover, replica_migration
 from redislab.cluster.model import Todo
-from redislab.cluster.rhythm import CRON_HZ, CRON_RUNS_PER_RANDOM_PING, PING_SAMPLE_SIZE
+from redislab.cluster.timing import CRON_HZ, CRON_RUNS_PER_RANDOM_PING, PING_SAMPLE_SIZE
 from redislab.wire.bus import Flag, Kind
 
 if TYPE_CHECKING:
@@ -81,12 +81,12 @@ def run_once(membership: Membership, *, ping_random_node: bool) -> None:
     master = myself.master
     if myself.is_replica and master is not None and master.host and not host.is_replicating():
         host.follow(master.host, master.port)
-    handover.check_timeout(membership)
+    manual_failover.check_timeout(membership)
     if myself.is_replica:
-        handover.handle_manual_failover(membership)
+        manual_failover.handle_manual_failover(membership)
         election.handle_replica_failover(membership)
         if host.config.cluster_allow_replica_migration and _is_spare_replica(membership):
-            orphans.move_to_orphan(membership)
+            replica_migration.move_to_orphan(membership)
     host.redirect_blocked_clients()
     if has_new_pfail or not cluster.is_ok:
         membership.do_before_sleep(Todo.UPDATE_STATE)
@@ -179,8 +179,10 @@ def _is_spare_replica(membership: Membership) -> bool:
     if my_master is None or len(my_master.replicas) < 2:
         return False
     members = cluster.members.values()
-    if not any(orphans.is_orphan(each) for each in members if each.slots):
+    if not any(replica_migration.is_orphan(each) for each in members if each.slots):
         return False
     masters = [each for each in members if each.is_master and not each.has_failed]
-    max_replicas = max(map(orphans.working_replicas, masters))
-    return my_master in masters and orphans.working_replicas(my_master) == max_replicas >= 2
+    max_replicas = max(map(replica_migration.working_replicas, masters))
+    return (
+        my_master in masters and replica_migration.working_replicas(my_master) == max_replicas >= 2
+    )

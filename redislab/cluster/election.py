@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from redislab.cluster import gossip, handover, slots, state
+from redislab.cluster import gossip, manual_failover, slots, state
 from redislab.cluster.model import ElectionState, Todo
 from redislab.wire.bus import Kind, Message, MessageFlag
 
@@ -227,7 +227,7 @@ def replace_master(membership: Membership) -> None:
     state.update_state(membership)
     membership.host.save_nodes(sync=True)
     gossip.broadcast_pong(membership)
-    handover.reset(membership)
+    manual_failover.reset(membership)
 
 
 def _log_stall_reason(membership: Membership, reason: str) -> None:

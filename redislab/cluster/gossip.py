@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.cluster import down
-from redislab.cluster.rhythm import gossip_entry_count
+from redislab.cluster import failure_detection
+from redislab.cluster.timing import gossip_entry_count
 from redislab.wire.bus import Flag, Gossip, Kind, Message
 
 if TYPE_CHECKING:
@@ -109,14 +109,14 @@ def _process_entry(
     is_down = bool(entry.flags & _DOWN)
     affects_reports = is_down or member.reports
     if affects_reports and sender and sender.is_master and member is not membership.cluster.myself:
-        down.update_report(membership, sender, member, is_down=is_down)
+        failure_detection.update_report(membership, sender, member, is_down=is_down)
     if is_down:
         return
     pong = entry.pong_received * 1000
     if (
         pong > member.pong_received
         and not member.ping_sent
-        and not down.count_reports(membership, member)
+        and not failure_detection.count_reports(membership, member)
         and pong <= membership.host.now_ms() + _MAX_CLOCK_SKEW_MS
     ):
         member.pong_received = pong

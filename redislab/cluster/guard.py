@@ -16,8 +16,8 @@ from redislab.cluster.routing import DownPolicy, Redirect, Request
 from redislab.cluster.slotcommands import endpoint
 from redislab.cluster.slots import key_slot
 from redislab.engine.errors import CommandError, RedirectError
-from redislab.server.facts.keys import find_keys, has_keys
-from redislab.server.gates import effective_flags, is_postponed
+from redislab.server.command_specs.keys import find_keys, has_keys
+from redislab.server.prechecks import effective_flags, is_postponed
 
 if TYPE_CHECKING:
     from redislab.cluster.node import ClusterNode

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.cluster import election, handover, slots, state
+from redislab.cluster import election, manual_failover, slots, state
 from redislab.cluster.links import Links
 from redislab.cluster.model import Cluster, Member, Todo, attach, detach
 from redislab.wire.bus import Flag, Header, Message, MessageFlag
@@ -76,7 +76,7 @@ class Membership:
             todo &= ~(Todo.MANUAL_FAILOVER | Todo.FAILOVER)
         if todo & Todo.MANUAL_FAILOVER:
             if cluster.myself.is_replica:
-                handover.handle_manual_failover(self)
+                manual_failover.handle_manual_failover(self)
                 election.handle_replica_failover(self)
         elif todo & Todo.FAILOVER:
             election.handle_replica_failover(self)
@@ -164,7 +164,7 @@ class Membership:
             detach(myself)
         attach(myself, master)
         self.host.follow(master.host, master.port)
-        handover.reset(self)
+        manual_failover.reset(self)
 
     # -- outgoing messages -----------------------------------------------------------------------
 

@@ -77,9 +77,9 @@ class ClusterNode(Node):
     @classmethod
     def handlers(cls) -> Mapping[bytes, Handler]:
         """Return the server's command handlers plus those of cluster mode."""
-        from redislab.cluster import commands, limited, slotcommands
+        from redislab.cluster import command_overrides, commands, slotcommands
 
-        own = {**commands.HANDLERS, **slotcommands.HANDLERS, **limited.HANDLERS}
+        own = {**commands.HANDLERS, **slotcommands.HANDLERS, **command_overrides.HANDLERS}
         return {**super().handlers(), **own}
 
     @property

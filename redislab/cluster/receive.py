@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from redislab.cluster import claims, down, gossip, handover, votes
+from redislab.cluster import claims, failure_detection, gossip, manual_failover, votes
 from redislab.cluster.model import Todo, attach, detach
 from redislab.wire.bus import Flag, Kind, Message, MessageFlag
 
@@ -70,7 +70,7 @@ def _process_header(membership: Membership, sender: Member, message: Message) ->
         cluster.manual_failover.deadline and myself.is_replica and myself.master is sender
     )
     if awaits_master_offset and header.marks & MessageFlag.PAUSED:
-        handover.on_master_paused(membership, header.offset)
+        manual_failover.on_master_paused(membership, header.offset)
 
 
 # -- pings, pongs and meets ------------------------------------------------------------------------
@@ -85,7 +85,7 @@ def _on_ping(membership: Membership, link: Link, sender: Member | None, message:
     if not link.is_inbound and is_pong and link.member is not None:
         link.member.pong_received = membership.host.now_ms()
         link.member.ping_sent = 0
-        down.on_pong(membership, link.member)
+        failure_detection.on_pong(membership, link.member)
     if sender is None:
         return
     header = message.header
@@ -207,7 +207,7 @@ def _on_fail(membership: Membership, link: Link, sender: Member, message: Messag
         membership.host.log.notice(
             f"FAIL message received from {message.header.sender} about {message.about}"
         )
-        down.set_failed(membership, failing)
+        failure_detection.set_failed(membership, failing)
 
 
 def _on_publish(membership: Membership, link: Link, sender: Member, message: Message) -> None:
@@ -229,7 +229,7 @@ def _on_auth_ack(membership: Membership, link: Link, sender: Member, message: Me
 
 def _on_mfstart(membership: Membership, link: Link, sender: Member, message: Message) -> None:
     if sender.master is membership.cluster.myself:
-        handover.on_mfstart(membership, sender, link)
+        manual_failover.on_mfstart(membership, sender, link)
 
 
 def _on_update(membership: Membership, link: Link, sender: Member, message: Message) -> None:

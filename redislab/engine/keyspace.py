@@ -16,10 +16,10 @@ from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any, Protocol, TypeVar
 
+from redislab.engine.access import AccessTracker
 from redislab.engine.errors import wrong_type
 from redislab.engine.expires import Expires
 from redislab.engine.ledger import Ledger
-from redislab.engine.uses import AccessTracker
 from redislab.engine.values import (
     EncodingLimits,
     HashValue,

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from redislab.engine.keyspace import Engine, Keyspace
-from redislab.engine.rdbquick import parsers
+from redislab.engine.rdbfastpath import parsers
 from redislab.engine.rdbvalues import decode
 from redislab.wire.rdb.faults import RdbError, duplicated_key
 from redislab.wire.rdb.opcodes import Type

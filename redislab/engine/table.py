@@ -12,7 +12,8 @@ def llen(c: Caller, args: list[bytes]) -> Reply:
 ```
 
 Before a handler runs, the server has checked that the name is known and the number of arguments
-fits; arity, flags and key positions are facts of the command and stand in `redislab.server.facts`.
+fits; arity, flags and key positions are facts of the command and stand in
+`redislab.server.command_specs`.
 """
 
 from __future__ import annotations

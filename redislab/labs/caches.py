@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Unpack
 
-from redislab.labs.arguments import WorldName, WorldOptions, config_directives
-from redislab.labs.base import Lab
+from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives
+from redislab.labs.core.lab import Lab
+from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.scenarios.kinds import NODES_MAX
-from redislab.labs.scenarios.reading import require_int
-from redislab.labs.snapshot import NodeSnapshot
+from redislab.labs.scenarios.validation import require_int
 from redislab.worlds.base import NodeHandle, NodeSpec
 
 
@@ -46,7 +46,7 @@ class CacheLab(Lab):
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
         seed: The seed for all random choices.
-        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
+        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or the number is out of range.

@@ -9,8 +9,8 @@ from abc import abstractmethod
 from collections.abc import Mapping
 from typing import Any, Generic, TypeVar
 
-from redislab.labs.events import EventTable
-from redislab.labs.numbered import NumberedWriter
+from redislab.labs.core.events import EventTable
+from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.worlds.base import CLIENT, Event, LogLine, check_rate, host_name
 

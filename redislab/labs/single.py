@@ -7,11 +7,11 @@ from typing import Any, Unpack
 
 import redis
 
-from redislab.labs.arguments import WorldName, WorldOptions, config_directives
-from redislab.labs.base import NodeRef
+from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.snapshot import Snapshot
 from redislab.labs.scenarios.kinds import SINGLE
 from redislab.labs.scenarios.recorded import RecordedLab
-from redislab.labs.snapshot import Snapshot
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec
 
 
@@ -29,7 +29,7 @@ class SingleLab(RecordedLab):
         seed: The seed for all random choices.
         config: redis.conf directives by name, such as {"maxmemory": "10mb"}.
         port: The port that the server listens on. None picks a free one, or 6379 in "sim".
-        options: Options for the world; see `redislab.labs.arguments.WorldOptions`. With
+        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`. With
             `own_process=True`, "live" runs the server in a separate process, so that it does not
             share an interpreter with the notebook.
 

@@ -18,9 +18,9 @@ introduced it. `proxy/` is a proxy that uses this placement.
     print(ring.moved(ring.add("d"), (f"user:{n}" for n in range(10_000))))
 """
 
+from redislab.ring.alternatives import Jump, Modulo, Rendezvous
 from redislab.ring.hashes import HASHES
 from redislab.ring.measures import balance, load, monotonicity, spread
-from redislab.ring.others import Jump, Modulo, Rendezvous
 from redislab.ring.placement import Explanation, Placement
 from redislab.ring.ring import Point, Ring
 from redislab.ring.servers import Server

@@ -26,7 +26,7 @@ from hashlib import md5 as _md5
 from typing import Any
 from zlib import crc32 as _crc32
 
-from redislab.ring.remembered import KeyCache
+from redislab.ring.cache import KeyCache
 
 # An integer below 2**32, or an array of them.
 Word = Any

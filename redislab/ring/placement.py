@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from random import Random
 
+from redislab.ring.cache import KeyCache
 from redislab.ring.distributions import (
     DEFAULT_DISTRIBUTION,
     DISTRIBUTIONS,
@@ -22,7 +23,6 @@ from redislab.ring.distributions import (
     points_of,
 )
 from redislab.ring.hashes import DEFAULT_HASH, Hash, get_hash_function
-from redislab.ring.remembered import KeyCache
 from redislab.ring.servers import Server, sort_servers
 from redislab.ring.vectors import hashes_of
 

@@ -14,9 +14,9 @@ from html import escape
 from operator import index
 from typing import Any, Self
 
+from redislab.ring.cache import KeyCache, KeyListCache
 from redislab.ring.distributions import OwnerTable
 from redislab.ring.hashes import DEFAULT_HASH, get_hash_function
-from redislab.ring.remembered import KeyCache, KeyListCache
 from redislab.ring.servers import WEIGHT_MAX
 from redislab.ring.vectors import as_list, hashes_of
 

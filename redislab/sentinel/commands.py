@@ -13,7 +13,16 @@ from typing import TYPE_CHECKING, cast
 from redislab.engine.errors import CommandError
 from redislab.engine.glob import matches
 from redislab.engine.table import Handler, Reply
-from redislab.sentinel import choosing, down, events, failover, hello, instances, report, votes
+from redislab.sentinel import (
+    events,
+    failover,
+    failure_detection,
+    hello,
+    instances,
+    replica_selection,
+    report,
+    votes,
+)
 from redislab.sentinel.addresses import announced_host, is_usable
 from redislab.sentinel.model import Address, Instance, Master
 from redislab.sentinel.settings import (
@@ -163,7 +172,7 @@ def is_master_down_by_addr(c: Client, args: list[bytes]) -> Reply:
 
 def ckquorum(c: Client, args: list[bytes]) -> Reply:
     """SENTINEL CKQUORUM name."""
-    reach = down.check_quorum(find_master(c, args[2]))
+    reach = failure_detection.check_quorum(find_master(c, args[2]))
     if reach.has_quorum and reach.has_majority:
         text = "usable Sentinels. Quorum and failover authorization can be reached"
         return simple(f"OK {reach.usable} {text}".encode())
@@ -290,7 +299,7 @@ def failover_(c: Client, args: list[bytes]) -> Reply:
     found = find_master(c, args[2])
     if found.in_failover:
         raise CommandError("INPROG Failover already in progress")
-    if choosing.select_replica(found, node.now_ms(), node.state.timing) is None:
+    if replica_selection.select_replica(found, node.now_ms(), node.state.timing) is None:
         raise CommandError("NOGOODSLAVE No suitable replica to promote")
     failover.force(node.watch, found)
     return OK

@@ -22,10 +22,10 @@ from redislab.sentinel.instances import (
     propagate_down_after,
 )
 from redislab.sentinel.model import Address, Master, SentinelState
+from redislab.server.command_specs import SENTINEL_COMMANDS, Catalog
 from redislab.server.configuration.config import Config
 from redislab.server.configuration.file import ConfigError, SentinelLine, fatal
-from redislab.server.configuration.kinds import ConfigValueError, to_text
-from redislab.server.facts import SENTINEL_COMMANDS, Catalog
+from redislab.server.configuration.value_types import ConfigValueError, to_text
 from redislab.wire.cnumbers import atoi, strtoull
 
 PORT = 26379

@@ -14,8 +14,8 @@ from redislab.sentinel.addresses import announced_host, is_same
 from redislab.sentinel.instances import current_address
 from redislab.sentinel.model import Master, SentinelState
 from redislab.sentinel.timing import DEFAULT_PARALLEL_SYNCS
-from redislab.server.configuration.kinds import to_bytes, to_text
 from redislab.server.configuration.rewrite import RewriteState, join_args, put_settings
+from redislab.server.configuration.value_types import to_bytes, to_text
 from redislab.wire.clitext import quote
 
 if TYPE_CHECKING:

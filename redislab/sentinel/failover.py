@@ -20,11 +20,11 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import TYPE_CHECKING, Literal
 
-from redislab.sentinel import choosing, events, hello, votes
-from redislab.sentinel.answers import send_replicaof
+from redislab.sentinel import events, hello, replica_selection, votes
 from redislab.sentinel.events import NOTICE, WARNING
 from redislab.sentinel.instances import switch_master
 from redislab.sentinel.model import FailoverState, Master, Reconf, Replica
+from redislab.sentinel.requests import send_replicaof
 from redislab.sentinel.timing import DESYNC_MAX
 
 if TYPE_CHECKING:
@@ -271,7 +271,7 @@ def _wait_start(watch: Watch, master: Master, now: int) -> Outcome | None:
 
 
 def _select_replica(watch: Watch, master: Master, now: int) -> Outcome | None:
-    chosen = choosing.select_replica(master, now, watch.state.timing)
+    chosen = replica_selection.select_replica(master, now, watch.state.timing)
     if chosen is None:
         return Outcome.NONE_FIT
     chosen.is_promoted = True

@@ -14,8 +14,7 @@ from typing import TYPE_CHECKING
 
 from redislab.sentinel import events, failover
 from redislab.sentinel.addresses import is_same, is_usable
-from redislab.sentinel.answers import send_replicaof
-from redislab.sentinel.down import was_up_for
+from redislab.sentinel.failure_detection import was_up_for
 from redislab.sentinel.instances import InstanceError, add_replica, find_replica
 from redislab.sentinel.model import (
     Address,
@@ -27,6 +26,7 @@ from redislab.sentinel.model import (
     Role,
 )
 from redislab.sentinel.reader import ErrorReply, Reply, Status
+from redislab.sentinel.requests import send_replicaof
 from redislab.wire.cnumbers import strtoll
 
 if TYPE_CHECKING:

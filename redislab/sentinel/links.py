@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, cast
 
-from redislab.sentinel import answers, events, hello
+from redislab.sentinel import events, hello, requests
 from redislab.sentinel.addresses import ip_of, is_ip, resolve
 from redislab.sentinel.crash import CrashError
 from redislab.sentinel.model import Address, Instance, Link, Peer, master_of
@@ -60,7 +60,7 @@ class Links:
             link.has_commands = True
             self.commands[link] = connection = Connection(self, instance)
             self._send_auth_and_name(instance, connection, "cmd")
-            answers.send_ping(self.watch, instance, now)
+            requests.send_ping(self.watch, instance, now)
         if not isinstance(instance, Peer) and not link.has_pubsub:
             link.pubsub_since = now
             link.has_pubsub = True
@@ -73,9 +73,9 @@ class Links:
         """Send AUTH if there is a password, and name the connection with CLIENT SETNAME."""
         words = self._credentials(instance)
         if words:
-            self._send(connection, instance, "AUTH", words, answers.on_auth_reply)
+            self._send(connection, instance, "AUTH", words, requests.on_auth_reply)
         name = f"sentinel-{self.watch.state.my_id[:8]}-{kind}"
-        self._send(connection, instance, "CLIENT", (b"SETNAME", name.encode()), answers.discard)
+        self._send(connection, instance, "CLIENT", (b"SETNAME", name.encode()), requests.discard)
 
     def _credentials(self, instance: Instance) -> tuple[bytes, ...]:
         """Return the AUTH arguments for an instance: user and password, password only, or none."""
@@ -115,7 +115,7 @@ class Links:
         connection = self.commands.get(instance.link)
         if connection is None:
             return False
-        self._send(connection, instance, command, arguments, on_reply or answers.discard)
+        self._send(connection, instance, command, arguments, on_reply or requests.discard)
         return True
 
     def _send(
@@ -302,7 +302,7 @@ class Connection(asyncio.Protocol):
     def forget(self, instance: Instance) -> None:
         """Discard the pending replies of a removed instance."""
         self.waiting = deque(
-            (answers.discard if owner is instance else on_reply, owner)
+            (requests.discard if owner is instance else on_reply, owner)
             for on_reply, owner in self.waiting
         )
 

@@ -15,7 +15,7 @@ from redislab.engine.table import Handler
 from redislab.sentinel.configrewrite import rewritten
 from redislab.sentinel.programs import Programs
 from redislab.sentinel.watch import Watch
-from redislab.server.facts import SENTINEL_COMMANDS
+from redislab.server.command_specs import SENTINEL_COMMANDS
 from redislab.server.node import Node
 from redislab.server.persistence.disk import error_text
 

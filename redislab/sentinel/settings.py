@@ -25,7 +25,7 @@ from redislab.sentinel.instances import propagate_down_after
 from redislab.sentinel.model import Master, SentinelState
 from redislab.sentinel.timing import Timing
 from redislab.server.arguments import integer_argument
-from redislab.server.configuration.kinds import to_bytes, to_text
+from redislab.server.configuration.value_types import to_bytes, to_text
 from redislab.wire.resp import OK, bulk, map_
 
 if TYPE_CHECKING:

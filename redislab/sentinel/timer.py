@@ -12,9 +12,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.sentinel import events, failover, hello, info
-from redislab.sentinel.answers import ask_peers, send_ping
-from redislab.sentinel.down import check_objectively, check_subjectively
+from redislab.sentinel.failure_detection import check_objectively, check_subjectively
 from redislab.sentinel.model import FailoverState, Instance, Peer, Replica
+from redislab.sentinel.requests import ask_peers, send_ping
 from redislab.sentinel.timing import PENDING_COMMANDS_MAX
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from redislab.sentinel.host import SentinelHost
 from redislab.sentinel.links import Links
 from redislab.sentinel.model import SentinelState
 from redislab.sentinel.scripts import Scripts
-from redislab.server.reading import call_later
+from redislab.server.timers import call_later
 
 _FIRST_RUN_SECONDS = 0.001
 _CRASH_EXIT_CODE = 99

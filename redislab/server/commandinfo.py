@@ -2,7 +2,8 @@
 
 Follows `commandCommand` and related functions in `src/server.c` of Redis 7.0, with the same reply
 types: flags are a set of simple strings, tips a set of bulk strings, and a container's subcommands
-an array. Only implemented commands are reported; the metadata comes from `redislab.server.facts`.
+an array. Only implemented commands are reported; the metadata comes from
+`redislab.server.command_specs`.
 """
 
 from __future__ import annotations
@@ -13,15 +14,15 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.glob import matches
 from redislab.engine.table import command
-from redislab.server.facts import Argument, CommandSpec, arguments, details
-from redislab.server.facts.keys import find_keys, has_keys
+from redislab.server.command_specs import Argument, CommandSpec, arguments, details
+from redislab.server.command_specs.keys import find_keys, has_keys
 from redislab.server.help import help_reply
 from redislab.wire.resp import NULL, array, bulk, bulks, integer, map_, set_, simple
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
+    from redislab.server.command_specs import KeySpec
     from redislab.server.commands import Command
-    from redislab.server.facts import KeySpec
 
 _HELP = (
     ("(no subcommand)", "Describe all commands."),

@@ -1,8 +1,8 @@
 """The command table of a node: the handler, spec and statistics of each command.
 
 Handlers register themselves (`redislab.engine.table`) and specs are defined in
-`redislab.server.facts`. Each node builds its own table from the two, because statistics are per
-node.
+`redislab.server.command_specs`. Each node builds its own table from the two, because statistics are
+per node.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.engine import load_commands as load_data_commands
 from redislab.engine.table import HANDLERS, Handler
-from redislab.server.facts import COMMANDS, Catalog
+from redislab.server.command_specs import COMMANDS, Catalog
 
 if TYPE_CHECKING:
-    from redislab.server.facts import CommandSpec
+    from redislab.server.command_specs import CommandSpec
 
 # Latency histogram bucket bounds in nanoseconds: 16 buckets per power of two.
 BUCKET_BOUNDS_NS = tuple(int(2 ** (bucket / 16)) for bucket in range(31 * 16))

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from redislab.engine.expiry import active_expire, expire_replica_keys
-from redislab.server.reading import call_later
+from redislab.server.timers import call_later
 
 if TYPE_CHECKING:
     from redislab.server.node import Node

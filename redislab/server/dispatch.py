@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, RedirectError, format_error_argument, wrong_arity
 from redislab.engine.table import Block
-from redislab.server import gates
+from redislab.server import prechecks
 from redislab.wire.resp import QUEUED, error
 
 if TYPE_CHECKING:
@@ -54,10 +54,10 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
     try:
         entry = find(client, args)
         client.executing = entry
-        gates.check(client, entry, args)
+        prechecks.check(client, entry, args)
     except CommandError as refused:
         return _reject(client, refused)
-    if gates.is_postponed(client, entry, args):
+    if prechecks.is_postponed(client, entry, args):
         return node.postpone(client, args)
     if client.multi is not None and entry.name not in _NEVER_QUEUED:
         client.multi.append((entry, args))

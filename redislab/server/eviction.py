@@ -2,7 +2,7 @@
 
 Memory usage is the running count from `stats.py`. As in Redis, the choice is approximate: each
 eviction samples `maxmemory-samples` keys per database into a pool of the best candidates so far,
-and evicts the best of the pool. LRU and LFU data is tracked in `redislab.engine.uses`.
+and evicts the best of the pool. LRU and LFU data is tracked in `redislab.engine.access`.
 
 Redis compares memory with the limit before every command. Far below the limit that only costs time,
 so `has_room_for` lets sessions skip the check for requests that cannot reach it. They reserve
@@ -15,7 +15,7 @@ from bisect import bisect_left
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from redislab.engine.uses import FREQUENCY_MAX
+from redislab.engine.access import FREQUENCY_MAX
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Literal, TextIO
 
 from redislab.server.environment import OpenMode
-from redislab.server.machine import lock_file
+from redislab.server.system import lock_file
 
 # Without this flag, Windows translates \n to \r\n.
 _BINARY: int = getattr(os, "O_BINARY", 0)
@@ -42,7 +42,7 @@ def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
         prepare: Called before the first write, to create the node's directory.
     """
     if os.name == "nt":
-        from redislab.server.heldfiles import WindowsFileSystem
+        from redislab.server.windows_files import WindowsFileSystem
 
         return WindowsFileSystem(prepare)
     return FileSystem(prepare)

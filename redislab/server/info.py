@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from redislab.engine.table import Reply, command
-from redislab.server.configuration.kinds import format_percent
+from redislab.server.configuration.value_types import format_percent
 from redislab.server.names import VERSION
 from redislab.server.persistence import report as persistence_report
 from redislab.server.replication import report as replication_report

@@ -11,7 +11,7 @@ import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
-from redislab.server.machine import create_unix_server
+from redislab.server.system import create_unix_server
 
 if TYPE_CHECKING:
     from ssl import SSLContext

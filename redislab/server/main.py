@@ -17,16 +17,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TextIO
 
-from redislab.server import collector
+from redislab.server import gc_tuning
 from redislab.server.configuration.config import Config, StartupExit
 from redislab.server.environment import Environment
 from redislab.server.exits import ExitError
 from redislab.server.files import file_system, open_text
 from redislab.server.log import Log
-from redislab.server.machine import adjust_open_files_limit, cpu_time, describe, rss, run
 from redislab.server.names import VERSION
 from redislab.server.node import Node
 from redislab.server.shutdown import Signals
+from redislab.server.system import adjust_open_files_limit, cpu_time, describe, rss, run
 from redislab.server.tls import make_contexts
 from redislab.wire.rdb import lzf
 
@@ -92,7 +92,7 @@ def main(argv: list[str], kind: NodeKind = SERVER) -> int:
 async def _serve(config: Config, kind: NodeKind, sink: LogSink) -> int:
     env = environment(sink, f"redis-{config.port}")
     node = kind.create_node(config, env)
-    node.cron.tasks.append(collector.use_manual_gc(config.hz))
+    node.cron.tasks.append(gc_tuning.use_manual_gc(config.hz))
     config.maxclients = adjust_open_files_limit(config.maxclients, node.log)
     node.log.notice("monotonic clock: POSIX clock_gettime")
     try:

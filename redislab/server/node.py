@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, ClassVar
 from redislab.engine.errors import CommandError
 from redislab.engine.keyspace import Engine
 from redislab.engine.table import HANDLERS, Block, Handler, Reply
-from redislab.server import gates, transactions
+from redislab.server import prechecks, transactions
 from redislab.server.access.acl import Acl
 from redislab.server.blocking import Blocking
 from redislab.server.clients.client import Client
@@ -24,7 +24,7 @@ from redislab.server.clients.limits import Limits
 from redislab.server.clients.memory import ClientMemory
 from redislab.server.clients.tracking import Tracking
 from redislab.server.commands import all_entries, build_table, load_commands, quick_commands
-from redislab.server.configuration.live import apply_all
+from redislab.server.configuration.apply import apply_all
 from redislab.server.cron import Cron
 from redislab.server.environment import Environment
 from redislab.server.events import Events
@@ -41,13 +41,13 @@ from redislab.server.outbox import Outbox
 from redislab.server.persistence import Persistence
 from redislab.server.propagation import Propagation
 from redislab.server.pubsub import PubSub
-from redislab.server.reading import call_later
 from redislab.server.replication.replication import Replication
 from redislab.server.scripting.scripts import Scripts
 from redislab.server.session import Session
 from redislab.server.shutdown import Shutdown
 from redislab.server.slowlog import SlowLog
 from redislab.server.stats import Stats
+from redislab.server.timers import call_later
 from redislab.server.tls import Tls
 from redislab.server.transactions import Watches
 from redislab.wire.resp import error
@@ -376,11 +376,11 @@ class Node:
 
     def refresh(self) -> None:
         """Recompute which commands can use the fast path."""
-        writable, limited = gates.accepts_writes(self), self.config.maxmemory
+        writable, limited = prechecks.accepts_writes(self), self.config.maxmemory
         self.quick_commands: dict[bytes, Command] = {}
         self.bounded_commands: dict[bytes, Command] = {}
         self.eviction.recheck()
-        if not gates.allows_fast_path(self):
+        if not prechecks.allows_fast_path(self):
             return
         if limited:
             self.bounded_commands = self._quick if writable else self._quick_reads

@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Block, Reply, command
-from redislab.server.machine import ignore_signals, on_signals
 from redislab.server.persistence.appendfile import State
 from redislab.server.persistence.disk import error_text, remove
 from redislab.server.replication.replica import Replica
+from redislab.server.system import ignore_signals, on_signals
 from redislab.wire.resp import OK, error
 
 if TYPE_CHECKING:

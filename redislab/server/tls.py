@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from redislab.server.configuration.kinds import ConfigValueError
+from redislab.server.configuration.value_types import ConfigValueError
 from redislab.server.exits import ExitError
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
-from redislab.sheets.handedin import BYTES_MAX, EXTENSIONS, Submission, UnreadableError, read
+from redislab.sheets.submission import BYTES_MAX, EXTENSIONS, Submission, UnreadableError, read
 from redislab.sheets.uploaders import uploader_in
 
 PathParts = tuple[str, ...]

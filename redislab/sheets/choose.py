@@ -6,7 +6,7 @@ The answers come from the rules in `redislab.choosing`, which lesson 6.1 covers.
 from __future__ import annotations
 
 from redislab.choosing import Choice, choose
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.forms import Choice as Letter
 from redislab.sheets.forms import Name, Number
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict

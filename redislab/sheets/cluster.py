@@ -9,16 +9,16 @@ from typing import Any
 import redis
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import ClusterLab
+from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.function_host import LimitExceededError, run_program
 from redislab.sheets.messages import ENDLESS_LOOP
 from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.wires import LimitExceededError, run_program
 from redislab.worlds.base import CLIENT, WorldError
 
 SLOTS = 16384

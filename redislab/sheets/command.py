@@ -10,12 +10,12 @@ from pathlib import Path
 from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.command_grade import grade_class
 from redislab.sheets.command_make import answers, list_sheets, make
-from redislab.sheets.handedin import BYTES_MAX
 from redislab.sheets.matching import VERSIONS_MAX
 from redislab.sheets.overrides import COLUMNS, DEFAULT_FILE, NOBODY
 from redislab.sheets.printing import PrintingError
 from redislab.sheets.results import VERSION_RULE
 from redislab.sheets.sandbox import Limits
+from redislab.sheets.submission import BYTES_MAX
 
 _DESCRIPTION = """\
 Make exercise sheets with different numbers for every student, and grade them.

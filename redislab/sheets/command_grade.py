@@ -13,8 +13,8 @@ from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Roster
 from redislab.sheets.command_make import roster_of
 from redislab.sheets.console import Progress, plural, print_line
+from redislab.sheets.course_key import key_files, load_key
 from redislab.sheets.grading import grade
-from redislab.sheets.keys import key_files, load_key
 from redislab.sheets.matching import match_submissions
 from redislab.sheets.overrides import DEFAULT_FILE, Overrides
 from redislab.sheets.records import Grade, SubmissionBatch

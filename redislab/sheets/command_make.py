@@ -11,8 +11,8 @@ from redislab.sheets import notebooks, printing
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.classlist import Roster, Student, read_roster
 from redislab.sheets.console import Progress, plural, print_line
+from redislab.sheets.course_key import load_key
 from redislab.sheets.grades import safe_filename
-from redislab.sheets.keys import load_key
 from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
 from redislab.sheets.sheet import Sheet
 

@@ -17,13 +17,13 @@ from collections.abc import Callable
 
 import redis
 
-from redislab.labs.byhand import OperatorStep
-from redislab.labs.replication import ReplicationLab
+from redislab.experiments.manual_failover import OperatorStep
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets.forms import Text
 from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.views.byhand import ManualFailoverView, ManualFailoverWatch
+from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
 
 MIN_STEP_SECONDS = 0.4
 """The minimum duration of a step, because nobody presses buttons faster."""

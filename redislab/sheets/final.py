@@ -13,17 +13,17 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.byhand import FixedWriter
-from redislab.labs.cluster import ClusterLab
-from redislab.labs.replication import ReplicationLab
+from redislab.experiments.manual_failover import FixedWriter
+from redislab.labs.cluster.lab import ClusterLab
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.function_host import run_program
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.sentinel import partition
-from redislab.sheets.wires import run_program
 from redislab.worlds.base import CLIENT, WorldError
 
 # -- 1: diagnose an error reply --------------------------------------------------------------------

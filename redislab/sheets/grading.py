@@ -24,13 +24,13 @@ from typing import Any
 from redislab.sheets import notebooks
 from redislab.sheets.answers import choose_answer, is_answer, render_answer
 from redislab.sheets.forms import Program
-from redislab.sheets.handedin import Submission
 from redislab.sheets.matching import ID_IN_PATH_MIN, match_submissions
 from redislab.sheets.messages import GraderError, describe_error
 from redislab.sheets.questions import Question, Verdict
 from redislab.sheets.records import Grade, Mark, SubmissionBatch, Task
 from redislab.sheets.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
 from redislab.sheets.sheet import Sheet
+from redislab.sheets.submission import Submission
 
 __all__ = [
     "ID_IN_PATH_MIN",

@@ -123,7 +123,7 @@ class Interpreter:
     def run_line_magic(self, name: str, line: str) -> Unavailable:
         """Run `%redis`, which can change a lab, and skip any other magic."""
         if name == "redis":
-            from redislab.labs.typed import find_lab, run_command
+            from redislab.labs.core.cli_input import find_lab, run_command
 
             run_command(find_lab(self.names), self._expanded(line))
         return Unavailable(f"the result of %{name}")
@@ -132,7 +132,7 @@ class Interpreter:
         """Run `%%redis` and `%%writefile`, whose effects an answer can use, and skip the others."""
         line = self._expanded(line)
         if name == "redis":
-            from redislab.labs.typed import find_lab, run_session
+            from redislab.labs.core.cli_input import find_lab, run_session
 
             list(run_session(find_lab(self.names), line.strip(), body))
         elif name in {"writefile", "file"}:

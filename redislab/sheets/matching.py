@@ -15,10 +15,10 @@ from pathlib import Path
 from redislab.sheets.archives import File, collect
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
-from redislab.sheets.handedin import Submission
 from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Flag, Hold, SubmissionBatch, Task
 from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, normalize_id, seed_of
+from redislab.sheets.submission import Submission
 from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
 
 __all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "match_submissions"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import redis
 
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error

@@ -9,10 +9,10 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.base import Lab
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.core.lab import Lab
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.sheets.function_host import FAILURE_SECONDS, run_program
 from redislab.sheets.questions import Numbers, Verdict
-from redislab.sheets.wires import FAILURE_SECONDS, run_program
 from redislab.worlds.base import OBSERVER
 
 

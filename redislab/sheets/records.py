@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from redislab.sheets.classlist import Student
-from redislab.sheets.handedin import Submission
+from redislab.sheets.submission import Submission
 
 
 @dataclass(frozen=True)

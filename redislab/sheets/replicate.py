@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from redislab.labs.outages import outage
-from redislab.labs.replication import ReplicationLab
+from redislab.experiments.replica_outage import outage
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.forms import Choice, Number, Program
+from redislab.sheets.function_host import run_program
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.wires import run_program
 
 # -- 1: predict the resync after an outage ---------------------------------------------------------
 

@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import redislab
-from redislab.sheets.handedin import Submission
+from redislab.sheets.function_host import RemoteFunction
 from redislab.sheets.messages import ENDLESS_LOOP, ChannelError, GraderError, JsonChannel, Message
-from redislab.sheets.wires import RemoteFunction
+from redislab.sheets.submission import Submission
 
 ATTEMPTS_MAX = 8
 """The maximum number of runs of a notebook. Each skips the statement that ended the last one."""

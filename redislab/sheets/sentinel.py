@@ -14,17 +14,17 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.replication import ReplicationLab
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.replication.lab import ReplicationLab
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.drill import drill
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.function_host import LimitExceededError, run_program
 from redislab.sheets.messages import ENDLESS_LOOP
 from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.wires import LimitExceededError, run_program
 from redislab.worlds.base import CLIENT, OBSERVER, NodeSpec, WorldError
 
 # -- 1: read a log ---------------------------------------------------------------------------------

@@ -7,7 +7,7 @@ from typing import Any
 import redis
 import yaml
 
-from redislab.labs.ring import RingLab
+from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Modulo, Ring
 from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.sheets.configs import summarize_error

@@ -1,18 +1,19 @@
 """Views: live widgets in a notebook, and replays of recorded runs on a web page.
 
-Every view draws a `Recording` (`recording.py`) with one small JavaScript module (`static/`). A view
-holds its own state and describes its controls as plain data (`controls.py`). A `Channel`
-(`channel.py`) carries frames out and commands in, as JSON. One view therefore has three hosts: a
-notebook turns it into widgets (`widget.py`), a page runs it in a worker, and a static replay needs
-neither (`static.py`). ipywidgets, anywidget and plotly are imported only when a notebook displays
-something.
+Every view draws a `Recording` (`core/recording.py`) with one small JavaScript module (`static/`). A
+view holds its own state and describes its controls as plain data (`core/controls.py`). A `Channel`
+(`core/channel.py`) carries frames out and commands in, as JSON. One view therefore has three hosts:
+a notebook turns it into widgets (`core/widget.py`), a page runs it in a worker, and a static replay
+needs neither (`core/static_html.py`). ipywidgets, anywidget and plotly are imported only when a
+notebook displays something.
 
-`labview.py` has the base classes for views of multi-node labs, and `timed.py` has the playback
-clock. In `sim` the front end requests one time step after another, so time advances only while the
-view is open, and never concurrently with a cell. JupyterLab handles widget messages in a separate
-thread; the view of a simulation forwards them to the thread that runs the cells. `scenarios.py`
-rewinds and forks a run, `script.py` does the same for views with their own logic, and `alive.py`
-turns a recording into a live view. `labs.py` maps each lab to its views.
+`core/lab_view.py` has the base classes for views of multi-node labs, and `core/timed.py` has the
+playback clock. In `sim` the front end requests one time step after another, so time advances only
+while the view is open, and never concurrently with a cell. JupyterLab handles widget messages in a
+separate thread; the view of a simulation forwards them to the thread that runs the cells.
+`core/scenarios.py` rewinds and forks a run, `core/script.py` does the same for views with their own
+logic, and `resume.py` turns a recording into a live view. `lab_views.py` maps each lab to its
+views.
 """
 
 import sys
@@ -21,27 +22,33 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from redislab.views.benchmark import BenchmarkDashboard
-    from redislab.views.byhand import ManualFailoverView, ManualFailoverWatch
-    from redislab.views.choosing import ChoosingView
-    from redislab.views.cluster import ClusterView, ClusterWatch
-    from redislab.views.durability import DurabilityView
+    from redislab.views.core.recording import Frame, Recorder, Recording
+    from redislab.views.core.static_html import page_html, recording_html
+    from redislab.views.core.tables import Table
+    from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
+    from redislab.views.diagrams.state_machines import (
+        StatesView,
+        election,
+        failover,
+        handshake,
+        slot_migration,
+    )
     from redislab.views.findings import Finding
-    from redislab.views.gossip import GossipView
-    from redislab.views.messages import SpaceTimeView, spacetime
+    from redislab.views.lessons.benchmark import BenchmarkDashboard
+    from redislab.views.lessons.choosing import ChoosingView
+    from redislab.views.lessons.durability import DurabilityView
+    from redislab.views.lessons.gossip import GossipView
+    from redislab.views.lessons.hash_ring import RingView
+    from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
+    from redislab.views.lessons.resp import WireView, explain
+    from redislab.views.lessons.stale_reads import StaleReadMeter
     from redislab.views.predictions import Prediction, check, predict
-    from redislab.views.proxy import ProxyView, ProxyWatch
-    from redislab.views.recording import Frame, Recorder, Recording
-    from redislab.views.replication import BacklogView, ReplicationWatch, TopologyView
-    from redislab.views.ring import RingView
-    from redislab.views.sentinel import SentinelView, SentinelWatch
-    from redislab.views.server import ServerView, ServerWatch
-    from redislab.views.stack import StackView, StackWatch, vrrp
-    from redislab.views.staleness import StaleReadMeter
-    from redislab.views.states import StatesView, election, failover, handshake, slot_migration
-    from redislab.views.static import page_html, recording_html
-    from redislab.views.tables import Table
-    from redislab.views.wire import WireView, explain
+    from redislab.views.topologies.cluster import ClusterView, ClusterWatch
+    from redislab.views.topologies.proxy import ProxyView, ProxyWatch
+    from redislab.views.topologies.replication import BacklogView, ReplicationWatch, TopologyView
+    from redislab.views.topologies.sentinel import SentinelView, SentinelWatch
+    from redislab.views.topologies.server import ServerView, ServerWatch
+    from redislab.views.topologies.stack import StackView, StackWatch, vrrp
 
 __all__ = [
     "BacklogView",
@@ -88,47 +95,47 @@ __all__ = [
 ]
 
 _MODULE_OF = {
-    "BacklogView": "replication",
-    "BenchmarkDashboard": "benchmark",
-    "ChoosingView": "choosing",
-    "ClusterView": "cluster",
-    "ClusterWatch": "cluster",
-    "DurabilityView": "durability",
+    "BacklogView": "topologies.replication",
+    "BenchmarkDashboard": "lessons.benchmark",
+    "ChoosingView": "lessons.choosing",
+    "ClusterView": "topologies.cluster",
+    "ClusterWatch": "topologies.cluster",
+    "DurabilityView": "lessons.durability",
     "Finding": "findings",
-    "Frame": "recording",
-    "GossipView": "gossip",
-    "ManualFailoverView": "byhand",
-    "ManualFailoverWatch": "byhand",
+    "Frame": "core.recording",
+    "GossipView": "lessons.gossip",
+    "ManualFailoverView": "lessons.manual_failover",
+    "ManualFailoverWatch": "lessons.manual_failover",
     "Prediction": "predictions",
-    "ProxyView": "proxy",
-    "ProxyWatch": "proxy",
-    "Recorder": "recording",
-    "Recording": "recording",
-    "ReplicationWatch": "replication",
-    "RingView": "ring",
-    "SentinelView": "sentinel",
-    "SentinelWatch": "sentinel",
-    "ServerView": "server",
-    "ServerWatch": "server",
-    "SpaceTimeView": "messages",
-    "StackView": "stack",
-    "StackWatch": "stack",
-    "StaleReadMeter": "staleness",
-    "StatesView": "states",
-    "Table": "tables",
-    "TopologyView": "replication",
-    "WireView": "wire",
+    "ProxyView": "topologies.proxy",
+    "ProxyWatch": "topologies.proxy",
+    "Recorder": "core.recording",
+    "Recording": "core.recording",
+    "ReplicationWatch": "topologies.replication",
+    "RingView": "lessons.hash_ring",
+    "SentinelView": "topologies.sentinel",
+    "SentinelWatch": "topologies.sentinel",
+    "ServerView": "topologies.server",
+    "ServerWatch": "topologies.server",
+    "SpaceTimeView": "diagrams.spacetime",
+    "StackView": "topologies.stack",
+    "StackWatch": "topologies.stack",
+    "StaleReadMeter": "lessons.stale_reads",
+    "StatesView": "diagrams.state_machines",
+    "Table": "core.tables",
+    "TopologyView": "topologies.replication",
+    "WireView": "lessons.resp",
     "check": "predictions",
-    "explain": "wire",
-    "election": "states",
-    "failover": "states",
-    "handshake": "states",
-    "slot_migration": "states",
-    "page_html": "static",
+    "explain": "lessons.resp",
+    "election": "diagrams.state_machines",
+    "failover": "diagrams.state_machines",
+    "handshake": "diagrams.state_machines",
+    "slot_migration": "diagrams.state_machines",
+    "page_html": "core.static_html",
     "predict": "predictions",
-    "recording_html": "static",
-    "spacetime": "messages",
-    "vrrp": "stack",
+    "recording_html": "core.static_html",
+    "spacetime": "diagrams.spacetime",
+    "vrrp": "topologies.stack",
 }
 
 
@@ -145,7 +152,7 @@ class _Package(ModuleType):
 
     def __setattr__(self, name: str, value: object) -> None:
         if name in _MODULE_OF and isinstance(value, ModuleType):
-            # `redislab.views.failover.record_failover` keeps working as an attribute.
+            # `redislab.views.lessons.failover_demo.record_failover` keeps working as an attribute.
             public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
             value = __getattr__(name)
             vars(value).update(public)

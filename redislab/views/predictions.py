@@ -23,12 +23,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias
 
-from redislab.labs.refusals import refusal
-from redislab.views.display import View
-from redislab.views.errors import describe
-from redislab.views.fallback import fallback_for
-from redislab.views.recording import Json, Recorder, Recording
-from redislab.views.static import recording_html
+from redislab.labs.core.refusals import refusal
+from redislab.views.core.display import View
+from redislab.views.core.errors import describe
+from redislab.views.core.fallback import fallback_for
+from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.views.core.static_html import recording_html
 
 Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]

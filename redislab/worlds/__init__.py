@@ -1,14 +1,16 @@
 """The three worlds (backends) that run nodes: `sim`, `live` and `redis`.
 
 Read `base.py` first: it defines the interface that labs depend on. `common.py` has the code that
-all three share, and `sim/` is the simulator. `real.py` has the code that the two real worlds share:
-`live.py` runs redislab nodes on one background thread, `redis.py` starts the real programs, and one
-lab can mix both. `programs.py` finds the real server and detects its version.
+all three share, and `sim/` is the simulator. `real/world.py` has the code that the two real worlds
+share: `real/live.py` runs redislab nodes on one background thread, `real/processes.py` starts the
+real programs, and one lab can mix both. `programs.py` finds the real server and detects its
+version.
 
-In the real worlds, `ports.py` allocates ports that another program's connections cannot take in the
-meantime, and `routes.py` routes connections between hosts. Network faults are injected by
-`relay.py`. `proxies.py` and `clusters.py` support proxies and cluster clients. `provided.py` runs a
-lab's functions as scripts for its nodes, and `floating.py` models a floating IP address.
+In the real worlds, `real/ports.py` allocates ports that another program's connections cannot take
+in the meantime, and `real/routes.py` routes connections between hosts. Network faults are injected
+by `real/relay.py`. `proxies.py` and `cluster_client.py` support proxies and cluster clients.
+`provided.py` runs a lab's functions as scripts for its nodes, and `floating_ip.py` models a
+floating IP address.
 
 `clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py` reports the
 progress of long runs.
@@ -27,9 +29,9 @@ WORLDS = ("sim", "live", "redis")
 # Import paths of the world classes, which are imported lazily.
 _CLASSES = {
     "sim": "redislab.worlds.sim.world:SimWorld",
-    "live": "redislab.worlds.live:LiveWorld",
-    "own_process": "redislab.worlds.redis:OwnProcessWorld",
-    "redis": "redislab.worlds.redis:RedisWorld",
+    "live": "redislab.worlds.real.live:LiveWorld",
+    "own_process": "redislab.worlds.real.processes:OwnProcessWorld",
+    "redis": "redislab.worlds.real.processes:RedisWorld",
 }
 
 __all__ = ["WORLDS", "make_world", "options_of"]

@@ -205,8 +205,8 @@ class World(WorldRecord, Protocol):
 
         Args:
             name: The host name.
-            unsynced_fraction: The fraction of unsynced data that reached the disk anyway; None picks it at
-                random.
+            unsynced_fraction: The fraction of unsynced data that reached the disk anyway; None
+                picks it at random.
 
         Raises:
             WorldError: In the real worlds, which cannot power off their own machine.
@@ -282,7 +282,7 @@ class World(WorldRecord, Protocol):
         ...
 
     def add_address(self, name: str, nodes: Sequence[str]) -> NodeHandle:
-        """Add a floating address that clients can connect to; see `floating.py`.
+        """Add a floating address that clients can connect to; see `floating_ip.py`.
 
         Args:
             name: The name of the address.

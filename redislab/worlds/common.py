@@ -1,7 +1,8 @@
 """The base class of all three worlds: node lookup, fault injection and client creation.
 
 A client is a stock redis-py client with a different connection class. In `sim`, that class drives
-the simulation (`sim/client.py`); in the real worlds, it follows a route to the node (`clients.py`).
+the simulation (`sim/client.py`); in the real worlds, it follows a route to the node
+(`real/connections.py`).
 """
 
 from __future__ import annotations
@@ -29,8 +30,8 @@ from redislab.worlds.base import (
     check_seconds,
     directions,
 )
-from redislab.worlds.floating import FloatingAddress
-from redislab.worlds.kept import pool_of
+from redislab.worlds.client_cleanup import pool_of
+from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.programs import Server, own_server
 from redislab.worlds.proxies import is_proxy, with_config
 

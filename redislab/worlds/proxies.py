@@ -5,9 +5,9 @@ file, and everything else from its command line: the stats port, the log file an
 spec's `config` holds both, under nutcracker's names: `OPTIONS` go to the command line, and the rest
 into the file's single pool.
 
-A proxy needs no configuration for relays (`routes.py`): it cannot be given a source address, so a
-relay asks the system which process is connecting. Its statistics are served on 127.0.0.1, bypassing
-the relays, at a fixed offset from its port.
+A proxy needs no configuration for relays (`real/routes.py`): it cannot be given a source address,
+so a relay asks the system which process is connecting. Its statistics are served on 127.0.0.1,
+bypassing the relays, at a fixed offset from its port.
 
 The file can change at run time; `with_config` returns the new spec. nutcracker reads its file only
 at startup, while redislab's proxy also rereads it on SIGHUP.
@@ -22,7 +22,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.worlds.base import Address, NodeSpec, WorldError
-from redislab.worlds.ports import BUS_PORT_OFFSET
+from redislab.worlds.real.ports import BUS_PORT_OFFSET
 
 PROXY = "proxy"
 POOL = "alpha"

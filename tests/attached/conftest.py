@@ -15,7 +15,7 @@ from tests.attached.servers import (
     Server,
     until_online,
 )
-from tests.patience import until
+from tests.waiting import until
 
 HOSTS = {
     "localhost": ["::1", "127.0.0.1"],

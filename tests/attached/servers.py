@@ -9,8 +9,8 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.worlds.ports import free_port
-from tests.patience import until
+from redislab.worlds.real.ports import free_port
+from tests.waiting import until
 
 PASSWORD = "s3cret-Zq"
 SENTINEL_PASSWORD = "guard-Xw"

@@ -18,8 +18,8 @@ from redislab.attached.labs import DrillsOffError
 from redislab.attached.views import sample_interval
 from redislab.choosing import choose
 from redislab.worlds.base import WorldError
-from redislab.worlds.ports import free_port
 from redislab.worlds.programs import server_here
+from redislab.worlds.real.ports import free_port
 
 WORLD = "redis" if server_here() else "live"
 

@@ -4,7 +4,7 @@ import pytest
 
 from redislab import attach
 from tests.attached.servers import PASSWORD, until_online, url, write_some
-from tests.patience import until
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

@@ -4,7 +4,7 @@ import pytest
 import redis
 
 from redislab import attach
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.attached.servers import (
     PASSWORD,
     SENTINEL_PASSWORD,
@@ -14,7 +14,7 @@ from tests.attached.servers import (
     url,
     write_some,
 )
-from tests.patience import until
+from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 

@@ -11,7 +11,7 @@ import redis
 
 from redislab import attach, benchmark
 from redislab.benchmark import ConnectError
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.attached.servers import PASSWORD, exception_chain_text, until_online, write_some
 
 pytestmark = [

@@ -16,7 +16,7 @@ import pytest
 from redislab import benchmark
 from redislab.benchmark.arrivals import arrivals
 from redislab.benchmark.settings import settings_for
-from tests.patience import until
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

@@ -16,8 +16,8 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 
 from book.tools.serve import open_server
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
+from tests.waiting import TIMEOUT_SCALE
 
 ROOT = Path(__file__).resolve().parents[2]
 SECURE_HOST = "book.localhost"

@@ -20,9 +20,9 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE, until
-from tests.tidy.tree import ROOT
+from redislab.worlds.real.ports import free_port
+from tests.conventions.tree import ROOT
+from tests.waiting import TIMEOUT_SCALE, until
 
 FILES = ROOT / "notebooks/06-choosing/stack"
 DEPLOYMENT_GUIDE = (ROOT / "book/deploy-the-stack.md").read_text(encoding="utf-8")

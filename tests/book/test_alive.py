@@ -8,7 +8,7 @@ import pytest
 from book.tools.lessons import lessons
 from book.tools.serve import open_server
 from tests.book.conftest import LAPTOP, PHONE, ROOT, Reader
-from tests.patience import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
 

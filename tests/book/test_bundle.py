@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 from book.tools import bundle
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 PROGRAM = """
 import sys

@@ -5,7 +5,7 @@ import pytest
 from book.tools import inserts
 from book.tools.inserts import expand_inserts
 from book.tools.lessons import LessonError, lessons, pages
-from redislab.views.recording import Frame, Recording
+from redislab.views.core.recording import Frame, Recording
 from tests.book.conftest import ROOT
 
 

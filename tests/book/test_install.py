@@ -10,7 +10,7 @@ import venv
 
 import pytest
 
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 BACKEND = '''
 """A build backend for an empty package. It leaves a file behind that says it ran."""

@@ -14,7 +14,7 @@ import pytest
 
 from book.tools.lessons import lessons
 from book.tools.minutes import reading_effort
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.book.conftest import ROOT
 
 LESSONS = [pytest.param(lesson, id=lesson.name) for lesson in lessons(ROOT)]

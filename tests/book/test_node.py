@@ -13,7 +13,7 @@ import pytest
 
 from book.tools import node
 from tests.book.smallbook import notebook, write_book
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 SHOW_VERSIONS_COMMAND = "node --version && npm --version && command -v node"
 

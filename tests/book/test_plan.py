@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 SCRIPT = """
 const { plan } = await import(process.argv[1]);

@@ -9,8 +9,8 @@ from selenium.webdriver.support.ui import WebDriverWait
 
 from book.tools.serve import address, open_server
 from redislab.views import check, predict
-from redislab.views.recording import Frame, Recording
-from redislab.views.static import recording_html
+from redislab.views.core.recording import Frame, Recording
+from redislab.views.core.static_html import recording_html
 from tests.book.conftest import PHONE, ROOT, Reader
 
 pytestmark = pytest.mark.browser

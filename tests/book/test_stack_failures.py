@@ -19,7 +19,7 @@ from tests.book.deployment import (
     Result,
     kill_process_group,
 )
-from tests.patience import until
+from tests.waiting import until
 
 pytestmark = NEEDS_PROGRAMS
 

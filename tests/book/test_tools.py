@@ -17,7 +17,6 @@ import psutil
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_output
 
-from book.tools.crew import LessonRunner
 from book.tools.execute import NEVER_RUN, cached_run, execute, executed_path
 from book.tools.lessons import LessonError, lessons, pages, read_lesson
 from book.tools.minutes import ReadingEffort, reading_effort, write_minutes
@@ -28,11 +27,12 @@ from book.tools.outputs import (
     chart_html,
     make_static,
 )
+from book.tools.runner import LessonRunner
 from book.tools.status import status_page
 from book.tools.terminal import Terminal
+from redislab.views.core.recording import Frame, Recording
+from redislab.views.core.static_html import recording_html
 from redislab.views.predictions import check, predict
-from redislab.views.recording import Frame, Recording
-from redislab.views.static import recording_html
 from tests.book.conftest import ROOT
 from tests.book.smallbook import notebook, write_book
 

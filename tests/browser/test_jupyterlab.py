@@ -21,9 +21,9 @@ import nbformat
 import psutil
 import pytest
 
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.book.conftest import CHROMIUM_FLAGS
-from tests.patience import TIMEOUT_SCALE, until
+from tests.waiting import TIMEOUT_SCALE, until
 
 ROOT = Path(__file__).parents[2]
 LESSON_1 = "01-measure/first-server.ipynb"

@@ -11,7 +11,7 @@ from redislab.cluster import claims, election, state
 from redislab.cluster import votes as cluster_votes
 from redislab.cluster.model import Cluster
 from redislab.cluster.node import ClusterNode
-from redislab.sentinel import choosing
+from redislab.sentinel import replica_selection
 from redislab.sentinel import votes as sentinel_votes
 from redislab.server import migrate
 from redislab.server.persistence.appendfile import AppendOnlyFile
@@ -113,8 +113,8 @@ def sentinel_leads_without_a_majority(monkeypatch):
 
 @bug(r"promotes \S+, and \S+ is better", "lagging_failover", sentinel=179)
 def sentinel_promotes_the_replica_with_less_data(monkeypatch):
-    rank = choosing.rank
-    monkeypatch.setattr(choosing, "rank", lambda replica: (replica.offset, rank(replica)))
+    rank = replica_selection.rank
+    monkeypatch.setattr(replica_selection, "rank", lambda replica: (replica.offset, rank(replica)))
 
 
 # -- Cluster ---------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.chaos.custody import KeyLossChecker, NodeKeys, Removal
+from redislab.chaos.keytracking import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.losses import Evidence
 
 

@@ -9,7 +9,7 @@ from itertools import islice
 import pytest
 
 from redislab.chaos.command import RUNS, run_schedule
-from redislab.chaos.draw import generate_schedule, incidents
+from redislab.chaos.generate import generate_schedule, incidents
 from tests.chaos.bugs import BUGS
 
 SECONDS = 30.0

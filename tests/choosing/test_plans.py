@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from redislab.choosing import RULES, choose
-from redislab.choosing.words import ANY, format_figure
-from tests.tidy.tree import ROOT
+from redislab.choosing.formatting import ANY, format_figure
+from tests.conventions.tree import ROOT
 
 ZHIHU = {
     "data_gb": 40_000,

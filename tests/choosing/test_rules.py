@@ -5,7 +5,7 @@ import yaml
 
 from redislab.choosing import RULES, FormulaError, Rules, choose
 from redislab.choosing.formulas import evaluate, parse_formula
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 FILE = ROOT / "redislab" / "choosing" / "rules.toml"
 

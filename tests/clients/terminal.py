@@ -18,8 +18,8 @@ from typing import Self
 
 import pytest
 
-from tests.patience import TIMEOUT_SCALE
 from tests.servers import Address
+from tests.waiting import TIMEOUT_SCALE
 
 ROWS, COLUMNS = 40, 120
 TIMEOUT_S = 10.0 * TIMEOUT_SCALE

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from redislab import ClusterLab
-from redislab.labs.clusterplans import rebalance_plan
+from redislab.labs.cluster.reshard import rebalance_plan
 
 pytestmark = pytest.mark.redis
 

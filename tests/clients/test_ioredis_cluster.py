@@ -2,8 +2,8 @@
 
 import pytest
 
-from redislab.labs.cluster import ClusterLab
-from redislab.labs.outside import ExternalWriter
+from redislab.experiments.external_writer import ExternalWriter
+from redislab.labs.cluster.lab import ClusterLab
 from tests.clients.conftest import PROGRAM
 
 # One xdist group, so that ioredis is installed only once.

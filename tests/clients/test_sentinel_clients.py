@@ -21,9 +21,9 @@ from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
 from redislab import SentinelLab
-from redislab.labs.numbered import Write, find_missing_writes
-from redislab.labs.outside import ExternalWriter, missing_program
-from redislab.labs.writer import explain_loss
+from redislab.experiments.external_writer import ExternalWriter, missing_program
+from redislab.labs.core.writer import Write, find_missing_writes
+from redislab.labs.sentinel.writer import explain_loss
 from tests.clients.conftest import PROGRAM
 
 # Nodes can stall on a busy machine; with one second, Sentinels would mark them as down.

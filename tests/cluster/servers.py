@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 from redislab.cluster.slots import key_slot
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
 from tests.servers import HOST, Address, started
 from tests.tcl.suite import OUR_PROGRAM
+from tests.waiting import TIMEOUT_SCALE
 
 REAL = ("redis-server",)
 OURS = OUR_PROGRAM

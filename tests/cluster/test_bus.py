@@ -6,10 +6,10 @@ from itertools import takewhile
 import pytest
 
 from redislab.wire.bus import Kind
-from redislab.worlds.ports import free_port
-from tests.cluster.puppets import B, messages, node_with_peers
-from tests.patience import until
+from redislab.worlds.real.ports import free_port
+from tests.cluster.fake_peers import B, messages, node_with_peers
 from tests.servers import our_server, real_server
+from tests.waiting import until
 
 pytestmark = pytest.mark.parametrize(
     "server", [our_server, pytest.param(real_server, marks=pytest.mark.redis)]

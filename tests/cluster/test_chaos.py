@@ -7,7 +7,7 @@ import pytest
 from redislab.chaos.clusterchecks import ClusterChecks, NodeObservation
 from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.command import run_schedule
-from redislab.chaos.draw import generate_schedule
+from redislab.chaos.generate import generate_schedule
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule
 from redislab.cluster import election
 from redislab.cluster.slots import key_slot

@@ -9,9 +9,9 @@ import pytest
 
 from redislab.cluster.cron import period_s
 from redislab.wire.bus import Kind
-from tests.cluster.puppets import node_with_peers
-from tests.patience import until
+from tests.cluster.fake_peers import node_with_peers
 from tests.servers import Wire, our_server, real_server
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 both = pytest.mark.parametrize("server", [real_server, our_server])

@@ -5,7 +5,16 @@ from random import Random
 
 import pytest
 
-from redislab.cluster import claims, election, nodesfile, orphans, routing, slots, state, votes
+from redislab.cluster import (
+    claims,
+    election,
+    nodesfile,
+    replica_migration,
+    routing,
+    slots,
+    state,
+    votes,
+)
 from redislab.cluster.model import Cluster, ElectionState, Member
 from redislab.cluster.routing import DownPolicy, Redirect, Request
 from redislab.wire.bus import Flag, Header, MessageFlag
@@ -204,11 +213,11 @@ def test_smallest_id_in_the_largest_shard_is_the_migration_candidate():
     a.replicas = [member("h", Flag.REPLICA, master=a), member("f", Flag.REPLICA, master=a)]
     b.replicas = [member("d", Flag.REPLICA, master=b)]
     cluster.myself = a.replicas[0]
-    assert orphans.candidate(cluster) is a.replicas[1]
+    assert replica_migration.candidate(cluster) is a.replicas[1]
     a.replicas[1].flags |= Flag.FAIL
-    assert orphans.candidate(cluster) is b.replicas[0]
+    assert replica_migration.candidate(cluster) is b.replicas[0]
     c.flags |= Flag.MIGRATE_TO
-    assert [orphans.is_orphan(each) for each in (a, b, c)] == [False, False, True]
+    assert [replica_migration.is_orphan(each) for each in (a, b, c)] == [False, False, True]
 
 
 # -- nodes.conf ------------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 """A restarted master that learns of its successor while it is still loading its own files."""
 
 from redislab.cluster.node import ClusterNode
-from tests.cluster.town import SimCluster, keys_of
+from tests.cluster.sim_cluster import SimCluster, keys_of
 
 KEYS = keys_of(0, 20)
 ROUNDS = 10

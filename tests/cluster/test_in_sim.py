@@ -4,7 +4,7 @@ import pytest
 import redis
 
 from redislab.wire.bus import Flag
-from tests.cluster.town import TIMEOUT_MS, SimCluster, keys_of
+from tests.cluster.sim_cluster import TIMEOUT_MS, SimCluster, keys_of
 
 SLOT = 3443  # of {user1000}
 

@@ -10,10 +10,10 @@ import pytest
 
 from redislab.server.configuration.config import Config
 from redislab.server.configuration.rewrite import rewritten
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
 from tests.servers import Wire, our_server, real_server
 from tests.tcl.suite import OUR_PROGRAM
+from tests.waiting import TIMEOUT_SCALE
 
 REAL, OURS = "redis-server", "ours"
 NAME = b"a" * 40

@@ -23,7 +23,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
 
-from tests.differential.fuzz_words import FLOATS, LEXICAL_KEYS, SLOTS, ArgumentSource
+from tests.differential.fuzz_values import FLOATS, LEXICAL_KEYS, SLOTS, ArgumentSource
 
 TEMPLATES = Path(__file__).with_name("fuzz_templates.txt")
 MUTATION_RATE = 0.12

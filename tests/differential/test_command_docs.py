@@ -17,8 +17,8 @@ import pytest
 
 from redislab.engine.errors import wrong_arity
 from redislab.server import commandinfo
+from redislab.server.command_specs import COMMANDS
 from redislab.server.commands import Command
-from redislab.server.facts import COMMANDS
 from redislab.wire.replies import ARRAY, MAP, Reply, ReplyParser
 from tests.differential.harness import show
 from tests.servers import Address, Wire, our_server, real_server

@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from redislab.server.configuration.directives import ALL, DIRECTIVES
-from redislab.server.configuration.kinds import Choice, Choices, ValueType
-from tests.differential.configured import (
+from redislab.server.configuration.value_types import Choice, Choices, ValueType
+from tests.differential.config_helpers import (
     HOST_DIRECTIVES,
     OUR_PROGRAM,
     config_dict,
@@ -23,8 +23,8 @@ from tests.differential.configured import (
     server_from_file,
 )
 from tests.differential.harness import show
-from tests.patience import until
 from tests.servers import Address, Wire, free_port, our_server, real_server
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

@@ -9,8 +9,8 @@ import pytest
 
 from redislab.server.configuration.config import Config, StartupExit
 from redislab.server.configuration.directives import ALL
-from redislab.server.configuration.kinds import Text, to_bytes
-from tests.differential.configured import (
+from redislab.server.configuration.value_types import Text, to_bytes
+from tests.differential.config_helpers import (
     HOST_DIRECTIVES,
     OUR_PROGRAM,
     config_dict,

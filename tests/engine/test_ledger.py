@@ -14,7 +14,7 @@ from redislab.engine.memory import MemoryMeter
 from redislab.engine.sizes import string_bytes
 from redislab.engine.table import HANDLERS
 from redislab.engine.values import EncodingLimits
-from redislab.server.facts import COMMANDS
+from redislab.server.command_specs import COMMANDS
 from tests.differential.harness import read_cases
 from tests.engine.callers import TestCaller
 from tests.engine.recount import recount

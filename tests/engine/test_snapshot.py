@@ -18,8 +18,8 @@ from redislab.engine.rdbsave import RdbImage
 from redislab.engine.snapshot import Snapshot
 from redislab.engine.table import HANDLERS, Block
 from redislab.engine.values import SetValue, SortedSetValue
+from redislab.server.command_specs import COMMANDS
 from redislab.server.digest import dataset_digest
-from redislab.server.facts import COMMANDS
 from redislab.wire.rdb.payload import add_footer
 from redislab.wire.rdb.strings import string
 from tests.engine.callers import START_MS, TestCaller

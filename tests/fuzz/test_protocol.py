@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from tests.fuzz.raw import chunks, corrupted_requests, raw_reply, request
+from tests.fuzz.raw_requests import chunks, corrupted_requests, raw_reply, request
 from tests.servers import Address, Wire, our_server, real_server
 
 SEEDS = 600

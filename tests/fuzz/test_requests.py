@@ -8,7 +8,7 @@ import pytest
 
 from redislab.wire import requests
 from redislab.wire.requests import ProtocolError, RequestParser
-from tests.fuzz.raw import chunks, corrupted_requests
+from tests.fuzz.raw_requests import chunks, corrupted_requests
 
 SEEDS_PER_PART = 2000
 

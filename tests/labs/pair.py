@@ -5,10 +5,10 @@ import shutil
 import pytest
 import redis
 
-from redislab.labs.base import Lab
+from redislab.labs.core.lab import Lab
 from redislab.worlds.base import NodeSpec
-from tests.patience import TIMEOUT_SCALE
-from tests.worlds.toy import ToyServer
+from tests.waiting import TIMEOUT_SCALE
+from tests.worlds.toy_server import ToyServer
 
 needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="no redis-server")
 

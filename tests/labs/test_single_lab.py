@@ -7,7 +7,7 @@ import pytest
 import redis
 
 from redislab import SingleLab
-from redislab.labs.snapshot import Snapshot
+from redislab.labs.core.snapshot import Snapshot
 
 WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 

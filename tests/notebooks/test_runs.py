@@ -10,8 +10,8 @@ import pytest
 
 from book.tools.execute import execute, executed_path
 from book.tools.lessons import available_worlds, lessons
+from tests.conventions.tree import ROOT
 from tests.notebooks.answers import check_results, checks, expected_answers
-from tests.tidy.tree import ROOT
 
 LESSONS = lessons(ROOT)
 RUNS = [

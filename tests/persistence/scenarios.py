@@ -10,8 +10,8 @@ import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from tests.patience import until
-from tests.persistence.programs import Server, server
+from tests.persistence.server_process import Server, server
+from tests.waiting import until
 
 Scenario = Callable[[Server], Iterator[object]]
 

@@ -10,7 +10,7 @@ import redis
 
 from redislab import SingleLab
 from redislab.worlds.base import WorldError
-from tests.persistence.programs import KINDS, Kind, server
+from tests.persistence.server_process import KINDS, Kind, server
 from tests.servers import WORLDS
 
 AOF = {"save": "", "appendonly": "yes", "appendfsync": "always"}

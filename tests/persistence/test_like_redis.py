@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.persistence.programs import Server
 from tests.persistence.scenarios import Scenario, run, tree, wait
+from tests.persistence.server_process import Server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 

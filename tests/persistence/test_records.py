@@ -15,7 +15,7 @@ from redislab.server.persistence.records import (
     timestamp,
 )
 from redislab.wire.resp import request
-from tests.persistence.programs import server
+from tests.persistence.server_process import server
 
 FAULTS = (TruncatedError, MalformedError, UnreadableError)
 COMMANDS = [

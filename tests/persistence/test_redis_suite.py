@@ -11,13 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.patience import TIMEOUT_SCALE
 from tests.tcl.suite import (
     OUR_PROGRAM,
     REAL_PROGRAM,
     require_source,
     run_unit_with_program,
 )
+from tests.waiting import TIMEOUT_SCALE
 
 TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from redislab import SingleLab
-from tests.persistence.programs import server
+from tests.persistence.server_process import server
 
 ALWAYS = {"save": "", "appendonly": "yes", "appendfsync": "always"}
 EVERYSEC = ALWAYS | {"appendfsync": "everysec"}

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from redislab.wire.resp import request
-from tests.patience import until
-from tests.persistence.programs import KINDS, Kind, Server
+from tests.persistence.server_process import KINDS, Kind, Server
+from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 

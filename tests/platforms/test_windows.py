@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.book.smallbook import notebook, write_book
 
 HERE = Path(__file__).parent

@@ -23,10 +23,10 @@ from typing import Any
 
 import redis
 
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import WorldError
 from tests.differential.fuzz_generator import FAMILIES
-from tests.differential.fuzz_words import ArgumentSource
+from tests.differential.fuzz_values import ArgumentSource
 
 SETTLE_S = 60.0
 CONFIG = {

@@ -17,8 +17,8 @@ from typing import Self
 
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import bulks
-from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, Address
+from tests.waiting import TIMEOUT_SCALE
 
 TIMEOUT_S = 15.0 * TIMEOUT_SCALE
 _ACKNOWLEDGE_S = 0.2

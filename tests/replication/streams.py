@@ -25,7 +25,7 @@ from tests.differential.fuzz_runner import (
     format_step,
     uses_auto_id,
 )
-from tests.differential.fuzz_words import ArgumentSource
+from tests.differential.fuzz_values import ArgumentSource
 from tests.replication.raw import Command, RawReplica
 from tests.servers import Address, our_server, real_server
 

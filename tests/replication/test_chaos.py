@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 from tests.replication.chaos import CONFIG, SETTLE_S, Chaos, options, run
 
 SEEDS = 60

@@ -6,10 +6,10 @@ import time
 
 import pytest
 
-from tests.patience import TIMEOUT_SCALE
+from tests.replication.comparison import ServerGroup, compare_both
 from tests.replication.raw import RawReplica
-from tests.replication.stage import ServerGroup, compare_both
 from tests.servers import HOST
+from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = pytest.mark.redis
 

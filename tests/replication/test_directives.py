@@ -12,7 +12,7 @@ import pytest
 from redislab.server import Node
 from redislab.server.configuration.config import Config
 from redislab.server.main import environment
-from tests.replication.stage import ServerGroup, compare_both
+from tests.replication.comparison import ServerGroup, compare_both
 from tests.replication.test_transfers import SYNC_LOG_PATTERN, fill
 from tests.servers import HOST, free_port
 

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
+from tests.replication.comparison import ServerGroup, compare_both
 from tests.replication.raw import RawReplica
-from tests.replication.stage import ServerGroup, compare_both
 from tests.servers import HOST
 
 pytestmark = pytest.mark.redis

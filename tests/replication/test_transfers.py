@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.patience import until
+from tests.replication.comparison import QUIET_OPTIONS, ServerGroup, compare_both
 from tests.replication.raw import RawReplica
-from tests.replication.stage import QUIET_OPTIONS, ServerGroup, compare_both
 from tests.servers import HOST, Wire, our_server, real_server
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

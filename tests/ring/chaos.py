@@ -33,7 +33,7 @@ from random import Random
 from typing import Any
 
 from redislab import RingLab
-from redislab.labs.ringpool import PoolConfig
+from redislab.labs.proxy.pool import PoolConfig
 from redislab.ring.placement import Placement
 from redislab.wire.replies import Reply
 from redislab.worlds.base import LogLine

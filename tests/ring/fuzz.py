@@ -27,7 +27,7 @@ from random import Random
 from redislab.ring.distributions import POINTS_PER_HASH, POINTS_PER_SERVER
 from redislab.ring.hashes import HASHES
 from redislab.ring.servers import MEMCACHED_PORT, Server
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.ring.nutcracker import Backends, Pool, query_owners, run_nutcracker, wait_for_ejections
 from tests.ring.placements import Difference, compare_owners
 

@@ -13,7 +13,7 @@ from random import Random
 from typing import TypeVar
 
 from redislab.ring.proxy.commands import COMMANDS, UNLIMITED, Command
-from redislab.server.facts import COMMANDS as FACTS
+from redislab.server.command_specs import COMMANDS as FACTS
 from tests.ring.proxy.proxies import request
 
 # The pool variants by name, with their directives. md5 spreads short keys over all servers.

@@ -45,8 +45,8 @@ from tests.ring.fuzz_inputs import (
     random_input,
     shrink_candidates,
 )
+from tests.ring.proxy.fake_servers import Behavior, FakeConnection, fake_shard
 from tests.ring.proxy.proxies import HOST, Proxy, both_proxies, request
-from tests.ring.proxy.shards import Behavior, FakeConnection, fake_shard
 
 SERVERS = 3
 TRIES_MAX = 2000

@@ -25,8 +25,8 @@ import pytest
 from redislab.ring.servers import MEMCACHED_PORT, Server
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import request
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
+from tests.waiting import TIMEOUT_SCALE
 
 START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
 EJECT_TIMEOUT_S = 60.0 * TIMEOUT_SCALE

@@ -6,10 +6,10 @@ from random import Random
 import pytest
 
 from redislab.ring import vectors
+from redislab.ring.cache import KEY_LENGTH_MAX, KEYS_MAX, KeyCache, KeyListCache
 from redislab.ring.distributions import Continuum, Slots, ketama_counts, points_of
 from redislab.ring.hashes import HASHES
 from redislab.ring.placement import Placement
-from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, KeyCache, KeyListCache
 from redislab.ring.servers import Server, sort_servers
 
 THREE_SERVERS = [Server("127.0.0.1", port) for port in (7601, 7602, 7603)]

@@ -19,9 +19,9 @@ from redislab.ring import (
     spread,
     vectors,
 )
+from redislab.ring.alternatives import jump
 from redislab.ring.distributions import CIRCLE
 from redislab.ring.hashes import HASHES
-from redislab.ring.others import jump
 from redislab.ring.sharding import Moved, cached_hashes
 
 KINDS = [Ring, Modulo, Rendezvous, Jump]

@@ -11,16 +11,16 @@ from redislab import SentinelLab
 from redislab.chaos.checks import Failure, SentinelChecks, ineligibility_reason
 from redislab.chaos.command import main, parse_seeds, run_schedule
 from redislab.chaos.compare import Comparison, summary
-from redislab.chaos.draw import generate_schedule
+from redislab.chaos.generate import generate_schedule
+from redislab.chaos.observations import SentinelObservation
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
 from redislab.chaos.shrink import shrink
-from redislab.chaos.sights import SentinelObservation
-from redislab.labs.writer import LostWrite, MasterTerm
-from redislab.sentinel import choosing
+from redislab.labs.sentinel.writer import LostWrite, MasterTerm
+from redislab.sentinel import replica_selection
 from redislab.sentinel.node import SentinelNode
 from redislab.worlds.base import LogLine
-from tests.sentinel.desk import FakeHost
+from tests.sentinel.fake_host import FakeHost
 
 needs_redis = pytest.mark.skipif(
     not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
@@ -313,11 +313,11 @@ def never_saves_config(monkeypatch):
 
 
 def selects_worst_replica(monkeypatch):
-    monkeypatch.setattr(choosing, "rank", lambda replica: (replica.offset, replica.name))
+    monkeypatch.setattr(replica_selection, "rank", lambda replica: (replica.offset, replica.name))
 
 
 def selects_ineligible_replica(monkeypatch):
-    monkeypatch.setattr(choosing, "ineligibility_reason", lambda *_: "")
+    monkeypatch.setattr(replica_selection, "ineligibility_reason", lambda *_: "")
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from redislab.server.facts import SENTINEL_COMMANDS
+from redislab.server.command_specs import SENTINEL_COMMANDS
 from redislab.wire.replies import Reply
 from tests.differential.harness import Case, differences, read_cases
 from tests.differential.test_command_docs import comparable, fields, text

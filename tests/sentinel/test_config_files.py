@@ -11,7 +11,7 @@ import pytest
 
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.server.configuration.config import StartupExit
-from redislab.server.configuration.kinds import to_bytes, to_text
+from redislab.server.configuration.value_types import to_bytes, to_text
 from tests.sentinel.processes import OUR_SENTINEL, real_sentinel
 from tests.servers import free_port
 

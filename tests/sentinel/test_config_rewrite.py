@@ -14,7 +14,6 @@ import pytest
 
 from redislab.server.configuration.rewrite import SIGNATURE
 from redislab.wire.requests import split_words
-from tests.patience import until
 from tests.sentinel.processes import (
     OUR_SENTINEL,
     Sentinel,
@@ -24,6 +23,7 @@ from tests.sentinel.processes import (
     server,
 )
 from tests.servers import HOST, Wire, free_port
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

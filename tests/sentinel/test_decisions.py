@@ -2,10 +2,10 @@
 
 import pytest
 
-from redislab.sentinel import choosing, down, votes
+from redislab.sentinel import failure_detection, replica_selection, votes
 from redislab.sentinel.model import Address, Reconf, Role
 from redislab.sentinel.timing import Timing
-from tests.sentinel.desk import MASTER, NOW, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER, NOW, OWN_ID, FakeHost
 
 TIMING = Timing()
 A, B, C = "b" * 40, "c" * 40, "d" * 40
@@ -61,13 +61,13 @@ def test_a_master_is_subjectively_down(fields, link, expected):
     master.link.is_disconnected = False
     for name, value in link.items():
         setattr(master.link, name, value)
-    assert down.is_subjectively_down(master, NOW, TIMING) is expected
+    assert failure_detection.is_subjectively_down(master, NOW, TIMING) is expected
 
 
 def test_replica_reporting_the_master_role_is_not_down():
     replica = next(iter(FakeHost().master().replicas.values()))
     replica.role_reported, replica.role_reported_time = Role.MASTER, 0
-    assert not down.is_subjectively_down(replica, NOW, TIMING)
+    assert not failure_detection.is_subjectively_down(replica, NOW, TIMING)
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_a_master_is_objectively_down(s_down, agree, quorum, expected):
     master = FakeHost().master(quorum=quorum, s_down=s_down)
     for peer in list(master.peers.values())[:agree]:
         peer.master_down = True
-    assert down.is_objectively_down(master) is expected
+    assert failure_detection.is_objectively_down(master) is expected
 
 
 @pytest.mark.parametrize(
@@ -102,14 +102,14 @@ def test_quorum_and_majority_reachability(quorum, lost, expected):
     master = FakeHost().master(quorum=quorum)
     for peer in list(master.peers.values())[:lost]:
         peer.s_down = True
-    assert down.check_quorum(master) == expected
+    assert failure_detection.check_quorum(master) == expected
 
 
 def test_command_connection_is_stale_after_half_of_down_after():
     link = FakeHost().master().link
     link.has_commands, link.commands_since = True, NOW - 15_001
     link.pending_ping_since = link.ping_answered = NOW - 15_001
-    assert down.commands_are_stale(link, 30_000, NOW, TIMING)
+    assert failure_detection.commands_are_stale(link, 30_000, NOW, TIMING)
     for field, value in (
         ("has_commands", False),
         ("commands_since", NOW - 15_000),
@@ -119,18 +119,18 @@ def test_command_connection_is_stale_after_half_of_down_after():
     ):
         before = getattr(link, field)
         setattr(link, field, value)
-        assert not down.commands_are_stale(link, 30_000, NOW, TIMING), (field, value)
+        assert not failure_detection.commands_are_stale(link, 30_000, NOW, TIMING), (field, value)
         setattr(link, field, before)
 
 
 def test_pubsub_is_stale_when_hellos_do_not_come_back():
     link = FakeHost().master().link
     link.has_pubsub, link.pubsub_since, link.pubsub_last_activity = True, NOW - 15_001, NOW - 6001
-    assert down.pubsub_is_stale(link, NOW, TIMING)
+    assert failure_detection.pubsub_is_stale(link, NOW, TIMING)
     link.pubsub_last_activity = NOW - 6000
-    assert not down.pubsub_is_stale(link, NOW, TIMING)
+    assert not failure_detection.pubsub_is_stale(link, NOW, TIMING)
     link.pubsub_last_activity, link.pubsub_since = 0, NOW - 15_000
-    assert not down.pubsub_is_stale(link, NOW, TIMING)
+    assert not failure_detection.pubsub_is_stale(link, NOW, TIMING)
 
 
 # -- votes -----------------------------------------------------------------------------------------
@@ -267,26 +267,29 @@ def _replica(host, fields):
 @pytest.mark.parametrize(("reason", "fields"), UNFIT, ids=[case[0] for case in UNFIT])
 def test_reasons_a_replica_is_ineligible(reason, fields):
     replica = _replica(FakeHost(), fields)
-    assert choosing.ineligibility_reason(replica, NOW, TIMING) == reason
-    assert choosing.select_replica(replica.master, NOW, TIMING) is None
+    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == reason
+    assert replica_selection.select_replica(replica.master, NOW, TIMING) is None
 
 
 @pytest.mark.parametrize("fields", FIT, ids=str)
 def test_replica_is_eligible_at_the_limits(fields):
     replica = _replica(FakeHost(), fields)
-    assert choosing.ineligibility_reason(replica, NOW, TIMING) == ""
-    assert choosing.select_replica(replica.master, NOW, TIMING) is replica
+    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == ""
+    assert replica_selection.select_replica(replica.master, NOW, TIMING) is replica
 
 
 def test_sdown_master_tightens_info_age_and_relaxes_link_downtime():
     replica = _replica(FakeHost(), {"info_time": NOW - 5001, "master_link_down": 340_000})
     replica.master.s_down, replica.master.s_down_since = True, NOW - 40_000
-    assert choosing.ineligibility_reason(replica, NOW, TIMING) == "what is known of it is too old"
+    assert (
+        replica_selection.ineligibility_reason(replica, NOW, TIMING)
+        == "what is known of it is too old"
+    )
     replica.info_time = NOW - 5000
-    assert choosing.ineligibility_reason(replica, NOW, TIMING) == ""
+    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == ""
     replica.master_link_down = 340_001
     assert (
-        choosing.ineligibility_reason(replica, NOW, TIMING)
+        replica_selection.ineligibility_reason(replica, NOW, TIMING)
         == "its link to its master was down for too long"
     )
 
@@ -312,18 +315,20 @@ def test_replica_ranking(replicas, is_reversed):
         found.reverse()
     for replica, (priority, offset, run_id) in zip(found, replicas, strict=True):
         replica.priority, replica.offset, replica.run_id = priority, offset, run_id
-    assert choosing.select_replica(master, NOW, TIMING) is found[-1]
+    assert replica_selection.select_replica(master, NOW, TIMING) is found[-1]
 
 
 def test_first_replica_wins_a_tie():
     master = FakeHost().master()
     for replica in master.replicas.values():
         replica.run_id = ""
-    assert choosing.select_replica(master, NOW, TIMING) is next(iter(master.replicas.values()))
+    assert replica_selection.select_replica(master, NOW, TIMING) is next(
+        iter(master.replicas.values())
+    )
 
 
 def test_ineligible_replica_is_skipped_despite_a_higher_offset():
     master = FakeHost().master()
     first, second = master.replicas.values()
     first.offset, first.priority = 100, 0
-    assert choosing.select_replica(master, NOW, TIMING) is second
+    assert replica_selection.select_replica(master, NOW, TIMING) is second

@@ -7,8 +7,8 @@ import pytest
 from redislab.sentinel import report
 from redislab.sentinel.failover import STATES, Outcome, advance
 from redislab.sentinel.model import FailoverState, Reconf
-from tests.sentinel.desk import FakeHost
-from tests.sentinel.town import MASTER, Deployment
+from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.fake_host import FakeHost
 
 # The events of a real Sentinel that leads a failover, in order.
 LEADER_EVENTS = [

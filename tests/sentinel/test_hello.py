@@ -5,7 +5,7 @@ import pytest
 from redislab.sentinel import hello
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.sentinel.model import Address, FailoverState
-from tests.sentinel.desk import MASTER, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER, OWN_ID, FakeHost
 
 NEW_ID = "e" * 40
 

@@ -4,7 +4,7 @@ import pytest
 
 from redislab.sentinel import info
 from redislab.sentinel.model import Address, FailoverState, Reconf, Role
-from tests.sentinel.desk import MASTER, NOW, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER, NOW, OWN_ID, FakeHost
 
 RUN_ID = "9" * 40
 MASTER_INFO = (

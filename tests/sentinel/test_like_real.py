@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from redislab.worlds.live import LiveWorld
-from tests.sentinel.town import MASTER, Deployment
+from redislab.worlds.real.live import LiveWorld
+from tests.sentinel.deployment import MASTER, Deployment
 
 pytestmark = [
     pytest.mark.redis,

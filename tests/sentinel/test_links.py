@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from tests.sentinel.liar import FakeServer, healthy_master_reply, world_with
-from tests.sentinel.town import MASTER, Deployment
+from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.fake_server import FakeServer, healthy_master_reply, world_with
 
 PORT = 6379
 

@@ -17,7 +17,6 @@ import redis
 import redis.sentinel
 
 from redislab.wire.replies import Reply
-from tests.patience import until
 from tests.sentinel.processes import (
     OUR_SENTINEL,
     OUR_SERVER,
@@ -28,6 +27,7 @@ from tests.sentinel.processes import (
     server,
 )
 from tests.servers import HOST, Address, Wire
+from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 

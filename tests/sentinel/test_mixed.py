@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from redislab.worlds.live import LiveWorld
+from redislab.worlds.real.live import LiveWorld
+from tests.sentinel.deployment import MASTER, Deployment
 from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without
-from tests.sentinel.town import MASTER, Deployment
 
 pytestmark = [
     pytest.mark.redis,

@@ -5,7 +5,7 @@ import errno
 import pytest
 import redis
 
-from tests.sentinel.town import MASTER, Deployment
+from tests.sentinel.deployment import MASTER, Deployment
 
 FILE = "sentinel.conf"
 

@@ -13,9 +13,9 @@ import pytest
 from redislab import cli
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.server.configuration.config import StartupExit
-from tests.patience import TIMEOUT_SCALE, until
 from tests.sentinel.processes import OUR_SENTINEL, OUR_SERVER, real_sentinel, sentinel
 from tests.servers import HOST, Wire, free_port
+from tests.waiting import TIMEOUT_SCALE, until
 
 WAIT_S = 20.0 * TIMEOUT_SCALE
 

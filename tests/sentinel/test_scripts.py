@@ -5,7 +5,7 @@ from redislab.sentinel.failover import on_promoted
 from redislab.sentinel.model import FailoverState
 from redislab.sentinel.scripts import QUEUE_MAX, RUNNING_MAX
 from redislab.server.log import NOTICE, WARNING
-from tests.sentinel.desk import FakeHost
+from tests.sentinel.fake_host import FakeHost
 
 
 def started(host):

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.patience import until
 from tests.servers import Address, Wire, our_server, real_server
+from tests.waiting import until
 
 GARBAGE = {
     "an array length that is no number": b"*abc\r\n",

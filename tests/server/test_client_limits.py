@@ -10,8 +10,8 @@ from contextlib import AbstractContextManager
 
 import pytest
 
-from tests.patience import TIMEOUT_SCALE, until
 from tests.servers import HOST, Address, Wire, free_port, our_server, real_server
+from tests.waiting import TIMEOUT_SCALE, until
 
 Start = Callable[..., AbstractContextManager[Address]]
 

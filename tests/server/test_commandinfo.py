@@ -10,11 +10,11 @@ import pytest
 
 from redislab.engine.table import HANDLERS
 from redislab.server import commandinfo
+from redislab.server.command_specs import CATEGORIES, COMMANDS, arguments, details
+from redislab.server.command_specs.arguments import parse
+from redislab.server.command_specs.keys import find_keys, has_keys
+from redislab.server.command_specs.loader import key_spec, load
 from redislab.server.commands import build_table, load_commands
-from redislab.server.facts import CATEGORIES, COMMANDS, arguments, details
-from redislab.server.facts.arguments import parse
-from redislab.server.facts.keys import find_keys, has_keys
-from redislab.server.facts.loader import key_spec, load
 from redislab.wire.replies import Reply, ReplyParser
 
 # Every flag that COMMAND INFO of Redis 7.0 can show.

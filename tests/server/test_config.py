@@ -9,7 +9,7 @@ import typing
 
 import pytest
 
-from redislab.server.configuration import kinds
+from redislab.server.configuration import value_types
 from redislab.server.configuration.config import (
     BufferLimit,
     Config,
@@ -19,26 +19,26 @@ from redislab.server.configuration.config import (
 )
 from redislab.server.configuration.directives import ALL, DIRECTIVES
 from redislab.server.configuration.file import options_as_lines
-from redislab.server.configuration.kinds import format_memory, parse_memory
 from redislab.server.configuration.rewrite import SIGNATURE, rewrite_file, rewritten
+from redislab.server.configuration.value_types import format_memory, parse_memory
 from redislab.server.configuration.values import Settings
 from redislab.server.files import FileSystem
 
 DEFAULT_USER = b"default on nopass sanitize-payload ~* &* +@all"
 TYPES = {
-    kinds.Bool: bool,
-    kinds.Text: str,
-    kinds.Choice: str,
-    kinds.Choices: str,
-    kinds.Number: int,
-    kinds.SavePoints: tuple[tuple[int, int], ...],
-    kinds.BufferLimits: tuple[BufferLimit, BufferLimit, BufferLimit],
-    kinds.OomScores: tuple[int, int, int],
-    kinds.KeyspaceEvents: str,
-    kinds.Addresses: tuple[str, ...],
-    kinds.ReplicaOf: tuple[str, int] | None,
-    kinds.Percentiles: tuple[float, ...],
-    kinds.Directory: str,
+    value_types.Bool: bool,
+    value_types.Text: str,
+    value_types.Choice: str,
+    value_types.Choices: str,
+    value_types.Number: int,
+    value_types.SavePoints: tuple[tuple[int, int], ...],
+    value_types.BufferLimits: tuple[BufferLimit, BufferLimit, BufferLimit],
+    value_types.OomScores: tuple[int, int, int],
+    value_types.KeyspaceEvents: str,
+    value_types.Addresses: tuple[str, ...],
+    value_types.ReplicaOf: tuple[str, int] | None,
+    value_types.Percentiles: tuple[float, ...],
+    value_types.Directory: str,
 }
 
 

@@ -13,8 +13,8 @@ import pytest
 from redislab.labs.single import SingleLab
 from redislab.server.scripting import slow
 from redislab.wire.replies import Reply
-from tests.patience import until
 from tests.servers import Address, Wire, our_server, real_server
+from tests.waiting import until
 
 pytest.importorskip("lupa")
 pytest.importorskip("greenlet")

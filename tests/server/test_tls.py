@@ -10,7 +10,7 @@ import redis
 
 from redislab.server.configuration.config import Config
 from redislab.server.tls import TlsError, make_contexts
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.cluster.servers import make_certificates
 from tests.servers import HOST, our_server
 

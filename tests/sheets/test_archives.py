@@ -12,7 +12,14 @@ from hypothesis import strategies as st
 from redislab.sheets import archives
 from redislab.sheets.archives import DEPTH_MAX, UPLOAD_MAX, Quota, collect
 from redislab.sheets.classlist import Student
-from tests.sheets.handins import gradebook, match_and_grade, moodle_path, notebook, write, zipped
+from tests.sheets.submissions import (
+    gradebook,
+    match_and_grade,
+    moodle_path,
+    notebook,
+    write,
+    zipped,
+)
 
 SHEET = notebook("1", "worth 2")
 VALID_ZIP = zipped({"x.ipynb": SHEET})

@@ -16,8 +16,8 @@ from redislab.sheets.cellcode import assigned_names, code_in_prose, parse
 from redislab.sheets.classlist import Student
 from redislab.sheets.forms import Number
 from redislab.sheets.grading import NEEDS_REVIEW, Task, grade_task
-from redislab.sheets.handedin import Submission, read
 from redislab.sheets.sandbox import Limits, running
+from redislab.sheets.submission import Submission, read
 
 # In each, X ends up as 7. All run in one notebook, with a variable of their own for X.
 MAGICS = [

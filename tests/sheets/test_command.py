@@ -7,11 +7,11 @@ import pytest
 from benchmarks import grading as benchmark
 from redislab.cli import main
 from redislab.sheets import notebooks
-from redislab.sheets.handedin import read
 from redislab.sheets.printing import find_browser
 from redislab.sheets.sheet import Sheet
-from tests.sheets.classes import KEY
-from tests.sheets.handins import moodle_path, notebook, write
+from redislab.sheets.submission import read
+from tests.sheets.students import KEY
+from tests.sheets.submissions import moodle_path, notebook, write
 
 
 @pytest.fixture(autouse=True)

@@ -8,7 +8,7 @@ import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Choice, Number, Program, Text
-from tests.sheets.classes import sheet_of
+from tests.sheets.students import sheet_of
 
 QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]
 

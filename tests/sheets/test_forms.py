@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Choice, FormError, Name, Number, Text
-from tests.sheets.classes import EDITIONS
+from tests.sheets.students import EDITIONS
 
 SECONDS, MS = Number("s"), Number("ms")
 WRITES, BYTES = Number("writes", share=0.3, whole=True), Number("bytes", whole=True)

@@ -13,13 +13,13 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import Sheet
-from redislab.sheets.handedin import Submission
+from redislab.sheets.function_host import Host, run_program
 from redislab.sheets.messages import GraderError
 from redislab.sheets.questions import Verdict
 from redislab.sheets.sandbox import Limits, running
-from redislab.sheets.wires import Host, run_program
+from redislab.sheets.submission import Submission
 
 HELPERS = """
 import datetime, functools, time, redis

@@ -9,9 +9,9 @@ from redislab.sheets import notebooks
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.grading import grade_task, match_submissions
-from redislab.sheets.handedin import UnreadableError, read
 from redislab.sheets.sandbox import Limits
-from tests.sheets.classes import KEY, sheet_of
+from redislab.sheets.submission import UnreadableError, read
+from tests.sheets.students import KEY, sheet_of
 
 QUICK_LIMITS = Limits(seconds=600, cell_seconds=3)
 ANN, BO = Student("4711", "Ann"), Student("4712", "Bo")

@@ -10,8 +10,8 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.classlist import Student
 from redislab.sheets.matching import VERSIONS_MAX, match_submissions
 from redislab.sheets.uploaders import Directory, Evidence
-from tests.sheets.classes import KEY
-from tests.sheets.handins import gradebook, match_and_grade, moodle_path, notebook, write
+from tests.sheets.students import KEY
+from tests.sheets.submissions import gradebook, match_and_grade, moodle_path, notebook, write
 
 ADA = Student("4711", "Ada Okafor", aliases=("31001", "aokafor"))
 JO = Student("4712", "Müller, Jörg", aliases=("31002", "j_mueller"))

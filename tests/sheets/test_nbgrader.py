@@ -5,7 +5,7 @@ import pytest
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Program
-from tests.sheets.grader import Course, install
+from tests.sheets.nbgrader_course import Course, install
 
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"

@@ -10,8 +10,8 @@ from redislab.sheets.matching import match_submissions
 from redislab.sheets.overrides import COLUMNS, Overrides, OverridesError
 from redislab.sheets.records import Grade, Mark
 from redislab.sheets.results import finalize_grades
-from tests.sheets.classes import KEY
-from tests.sheets.handins import gradebook, match_and_grade, moodle_path, notebook, write
+from tests.sheets.students import KEY
+from tests.sheets.submissions import gradebook, match_and_grade, moodle_path, notebook, write
 
 CLASS = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
 FILES = {

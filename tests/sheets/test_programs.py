@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 import redis
 
-from tests.sheets.classes import sheet_of
+from tests.sheets.students import sheet_of
 
 
 def survivor(*, port=int, pause=0.5, tries=10**6, value="paid", confirm=False):

@@ -6,7 +6,7 @@ import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.questions import matches
-from tests.sheets.classes import EDITIONS, sheet_of, solutions, unanswered
+from tests.sheets.students import EDITIONS, sheet_of, solutions, unanswered
 
 STUDENTS = 50
 BATCH_SIZE = 2

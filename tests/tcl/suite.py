@@ -27,7 +27,7 @@ from pathlib import Path
 
 import pytest
 
-from redislab.worlds.ports import port_block
+from redislab.worlds.real.ports import port_block
 from tests.servers import HOST
 
 SOURCE_VARIABLE = "REDISLAB_REDIS_SOURCE"

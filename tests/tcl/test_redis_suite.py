@@ -14,7 +14,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.patience import TIMEOUT_SCALE
 from tests.servers import HOST, our_server, real_server
 from tests.tcl.known_failures import KNOWN_FAILURES, unexpected_outcomes
 from tests.tcl.suite import (
@@ -25,6 +24,7 @@ from tests.tcl.suite import (
     run_unit,
     run_unit_with_program,
 )
+from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(360)]
 

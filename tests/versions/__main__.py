@@ -12,11 +12,11 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 
-from book.tools.crew import LessonRunner
 from book.tools.lessons import lessons
+from book.tools.runner import LessonRunner
 from book.tools.terminal import Terminal
 from redislab.worlds.programs import SERVER_ENV_VAR
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 from tests.versions.packages import PACKAGES, install, server_path
 
 SERVER_NAMES = sorted(["redis-7.0", *PACKAGES])

@@ -11,7 +11,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 FOLDER = ROOT / "_build" / "servers"
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
-from tests.tidy.tree import ROOT
+from tests.conventions.tree import ROOT
 
 FOLDER = ROOT / "_build" / "redis-py"
 RANGE_ENDS = ("oldest", "newest")

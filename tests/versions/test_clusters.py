@@ -11,10 +11,10 @@ import os
 import pytest
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import ClusterLab
+from redislab.labs.cluster.lab import ClusterLab
 from redislab.worlds import programs
-from tests.patience import until
 from tests.versions.packages import MIXED_CLUSTER_SERVERS, server_path
+from tests.waiting import until
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(MIXED_CLUSTER_SERVERS)).split()
 

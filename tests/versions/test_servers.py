@@ -6,11 +6,11 @@ from random import Random
 import pytest
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab
-from redislab.labs.outages import outage, sent_to_replicas
-from redislab.labs.plug import counter_in_files
+from redislab.experiments.durability import counter_in_files
+from redislab.experiments.replica_outage import outage, sent_to_replicas
 from redislab.worlds import programs
-from redislab.worlds import redis as worlds
 from redislab.worlds.base import WorldError
+from redislab.worlds.real import processes as worlds
 from tests.versions.packages import DEFAULT_SERVERS, server_path
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(DEFAULT_SERVERS)).split()

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 
 FLAGS = [
     "--headless",

@@ -17,15 +17,15 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from redislab.views import labview
-from redislab.views.alive import resume_recording
-from redislab.views.channel import Channel
-from redislab.views.errors import UNEXPECTED, describe
-from redislab.views.partition import CHOICES, QUESTIONS
-from redislab.views.recording import Recording
-from redislab.views.scenarios import ScenarioView
-from redislab.views.timed import PLAY, TICK_SECONDS
-from tests.views.specimens import VIEW_FACTORIES
+from redislab.views.core import lab_view
+from redislab.views.core.channel import Channel
+from redislab.views.core.errors import UNEXPECTED, describe
+from redislab.views.core.recording import Recording
+from redislab.views.core.scenarios import ScenarioView
+from redislab.views.core.timed import PLAY, TICK_SECONDS
+from redislab.views.lessons.partition import CHOICES, QUESTIONS
+from redislab.views.resume import resume_recording
+from tests.views.sample_views import VIEW_FACTORIES
 
 CLASS_NAME = re.compile(r"\b[A-Z]\w*(Error|Exception)\b")
 PYTHON = re.compile(
@@ -286,7 +286,7 @@ def main():
     options = parser.parse_args()
     sys.stdout.reconfigure(errors="backslashreplace")
     first, last = map(int, options.seeds.split(".."))
-    labview.TICK_WORK_SECONDS = float("inf")
+    lab_view.TICK_WORK_SECONDS = float("inf")
     makers = {kind.__name__: make for kind, make in VIEW_FACTORIES.items()}
     if options.site:
         makers = {name: partial(resumed_view, each) for name, each in recordings_in(options.site)}

@@ -2,9 +2,9 @@
 
 import pytest
 
+from redislab.views.core.tables import Table
 from redislab.views.findings import Finding
 from redislab.views.predictions import check, predict
-from redislab.views.tables import Table
 
 
 def test_unanswered_check_shows_the_answer():

@@ -9,15 +9,16 @@ import pytest
 import redislab
 from redislab import ReplicationLab, SingleLab
 from redislab.attached.views import _SafeControlsView
-from redislab.views import BenchmarkDashboard, WireView, labview
-from redislab.views.display import View
-from redislab.views.labview import LabView
-from redislab.views.replication import _ReplicationView
-from redislab.views.scenarios import ScenarioView
-from redislab.views.timed import TimedView
-from redislab.views.writers import WriterView
+from redislab.views import BenchmarkDashboard, WireView
+from redislab.views.core import lab_view
+from redislab.views.core.display import View
+from redislab.views.core.lab_view import LabView
+from redislab.views.core.scenarios import ScenarioView
+from redislab.views.core.timed import TimedView
+from redislab.views.core.writers import WriterView
+from redislab.views.topologies.replication import _ReplicationView
 from tests.views.monkey import Monkey, exercise
-from tests.views.specimens import VIEW_FACTORIES
+from tests.views.sample_views import VIEW_FACTORIES
 
 BASE_CLASSES = {TimedView, LabView, ScenarioView, WriterView, _ReplicationView, _SafeControlsView}
 """Views that exist only through their subclasses."""
@@ -33,7 +34,7 @@ MOVES = 40
 @pytest.fixture(autouse=True)
 def whole_steps(monkeypatch):
     """A busy machine must not cut steps short, or a seed would not repeat its run."""
-    monkeypatch.setattr(labview, "TICK_WORK_SECONDS", float("inf"))
+    monkeypatch.setattr(lab_view, "TICK_WORK_SECONDS", float("inf"))
 
 
 def descendants(kind):

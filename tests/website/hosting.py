@@ -10,9 +10,9 @@ import time
 from pathlib import Path
 
 from book.tools import manifest
-from redislab.worlds.ports import free_port
+from redislab.worlds.real.ports import free_port
 from tests.book.conftest import SECURE_HOST, skip_or_fail
-from tests.patience import until
+from tests.waiting import until
 
 FOLDER = "course"
 YEAR = 365 * 24 * 3600

@@ -2,7 +2,7 @@
 
 from selenium.webdriver.support.ui import WebDriverWait
 
-from tests.patience import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE
 
 RUN_SECONDS = 300
 

@@ -4,7 +4,7 @@ import json
 
 from selenium.webdriver.common.keys import Keys
 
-from tests.patience import until
+from tests.waiting import until
 from tests.website.visitor import HELPERS_SCRIPT, Visitor
 
 PAGE = "book/solve-a-sheet.html"

@@ -8,7 +8,7 @@ from selenium.webdriver.common.keys import Keys
 
 from book.tools.lessons import pages
 from tests.book.conftest import ROOT
-from tests.patience import until
+from tests.waiting import until
 from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN, LAB_SECONDS, WELCOME, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]

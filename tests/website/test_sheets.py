@@ -18,7 +18,7 @@ from selenium.webdriver.support.select import Select
 from redislab.sheets import Sheet, command, notebooks
 from redislab.sheets.catalog import SHEETS
 from tests.book.conftest import ROOT
-from tests.patience import until
+from tests.waiting import until
 from tests.website.sheet_page import PAGE, SheetPage
 
 pytestmark = pytest.mark.timeout(600)

@@ -3,7 +3,7 @@
 import json
 
 from tests.book.conftest import Reader
-from tests.patience import until
+from tests.waiting import until
 
 WELCOME = "book/welcome.html"
 HOW_TO_RUN = "book/how-to-run.html"

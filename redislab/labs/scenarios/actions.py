@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass, field, replace
 from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any, Literal
 
-from redislab.labs.scenarios.spoken import traffic_code
+from redislab.labs.scenarios.client_traffic import traffic_code
 from redislab.worlds.base import BOTH, CLIENT
 
 if TYPE_CHECKING:

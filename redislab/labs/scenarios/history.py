@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.labs.scenarios.actions import Action, ActionName
-from redislab.labs.scenarios.spoken import TRAFFIC_BYTES_MAX, TRAFFIC_SENDS_MAX
+from redislab.labs.scenarios.client_traffic import TRAFFIC_BYTES_MAX, TRAFFIC_SENDS_MAX
 
 # Whether the current operation is nested in one that is recorded as a whole. A scheduled call
 # (`Lab.after`) that fires meanwhile has its own context, so it is still recorded.

@@ -17,10 +17,10 @@ from numbers import Real
 from types import UnionType
 from typing import Any, Literal, Union, Unpack, get_args, get_origin, get_type_hints
 
-from redislab.labs.arguments import did_you_mean
-from redislab.labs.limits import check_config
+from redislab.labs.core.arguments import did_you_mean
+from redislab.labs.core.limits import check_config
 from redislab.labs.scenarios.actions import FAULTS, ActionName, builtin_number
-from redislab.labs.scenarios.reading import require, require_int
+from redislab.labs.scenarios.validation import require, require_int
 
 NODES_MAX = 50
 FIRST_PORT = 6379
@@ -152,7 +152,7 @@ SINGLE = LabKind(
 )
 REPLICATION = LabKind(
     "replication",
-    "redislab.labs.replication",
+    "redislab.labs.replication.lab",
     "ReplicationLab",
     lambda arguments: _port_names(arguments, arguments["replicas"] + 1),
     extra_actions=("say", "write_for", "promote", "follow", "add_replica"),
@@ -161,7 +161,7 @@ REPLICATION = LabKind(
 )
 SENTINEL = LabKind(
     "sentinel",
-    "redislab.labs.sentinel",
+    "redislab.labs.sentinel.lab",
     "SentinelLab",
     lambda arguments: [
         *_numbered("redis", arguments["replicas"] + 1),
@@ -179,7 +179,7 @@ SENTINEL = LabKind(
 )
 RING = LabKind(
     "ring",
-    "redislab.labs.ring",
+    "redislab.labs.proxy.ring_lab",
     "RingLab",
     lambda arguments: [
         *_numbered("redis", arguments["shards"]),
@@ -198,7 +198,7 @@ RING = LabKind(
 )
 CLUSTER = LabKind(
     "cluster",
-    "redislab.labs.cluster",
+    "redislab.labs.cluster.lab",
     "ClusterLab",
     lambda arguments: _numbered("redis", arguments["masters"] * (1 + arguments["replicas"])),
     extra_actions=(
@@ -213,7 +213,7 @@ CLUSTER = LabKind(
 )
 STACK = LabKind(
     "stack",
-    "redislab.labs.stack",
+    "redislab.labs.stack.lab",
     "StackLab",
     lambda arguments: [
         *_numbered("redis", arguments["shards"] * (1 + arguments["replicas"])),

@@ -10,11 +10,11 @@ from typing import Any
 import redis.asyncio
 from redis.asyncio.connection import AbstractConnection
 
-from redislab.labs.arguments import did_you_mean
-from redislab.labs.ringpool import PoolChanges
+from redislab.labs.core.arguments import did_you_mean
+from redislab.labs.proxy.pool import PoolChanges
 from redislab.labs.scenarios.actions import FAULTS, Action
 from redislab.labs.scenarios.kinds import SENTINEL, LabKind
-from redislab.labs.scenarios.reading import require, require_number
+from redislab.labs.scenarios.validation import require, require_number
 
 # The actions whose options are not simply the arguments of the lab's method of the same name.
 _FIXED_OPTIONS: dict[str, tuple[str, ...]] = {

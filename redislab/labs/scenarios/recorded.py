@@ -18,21 +18,21 @@ from weakref import ref
 
 import redis
 
-from redislab.labs.arguments import check_number
-from redislab.labs.base import NodeRef
-from redislab.labs.network import NetworkLab, Side, host_names
+from redislab.labs.core.arguments import check_number
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.network import NetworkLab, Side, host_names
 from redislab.labs.scenarios.actions import Action, ActionName
-from redislab.labs.scenarios.history import History, copy_containers, suppress_recording
-from redislab.labs.scenarios.kinds import LabKind
-from redislab.labs.scenarios.reading import require_number
-from redislab.labs.scenarios.scenario import Scenario, serialize_actions
-from redislab.labs.scenarios.spoken import (
+from redislab.labs.scenarios.client_traffic import (
     TRAFFIC_BYTES_MAX,
     TRAFFIC_SENDS_MAX,
     TrafficRecorder,
     TrafficReplayer,
     decode_traffic,
 )
+from redislab.labs.scenarios.history import History, copy_containers, suppress_recording
+from redislab.labs.scenarios.kinds import LabKind
+from redislab.labs.scenarios.scenario import Scenario, serialize_actions
+from redislab.labs.scenarios.validation import require_number
 from redislab.worlds.base import BOTH, CLIENT, OBSERVER, WorldError, host_name
 
 
@@ -93,8 +93,8 @@ class RecordedLab(NetworkLab):
 
         Args:
             node: The node.
-            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
-                it at random.
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
+                1. None picks it at random.
 
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
@@ -242,7 +242,7 @@ class RecordedLab(NetworkLab):
         Raises:
             ValueError: The lab has no such view.
         """
-        from redislab.views.labs import view_of
+        from redislab.views.lab_views import view_of
 
         return view_of(self, name)
 

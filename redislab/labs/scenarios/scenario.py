@@ -33,9 +33,10 @@ from typing import TYPE_CHECKING, Any, Self
 
 import redis
 
-from redislab.labs.base import Lab
-from redislab.labs.limits import check_sentinels
+from redislab.labs.core.lab import Lab
+from redislab.labs.core.limits import check_sentinels
 from redislab.labs.scenarios.actions import POLL_ACTIONS, Action, actions_json, code_with_timestamps
+from redislab.labs.scenarios.client_traffic import encode_traffic
 from redislab.labs.scenarios.kinds import (
     CLUSTER,
     DATACLASS_ARGUMENTS,
@@ -48,7 +49,7 @@ from redislab.labs.scenarios.kinds import (
     serialize_argument,
 )
 from redislab.labs.scenarios.options import check_options
-from redislab.labs.scenarios.reading import (
+from redislab.labs.scenarios.validation import (
     check_jumps,
     check_size,
     read_actions,
@@ -56,7 +57,6 @@ from redislab.labs.scenarios.reading import (
     require,
     require_duration,
 )
-from redislab.labs.scenarios.spoken import encode_traffic
 from redislab.worlds import progress
 from redislab.worlds.base import CLIENT
 

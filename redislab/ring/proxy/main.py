@@ -25,8 +25,8 @@ from redislab.ring.proxy.options import OptionError, Options, read_options
 from redislab.ring.proxy.settings import ProxyConfig
 from redislab.ring.proxy.stats import VERSION, describe
 from redislab.server.files import open_text
-from redislab.server.machine import ignore_signals, on_signals, open_files_max, run
 from redislab.server.main import LogSink, daemonize, environment
+from redislab.server.system import ignore_signals, on_signals, open_files_max, run
 
 _SOCKET_PATH_MAX: Final = 108  # bytes in a Unix socket path, including the NUL
 

@@ -17,11 +17,11 @@ from typing import TYPE_CHECKING, Final
 from redislab.ring.placement import Placement
 from redislab.ring.proxy.batches import ProxyErrorReply
 from redislab.ring.proxy.commands import is_key, is_supported
+from redislab.ring.proxy.fastpath import PlainRoutes
 from redislab.ring.proxy.log import Log, printable
-from redislab.ring.proxy.plain import PlainRoutes
 from redislab.ring.proxy.servers import Connection, Shard
 from redislab.ring.proxy.session import Session
-from redislab.server.machine import create_unix_server
+from redislab.server.system import create_unix_server
 
 if TYPE_CHECKING:
     from redislab.ring.proxy.batches import Batch

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from redislab.ring.proxy.commands import COMMANDS, UNLIMITED
-from redislab.server.facts import COMMANDS as FACTS
+from redislab.server.command_specs import COMMANDS as FACTS
 
 _REASONS: Final = (
     (

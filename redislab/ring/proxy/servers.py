@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Final, cast
 from redislab.ring.proxy.batches import Batch, ProxyErrorReply
 from redislab.ring.proxy.ejection import Action, Event, Health
 from redislab.ring.proxy.log import error_text
-from redislab.ring.proxy.patience import RequestTimeout
 from redislab.ring.proxy.replies import InvalidReplyError, ReplyReader
-from redislab.server.machine import connect_unix
+from redislab.ring.proxy.timeouts import RequestTimeout
+from redislab.server.system import connect_unix
 from redislab.wire.resp import request as encoded
 
 if TYPE_CHECKING:

@@ -33,7 +33,7 @@ from redislab.ring.proxy.servers import Connection
 from redislab.ring.proxy.strings import CRLF
 
 if TYPE_CHECKING:
-    from redislab.ring.proxy.plain import Route
+    from redislab.ring.proxy.fastpath import Route
     from redislab.ring.proxy.pool import Pool
 
 # The window limits a client's requests in flight (plus one chunk). It starts small because reply

@@ -15,7 +15,7 @@ from redislab.server.access import file, users
 from redislab.server.access.users import RuleError, Selector, User
 from redislab.server.arguments import integer_argument
 from redislab.server.clients.commands import describe
-from redislab.server.facts import CATEGORIES
+from redislab.server.command_specs import CATEGORIES
 from redislab.server.help import help_reply, subcommand_syntax_error
 from redislab.wire.resp import NULL, OK, array, bulk, bulks, double, integer, map_, set_
 

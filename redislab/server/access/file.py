@@ -14,7 +14,7 @@ from redislab.engine.errors import CommandError
 from redislab.engine.table import Reply, command
 from redislab.server.access import users
 from redislab.server.access.users import UNKNOWN_COMMAND, RuleError, User
-from redislab.server.configuration.kinds import to_bytes
+from redislab.server.configuration.value_types import to_bytes
 from redislab.server.exits import ExitError
 from redislab.server.persistence.disk import error_text, read_file, remove, write_all
 from redislab.wire.plaintext import NOT_UTF8, TextError, find_smart_quotes, is_utf8, normalize_text

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from hashlib import sha256
 
 from redislab.engine.glob import matches
-from redislab.server.facts import CATEGORIES, COMMANDS, Catalog, CommandSpec
-from redislab.server.facts.keys import find_keys, has_keys
+from redislab.server.command_specs import CATEGORIES, COMMANDS, Catalog, CommandSpec
+from redislab.server.command_specs.keys import find_keys, has_keys
 from redislab.wire.requests import split_words
 
 READ, WRITE = 1, 2

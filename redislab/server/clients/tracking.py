@@ -15,7 +15,7 @@ from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.keyspace import REPLACED, Keyspace
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument
-from redislab.server.facts.keys import find_keys
+from redislab.server.command_specs.keys import find_keys
 from redislab.server.help import subcommand_syntax_error
 from redislab.wire.resp import NULL, OK, bulk, bulks, integer, map_, push, set_
 

@@ -8,8 +8,8 @@ from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Reply, command
 from redislab.server.configuration.config import StillLoadingError, no_effect_warning
 from redislab.server.configuration.directives import DIRECTIVES
-from redislab.server.configuration.kinds import ConfigValueError, to_text
 from redislab.server.configuration.rewrite import rewrite_file
+from redislab.server.configuration.value_types import ConfigValueError, to_text
 from redislab.server.help import help_reply
 from redislab.server.persistence.exclusive import reply_after
 from redislab.server.persistence.persistence import LOADING

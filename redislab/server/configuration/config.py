@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import ClassVar, NamedTuple, Self
 
 from redislab.engine.glob import compiled
+from redislab.server.command_specs import COMMANDS, Catalog
 from redislab.server.configuration.directives import ALL, DIRECTIVES, Directive
 from redislab.server.configuration.file import (
     USAGE,
@@ -26,9 +27,13 @@ from redislab.server.configuration.file import (
     plain_lines,
     read_file,
 )
-from redislab.server.configuration.kinds import BufferLimit, ConfigValueError, to_bytes, to_text
+from redislab.server.configuration.value_types import (
+    BufferLimit,
+    ConfigValueError,
+    to_bytes,
+    to_text,
+)
 from redislab.server.configuration.values import Settings
-from redislab.server.facts import COMMANDS, Catalog
 from redislab.wire.clitext import quote
 
 __all__ = [
@@ -214,8 +219,8 @@ class Config(Settings):
     def on_change(self, name: str, callback: Callable[[], None]) -> None:
         """Register a callback that runs after CONFIG SET changes a directive.
 
-        The callback may raise `ConfigValueError` with Redis's error message. All changes of that CONFIG
-        SET are then rolled back, and the callbacks run again.
+        The callback may raise `ConfigValueError` with Redis's error message. All changes of that
+        CONFIG SET are then rolled back, and the callbacks run again.
         """
         self._listeners.setdefault(DIRECTIVES[name].name, []).append(callback)
 

@@ -12,8 +12,8 @@ in `value_types.py`.
 
 The flags are `immutable` (rejected by CONFIG SET), `protected` (rejected unless
 enable-protected-configs allows it), `deny-loading` (rejected during loading), `hidden` (CONFIG GET
-needs the exact name), `sensitive` (redacted in MONITOR and the slow log) and `unimplemented` (accepted,
-but the feature is not implemented).
+needs the exact name), `sensitive` (redacted in MONITOR and the slow log) and `unimplemented`
+(accepted, but the feature is not implemented).
 
 One default differs from Redis: `bind` is the loopback interface, whereas Redis without a
 configuration file listens on all interfaces and relies on protected mode.
@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Final
 
-from redislab.server.configuration.kinds import (
+from redislab.server.configuration.value_types import (
     Addresses,
     Bool,
     BufferLimits,

@@ -22,7 +22,7 @@ from redislab.server.access.users import (
     merge_selectors,
 )
 from redislab.server.configuration.directives import DIRECTIVES, OBSOLETE_DIRECTIVES
-from redislab.server.configuration.kinds import (
+from redislab.server.configuration.value_types import (
     WRONG_NUMBER,
     ConfigValueError,
     c_string,

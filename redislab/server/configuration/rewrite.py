@@ -11,7 +11,7 @@ from collections.abc import Container, Iterable
 from typing import TYPE_CHECKING
 
 from redislab.server.configuration.directives import ALL, DIRECTIVES
-from redislab.server.configuration.kinds import to_text
+from redislab.server.configuration.value_types import to_text
 from redislab.wire.clitext import quote
 from redislab.wire.plaintext import TextError, find_smart_quotes, normalize_text
 from redislab.wire.requests import split_words

@@ -7,7 +7,7 @@ types against the table in `directives.py`.
 
 from __future__ import annotations
 
-from redislab.server.configuration.kinds import BufferLimit
+from redislab.server.configuration.value_types import BufferLimit
 
 
 class Settings:

@@ -7,14 +7,14 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from redislab.engine.errors import CommandError
-from redislab.server.configuration.kinds import ConfigValueError
-from redislab.server.gates import effective_flags
+from redislab.server.configuration.value_types import ConfigValueError
 from redislab.server.persistence.appendfile import AppendOnlyFile, State
 from redislab.server.persistence.background import AOF, RDB
 from redislab.server.persistence.disk import in_background
 from redislab.server.persistence.loading import Loading
 from redislab.server.persistence.rewriting import Rewriting
 from redislab.server.persistence.saving import Saving
+from redislab.server.prechecks import effective_flags
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client

@@ -18,9 +18,9 @@ from redislab.engine.errors import CommandError
 from redislab.server.clients.client import Client
 from redislab.server.dispatch import execute, find
 from redislab.server.exits import ExitError
-from redislab.server.gates import ALLOWED_WITHOUT_MEMORY, OUT_OF_MEMORY, effective_flags
 from redislab.server.monitor import represent
 from redislab.server.panic import panic
+from redislab.server.prechecks import ALLOWED_WITHOUT_MEMORY, OUT_OF_MEMORY, effective_flags
 from redislab.server.replication.stream import encoded_size
 from redislab.wire.requests import ProtocolError, RequestParser
 

@@ -18,8 +18,8 @@ from redislab.server.persistence.appendfile import State
 from redislab.server.persistence.background import RDB
 from redislab.server.persistence.disk import in_background
 from redislab.server.replication.apply import Applier
-from redislab.server.replication.discard import free_databases
 from redislab.server.replication.handshake import HANDSHAKE_STATES, ReplState
+from redislab.server.replication.lazyfree import free_databases
 from redislab.server.replication.link import CloseReason, MasterLink
 from redislab.server.replication.payload import PayloadError
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError
 from redislab.engine.table import Block, Reply
 from redislab.server.arguments import integer_argument, timeout_seconds
-from redislab.server.reading import call_later
+from redislab.server.timers import call_later
 from redislab.wire.resp import integer
 
 if TYPE_CHECKING:

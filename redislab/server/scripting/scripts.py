@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import CommandError
 from redislab.engine.table import Reply, command
-from redislab.server import dispatch, gates
+from redislab.server import dispatch, prechecks
 from redislab.server.access import users
 from redislab.server.clients.client import Client
 from redislab.server.help import help_reply, subcommand_syntax_error
@@ -310,14 +310,14 @@ class Scripts:
             refusal = users.sort_refusal(client.user, entry.spec, argv)
             if refusal is not None:
                 raise CommandError(refusal)
-        if running.read_only and (entry.writes or entry.name in gates.MAY_REPLICATE):
+        if running.read_only and (entry.writes or entry.name in prechecks.MAY_REPLICATE):
             raise CommandError(_READ_ONLY)
         if not self.node.persistence.allows_all_commands:
             self.node.persistence.check_write(client, entry, argv)
         self.node.replication.check_writes(running.caller, entry.flags)
         may_grow = running.allows_oom or running.wrote or "denyoom" not in entry.flags
         if running.out_of_memory and not may_grow:
-            raise CommandError(gates.OUT_OF_MEMORY)
+            raise CommandError(prechecks.OUT_OF_MEMORY)
         if entry.name in {"xread", "xreadgroup"} and _has_block(argv):
             raise CommandError(
                 f"ERR {entry.name} command is not allowed with BLOCK option from scripts"

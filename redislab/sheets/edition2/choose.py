@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from redislab.choosing import choose
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import choose as first
 from redislab.sheets.choose import backups, copies, limit
 from redislab.sheets.forms import Choice

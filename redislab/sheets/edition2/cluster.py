@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import ClusterLab
+from redislab.labs.cluster.lab import ClusterLab
 from redislab.sheets import cluster as first
 from redislab.sheets.cluster import deaths
 from redislab.sheets.configs import directives

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from redislab.labs.base import NodeRef
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import drill as first
 from redislab.sheets.drill import Drill, offsets_of, replay
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
-from redislab.views.byhand import QUIET_SECONDS, Incident, ManualFailoverWatch
+from redislab.views.lessons.manual_failover import QUIET_SECONDS, Incident, ManualFailoverWatch
 
 _REPLICAS = ("redis-6380", "redis-6381", "redis-6382")
 

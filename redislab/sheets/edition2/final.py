@@ -9,7 +9,7 @@ from typing import Any
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.replication import ReplicationLab
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets import final as first
 from redislab.sheets.configs import directives

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from redislab.labs.outages import outage
-from redislab.labs.replication import ReplicationLab
+from redislab.experiments.replica_outage import outage
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import replicate as first
 from redislab.sheets.forms import Choice
 from redislab.sheets.programs import failure_of

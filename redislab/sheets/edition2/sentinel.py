@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from redislab.labs.replication import ReplicationLab
-from redislab.labs.sentinel import SentinelLab
+from redislab.labs.replication.lab import ReplicationLab
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import sentinel as first
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring

@@ -8,7 +8,7 @@ from typing import Any
 
 import redis
 
-from redislab.labs.ring import RingLab
+from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
 from redislab.sheets import shard as first
 from redislab.sheets.edition2 import scoring

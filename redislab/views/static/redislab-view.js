@@ -441,7 +441,7 @@ function metronome(send) {
 
 // ---- anywidget -------------------------------------------------------------------------------
 
-/** Put what is new into a recording. `channel.py` says what a message has. */
+/** Put what is new into a recording. `views/core/channel.py` says what a message has. */
 export function grow(recording, { frames, events, meta }) {
   for (const { time, state, whole } of frames) {
     const before = whole ? {} : recording.frames.at(-1)?.state;

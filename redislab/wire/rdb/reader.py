@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from typing import Any, Protocol
 
+from redislab.wire.rdb.fastpath import BulkSink, read_keys
 from redislab.wire.rdb.faults import (
     RdbError,
     UnsupportedError,
@@ -43,7 +44,6 @@ from redislab.wire.rdb.opcodes import (
     Opcode,
     Type,
 )
-from redislab.wire.rdb.quick import BulkSink, read_keys
 from redislab.wire.rdb.strings import read_byte, read_fixed, read_length, read_string
 
 

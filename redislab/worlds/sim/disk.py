@@ -138,8 +138,8 @@ class SimDisk:
         """Simulate a power failure, which discards the page cache.
 
         Args:
-            unsynced_fraction: The fraction of pending changes that reached the medium anyway; None picks it at
-                random.
+            unsynced_fraction: The fraction of pending changes that reached the medium anyway; None
+                picks it at random.
         """
 
         def keep(count: int) -> int:

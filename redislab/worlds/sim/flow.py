@@ -26,7 +26,7 @@ from redislab.worlds.sim.faults import (
 from redislab.worlds.sim.journal import Kind, Segment
 
 if TYPE_CHECKING:
-    from redislab.worlds.floating import FloatingAddress
+    from redislab.worlds.floating_ip import FloatingAddress
     from redislab.worlds.sim.transport import SimTransport
 
 # The most bytes per direction that can be sent but not yet read.

@@ -20,7 +20,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from redislab.worlds.base import OBSERVER
-from redislab.worlds.floating import FloatingAddress
+from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.sim.dial import ConnectAttempt
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import CURRENT, Host, Process

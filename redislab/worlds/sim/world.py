@@ -30,9 +30,9 @@ from redislab.worlds.base import (
     check_seconds,
     host_name,
 )
+from redislab.worlds.client_cleanup import aclose_client
 from redislab.worlds.common import CommonWorld
-from redislab.worlds.floating import FloatingAddress
-from redislab.worlds.kept import aclose_client
+from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.nodes import (
     Directives,
     LogLines,
@@ -51,9 +51,9 @@ from redislab.worlds.nodes import (
     requested_port,
     start,
 )
-from redislab.worlds.ports import BUS_PORT_OFFSET
 from redislab.worlds.provided import ScriptFunction, ScriptRegistry
 from redislab.worlds.proxies import is_proxy, stats_port
+from redislab.worlds.real.ports import BUS_PORT_OFFSET
 from redislab.worlds.sim.client import Driver, asyncio_connections, blocking_connections
 from redislab.worlds.sim.disk import SimDisk
 from redislab.worlds.sim.faults import Faults

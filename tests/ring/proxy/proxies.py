@@ -18,10 +18,10 @@ from pathlib import Path
 from redislab.ring.proxy import ProxyNode
 from redislab.ring.proxy.conf import read_conf
 from redislab.server.main import environment
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
 from tests.ring.nutcracker import nutcracker
 from tests.servers import HOST
+from tests.waiting import TIMEOUT_SCALE
 
 START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
 REPLY_TIMEOUT_S = 10.0 * TIMEOUT_SCALE

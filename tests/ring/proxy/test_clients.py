@@ -10,7 +10,13 @@ import pytest
 
 from redislab.ring.proxy import session
 from redislab.ring.proxy.pool import Pool
-from tests.patience import TIMEOUT_SCALE, async_until
+from tests.ring.proxy.fake_servers import (
+    FakeConnection,
+    fake_shard,
+    replies_ok,
+    replies_with,
+    silent,
+)
 from tests.ring.proxy.proxies import (
     HOST,
     UNTIL_CLOSED,
@@ -22,7 +28,7 @@ from tests.ring.proxy.proxies import (
     request,
     stats,
 )
-from tests.ring.proxy.shards import FakeConnection, fake_shard, replies_ok, replies_with, silent
+from tests.waiting import TIMEOUT_SCALE, async_until
 
 MIB = 1024 * 1024
 

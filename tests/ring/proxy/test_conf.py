@@ -13,7 +13,7 @@ from redislab.ring.proxy import conf
 from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.ring.proxy.main import _resolves
 from tests.ring.nutcracker import nutcracker
-from tests.ring.proxy.bad_files import INVALID_CONFIGS, VALID_CONFIG
+from tests.ring.proxy.invalid_configs import INVALID_CONFIGS, VALID_CONFIG
 
 # Prefixes of nutcracker log lines that are not about the config file.
 _UNRELATED_PREFIXES = ("address resolution", "nutcracker-", "run, rabbit", "done, rabbit")

@@ -10,7 +10,7 @@ import redis
 from redislab import RingLab
 from redislab.ring.proxy.conf import read_conf
 from redislab.ring.proxy.pool import Pool
-from tests.patience import async_until
+from tests.ring.proxy.fake_servers import fake_shard, replies_ok, silent
 from tests.ring.proxy.proxies import (
     HOST,
     REPLY_TIMEOUT_S,
@@ -20,7 +20,7 @@ from tests.ring.proxy.proxies import (
     our_proxy,
     request,
 )
-from tests.ring.proxy.shards import fake_shard, replies_ok, silent
+from tests.waiting import async_until
 
 GET = request(b"GET", b"a")
 SETTLE_S = 0.03

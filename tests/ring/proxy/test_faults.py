@@ -10,8 +10,17 @@ from collections.abc import Iterator
 
 import pytest
 
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE
+from redislab.worlds.real.ports import free_port
+from tests.ring.proxy.fake_servers import (
+    Behavior,
+    FakeConnection,
+    fake_shard,
+    replies_and_closes,
+    replies_ok,
+    replies_with,
+    resets,
+    silent,
+)
 from tests.ring.proxy.proxies import (
     HOST,
     Proxy,
@@ -22,16 +31,7 @@ from tests.ring.proxy.proxies import (
     request,
     stats,
 )
-from tests.ring.proxy.shards import (
-    Behavior,
-    FakeConnection,
-    fake_shard,
-    replies_and_closes,
-    replies_ok,
-    replies_with,
-    resets,
-    silent,
-)
+from tests.waiting import TIMEOUT_SCALE
 
 CONCURRENCY = 6
 GET = request(b"GET", b"a")

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from redislab.server.facts import COMMANDS as FACTS
+from redislab.server.command_specs import COMMANDS as FACTS
 from tests.ring.proxy.proxies import (
     REPLY_TIMEOUT_S,
     UNTIL_CLOSED,

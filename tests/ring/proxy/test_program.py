@@ -20,12 +20,12 @@ import pytest
 from redislab.ring.proxy.main import main
 from redislab.ring.proxy.options import OptionError, read_options
 from redislab.ring.proxy.stats import POOL_FIELDS, SERVER_FIELDS
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE, until
+from redislab.worlds.real.ports import free_port
 from tests.ring.nutcracker import nutcracker
-from tests.ring.proxy.bad_files import INVALID_CONFIGS, VALID_CONFIG
+from tests.ring.proxy.invalid_configs import INVALID_CONFIGS, VALID_CONFIG
 from tests.ring.proxy.proxies import configuration, request
 from tests.servers import HOST
+from tests.waiting import TIMEOUT_SCALE, until
 
 OUR_COMMAND = (sys.executable, "-m", "redislab", "proxy")
 WAIT_S = 20.0 * TIMEOUT_SCALE

@@ -8,10 +8,10 @@ import socket
 from pathlib import Path
 
 from redislab.ring.proxy.conf import read_conf
-from redislab.worlds.ports import free_port
-from tests.patience import TIMEOUT_SCALE, async_until
+from redislab.worlds.real.ports import free_port
+from tests.ring.proxy.fake_servers import fake_shard, replies_with, silent
 from tests.ring.proxy.proxies import HOST, Proxy, call, configuration, exchange, our_proxy, request
-from tests.ring.proxy.shards import fake_shard, replies_with, silent
+from tests.waiting import TIMEOUT_SCALE, async_until
 
 REPLIES_ONE, REPLIES_TWO = replies_with(b"+one\r\n"), replies_with(b"+two\r\n")
 

@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 from redislab.ring.vrrp import Advertisement
-from tests.patience import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE
 
 CAPTURE_SCRIPT = """
 import json, socket, struct, time

@@ -6,12 +6,12 @@ from pathlib import Path
 import pytest
 
 from redislab import StackLab
-from redislab.labs.stackaddress import priority_of
+from redislab.labs.stack.virtual_ip import priority_of
 from redislab.ring.vrrp import Advertisement
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
-from tests.patience import TIMEOUT_SCALE
+from tests.conventions.tree import ROOT
 from tests.ring.vrrp.segment import Segment, skip_reason
-from tests.tidy.tree import ROOT
+from tests.waiting import TIMEOUT_SCALE
 
 FILE = ROOT / "notebooks/06-choosing/stack/keepalived.conf"
 FIRST, SECOND = "192.168.200.11", "192.168.200.12"

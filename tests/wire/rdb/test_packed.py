@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from redislab.wire.rdb import lzf, packed, packing
-from tests.turns import rotating_subset
+from tests.rotation import rotating_subset
 from tests.wire.rdb import handmade
 
 NUMBERS = sorted(

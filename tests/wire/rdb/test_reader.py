@@ -18,7 +18,7 @@ from redislab.wire.rdb.streams import (
 )
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux, database_head, key_head
-from tests.turns import rotating_subset
+from tests.rotation import rotating_subset
 from tests.wire.rdb.handmade import OLD_ENCODINGS, Recorder, blob, file_of, intset, key_of, read
 
 AT_MS = 1_700_000_000_000

@@ -1,0 +1,1 @@
+"""Experiments that lessons run on labs, one per module; each returns plain result data."""

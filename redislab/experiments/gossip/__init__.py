@@ -1,0 +1,1 @@
+"""The cost of the cluster bus: a model, its analysis, and measurements to check it against."""

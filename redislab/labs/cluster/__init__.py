@@ -1,0 +1,1 @@
+"""`ClusterLab`, a Redis Cluster, with its snapshot, resharding plans and clients."""

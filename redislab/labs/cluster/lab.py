@@ -1,0 +1,592 @@
+"""`ClusterLab`: a Redis Cluster of masters that share the hash slots, and their replicas."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Unpack
+
+import redis
+import redis.asyncio
+
+from redislab.cluster.slots import ALL, key_slot
+from redislab.labs.cluster import reshard as plans
+from redislab.labs.cluster.log_events import parse_cluster_event
+from redislab.labs.cluster.slot_client import Address, SlotClient
+from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView, parse_cluster_nodes
+from redislab.labs.cluster.writer import ClusterWriter, shard_master_history
+from redislab.labs.core.arguments import WorldName, WorldOptions, warn
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_nodes
+from redislab.labs.core.network import RealNodes, is_real
+from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.failover import FailoverLab
+from redislab.labs.scenarios.kinds import CLUSTER
+from redislab.labs.scenarios.validation import require_number
+from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
+from redislab.worlds.cluster_client import async_cluster_client, cluster_client
+
+if TYPE_CHECKING:
+    from redislab.labs.sentinel.writer import MasterTerm
+
+_READY_SECONDS = 60.0
+_POLL_SECONDS = 0.25
+MIGRATE_BATCH_SIZE = 10
+"""The number of keys per MIGRATE, as in `redis-cli --cluster reshard`."""
+MIGRATE_TIMEOUT_SECONDS = 60.0
+"""The default timeout of one MIGRATE."""
+CLIENT_TIMEOUT_SECONDS = 1.0
+_TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
+
+
+class ClusterLab(FailoverLab[ClusterWriter]):
+    """A Redis Cluster in any world.
+
+    The nodes are named `redis-1`, `redis-2`, and so on: first the masters, then their replicas.
+    When the constructor returns, all nodes agree on the slot assignment.
+
+        with ClusterLab(node_timeout_ms=2000) as lab:
+            client = lab.client()  # a stock redis-py RedisCluster
+            client.set("greeting", "hello")
+            lab.kill(lab.owner("greeting"))
+            lab.run_for(10)  # seconds
+            print(client.get("greeting"), lab.owner("greeting").name)
+
+    Args:
+        masters: The number of masters, 1 to 50. With fewer than three, no replica can be elected.
+        replicas: The number of replicas per master. A cluster has at most 120 nodes.
+        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
+            runs the real programs.
+        seed: The seed for all random choices.
+        node_timeout_ms: `cluster-node-timeout`: milliseconds without a reply after which a node
+            considers another one down.
+        password: The password of all nodes. The lab's clients use it automatically.
+        config: redis.conf directives for every node.
+        real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
+            such as [0, 2]. Index 0 is the first master. None uses the world's default.
+        ready: Form the cluster and wait until it is up. False starts unconnected nodes.
+        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+
+    Raises:
+        ValueError: The world does not exist, or a number is out of range.
+        ProgramMissingError: The real program is missing. The message names the package.
+        TimeoutError: The cluster did not come up within 60 seconds.
+    """
+
+    kind = CLUSTER
+
+    def __init__(
+        self,
+        *,
+        masters: int = 3,
+        replicas: int = 1,
+        world: WorldName = "sim",
+        seed: int = 0,
+        node_timeout_ms: int = 15_000,
+        password: str | None = None,
+        config: Mapping[str, Any] | None = None,
+        real_servers: RealNodes = None,
+        ready: bool = True,
+        **options: Unpack[WorldOptions],
+    ) -> None:
+        super().__init__({**locals(), **options}, password=password, **options)
+        if masters < 3 and replicas and ready:
+            warn(
+                f"masters={masters}: when one dies, the rest is no majority and cannot elect its"
+                " replica; an automatic failover needs masters=3 or more"
+            )
+        self._ids: dict[str, str] = {}
+        self._migrate_clients: dict[tuple[str, float], redis.Redis] = {}
+        self.node_timeout = node_timeout_ms / 1000
+        directives: dict[str, Any] = {
+            "cluster-enabled": "yes",
+            "cluster-node-timeout": str(node_timeout_ms),
+            "repl-diskless-sync-delay": "0",
+        }
+        if password is not None:
+            directives |= {"requirepass": password, "masterauth": password}
+        self._directives = directives | dict(config or {})
+        with self._starting_up():
+            check_nodes(masters * (1 + replicas), MAX_CLUSTER_NODES)
+            for index in range(masters * (1 + replicas)):
+                self._start_node(real=is_real(real_servers, index))
+            if ready:
+                self._create_cluster(masters)
+
+    # -- nodes and roles -------------------------------------------------------------------------
+
+    @property
+    def masters(self) -> list[NodeHandle]:
+        """The nodes that currently report serving slots."""
+        return [self.nodes[name] for name in self.topology().claims()]
+
+    def owner(self, key: str | bytes | int) -> NodeHandle:
+        """Return the node that serves a key, or a slot given by its number.
+
+        Raises:
+            LookupError: No responding node serves the slot.
+            ValueError: The slot number is out of range.
+        """
+        if isinstance(key, str | bytes | bytearray | memoryview):
+            slot = key_slot(key.encode() if isinstance(key, str) else bytes(key))
+        else:
+            slot = plans.validate_slot(key)
+        name = self.topology().owner(slot)
+        if not name:
+            raise LookupError(f"no node that answers serves slot {slot}")
+        return self.nodes[name]
+
+    def replicas_of(self, master: NodeRef) -> list[NodeHandle]:
+        """Return the nodes that currently report being replicas of a master."""
+        name = self.find(master).name
+        return [
+            self.nodes[each.node.name]
+            for each in self.topology().members
+            if each.myself is not None and each.myself.master == name
+        ]
+
+    # -- cluster administration ------------------------------------------------------------------
+
+    def reshard(
+        self,
+        target: NodeRef,
+        slots: int | Iterable[int],
+        source: NodeRef | None = None,
+        *,
+        timeout: float = MIGRATE_TIMEOUT_SECONDS,
+    ) -> None:
+        """Migrate slots and their keys while the cluster runs, like `redis-cli --cluster reshard`.
+
+        Args:
+            target: The master that receives the slots.
+            slots: The number of slots to migrate, or a list of slot numbers.
+            source: The master to take them from. None takes from all others, proportionally.
+            timeout: The timeout of each MIGRATE, in seconds. Large keys need longer.
+
+        Raises:
+            ValueError: The source or target is not a responding master, the source lacks the slots,
+                the masters disagree about an owner, or a slot is migrating to a third node.
+            redis.RedisError: A node returns an error or times out. Migrated slots stay migrated.
+        """
+        to, origin = self.find(target).name, None if source is None else self.find(source).name
+        requested = plans.validate_slots(slots)
+        require_number(timeout, "timeout")
+        extra = {} if timeout == MIGRATE_TIMEOUT_SECONDS else {"timeout": timeout}
+        with self._record_after("reshard", to, slots=requested, source=origin, **extra):
+            now = self.topology()
+            plans.check_master(now, to, "take slots")
+            if origin is not None:
+                plans.check_master(now, origin, "give slots")
+            owned = now.claims()
+            others = [name for name in owned if name != to]
+            plan = plans.reshard_plan(requested, to, origin, owned)
+            plans.check_ownership_agreed(now, plan, to)
+            for slot, owner in plan:
+                self._migrate_slot(slot, owner, to, others, timeout)
+
+    def rebalance(
+        self,
+        weights: Mapping[Any, float] | None = None,
+        *,
+        use_empty_masters: bool = False,
+        threshold: float = plans.THRESHOLD_PERCENT,
+    ) -> list[tuple[str, str, int]]:
+        """Even out the slots among the masters, like `redis-cli --cluster rebalance`.
+
+        Args:
+            weights: Weights by master, such as `{"redis-1": 2}`. The default is 1; 0 empties one.
+            use_empty_masters: Also give slots to masters that have none.
+            threshold: Do nothing if every master is within this percentage of its share. 0 evens
+                out any difference, unlike in redis-cli, where 0 means "never".
+
+        Returns:
+            The migrations performed, as (source name, target name, number of slots).
+
+        Raises:
+            ValueError: A weight is invalid, or a master does not respond.
+            redis.RedisError: As for `reshard`.
+        """
+        if not isinstance(weights, Mapping | None):
+            raise TypeError(f"weights go by master, such as {{'redis-1': 2}}, not {weights!r}")
+        counts = {
+            own.name: own.count
+            for each in self.topology().members
+            if (own := each.myself) and (own.slots or (use_empty_masters and not own.master))
+        }
+        named = {self.find(node).name: weight for node, weight in (weights or {}).items()}
+        moves = plans.rebalance_plan(counts, named, threshold)
+        for source, target, slots in moves:
+            self.reshard(target, slots, source)
+        return moves
+
+    def _migrate_slot(
+        self, slot: int, source: str, target: str, masters: list[str], timeout: float
+    ) -> None:
+        """Mark a slot as migrating at both ends, move its keys, and notify all masters."""
+        origin, to = self.nodes[source], self.nodes[target]
+        self.cluster_command(to, "SETSLOT", slot, "IMPORTING", self.id_of(origin))
+        self.cluster_command(origin, "SETSLOT", slot, "MIGRATING", self.id_of(to))
+        credentials = () if self._password is None else ("AUTH", self._password)
+        client: Any = self._migrate_client(source, timeout)
+        while keys := self.cluster_command(origin, "GETKEYSINSLOT", slot, MIGRATE_BATCH_SIZE):
+            where = (to.host, to.port, "", 0, round(1000 * timeout))
+            client.execute_command("MIGRATE", *where, *credentials, "KEYS", *keys)
+        # Notify the new owner first, so that no client is redirected to it before it knows.
+        for each in dict.fromkeys([target, source, *masters]):
+            try:
+                self.cluster_command(each, "SETSLOT", slot, "NODE", self.id_of(to))
+            except redis.ResponseError as refusal:
+                # A master that gave away its last slot may already be the new owner's replica.
+                if each == target or "only with masters" not in str(refusal):
+                    raise
+
+    def add_master(self, *, real: bool | None = None) -> NodeHandle:
+        """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
+        with self._record_after("add_master"):
+            handle = self._add_to_cluster(self.topology(), real=real)
+            self._wait_until_serving(handle.name)
+        return handle
+
+    def add_replica(self, master: NodeRef, *, real: bool | None = None) -> NodeHandle:
+        """Add a replica, like `redis-cli --cluster add-node --cluster-slave`."""
+        name = self.find(master).name
+        with self._record_after("add_replica", name):
+            now = self.topology()
+            plans.check_master(now, name, "get a replica")
+            handle = self._add_to_cluster(now, real=real)
+            self.cluster_command(handle, "REPLICATE", self.id_of(name))
+            self._wait_until_settled()
+        return handle
+
+    def remove(self, node: NodeRef) -> None:
+        """Remove a node from the cluster, like `redis-cli --cluster del-node`, and stop it.
+
+        Its replicas move to the master with the fewest replicas. A down node is only forgotten.
+
+        Raises:
+            ValueError: The node still has slots, or has already been removed.
+        """
+        name = self.find(node).name
+        with self._record_after("remove", name):
+            before = self.topology()
+            plans.check_removable(before, name)
+            node_id = self.id_of(name)
+            for replica in self.replicas_of(name):
+                now = self.topology()
+                followed = [own.master for each in now.members if (own := each.myself)]
+                neediest = min(now.claims(), key=followed.count)
+                self.cluster_command(replica, "REPLICATE", self.id_of(neediest))
+            peers = [each.node.name for each in before.members if name in each.sights]
+            for other in peers:
+                if other != name:
+                    self.cluster_command(other, "FORGET", node_id)
+            if name in peers:
+                self.cluster_command(name, "RESET")
+            if self._world.state(name) in {"running", "paused"}:
+                super().kill(name)
+
+    def failover(self, replica: NodeRef, how: str = "") -> None:
+        """Promote a replica with `CLUSTER FAILOVER`. Without `how`, no write is lost.
+
+        Args:
+            replica: The replica.
+            how: "force" if the master is down, "takeover" if most masters are down.
+
+        Raises:
+            ValueError: `how` is not one of these values.
+            redis.ResponseError: The node is not a replica, or its master is down.
+            redis.ConnectionError: The replica is down.
+        """
+        name = self.find(replica).name
+        if how and str(how).lower() not in {"force", "takeover"}:
+            raise ValueError(f"how is 'force' or 'takeover', or left out, not {how!r}")
+        with self._record_before("failover", name, options={"how": how} if how else {}):
+            try:
+                self.cluster_command(name, "FAILOVER", *([how] if how else []))
+            except redis.RedisError as refusal:
+                if advice := plans.failover_advice(name, self._world.state(name), str(refusal)):
+                    raise type(refusal)(advice) from refusal
+                raise
+
+    # -- clients ---------------------------------------------------------------------------------
+
+    def client(
+        self,
+        node: NodeRef | None = None,
+        *,
+        first: NodeRef | None = None,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> Any:
+        """Return a blocking redis-py `RedisCluster` client.
+
+        Args:
+            node: Connect to this node only. The client then does not follow redirects.
+            first: The seed node to fetch the slot map from. None means the first running node.
+            at: The host that the client runs on.
+            options: Arguments for redis-py.
+        """
+        self._register_host(at)
+        options.setdefault("password", self._password)
+        if node is not None:
+            return self._world.client(self.find(node).name, at, **options)
+        start, options = self._seed_node(first), _TIMEOUTS | options
+        retry = options.pop("retry", None)
+        connection = self._world.connection_class(at, options)
+        return cluster_client(connection, start.host, start.port, options, retry)
+
+    def async_client(
+        self,
+        node: NodeRef | None = None,
+        *,
+        first: NodeRef | None = None,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> Any:
+        """Return an asyncio redis-py `RedisCluster` client; the arguments are those of `client`.
+
+        Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
+        it only in coroutines that you pass to `run`.
+        """
+        self._register_host(at)
+        options.setdefault("password", self._password)
+        if node is not None:
+            return self._world.async_client(self.find(node).name, at, **options)
+        start, options = self._seed_node(first), _TIMEOUTS | options
+        connection = self._world.async_connection_class(at, options)
+        client = async_cluster_client(connection, start.host, start.port, options, self.seed)
+        self._world.register_client(client)
+        return client
+
+    def _seed_node(self, first: NodeRef | None) -> NodeHandle:
+        """Return the node from which a client fetches its initial slot map."""
+        running = [name for name in self.nodes if self._world.state(name) == "running"]
+        return self.find(first or next(iter(running or self.nodes)))
+
+    def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
+        """Return an asyncio client that exposes its slot map and counts redirects."""
+        options = {"password": self._password, **_TIMEOUTS, **options}
+        names = {(each.host, each.port): each.name for each in self.nodes.values()}
+
+        def connect(address: Address) -> redis.asyncio.Redis:
+            if address not in names:
+                names.update({(each.host, each.port): each.name for each in self.nodes.values()})
+            return self._world.async_client(names[address], at, **options)
+
+        return SlotClient(connect, list(names))
+
+    async def read_all(self, keys: Sequence[str]) -> list[str | None]:
+        """Return the values of keys, read from the nodes that currently own them.
+
+        Raises:
+            redis.RedisError: A slot is not served.
+        """
+        client = self.slot_client(at=OBSERVER, decode_responses=True)
+        try:
+            return [(await client.execute(key, "GET", key))[0] for key in keys]
+        finally:
+            await client.aclose()
+
+    def master_history(self, slot: int) -> list[MasterTerm]:
+        """Return the successive masters of a slot, reconstructed from the logs.
+
+        Only the shard that owns the slot now is covered, not those that it migrated from.
+        """
+        logs = {name: self.log_lines(name) for name in self.nodes}
+        names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
+        return shard_master_history(self.snapshot().owner(slot), logs, names)
+
+    # -- inspection ------------------------------------------------------------------------------
+
+    def log_events(self) -> list[Event]:
+        """Return the failure detection and failover events from the nodes' logs."""
+        names = {node_id: name for name, node_id in self._ids.items()}
+        found = []
+        for name in self.nodes:
+            for line in self.log_lines(name):
+                if (parsed := parse_cluster_event(line.text)) is not None:
+                    kind, about, words = parsed
+                    found.append(Event(line.time, name, kind, names.get(about, words)))
+        return found
+
+    def snapshot(self) -> ClusterSnapshot:
+        """Return the current state of every node and its view of the cluster."""
+        with self._record_poll("look"):
+            members = tuple(self._member(handle) for handle in self.nodes.values())
+            return ClusterSnapshot(self.now, members, self.cuts, self.delays)
+
+    def topology(self) -> ClusterSnapshot:
+        """Return every node's current view of the cluster (CLUSTER NODES), without INFO."""
+        with self._record_poll("ask"):
+            members = tuple(
+                Member(self._local_snapshot(handle), None, self._node_views(handle.name))
+                for handle in self.nodes.values()
+            )
+            return ClusterSnapshot(self.now, members)
+
+    def id_of(self, node: NodeRef) -> str:
+        """Return a node's cluster ID, 40 hexadecimal digits."""
+        name = self.find(node).name
+        if name not in self._ids:
+            self._ids[name] = self.cluster_command(name, "MYID")
+        return self._ids[name]
+
+    def cluster_command(self, node: NodeRef, *args: Any) -> Any:
+        """Send a CLUSTER subcommand to a node: `lab.cluster_command("redis-1", "MYID")`.
+
+        The call is not recorded in the scenario. Use `cli` for a change that a fork should include.
+
+        Returns:
+            The reply, as redis-py returns it.
+
+        Raises:
+            redis.RedisError: The node returns an error or does not respond.
+        """
+        client: Any = self._observer(self.find(node).name)
+        return client.execute_command("CLUSTER", *args)
+
+    def wait_until(
+        self, condition: Callable[[Any], bool], timeout: float, *, every: float = _POLL_SECONDS
+    ) -> Any:
+        """Run the lab until a condition holds; see `Lab.wait_until`."""
+        return super().wait_until(condition, timeout, every=every)
+
+    # -- internals -------------------------------------------------------------------------------
+
+    def _new_writer(self, name: str, **options: Any) -> ClusterWriter:
+        return ClusterWriter(self, name, **options)
+
+    def _observer(self, name: str) -> redis.Redis:
+        is_new = name not in self._observers
+        client = super()._observer(name)
+        if is_new:  # keep redis-py from parsing the replies
+            callbacks: Any = client.response_callbacks
+            for words in [key for key in callbacks if key.startswith("CLUSTER")]:
+                del callbacks[words]
+        return client
+
+    def _migrate_client(self, name: str, timeout: float) -> redis.Redis:
+        """Return a cached client whose socket timeout is long enough for MIGRATE."""
+        client = self._migrate_clients.get((name, timeout))
+        if client is None:
+            client = self._migrate_clients[name, timeout] = self._world.client(
+                name, OBSERVER, password=self._password, socket_timeout=timeout + _POLL_SECONDS
+            )
+        return client
+
+    def _start_node(self, *, real: bool | None) -> NodeHandle:
+        name = f"redis-{len(self.nodes) + 1}"
+        handle = self._start(NodeSpec(name, self._directives, real=real))
+        self.id_of(handle)  # cache the ID, which the logs use instead of the name
+        return handle
+
+    def _create_cluster(self, masters: int) -> None:
+        """Form the cluster with the commands that `redis-cli --cluster create` sends."""
+        names = list(self.nodes)
+        for epoch, name in enumerate(names, 1):
+            self.cluster_command(name, "SET-CONFIG-EPOCH", epoch)
+        count = ALL.bit_length()
+        for index, name in enumerate(names[:masters]):
+            first, end = (round(count * at / masters) for at in (index, index + 1))
+            try:
+                self.cluster_command(name, "ADDSLOTSRANGE", first, end - 1)
+            except redis.ResponseError:  # Redis 6.2 has no ranges
+                self.cluster_command(name, "ADDSLOTS", *range(first, end))
+        first_node = self.nodes[names[0]]
+        for name in names[1:]:
+            self.cluster_command(name, "MEET", first_node.host, first_node.port)
+        self._wait_until_meshed()
+        for index, name in enumerate(names[masters:]):
+            self.cluster_command(name, "REPLICATE", self.id_of(names[index % masters]))
+        self._wait_until_settled()
+
+    def _add_to_cluster(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
+        self._check_node_limit(MAX_CLUSTER_NODES)
+        seed_node = self.nodes[plans.choose_seed_node(now)]
+        handle = self._start_node(real=real)
+        self.cluster_command(handle, "MEET", seed_node.host, seed_node.port)
+        self._wait_until_meshed()
+        return handle
+
+    def _wait_for_each_node(self, predicate: Callable[[str], bool], problem: str) -> None:
+        """Wait until a predicate holds for every running node.
+
+        Nodes are checked one at a time and not rechecked, which is much cheaper than snapshots.
+
+        Raises:
+            TimeoutError: The predicate does not hold within 60 seconds.
+        """
+        deadline = self.now + _READY_SECONDS
+        for name in self.nodes:
+            while self._world.state(name) == "running" and not predicate(name):
+                if self.now >= deadline:
+                    raise TimeoutError(f"{name} {problem} within {_READY_SECONDS:g} s")
+                self.run_for(_POLL_SECONDS)
+
+    def _wait_until_meshed(self) -> None:
+        """Wait until all running nodes know each other."""
+        running = [name for name in self.nodes if self._world.state(name) == "running"]
+        ids = {self.id_of(name) for name in running}
+
+        def knows_all(name: str) -> bool:
+            return ids <= {view.id for view in self._node_views(name).values()}
+
+        self._wait_for_each_node(knows_all, "does not know all others")
+
+    def _wait_until_serving(self, name: str) -> None:
+        """Wait until a new master reports `cluster_state:ok`, or another node reports `fail`."""
+
+        def serves(now: ClusterSnapshot) -> bool:
+            states = {each.node.name: each.ok for each in now.members}
+            return states.pop(name) is True or False in states.values()
+
+        self.wait_until(serves, _READY_SECONDS)
+
+    def _wait_until_settled(self) -> None:
+        own_views = {each.node.name: each.myself for each in self.topology().members}
+        roles = {
+            name: (own.slots, own.master) for name, own in own_views.items() if own is not None
+        }
+
+        def agrees(name: str) -> bool:
+            views = self._node_views(name)
+            seen = {each: (view.slots, view.master) for each, view in views.items()}
+            return seen.items() >= roles.items() and self._is_ok(name) is True
+
+        self._wait_for_each_node(agrees, "did not agree with the other nodes on their roles")
+        self.wait_until(lambda now: now.settled, _READY_SECONDS)
+
+    def _node_views(self, name: str) -> dict[str, NodeView]:
+        """Return a node's parsed CLUSTER NODES, or an empty dict if it does not respond."""
+        if self._world.state(name) != "running":
+            return {}
+        names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
+        names[f":{self.nodes[name].port}"] = name  # it may not have learned its own IP address yet
+        client: Any = self._observer(name)
+        for _ in range(2):
+            try:
+                return parse_cluster_nodes(client.execute_command("CLUSTER", "NODES"), names)
+            except redis.ConnectionError:
+                # The connection may predate a restart of the node.
+                client.connection_pool.disconnect()
+            except redis.RedisError:
+                break
+        return {}
+
+    def _local_snapshot(self, handle: NodeHandle) -> NodeSnapshot:
+        """Return a snapshot from the lab's own records, without querying the node."""
+        state = self._world.state(handle.name)
+        return NodeSnapshot(handle.name, handle.host, handle.port, state == "running", state)
+
+    def _member(self, handle: NodeHandle) -> Member:
+        node = self._snapshot_of(handle)
+        if not node.up:
+            return Member(node, None, {})
+        views = self._node_views(handle.name)
+        return Member(node, self._is_ok(handle.name), views)
+
+    def _is_ok(self, name: str) -> bool | None:
+        """Return whether a node reports `cluster_state:ok`, or None if it does not respond."""
+        try:
+            return "cluster_state:ok" in str(self.cluster_command(name, "INFO"))
+        except redis.RedisError:
+            return None

@@ -1,0 +1,111 @@
+"""A client that writes numbered keys to a cluster and records the outcome of each write.
+
+The keys are spread over all slots. Like every cluster client, it keeps a slot map. It also counts
+its redirects (`slot_client.py`).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from redislab.cluster.slots import key_slot
+from redislab.labs.cluster.slot_client import RedirectStats, SlotClient
+from redislab.labs.core.writer import NumberedWriter, Write
+from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
+from redislab.worlds.base import CLIENT, LogLine
+
+if TYPE_CHECKING:
+    from redislab.labs.cluster.lab import ClusterLab
+
+
+_ELECTED = re.compile(r"Failover election won|Taking over the master")
+_CONNECTING_TO_MASTER = re.compile(r"Connecting to MASTER (\S+)")
+
+
+def shard_master_history(
+    owner: str, logs: Mapping[str, Sequence[LogLine]], names: Mapping[str, str]
+) -> list[MasterTerm]:
+    """Return the successive masters of a shard, oldest first.
+
+    An elected node was a replica of the master that it replaced, so the logs lead from the current
+    master back through its predecessors.
+
+    Args:
+        owner: The shard's current master; empty if it has none.
+        logs: The log lines of each node.
+        names: The node names by address.
+    """
+    found: list[MasterTerm] = []
+    until, successor = float("inf"), ""
+    while owner:
+        lines = [line for line in logs[owner] if line.time < until]
+        elected = [line.time for line in lines if _ELECTED.search(line.text)]
+        since = elected[-1] if elected else 0.0
+        found.append(MasterTerm(since, owner, until, successor))
+        before = [line for line in lines if line.time < since]
+        followed = [
+            match[1]
+            for line in before
+            if (match := _CONNECTING_TO_MASTER.search(line.text)) is not None
+        ]
+        until, successor = since, owner
+        owner = names.get(followed[-1], "") if followed else ""
+    return found[::-1]
+
+
+class ClusterWriter(NumberedWriter):
+    """A cluster client that writes numbered keys until it is stopped.
+
+    Args:
+        lab: The lab to write to.
+        name: The writer's name, used as the key prefix.
+        rate: Writes per second. The writer does not catch up after an outage.
+        at: The host that the client runs on.
+        options: Arguments for its redis-py connections.
+    """
+
+    def __init__(
+        self, lab: ClusterLab, name: str, *, rate: float, at: str = CLIENT, **options: Any
+    ) -> None:
+        super().__init__(lab, lab.slot_client(at=at, **options), name=name, rate=rate)
+
+    @property
+    def redirects(self) -> RedirectStats:
+        """The counts of redirects, TRYAGAIN errors and slot map refreshes so far."""
+        client: SlotClient = self._client
+        return client.redirects
+
+    @property
+    def slot_map(self) -> dict[int, str]:
+        """The client's current slot map: node names by slot."""
+        client: SlotClient = self._client
+        return {slot: self._node_at(address) for slot, address in client.slot_map.items()}
+
+    def missing(self) -> list[Write]:
+        """Return the acknowledged writes that the cluster does not have.
+
+        Raises:
+            redis.RedisError: A slot is not served.
+        """
+        expected = self.acknowledged
+        with self._lab._record_before("find_lost", self.name):
+            values = self._lab.run(self._lab.read_all([write.key for write in expected]))
+        pairs = zip(expected, values, strict=True)
+        return [write for write, value in pairs if value != str(write.number)]
+
+    def lost(self) -> list[LostWrite]:
+        """Return the acknowledged writes that were lost, each with the cause."""
+        return [explain_loss(write, self._master_history(write)) for write in self.missing()]
+
+    def _master_history(self, write: Write) -> Sequence[MasterTerm]:
+        history: Sequence[MasterTerm] = self._lab.master_history(key_slot(write.key.encode()))
+        return history
+
+    async def _send(self, write: Write) -> str:
+        client: SlotClient = self._client
+        expiry = self._lab.keys_expire_s
+        expiry_args = () if expiry is None else ("EX", expiry)
+        _, address = await client.execute(write.key, "SET", write.key, write.number, *expiry_args)
+        return self._node_at(address)

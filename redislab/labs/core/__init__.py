@@ -1,0 +1,1 @@
+"""The framework that all labs share. Start with `lab.py`."""

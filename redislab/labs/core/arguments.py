@@ -1,0 +1,176 @@
+"""Types and validation of the arguments that all labs share, with "did you mean" hints.
+
+The types are spelled out so that an editor can complete them and a type checker catches a wrong
+name. A test compares them with the actual worlds, hash functions and distributions.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Collection, Mapping
+from difflib import get_close_matches
+from inspect import Parameter, signature
+from numbers import Real
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
+
+from redislab.labs.core.limits import check_config
+from redislab.worlds import WORLDS, options_of
+
+if TYPE_CHECKING:
+    from redislab.labs.core.lab import Lab
+    from redislab.worlds.nodes import NodeFactory
+    from redislab.worlds.sim.faults import Faults
+    from redislab.worlds.sim.work import Work
+
+WorldName = Literal["sim", "live", "redis"]
+DistributionName = Literal["ketama", "modula", "random"]
+HashName = Literal[
+    "one_at_a_time",
+    "md5",
+    "crc16",
+    "crc32",
+    "crc32a",
+    "fnv1_64",
+    "fnv1a_64",
+    "fnv1_32",
+    "fnv1a_32",
+    "hsieh",
+    "murmur",
+    "jenkins",
+]
+
+
+class WorldOptions(TypedDict, total=False):
+    """Keyword arguments that a lab passes on to its world.
+
+    Attributes:
+        own_process: In "live", run each node in a separate process.
+        faults: In "sim", the network faults that apply to messages.
+        work: In "sim", the time that a node takes to serve a request.
+        messages_max: In "sim", the number of messages that the journal keeps. None keeps all.
+        bytes_max: In "sim", the bytes of messages that the journal keeps. None keeps all.
+        max_wait_s: In "sim", the virtual seconds after which a wait counts as a deadlock.
+        make_node: A factory for nodes, for tests.
+        own_addresses: In "live" and "redis", give each host its own loopback address.
+        program: In "redis", the server executable.
+    """
+
+    own_process: bool
+    faults: Faults | None
+    work: Work | None
+    messages_max: int | None
+    bytes_max: int | None
+    patience_seconds: float
+    make_node: NodeFactory | None
+    own_addresses: bool | None
+    program: str | None
+
+
+def did_you_mean(value: object, known: Collection[str]) -> str:
+    """Return a "; did you mean ...?" suffix for an error message, or "" if no name is close."""
+    if not isinstance(value, str):
+        return ""
+    word = value.strip().lower().replace("-", "_")
+    likely = [name for name in known if len(word) > 1 and name in word] if word else []
+    found = get_close_matches(word, known, 1, 0.6) or likely
+    return f"; did you mean {found[0]!r}?" if found else ""
+
+
+def did_you_mean_node(lab: Lab, name: str) -> str:
+    """Return a hint for an unknown node name, or for a lab attribute such as "master"."""
+    attributes = {"master", "replicas", "sentinels", "shards", "proxies"}
+    if name in attributes and hasattr(type(lab), name):
+        return f"; did you mean lab.{name}?"
+    return did_you_mean(name, lab.nodes)
+
+
+def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -> None:
+    """Validate a world name and the options that a lab passes on to the world.
+
+    Raises:
+        ValueError: The world does not exist.
+        TypeError: Neither the lab nor the world accepts one of the options.
+    """
+    if world not in WORLDS:
+        available = ", ".join(WORLDS)
+        raise ValueError(
+            f"there is no world {world!r}, only {available}{did_you_mean(world, WORLDS)}"
+        )
+    name = str(world)
+    own_process = bool(options.get("own_process"))
+    # The lab, not the caller, decides whether links go through a relay.
+    world_options = [
+        each for each in options_of(name, own_process=own_process) if each != "relayed"
+    ]
+    lab_options = [
+        each.name
+        for each in signature(lab).parameters.values()
+        if each.kind in {Parameter.KEYWORD_ONLY, Parameter.POSITIONAL_OR_KEYWORD}
+    ]
+    for option in options:
+        if option in world_options:
+            continue
+        others = [each for each in WORLDS if option in options_of(each)]
+        if others and option != "relayed":
+            where = " and ".join(map(repr, others))
+            raise TypeError(f"{option} is an option of {where}, and this lab is in {name!r}")
+        known = [*lab_options, *world_options]
+        hint = did_you_mean(option, known) or f"; it takes {', '.join(known)}"
+        raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
+
+
+def warn(message: str, level: int = 3) -> None:
+    """Warn the lab's creator that its settings conflict."""
+    warnings.warn(message, UserWarning, stacklevel=level)
+
+
+def check_writable(config: Mapping[str, Any] | None, replicas: int) -> None:
+    """Warn if `min-replicas-to-write` exceeds the number of replicas."""
+    needed = str((config or {}).get("min-replicas-to-write", 0))
+    if needed.isdecimal() and int(needed) > replicas:
+        warn(
+            f"min-replicas-to-write is {needed}, and the lab has {replicas} replicas: the master"
+            " will refuse every write",
+            level=4,
+        )
+
+
+def check_number(value: object, message: str) -> None:
+    """Raise TypeError, starting with `message`, if the value is not a real number."""
+    if isinstance(value, bool) or not isinstance(value, Real):
+        raise TypeError(f"{message}, not {value!r}")
+
+
+def check_moment(moment: object) -> None:
+    """Raise TypeError if a point in lab time is not a number."""
+    check_number(moment, "moment is a number of seconds since the lab began")
+
+
+def check_files(files: object) -> None:
+    """Validate files that will be written into a node's `dir`.
+
+    Raises:
+        TypeError: The files are not a mapping from path to bytes.
+        ValueError: A path points outside `dir`.
+    """
+    kinds = bytes | bytearray | memoryview
+    if not isinstance(files, Mapping) or not all(isinstance(v, kinds) for v in files.values()):
+        raise TypeError(f"files must map paths to bytes, {{'dump.rdb': b'...'}}, not {files!r:.60}")
+    for path in files:
+        if PurePosixPath(path).is_absolute() or ".." in PurePosixPath(path).parts:
+            raise ValueError(f"a path must stay inside the node's dir, not {path!r}")
+
+
+def config_directives(config: Mapping[str, Any] | None) -> dict[str, str]:
+    """Validate redis.conf directives and convert them to strings for a `NodeSpec`.
+
+    Raises:
+        TypeError: The config is not a mapping.
+        ValueError: A directive exceeds a lab limit.
+    """
+    directives: Any = {} if config is None else config
+    if not isinstance(directives, Mapping):
+        raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {directives!r}")
+    check_config(directives)
+    return {str(name): str(value) for name, value in directives.items()}

@@ -1,0 +1,521 @@
+"""The `Lab` base class: a set of nodes with the same API in all three worlds.
+
+A lab is a context manager. Without `with`, it closes when you call `close`, run its cell again, or
+drop the last reference. It queries its nodes over the Redis protocol, from an observer host that
+injected faults do not affect.
+"""
+
+from __future__ import annotations
+
+import weakref
+from abc import abstractmethod
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial
+from html import escape
+from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
+
+import redis
+import redis.asyncio
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.labs.core import registry
+from redislab.labs.core.arguments import (
+    WorldName,
+    check_arguments,
+    check_files,
+    did_you_mean_node,
+)
+from redislab.labs.core.events import EventTable
+from redislab.labs.core.limits import MAX_NODES, check_benchmark, check_duration, check_nodes
+from redislab.labs.core.node_table import table_html
+from redislab.labs.core.resp_client import SILENCE_S, exchange, run_cli_command
+from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
+from redislab.labs.core.timing import POLL_SECONDS as POLL_SECONDS  # noqa: PLC0414
+from redislab.labs.core.timing import TimedLab
+from redislab.worlds import make_world, progress
+from redislab.worlds.base import (
+    BOTH,
+    CLIENT,
+    OBSERVER,
+    Journal,
+    NodeHandle,
+    NodeSpec,
+    World,
+    WorldRecord,
+    check_seconds,
+)
+from redislab.worlds.forks import ForkGuard
+
+if TYPE_CHECKING:
+    from redislab.benchmark import Result
+    from redislab.worlds.programs import Server
+    from redislab.worlds.sim.disk import SimDisk
+
+T = TypeVar("T")
+NodeRef = NodeHandle | str
+
+# Socket timeout for the lab's own queries to a node.
+QUERY_TIMEOUT_SECONDS = 1.0
+
+
+class Lab(TimedLab):
+    """A set of nodes in a world, with methods to query them and inject faults.
+
+    A method that takes a node accepts its name, such as "redis-1", or its handle, such as
+    `lab.master`. In a lab with one node, you can omit the node.
+
+    Args:
+        world: The world that runs the nodes: "sim", "live" or "redis".
+        seed: The seed for all random choices.
+        password: The password that the lab uses to query its nodes.
+        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+
+    Attributes:
+        relayed: Whether faults can be injected between nodes. A single node does not need that.
+        keys_prefix: The prefix of the keys that the lab's writers create.
+        keys_expire_s: The TTL of those keys, in seconds. None means no expiry.
+    """
+
+    relayed: bool = True
+    _info_sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
+    keys_prefix: str = ""
+    keys_expire_s: int | None = None
+    _make_world: Callable[..., World] = staticmethod(make_world)
+
+    def __init__(
+        self, world: WorldName, seed: int, *, password: str | None = None, **options: Any
+    ) -> None:
+        check_arguments(type(self), world, options)
+        registry.register(self)
+        self.__world = self._make_world(world, seed=seed, relayed=self.relayed, **options)
+        self.seed = seed
+        self._password = password
+        self._origin = ForkGuard()
+        # A fork copies the whole simulation, so the child can safely close its copy.
+        close = self.__world.close
+        if world != "sim":
+            close = partial(self._origin.run_cleanup, close)
+        self._closer = weakref.finalize(self, close)
+        self._observers: dict[str, redis.Redis] = {}
+
+    # -- lifecycle -----------------------------------------------------------------------------
+
+    def __enter__(self) -> Self:
+        self._world.check_idle()
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop all nodes and release all processes, ports and threads.
+
+        This method is idempotent. A closed lab still provides its events, logs and scenario.
+
+        Raises:
+            RuntimeError: It was called from a coroutine on the lab's own event loop.
+        """
+        if not self.closed and self._origin.in_owner_process:
+            self._world.check_idle()
+        self._closer()
+        self._observers.clear()
+
+    @property
+    def closed(self) -> bool:
+        """Whether the lab is closed."""
+        return not self._closer.alive
+
+    @property
+    def nodes(self) -> dict[str, NodeHandle]:
+        """The node handles by name, in start order."""
+        return self._world_record.nodes
+
+    def find(self, node: NodeRef | None = None) -> NodeHandle:
+        """Return the handle of a node.
+
+        Args:
+            node: The name or handle of the node. None returns the first node.
+
+        Raises:
+            KeyError: The lab has no such node. The message lists the existing nodes.
+            TypeError: The argument is neither a name nor a handle.
+        """
+        argument: Any = node
+        if not isinstance(argument, str | NodeHandle | None):
+            raise TypeError(f"one node at a time, by its name or its handle, not {argument!r}")
+        name = next(iter(self.nodes)) if node is None else str(node)
+        if name not in self.nodes:
+            available = ", ".join(self.nodes)
+            raise KeyError(
+                f"no node {name!r} in this lab, only {available}{did_you_mean_node(self, name)}"
+            )
+        return self.nodes[name]
+
+    @property
+    def world(self) -> WorldName:
+        """The name of the world: "sim", "live" or "redis"."""
+        return cast("WorldName", self._world_record.name)
+
+    @property
+    def server(self) -> Server:
+        """The server implementation: redislab in "sim" and "live", a real server in "redis".
+
+        Its string form is "Valkey 9.1.2", for example. Use `lab.server.version >= (7, 0)` to check
+        for Redis 7.0 features. Nodes selected with `real_servers` may run the other implementation.
+        """
+        return self._world_record.server
+
+    @property
+    def backend(self) -> World:
+        """The underlying `World` object, for operations that the lab has no method for.
+
+        Raises:
+            RuntimeError: The lab is closed, or this process is a fork of the one that created it.
+        """
+        if self.closed:
+            raise RuntimeError("the lab is closed")
+        self._origin.check()
+        self.__world.check_thread()
+        return self.__world
+
+    # Every operation goes through `_world`, so it fails once the lab is closed. Data that stays
+    # readable after that comes from `_world_record`.
+    _world = backend
+
+    @property
+    def _world_record(self) -> WorldRecord:
+        """The world's read-only state, which is still available after the lab is closed."""
+        return self.__world
+
+    def __repr__(self) -> str:
+        if self.closed:
+            return f"<{type(self).__name__} in {self.world}, closed>"
+        nodes = ", ".join(f"{name} ({self._world_record.state(name)})" for name in self.nodes)
+        seed = f" seed {self.seed}," if self.world == "sim" else ""
+        return (
+            f"<{type(self).__name__} in {self.world} with {self._server_versions},{seed}"
+            f" at {self.now:.3f} s: {nodes}>"
+        )
+
+    def _repr_html_(self) -> str:
+        name, served = type(self).__name__, escape(self._server_versions)
+        return table_html(
+            f"{name} in <code>{self.world}</code> with {served}, at {self.now:.3f} s",
+            [
+                (handle, "closed" if self.closed else self._world_record.state(handle.name))
+                for handle in self.nodes.values()
+            ],
+        )
+
+    @property
+    def _server_versions(self) -> str:
+        """The distinct server implementations of the nodes, as text."""
+        kinds = dict.fromkeys(self._world_record.server_of(name) for name in self.nodes)
+        return " and ".join(str(each) for each in kinds if each) or str(self.server)
+
+    # -- fault injection -------------------------------------------------------------------------
+
+    def kill(self, node: NodeRef | None = None) -> None:
+        """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
+        self._world.kill(self._node_name(node))
+
+    def power_off(
+        self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
+    ) -> None:
+        """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
+
+        Args:
+            node: The node.
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
+                1. None picks it at random.
+
+        Raises:
+            WorldError: The world is not "sim". Use `kill` instead.
+        """
+        self._world.power_off(self._node_name(node), unsynced_fraction)
+
+    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
+        """Restart a node at the same address, with its existing files.
+
+        Args:
+            node: The node.
+            wipe: Delete the files first.
+        """
+        self._world.restart(self._node_name(node), wipe=wipe)
+
+    def pause(self, node: NodeRef | None = None) -> None:
+        """Suspend a node, like `kill -STOP`. Its connections stay open."""
+        self._world.pause(self._node_name(node))
+
+    def resume(self, node: NodeRef | None = None) -> None:
+        """Resume a paused node, like `kill -CONT`."""
+        self._world.resume(self._node_name(node))
+
+    def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
+        """Block all traffic between two hosts.
+
+        Each node runs on its own host, which has the node's name. The lab's clients and all other
+        programs run on the host "client".
+
+        Args:
+            a: The first host.
+            b: The second host.
+            direction: "both", or one direction only: "a->b" or "b->a".
+        """
+        self._world.cut(str(a), str(b), direction)
+
+    def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
+        """Add latency between two hosts.
+
+        Args:
+            a: The first host.
+            b: The second host.
+            seconds: The latency to add in each direction.
+            jitter: The maximum additional random latency, in seconds.
+        """
+        self._world.delay(str(a), str(b), seconds, jitter)
+
+    def drop(self, a: NodeRef, b: NodeRef) -> None:
+        """Reset the open connections between two hosts.
+
+        Data in flight is lost, and both ends see a reset. New connections work.
+        """
+        self._world.drop(str(a), str(b))
+
+    def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
+        """Remove all cuts and delays, or only those between two hosts.
+
+        Raises:
+            ValueError: Only one host is given.
+        """
+        self._world.heal(*(None if host is None else str(host) for host in (a, b)))
+
+    # -- inspection ------------------------------------------------------------------------------
+
+    @property
+    def events(self) -> EventTable:
+        """The events so far, in order, as a list that displays as a table."""
+        return EventTable(self.journal.events)
+
+    @property
+    def journal(self) -> Journal:
+        """The world's journal: all events and, in "sim", all network messages."""
+        return self._world_record.journal
+
+    def log(self, node: NodeRef | None = None) -> str:
+        """Return the text of a node's log."""
+        return self._world_record.log(self._node_name(node))
+
+    def files(self, node: NodeRef | None = None) -> dict[str, bytes]:
+        """Return the contents of a node's files, by path relative to the node's `dir`."""
+        return self._world.files(self._node_name(node))
+
+    def put_files(self, files: Mapping[str, bytes], node: NodeRef | None = None) -> None:
+        """Write files into a node's `dir`, overwriting existing ones.
+
+        Args:
+            files: The contents of each file, by path relative to `dir`.
+            node: The node.
+
+        Raises:
+            ValueError: A path points outside `dir`.
+            TypeError: The files are not a mapping from path to bytes.
+        """
+        check_files(files)
+        self._world.put_files(self._node_name(node), files)
+
+    def disk(self, node: NodeRef | None = None) -> SimDisk:
+        """Return a node's simulated disk, which supports fault injection.
+
+        Raises:
+            WorldError: The world is not "sim".
+        """
+        return self._world.disk(self._node_name(node))
+
+    @abstractmethod
+    def snapshot(self) -> Any:
+        """Query the nodes and return their current state."""
+
+    # -- clients and commands --------------------------------------------------------------------
+
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
+        """Return a blocking redis-py client for a node.
+
+        Args:
+            node: The node.
+            at: The host that the client runs on. Faults between this host and the node affect it.
+            options: Arguments for `redis.Redis`, such as `decode_responses=True`.
+        """
+        return self._world.client(self._node_name(node), at, **options)
+
+    def async_client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.Redis:
+        """Return an asyncio redis-py client for a node.
+
+        In "sim", use it only in coroutines that you pass to `run`.
+
+        Args:
+            node: The node.
+            at: The host that the client runs on.
+            options: Arguments for `redis.asyncio.Redis`.
+        """
+        return self._world.async_client(self._node_name(node), at, **options)
+
+    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
+        """Run a command and return the reply as redis-cli would print it.
+
+        Args:
+            command: The command line, such as "INFO memory".
+            node: The node to send it to.
+            password: The password, like `redis-cli -a`.
+        """
+        if not isinstance(command, str):
+            raise TypeError(f"a command is text, such as 'SET a 1', not {command!r}")
+        return self.run(run_cli_command(self.find(self._node_name(node)), password, command))
+
+    def exchange(
+        self,
+        data: bytes,
+        node: NodeRef | None = None,
+        *,
+        wait_s: float = 1.0,
+        silence_s: float = SILENCE_S,
+    ) -> bytes:
+        """Send raw bytes on a new connection, and return the bytes that come back.
+
+        Args:
+            data: The bytes to send.
+            node: The node.
+            wait_s: Seconds to wait for the first byte.
+            silence_s: Seconds of silence after which the reply counts as complete.
+        """
+        check_duration(silence_s, "silence_s")
+        if wait_s is not None:
+            check_seconds(wait_s, "wait_s")
+        return self.run(exchange(self.find(self._node_name(node)), data, wait_s, silence_s))
+
+    def measure(
+        self,
+        test: str | Sequence[str | bytes] = "GET",
+        node: NodeRef | None = None,
+        **options: Any,
+    ) -> Result:
+        """Benchmark a node and return the throughput and latencies.
+
+        In "sim", the benchmark runs in virtual time. Elsewhere it runs in a separate process and
+        bypasses all injected faults. To measure a redislab node in "live", create the lab with
+        `own_process=True`.
+
+        Args:
+            test: The name of a redis-benchmark test, or a command as a list of arguments.
+            node: The node.
+            options: Arguments for `redislab.benchmark.run`: `clients`, `requests`, `duration_s`,
+                `payload` in bytes, `pipeline`, `rate` in requests per second, and others.
+        """
+        from redislab import benchmark
+
+        host, port = self._world.direct(self._node_name(node))
+        target: dict[str, Any] = {"host": host, "port": port, "password": self._password}
+        settings = check_benchmark(benchmark.settings_for(test, **(target | options)))
+        if self.world == "sim":
+            return self.run(benchmark.run_async(settings))
+        return benchmark.run(settings)
+
+    def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
+        """Run `redislab benchmark` against a node and return its output.
+
+        In "sim", the benchmark runs in virtual time, so the figures are computed, not measured.
+
+        Args:
+            args: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
+            node: The node.
+
+        Raises:
+            RuntimeError: The benchmark failed. The message contains its error output.
+        """
+        from redislab.labs.core.benchmark_report import benchmark_report
+
+        return benchmark_report(self, self._node_name(node), args, self._password)
+
+    # -- helpers for subclasses ------------------------------------------------------------------
+
+    @contextmanager
+    def _starting_up(self) -> Iterator[None]:
+        """Show progress while the nodes start, and close the lab if startup fails."""
+        try:
+            with progress.Progress(self._describe_start):
+                yield
+        except BaseException:
+            self.close()
+            raise
+
+    def _describe_start(self) -> str:
+        name = type(self).__name__
+        return f"starting {name}, {len(self.nodes)} nodes up, {self.now:.1f} s of lab time"
+
+    def _check_node_limit(self, limit: int = MAX_NODES) -> None:
+        """Raise ValueError if one more node would exceed the limit."""
+        states = [self._world.state(name) for name in self.nodes]
+        check_nodes(1 + sum(state in {"running", "paused"} for state in states), limit)
+
+    def _start(self, spec: NodeSpec) -> NodeHandle:
+        progress.tick()
+        try:
+            return self._world.start(spec)
+        except BaseException:
+            self.close()
+            raise
+
+    def _node_name(self, node: NodeRef | None) -> str:
+        """Resolve a node argument to a name. None means the lab's only node.
+
+        Raises:
+            KeyError: There is no such node, or None is ambiguous.
+        """
+        if node is None and len(self.nodes) != 1:
+            raise KeyError(f"which node? There are {', '.join(self.nodes) or 'none'}")
+        return self.find(node).name
+
+    def _fetch_info(self, name: str) -> Mapping[str, Any] | None:
+        """Return a node's INFO fields, or None if it does not respond."""
+        if self._world.state(name) != "running":
+            return None
+        client = self._observer(name)
+        # The pooled connection may predate a restart of the node, so retry once.
+        for _ in range(2):
+            try:
+                return cast("Mapping[str, Any]", client.info(*self._info_sections))
+            except redis.ConnectionError:
+                client.connection_pool.disconnect()
+            except redis.RedisError:
+                client.connection_pool.disconnect()
+                return None
+        return None
+
+    def _observer(self, name: str) -> redis.Redis:
+        """Return the cached client on the observer host, which injected faults do not affect."""
+        client = self._observers.get(name)
+        if client is None:
+            client = self._observers[name] = self._world.client(
+                name,
+                OBSERVER,
+                password=self._password_of(name),
+                socket_timeout=QUERY_TIMEOUT_SECONDS,
+                retry=Retry(NoBackoff(), 0),
+                decode_responses=True,
+            )
+        return client
+
+    def _password_of(self, name: str) -> str | None:
+        """Return the password that a node requires."""
+        return self._password
+
+    def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
+        info = self._fetch_info(handle.name)
+        state = self._world.state(handle.name)
+        return node_snapshot(handle.name, handle.host, handle.port, state, info)

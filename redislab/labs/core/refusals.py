@@ -1,0 +1,36 @@
+"""Mark an exception as an expected refusal, with a user-facing message for views.
+
+The exception keeps its type and its message, which are for programmers and may name methods:
+
+```python
+raise refusal(LookupError("no node is the master"), "No master is running. Restart it first.")
+```
+
+Views show the user-facing message (`redislab.views.core.errors`), and treat an unmarked exception
+as a bug.
+"""
+
+from __future__ import annotations
+
+from typing import TypeVar
+
+E = TypeVar("E", bound=BaseException)
+
+_ATTRIBUTE = "_redislab_reason"
+
+
+def refusal(error: E, reason: str = "") -> E:
+    """Mark an exception as expected, and return it.
+
+    Args:
+        error: The exception that callers get.
+        reason: The message that views show. Defaults to the exception's own message.
+    """
+    setattr(error, _ATTRIBUTE, reason or str(error))
+    return error
+
+
+def reason_of(error: BaseException) -> str | None:
+    """Return the user-facing message of a refusal, or None if the exception is not marked."""
+    reason: str | None = getattr(error, _ATTRIBUTE, None)
+    return reason

@@ -1,0 +1,342 @@
+"""A load generator that sends requests through a proxy and records the outcome of each.
+
+It uses a stock redis-py client and has three modes: write keys, read keys, or use the shards as a
+cache, which means reading a key and writing it on a miss. Retries are disabled, so every error from
+the proxy is recorded verbatim.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import accumulate, pairwise
+from random import Random
+from typing import TYPE_CHECKING, Any, Literal
+
+import redis
+
+from redislab.labs.core.limits import MAX_KEYS
+from redislab.labs.core.writer import mget_in_batches
+from redislab.worlds.base import CLIENT
+from redislab.worlds.tasks import cancel_task
+
+if TYPE_CHECKING:
+    from redislab.labs.proxy.base import ProxyLab
+
+LoadKind = Literal["set", "get", "cache"]
+LOAD_KINDS: tuple[LoadKind, ...] = ("set", "get", "cache")
+VALUE = "x" * 100
+CLIENTS_MAX = 10_000
+
+
+@dataclass(slots=True)
+class Request:
+    """One request and its outcome.
+
+    Attributes:
+        key: The key.
+        shard: The shard that owns the key while no shard is ejected.
+        sent: The lab time at which it was sent, in seconds.
+        ended: When the reply arrived or the client gave up. None while it is pending.
+        ok: Whether it got a reply that is not an error.
+        hit: Whether the reply has a value. None for a write, or without a reply.
+        error: The error that the client saw.
+    """
+
+    key: str
+    shard: str
+    sent: float
+    ended: float | None = None
+    ok: bool = False
+    hit: bool | None = None
+    error: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Interval:
+    """Statistics of the requests that completed within a time interval.
+
+    Attributes:
+        since: The start of the interval, in seconds of lab time.
+        until: The end of the interval.
+        answered: The number of successful requests.
+        hits: The number of reads that found a value.
+        misses: The number of reads that found none.
+        errors: The number of requests for each error.
+    """
+
+    since: float
+    until: float
+    answered: int
+    hits: int
+    misses: int
+    errors: dict[str, int] = field(default_factory=dict)
+
+    @property
+    def failed(self) -> int:
+        """The number of requests that ended in an error."""
+        return sum(self.errors.values())
+
+    @property
+    def hit_rate(self) -> float | None:
+        """The fraction of reads that were hits, or None if there were no reads."""
+        read = self.hits + self.misses
+        return self.hits / read if read else None
+
+
+@dataclass(frozen=True, slots=True)
+class OutageImpact:
+    """The impact of an outage on a client.
+
+    Attributes:
+        errors: The number of requests that ended in an error.
+        without_s: The longest time without a successful reply from one shard, in seconds.
+        lost: The number of acknowledged writes that can no longer be read.
+    """
+
+    errors: int
+    without_s: float
+    lost: int
+
+
+class Load:
+    """A client that sends requests through a proxy until it is stopped. `RingLab.load` starts it.
+
+    Args:
+        lab: The lab with the proxy.
+        name: The name of the client.
+        kind: "set", "get" or "cache".
+        rate: Requests per second, over all connections. The client does not catch up after an
+            outage.
+        keys: The keys. None uses a new key for each request, prefixed with the client's name.
+        zipf: The Zipf exponent: the n-th key gets 1/n**zipf as many requests as the first.
+        clients: The number of connections. Each has one request in flight at a time.
+        proxy: The name of the proxy.
+        at: The host that the client runs on.
+        options: Arguments for redis-py.
+
+    Attributes:
+        requests: All requests so far, in order.
+    """
+
+    def __init__(
+        self,
+        lab: ProxyLab,
+        name: str,
+        *,
+        kind: LoadKind,
+        rate: float,
+        keys: Sequence[str] | None,
+        zipf: float,
+        clients: int,
+        proxy: str,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> None:
+        self.name = name
+        self.kind = kind
+        self.requests: list[Request] = []
+        self._lab = lab
+        self._rate = rate
+        self._at = at
+        self._next_key = _key_sampler(Random(f"{name}/{lab.seed}"), keys, zipf)
+        self._clients: list[Any] = [
+            lab.async_client(proxy, at=at, retry=lab.no_retry(), **options) for _ in range(clients)
+        ]
+        self._tasks: list[asyncio.Task[None]] = []
+        lab.run(self._start())
+
+    def __repr__(self) -> str:
+        state = f"{self._rate:g} requests a second" if self.is_running else "stopped"
+        return (
+            f"<{type(self).__name__} {self.name}, {state}: {len(self.requests)} requests,"
+            f" {len(self.failed)} failed>"
+        )
+
+    @property
+    def answered(self) -> list[Request]:
+        """The requests that got a reply other than an error."""
+        return [request for request in self.requests if request.ok]
+
+    @property
+    def failed(self) -> list[Request]:
+        """The requests that ended in an error."""
+        return [each for each in self.requests if each.ended is not None and not each.ok]
+
+    @property
+    def errors(self) -> dict[str, int]:
+        """The number of requests for each error, the most frequent first."""
+        return dict(Counter(request.error for request in self.failed).most_common())
+
+    def over_time(self, every: float = 1.0, since: float | None = None) -> list[Interval]:
+        """Return request statistics for consecutive intervals of equal length.
+
+        Args:
+            every: The length of an interval, in seconds.
+            since: The start of the first interval. None means the time of the first request.
+
+        Raises:
+            ValueError: The length is not positive.
+        """
+        if not every > 0:
+            raise ValueError(f"every is a number of seconds above zero, not {every}")
+        ended = [each for each in self.requests if each.ended is not None]
+        if not ended:
+            return []
+        begin = self.requests[0].sent if since is None else since
+        groups: dict[int, list[Request]] = {}
+        for request in ended:
+            assert request.ended is not None, "pending requests were filtered out"
+            groups.setdefault(int((request.ended - begin) // every), []).append(request)
+        return [
+            _interval(begin + index * every, every, groups.get(index, []))
+            for index in range(max(0, min(groups)), max(groups) + 1)
+        ]
+
+    def lost(self, since: float = 0.0) -> list[Request]:
+        """Return the acknowledged writes that can no longer be read.
+
+        Args:
+            since: Check only the writes sent at or after this lab time, in seconds.
+
+        Raises:
+            redis.RedisError: A shard does not respond.
+        """
+        writes = [each for each in self.answered if each.sent >= since and each.hit is None]
+        with self._lab._record_before("find_lost", self.name):
+            client = self._lab.client(at=self._at)
+            values = mget_in_batches(client, [each.key for each in writes])
+        return [each for each, value in zip(writes, values, strict=True) if value is None]
+
+    # Scenario replay calls `missing` on every kind of writer.
+    missing = lost
+
+    def outage_impact(self, since: float) -> OutageImpact:
+        """Return the errors, downtime and lost writes since a lab time, in seconds.
+
+        Raises:
+            redis.RedisError: A shard does not respond.
+        """
+        errors = sum(each.ended is not None and each.ended >= since for each in self.failed)
+        answers: dict[str, list[float]] = {}
+        for each in self.requests:
+            if each.ended is not None and each.ended >= since:
+                answers.setdefault(each.shard, [since]).extend([each.ended] * each.ok)
+        ends = self._lab.now if self.is_running else self.requests[-1].sent
+        gaps = [
+            after - before
+            for times in answers.values()
+            for before, after in pairwise([*sorted(times), max(ends, *times)])
+        ]
+        return OutageImpact(errors, max(gaps, default=ends - since), len(self.lost(since)))
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the client still sends requests."""
+        return bool(self._tasks) and not self._lab.closed
+
+    def stop(self) -> None:
+        """Stop the client. This method is idempotent."""
+        if self.is_running:
+            with self._lab._record_after("stop_load", self.name):
+                self._lab.run(self._stop())
+
+    async def _start(self) -> None:
+        loop = asyncio.get_running_loop()
+        interval = len(self._clients) / self._rate
+        self._tasks = [
+            loop.create_task(
+                self._run(client, interval, interval * index / len(self._clients)), name=self.name
+            )
+            for index, client in enumerate(self._clients)
+        ]
+
+    async def _stop(self) -> None:
+        tasks, self._tasks = self._tasks, []
+        for task in tasks:
+            await cancel_task(task)
+        for client in self._clients:
+            await client.aclose()
+
+    async def _run(self, client: Any, interval: float, start_delay: float) -> None:
+        loop = asyncio.get_running_loop()
+        await asyncio.sleep(start_delay)
+        due = loop.time()
+        while True:
+            await self._send_request(client)
+            due = max(due + interval, loop.time())
+            await asyncio.sleep(due - loop.time())
+
+    async def _send_request(self, client: Any) -> None:
+        key = self._next_key() or f"{self.name}:{len(self.requests)}"
+        request = Request(key, self._lab.shard_of(key), self._lab.now)
+        self.requests.append(request)
+        try:
+            if self.kind == "set":
+                await client.set(key, VALUE)
+            else:
+                request.hit = await client.get(key) is not None
+                if self.kind == "cache" and not request.hit:
+                    await client.set(key, VALUE)
+        # redis-py can raise any exception type when a connection breaks.
+        except Exception as failure:
+            request.error = _error_text(failure)
+        else:
+            request.ok = True
+        request.ended = self._lab.now
+
+
+def key_list(keys: Iterable[str] | int | None) -> list[str] | None:
+    """Validate the keys of a load and return them as a list, in a deterministic order.
+
+    Args:
+        keys: The keys, or their number. None means a new key per request, and returns None.
+
+    Raises:
+        TypeError: The argument is not a count or an iterable of strings.
+        ValueError: There are no keys, or too many.
+    """
+    if keys is None:
+        return None
+    if isinstance(keys, int):
+        if keys > MAX_KEYS:
+            raise ValueError(f"keys is at most {MAX_KEYS:,}, not {keys:,}")
+        found = [f"key:{number}" for number in range(keys)]
+    elif isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
+        raise TypeError(f"keys are a list of them, or how many there are, not {keys!r}")
+    else:
+        found = list(keys)
+    for key in found:
+        if not isinstance(key, str):
+            raise TypeError(f"a key is text, not {key!r}")
+    if not found:
+        raise ValueError("keys needs at least 1 key, or None for a new key per request")
+    return sorted(found) if isinstance(keys, set | frozenset) else found
+
+
+def _key_sampler(random: Random, keys: Sequence[str] | None, zipf: float) -> Callable[[], str]:
+    """Return a function that draws the next key, or that returns "" if every key is new."""
+    if keys is None:
+        return str
+    weights = list(accumulate(1 / (index**zipf) for index in range(1, len(keys) + 1)))
+    return lambda: random.choices(keys, cum_weights=weights)[0]
+
+
+def _error_text(failure: BaseException) -> str:
+    """Return the proxy's error reply, or the type and message of a connection error."""
+    if isinstance(failure, redis.ResponseError):
+        return str(failure)
+    return f"{type(failure).__name__}: {failure}"
+
+
+def _interval(since: float, every: float, ended: Sequence[Request]) -> Interval:
+    return Interval(
+        since,
+        since + every,
+        answered=sum(each.ok for each in ended),
+        hits=sum(each.hit is True for each in ended),
+        misses=sum(each.hit is False for each in ended),
+        errors=dict(Counter(each.error for each in ended if not each.ok).most_common()),
+    )

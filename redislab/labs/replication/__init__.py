@@ -1,0 +1,1 @@
+"""`ReplicationLab`, a master with replicas, and its clients."""

@@ -1,0 +1,1 @@
+"""`SentinelLab`, a replicated master that Sentinels monitor, with its snapshot and writer."""

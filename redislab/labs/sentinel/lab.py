@@ -1,0 +1,452 @@
+"""`SentinelLab`: a master, its replicas, and the Sentinels that monitor them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping
+from typing import Any, Unpack
+
+import redis
+import redis.asyncio
+import redis.asyncio.sentinel
+import redis.sentinel
+
+from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.network import (
+    RealNodes,
+    check_can_replicate,
+    is_real,
+    replication_incompatibility,
+)
+from redislab.labs.core.refusals import refusal
+from redislab.labs.failover import FailoverLab
+from redislab.labs.replication.lab import replica_status
+from redislab.labs.scenarios.kinds import SENTINEL
+from redislab.labs.sentinel.snapshot import (
+    SentinelSnapshot,
+    SentinelStatus,
+    parse_sentinel_event,
+    parse_sentinel_status,
+)
+from redislab.labs.sentinel.writer import MasterTerm, SentinelWriter, master_history_from_logs
+from redislab.worlds.base import (
+    CLIENT,
+    Event,
+    NodeHandle,
+    NodeSpec,
+)
+
+# How long the nodes of a new lab may take to discover each other.
+_READY_SECONDS = 60.0
+_READY_POLL_SECONDS = 0.25
+# Without a timeout, a client would wait on a hung master and never query the Sentinels again.
+CLIENT_TIMEOUT_SECONDS = 1.0
+SENTINEL_TIMEOUT_SECONDS = 0.5
+
+# These redis-py classes have no type annotations.
+_BLOCKING_SENTINEL: Any = redis.sentinel.Sentinel
+_ASYNC_SENTINEL: Any = redis.asyncio.sentinel.Sentinel
+
+
+class SentinelLab(FailoverLab[SentinelWriter]):
+    """A master with replicas, and Sentinels that monitor them, in any world.
+
+    The servers are named `redis-1` (the initial master), `redis-2`, and so on. The Sentinels are
+    named `sentinel-1`, `sentinel-2`, and so on. When the constructor returns, all nodes have
+    discovered each other.
+
+        with SentinelLab(down_after_ms=1000) as lab:
+            lab.kill(lab.master)
+            lab.run_for(30)  # seconds
+            print(lab.master.name)
+
+    Args:
+        replicas: The number of replicas, 0 to 50.
+        sentinels: The number of Sentinels, 1 to 50.
+        quorum: The number of Sentinels that have to agree that the master is down.
+        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
+            runs the real programs.
+        seed: The seed for all random choices.
+        down_after_ms: Milliseconds without a valid reply after which a Sentinel considers a node
+            down.
+        failover_timeout_ms: Milliseconds that a step of a failover may take. A Sentinel waits twice
+            as long before it retries.
+        parallel_syncs: The number of replicas that may sync with a new master at the same time.
+        password: The password of the servers. The Sentinels and the lab's clients use it.
+        sentinel_password: The password of the Sentinels. The lab's clients use it automatically.
+        service: The master name in the Sentinel configuration.
+        config: redis.conf directives for every server.
+        sentinel_config: sentinel.conf directives for every Sentinel. Use a tuple to repeat a
+            directive: {"sentinel": ("monitor ...", "auth-pass ...")}.
+        real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
+            such as [0, 2]. Index 0 is the first master. None uses the world's default.
+        real_sentinels: Which Sentinels are real ones, in the same format.
+        ready: Wait until all nodes have discovered each other. False returns immediately.
+        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+
+    Attributes:
+        service: The master name in the Sentinel configuration.
+
+    Raises:
+        ValueError: The world does not exist, or a number is out of range.
+        ProgramMissingError: A real program is missing. The message names the package.
+        TimeoutError: The nodes did not discover each other within 60 seconds.
+    """
+
+    kind = SENTINEL
+
+    def __init__(
+        self,
+        *,
+        replicas: int = 2,
+        sentinels: int = 3,
+        quorum: int = 2,
+        world: WorldName = "sim",
+        seed: int = 0,
+        down_after_ms: int = 30_000,
+        failover_timeout_ms: int = 180_000,
+        parallel_syncs: int = 1,
+        password: str | None = None,
+        sentinel_password: str | None = None,
+        service: str = "mymaster",
+        config: Mapping[str, Any] | None = None,
+        sentinel_config: Mapping[str, Any] | None = None,
+        real_servers: RealNodes = None,
+        real_sentinels: RealNodes = None,
+        ready: bool = True,
+        **options: Unpack[WorldOptions],
+    ) -> None:
+        super().__init__({**locals(), **options}, password=password, **options)
+        if quorum > sentinels:
+            warn(
+                f"quorum={quorum} with {sentinels} Sentinels: they can never agree that the master"
+                " is down, so there will be no automatic failover"
+            )
+        check_writable(config, replicas)
+        self.service = service
+        self._sentinel_password = sentinel_password
+        # Sentinel IDs by name, and names by ID. A Sentinel keeps its ID across restarts.
+        self._ids: dict[str, str] = {}
+        self._names: dict[str, str] = {}
+        # The master address that each Sentinel last reported.
+        self._reported_masters: dict[str, tuple[str, str]] = {}
+        # By default, Redis delays a full sync by five seconds to wait for more replicas.
+        directives: dict[str, Any] = {"repl-diskless-sync-delay": "0"}
+        if password is not None:
+            directives |= {"requirepass": password, "masterauth": password}
+        # Applied last, because replicas may use their own user and password.
+        directives |= config or {}
+        with self._starting_up():
+            first: NodeHandle | None = None
+            for index in range(replicas + 1):
+                replicaof = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
+                real = is_real(real_servers, index)
+                handle = self._start(
+                    NodeSpec(f"redis-{index + 1}", directives | replicaof, real=real)
+                )
+                first = first or handle
+            assert first is not None, "there is a master"
+            self._first = first
+            for server in self.servers[1:]:
+                check_can_replicate(self, server, first)
+            for server in self.servers[1:]:
+                if reason := replication_incompatibility(self, first, server):
+                    warnings.warn(f"after a failover, {reason}", stacklevel=2)
+            if ready:
+                # A Sentinel polls the master for its replicas only every ten seconds.
+                self.wait_until(
+                    lambda now: len(now.followers) == replicas == _linked_replicas(now),
+                    _READY_SECONDS,
+                )
+            sentinel_directives = dict(sentinel_config or {})
+            lines = monitor_directives(
+                service,
+                first,
+                quorum,
+                password,
+                down_after_milliseconds=down_after_ms,
+                failover_timeout=failover_timeout_ms,
+                parallel_syncs=parallel_syncs,
+            )
+            if sentinel_password is not None:
+                sentinel_directives["requirepass"] = sentinel_password
+                lines.append(f"sentinel-pass {sentinel_password}")
+            sentinel_directives["sentinel"] = (*lines, *sentinel_directives.get("sentinel", ()))
+            for index in range(sentinels):
+                real = is_real(real_sentinels, index)
+                self._start(
+                    NodeSpec(
+                        f"sentinel-{index + 1}", sentinel_directives, program="sentinel", real=real
+                    )
+                )
+            if ready:
+                self.wait_until(
+                    lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+                )
+
+    # -- nodes and roles -------------------------------------------------------------------------
+
+    @property
+    def servers(self) -> list[NodeHandle]:
+        """The Redis servers, both masters and replicas."""
+        return [handle for name, handle in self.nodes.items() if not _is_sentinel(name)]
+
+    @property
+    def sentinels(self) -> list[NodeHandle]:
+        """The Sentinels."""
+        return [handle for name, handle in self.nodes.items() if _is_sentinel(name)]
+
+    @property
+    def master(self) -> NodeHandle:
+        """The current master, according to the Sentinels.
+
+        Raises:
+            LookupError: No Sentinel responds, or they report a server outside the lab.
+        """
+        name = self.topology().master_name
+        if not name:
+            raise refusal(LookupError("no Sentinel answers, and only they name the master"))
+        if name not in self.nodes:
+            raise refusal(LookupError(f"the Sentinels name no server of this lab, but {name}"))
+        return self.nodes[name]
+
+    @property
+    def replicas(self) -> list[NodeHandle]:
+        """All servers except the master that the Sentinels report."""
+        master_name = self.topology().master_name
+        return [handle for handle in self.servers if handle.name != master_name]
+
+    def failover(self, sentinel: NodeRef | None = None) -> None:
+        """Force a failover with `SENTINEL FAILOVER`, which needs no election.
+
+        Args:
+            sentinel: The Sentinel that performs it. None means the first one.
+
+        Raises:
+            ValueError: The node is not a Sentinel.
+            redis.ResponseError: No replica is suitable, or a failover is in progress.
+        """
+        name = self.sentinels[0].name if sentinel is None else self.find(sentinel).name
+        if not _is_sentinel(name):
+            available = ", ".join(each.name for each in self.sentinels)
+            raise ValueError(f"{name} is a server, and a Sentinel does a failover: {available}")
+        client: Any = self._observer(name)
+        with self._record_before("failover", name):
+            client.execute_command("SENTINEL", "FAILOVER", self.service)
+
+    # -- clients ---------------------------------------------------------------------------------
+
+    def client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
+        """Return a blocking redis-py client that discovers the master through the Sentinels.
+
+        Args:
+            node: Connect to this node instead. The client then does not follow failovers.
+            at: The host that the client runs on.
+            options: Arguments for `redis.Redis`. After `socket_timeout` seconds without a reply (1
+                by default), the client queries the Sentinels again.
+        """
+        if node is not None:
+            return self._direct_client(node, at, options)
+        return self._discovering_client(at, options, is_master=True)
+
+    def replica_client(self, *, at: str = CLIENT, **options: Any) -> redis.Redis:
+        """Return a blocking client for the replicas that the Sentinels report, round-robin."""
+        return self._discovering_client(at, options, is_master=False)
+
+    def sentinel_client(
+        self, sentinel: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.Redis:
+        """Return a blocking client for a Sentinel. None means the first one."""
+        return self._direct_client(self.sentinels[0] if sentinel is None else sentinel, at, options)
+
+    def async_client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.Redis:
+        """Return an asyncio redis-py client; the arguments are those of `client`."""
+        self._register_host(at)
+        if node is not None:
+            options.setdefault("password", self._password_of(str(node)))
+            return self._world.async_client(str(self.find(node)), at, **options)
+        manager: Any = _ASYNC_SENTINEL([])
+        manager.sentinels = [
+            self._world.async_client(each.name, at, **self._sentinel_options())
+            for each in self.sentinels
+        ]
+        self._add_default_options(options)
+        connection = self._world.async_connection_class(at, options)
+        managed = type(
+            "Followed", (redis.asyncio.sentinel.SentinelManagedConnection, connection), {}
+        )
+        client: redis.asyncio.Redis = manager.master_for(
+            self.service, connection_class=managed, **options
+        )
+        self._world.register_client(client)
+        return client
+
+    # -- inspection ------------------------------------------------------------------------------
+
+    def log_events(self) -> list[Event]:
+        """Return the events from the Sentinels' logs, such as `+sdown` and `+switch-master`."""
+        lines = [(each.name, line) for each in self.sentinels for line in self.log_lines(each.name)]
+        found = (parse_sentinel_event(name, line) for name, line in lines)
+        return [event for event in found if event is not None]
+
+    def master_history(self) -> list[MasterTerm]:
+        """Return the successive masters, reconstructed from the logs."""
+        logs = {each.name: self.log_lines(each.name) for each in self.servers}
+        promotions = [
+            (event.time, self.event_server(event.detail))
+            for event in self.log_events()
+            if event.kind == "+promoted-slave"
+        ]
+        return master_history_from_logs(
+            self._first.name, logs, promotions, self._names_by_address()
+        )
+
+    def event_server(self, detail: str) -> str:
+        """Return the server name for a Sentinel event detail such as "slave 127.0.0.1:6380 ..."."""
+        address = detail.split(" ")[1]
+        return self._names_by_address().get(address, address)
+
+    def _names_by_address(self) -> dict[str, str]:
+        """Return the server names by "host:port"."""
+        return {f"{each.host}:{each.port}": each.name for each in self.servers}
+
+    def snapshot(self) -> SentinelSnapshot:
+        """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""
+        with self._record_poll("look"):
+            nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
+            by_address = {(each.host, each.port): each for each in nodes}
+            return SentinelSnapshot(
+                self.now,
+                nodes,
+                tuple(replica_status(each, by_address) for each in nodes if each.role == "slave"),
+                self._sentinel_statuses(),
+                self.cuts,
+                self.delays,
+            )
+
+    def topology(self) -> SentinelSnapshot:
+        """Return the Sentinels' current view of the master, without querying the servers."""
+        with self._record_poll("ask"):
+            return SentinelSnapshot(self.now, (), (), self._sentinel_statuses())
+
+    # -- internals -------------------------------------------------------------------------------
+
+    def _new_writer(self, name: str, **options: Any) -> SentinelWriter:
+        return SentinelWriter(self, name, **options)
+
+    def _sentinel_statuses(self) -> tuple[SentinelStatus, ...]:
+        return tuple(self._sentinel_status(handle) for handle in self.sentinels)
+
+    def _sentinel_status(self, handle: NodeHandle) -> SentinelStatus:
+        state = self._world.state(handle.name)
+        unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
+        if state != "running":
+            return unresponsive
+        client: Any = self._observer(handle.name)
+        for _ in range(2):
+            try:
+                return self._query_sentinel(client, unresponsive)
+            except redis.ConnectionError:
+                # The connection may predate a restart of the Sentinel.
+                client.connection_pool.disconnect()
+            except redis.RedisError:
+                break
+        return unresponsive
+
+    def _query_sentinel(self, client: Any, known: SentinelStatus) -> SentinelStatus:
+        names = {(each.host, each.port): each.name for each in self.servers}
+        own_id = self._ids.get(known.name)
+        if own_id is None:
+            own_id = self._ids[known.name] = client.execute_command("SENTINEL", "MYID")
+            self._names[own_id] = known.name
+        # Pipeline three queries, assuming the master address that this Sentinel last reported.
+        before = self._reported_masters.get(known.name, ("127.0.0.1", "0"))
+        with client.pipeline(transaction=False) as pipe:
+            pipe.sentinel_master(self.service)
+            pipe.execute_command(*_vote_query(before, own_id))
+            pipe.info("sentinel")
+            master, vote, info = pipe.execute()
+        address = self._reported_masters[known.name] = (str(master["ip"]), str(master["port"]))
+        if address != before:
+            vote = client.execute_command(*_vote_query(address, own_id))
+        answering = SentinelStatus(
+            known.name, known.host, known.port, up=True, state=known.state, id=own_id
+        )
+        return parse_sentinel_status(answering, master, vote, info, names, self._names)
+
+    def _direct_client(self, node: NodeRef, at: str, options: dict[str, Any]) -> redis.Redis:
+        self._register_host(at)
+        options.setdefault("password", self._password_of(str(node)))
+        return self._world.client(str(self.find(node)), at, **options)
+
+    def _discovering_client(
+        self, at: str, options: dict[str, Any], *, is_master: bool
+    ) -> redis.Redis:
+        self._register_host(at)
+        manager: Any = _BLOCKING_SENTINEL([])
+        manager.sentinels = [
+            self._world.client(each.name, at, **self._sentinel_options()) for each in self.sentinels
+        ]
+        self._add_default_options(options)
+        connection = self._world.connection_class(at, options)
+        managed = type("Followed", (redis.sentinel.SentinelManagedConnection, connection), {})
+        find: Any = manager.master_for if is_master else manager.slave_for
+        client: redis.Redis = find(self.service, connection_class=managed, **options)
+        pool: Any = client.connection_pool
+        # redis-py would pick the first replica with the global RNG, which breaks determinism.
+        pool.proxy.slave_rr_counter = -1
+        self._world.register_client(client)
+        return client
+
+    def _add_default_options(self, options: dict[str, Any]) -> None:
+        options.setdefault("password", self._password)
+        options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
+        options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
+
+    def _sentinel_options(self) -> dict[str, Any]:
+        """Return the options for a client's connections to the Sentinels."""
+        return {
+            "password": self._sentinel_password,
+            "socket_timeout": SENTINEL_TIMEOUT_SECONDS,
+            "socket_connect_timeout": SENTINEL_TIMEOUT_SECONDS,
+        }
+
+    def _password_of(self, name: str) -> str | None:
+        """Return the password that a node requires."""
+        return self._sentinel_password if _is_sentinel(name) else self._password
+
+
+def _vote_query(master: tuple[str, str], own_id: str) -> tuple[object, ...]:
+    """Return a command that reads a Sentinel's last vote. Epoch 0 never triggers a new vote."""
+    return ("SENTINEL", "IS-MASTER-DOWN-BY-ADDR", *master, 0, own_id)
+
+
+def monitor_directives(
+    service: str, master: NodeHandle, quorum: int, password: str | None, **settings: object
+) -> list[str]:
+    """Return the `sentinel` lines of sentinel.conf that monitor one master.
+
+    Args:
+        service: The master name.
+        master: The master.
+        quorum: The number of Sentinels that have to agree that it is down.
+        password: The password of the master and its replicas.
+        settings: Further sentinel.conf settings, with underscores instead of hyphens.
+    """
+    lines = [f"monitor {service} {master.host} {master.port} {quorum}"]
+    lines += [f"{name.replace('_', '-')} {service} {value}" for name, value in settings.items()]
+    return lines if password is None else [*lines, f"auth-pass {service} {password}"]
+
+
+def _linked_replicas(now: SentinelSnapshot) -> int:
+    """Return the number of replicas whose replication link is up."""
+    return sum(each.link == "up" for each in now.followers)
+
+
+def _is_sentinel(name: str) -> bool:
+    return name.startswith("sentinel-")

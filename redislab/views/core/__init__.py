@@ -1,0 +1,1 @@
+"""The framework that all views share. Start with `recording.py`, then `display.py`."""

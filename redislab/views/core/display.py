@@ -1,0 +1,271 @@
+"""The `View` base class: display a view in a notebook and keep its saved output up to date.
+
+A view is displayed as one MIME bundle: a live widget for readers with a kernel, HTML that replays
+the recording for everyone else, and a line of text for a terminal. The HTML is generated when the
+cell runs, but a lab keeps running in later cells. So after each cell that changed the recording,
+the bundle is sent again under its display id, and the saved notebook (saved by a reader or by the
+website build) holds the whole run.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from html import escape
+from itertools import count
+from typing import TYPE_CHECKING, Any
+
+from redislab.labs.core import registry
+from redislab.views.core.controls import Control, Panel
+from redislab.views.core.errors import describe
+from redislab.views.core.recording import Frame, Recorder, Recording
+from redislab.views.core.static_html import recording_html
+
+if TYPE_CHECKING:
+    from redislab.views.core.channel import Channel
+    from redislab.views.core.widget import ReplayWidget
+
+_display_numbers = count(1)
+_NO_BUTTONS = (
+    "<p>This is a replay without buttons: Python finds no <code>{missing}</code>. To get the"
+    " live view, run <code>%pip install anywidget ipywidgets</code> in a cell and restart the"
+    " kernel.</p>"
+)
+
+
+class View:
+    """A cell output that shows a growing recording and offers controls to the reader.
+
+    A view holds its own state, and its front ends connect through a `Channel`. Subclasses provide a
+    `recorder`, and override `rows` if they have controls.
+
+    Attributes:
+        cell_thread_only: Whether the reader's commands must run in the thread that runs the cells.
+            A simulation is single-threaded.
+        channels: The channels to all open front ends.
+    """
+
+    cell_thread_only = False
+
+    def __init__(self, recorder: Recorder) -> None:
+        self.recorder = recorder
+        self.channels: list[Channel] = []
+        self._panel: Panel | None = None
+        self._replay: ReplayWidget | None = None
+        self._widget: Any = None
+        self._display_id: str | None = None
+        self._displayed_revision = -1
+        self._shell: Any = None  # the IPython shell whose cell events are subscribed to
+        self._cell_thread: tuple[int, asyncio.AbstractEventLoop] | None = None
+        recorder.listen(self._send)
+
+    @property
+    def recording(self) -> Recording:
+        """The recording so far."""
+        return self.recorder.recording
+
+    @property
+    def html(self) -> str:
+        """The recording as an HTML fragment."""
+        return recording_html(self.recording)
+
+    # -- controls --------------------------------------------------------------------------------
+
+    def rows(self) -> Sequence[Sequence[Control]]:
+        """Return the controls, in rows. Most views have none."""
+        return ()
+
+    @property
+    def panel(self) -> Panel:
+        """The controls and their current values, as plain data."""
+        if self._panel is None:
+            self._panel = Panel(self.rows())
+        return self._panel
+
+    def button(self, label: str, action: Callable[[], object], hint: str = "") -> Control:
+        """Return a button that runs an action and reports failures under the controls."""
+        return Control("button", label, lambda: self.run_action(label, action), hint=hint)
+
+    def run_action(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
+        """Run a control's action, and show any error to the reader instead of raising it.
+
+        Args:
+            label: The control's label.
+            action: The function to call.
+            clears: Whether to clear the previous error first.
+
+        Returns:
+            Whether the action succeeded.
+        """
+        if clears:
+            self.panel.set_error()  # first, because an action that succeeds may leave a remark
+        try:
+            self.before_action()
+            action()
+        except Exception as error:
+            self.panel.set_error(label, describe(error))
+            return False
+        return True
+
+    def before_action(self) -> None:
+        """Prepare for a control's action, or raise a refusal if no control can work now."""
+
+    def take(self, command: Mapping[str, Any]) -> None:
+        """Handle a command from a front end; `channel.py` lists the commands."""
+        self.dispatch_call(lambda: self._handle_command(dict(command)))
+
+    def _handle_command(self, command: dict[str, Any]) -> None:
+        if command.get("type") in {"press", "set"}:
+            self.panel.handle_command(command)
+        else:
+            self.receive(command)
+
+    # -- in a notebook ---------------------------------------------------------------------------
+
+    @property
+    def widget(self) -> Any:
+        """The live ipywidgets widget, created on first use."""
+        if self._widget is None:
+            import ipywidgets
+
+            from redislab.views.core.widget import ReplayWidget
+
+            with suppress(RuntimeError):  # no loop runs outside notebooks
+                self._cell_thread = threading.get_ident(), asyncio.get_running_loop()
+            self._replay = ReplayWidget(self)
+            self._widget = ipywidgets.VBox([*self.controls(), self._replay])
+        return self._widget
+
+    def controls(self) -> list[Any]:
+        """Return the controls as ipywidgets: one per row, plus the error line."""
+        if not self.panel.rows:
+            return []
+        from redislab.views.core.widget import panel_widgets
+
+        return panel_widgets(self.panel, self.take)
+
+    def dispatch_call(self, call: Callable[[], object]) -> None:
+        """Run a call in the current thread, or in the cell thread if the view requires that."""
+        if self.cell_thread_only:
+            self.call_in_cell_thread(call)
+        else:
+            call()
+
+    def call_in_cell_thread(self, call: Callable[[], object]) -> None:
+        """Run a call in the thread that runs the cells, between two cells.
+
+        JupyterLab delivers widget messages in a separate thread (a subshell), so that they are
+        handled even while a cell runs.
+        """
+        if self._cell_thread is None or self._cell_thread[0] == threading.get_ident():
+            call()
+        else:
+            self._cell_thread[1].call_soon_threadsafe(call)
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Handle a view-specific message from the drawing.
+
+        The default raises ValueError, because most views expect no messages.
+        """
+        raise ValueError(f"unexpected message: {message!r}")
+
+    def greeting(self) -> dict[str, Any] | None:
+        """Return an extra message for a newly opened front end; most views have none."""
+        return None
+
+    def send(self, message: dict[str, Any]) -> None:
+        """Send a message to all open front ends."""
+        for channel in list(self.channels):
+            channel.send(message)
+
+    def show_message(self, text: str) -> None:
+        """Show a message, such as an error, under the drawing; "" clears it."""
+        self.send({"type": "tell", "text": text})
+
+    def show(self, recorder: Recorder) -> None:
+        """Switch the view to another recorder."""
+        self.recorder.forget(self._send)
+        self.recorder = recorder
+        recorder.listen(self._send)
+        self._displayed_revision = -1
+        for channel in list(self.channels):
+            channel.replace()
+
+    def text(self) -> str:
+        """Return a one-line summary for a terminal."""
+        recording = self.recording
+        frames = "1 frame"
+        if len(recording.frames) != 1:
+            frames = f"{len(recording.frames)} frames over {round(recording.seconds, 3):g} s"
+        return f"{recording.title}: {frames}; a notebook shows it as a picture"
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__}: {self.text()}>"
+
+    def bundle(self) -> dict[str, Any]:
+        """Return every representation of the view, keyed by MIME type.
+
+        If the widget packages are missing, there is no live widget, and the HTML says how to
+        install them.
+        """
+        data: dict[str, Any] = {"text/plain": self.text(), "text/html": self.html}
+        try:
+            live = self.widget._repr_mimebundle_()
+        except ImportError as missing:
+            data["text/html"] += _NO_BUTTONS.format(missing=escape(missing.name or str(missing)))
+            return data
+        return {**live, **data}
+
+    def publish(self) -> None:
+        """Update the displayed output if the recording has changed."""
+        if self._display_id is None or self.recorder.revision == self._displayed_revision:
+            return
+        from IPython.core.getipython import get_ipython
+        from IPython.display import display
+
+        if not _can_update(get_ipython()):
+            return
+        if self._replay is not None:
+            self._replay.save_recording()
+        self._displayed_revision = self.recorder.revision
+        display(self.bundle(), raw=True, display_id=self._display_id, update=True)  # type: ignore[no-untyped-call]
+
+    def _send(self, frame: Frame) -> None:
+        """Forward a new frame to all open front ends."""
+        for channel in list(self.channels):
+            channel.grow(frame)
+
+    def _ipython_display_(self) -> None:
+        from IPython.core.getipython import get_ipython
+        from IPython.display import display
+
+        if self._display_id is None:
+            self._display_id = f"redislab-view-{next(_display_numbers)}"
+            self._shell = get_ipython()
+            if self._shell is not None:
+                self._shell.events.register("post_run_cell", self._after_cell)
+                registry.register(self)  # running the cell again closes this view
+        self._displayed_revision = self.recorder.revision
+        display(self.bundle(), raw=True, display_id=self._display_id)  # type: ignore[no-untyped-call]
+
+    def close(self) -> None:
+        """Stop updating the output after each cell; the recording stays displayed."""
+        shell, self._shell = self._shell, None
+        if shell is not None:
+            shell.events.unregister("post_run_cell", self._after_cell)
+
+    def refresh(self) -> None:
+        """Record what a cell has changed, before the view is sent again."""
+
+    def _after_cell(self, _result: object = None) -> None:
+        self.refresh()
+        self.publish()
+
+
+def _can_update(shell: Any) -> bool:
+    """Return whether a shell can update displayed output; a terminal would print it again."""
+    from IPython.core.displaypub import DisplayPublisher
+
+    return shell is None or type(shell.display_pub).publish is not DisplayPublisher.publish

@@ -1,0 +1,311 @@
+"""Base classes for the views of multi-node labs.
+
+`LabWatch` is the logic: it samples frames of a lab as time passes, and applies the buttons' actions
+to nodes and links, all through the lab. `LabView` shows a watch's recorder in a notebook, with
+buttons for faults and, in `sim`, for time.
+
+In `sim`, time is frozen between cells unless the reader starts playback (`timed.py`).
+"""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable
+from contextlib import suppress
+from threading import Event as Flag
+from threading import RLock, Thread
+from typing import Any, ClassVar, Literal, Self
+
+from redislab.labs.core.network import NetworkLab
+from redislab.labs.core.refusals import refusal
+from redislab.labs.scenarios.scenario import Scenario
+from redislab.views.core.controls import Control
+from redislab.views.core.recording import Frame, Recorder, Recording
+from redislab.views.core.timed import TimedView
+
+SAMPLE_SECONDS = 0.25  # between two frames while time passes
+SAMPLES_MAX = 240  # per `run_for`: a long wait is sampled more coarsely
+TICK_SAMPLES_MAX = 4  # per playback step
+TICK_WORK_SECONDS = 0.25  # a step that takes longer is cut short
+
+Signal = Literal["kill", "pause", "resume"]
+
+
+def check_signal(lab: Any, node: str, action: Signal) -> None:
+    """Raise a refusal if a signal would not change a node, so that its button gives an answer."""
+    state = lab.backend.state(node)
+    if state not in {"running", "paused"}:
+        raise refusal(ValueError(f'{node} is not running. Press "restart" to bring it back.'))
+    if (action, state) == ("pause", "paused"):
+        raise refusal(ValueError(f"{node} is already paused."))
+    if (action, state) == ("resume", "running"):
+        raise refusal(ValueError(f"{node} is not paused."))
+
+
+class LabWatch(ABC):
+    """Records frames of a lab and performs the actions of its views' buttons.
+
+    Attributes:
+        lab: The lab being watched.
+    """
+
+    def __init__(self, lab: NetworkLab) -> None:
+        self.lab = lab
+        self._lock = RLock()  # both the sampling thread and the cell thread record frames
+
+    @classmethod
+    def of(cls, lab: Any) -> Self:
+        """Return the lab's shared watch of this class, creating it on first use."""
+        if cls.__name__ not in lab.attachments:
+            lab.attachments[cls.__name__] = cls(lab)
+        watch: Self = lab.attachments[cls.__name__]
+        return watch
+
+    @abstractmethod
+    def sample(self) -> None:
+        """Record a frame now."""
+
+    def kill(self, node: str) -> None:
+        """Kill a node with `kill -9`."""
+        self.do(lambda: self.lab.kill(node))
+
+    def restart(self, node: str) -> None:
+        """Restart a node at the same address."""
+        self.do(lambda: self.lab.restart(node))
+
+    def pause(self, node: str) -> None:
+        """Suspend a node's process."""
+        self.do(lambda: self.lab.pause(node))
+
+    def resume(self, node: str) -> None:
+        """Resume a suspended node."""
+        self.do(lambda: self.lab.resume(node))
+
+    def cut(self, a: str, b: str) -> None:
+        """Block all traffic between two hosts."""
+        self.do(lambda: self.lab.cut(a, b))
+
+    def delay(self, a: str, b: str, seconds: float) -> None:
+        """Add latency between two hosts."""
+        self.do(lambda: self.lab.delay(a, b, seconds))
+
+    def drop(self, a: str, b: str) -> None:
+        """Discard the data in flight between two hosts and break their connections."""
+        self.do(lambda: self.lab.drop(a, b))
+
+    def heal(self) -> None:
+        """Undo every cut and delay."""
+        self.do(self.lab.heal)
+
+    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
+        """Advance by one playback step, in one to four equal parts with a frame after each.
+
+        Args:
+            seconds: The duration, on the lab's clock.
+            run: The function that advances time, with any workload; None means `step`.
+        """
+        run = self.step if run is None else run
+        began = time.perf_counter()
+        steps = max(1, min(TICK_SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
+        for _ in range(steps):
+            run(seconds / steps)
+            self.sample()
+            if time.perf_counter() - began > TICK_WORK_SECONDS:
+                break
+
+    def advance_time(self, seconds: float) -> None:
+        """Advance the lab's clock, recording frames along the way."""
+        steps = max(1, min(SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
+        for _ in range(steps):
+            self.step(seconds / steps)
+            self.sample()
+
+    def step(self, seconds: float) -> None:
+        """Advance time to the next frame."""
+        self.lab.run_for(seconds)
+
+    def do(self, action: Callable[[], object]) -> None:
+        """Run an action on the lab, recording a frame before and after it."""
+        self.sample()
+        action()
+        self.sample()
+
+    def add(self, recorder: Recorder, frame: Frame) -> None:
+        """Add a frame, and the lab's events, to a recording."""
+        if self.lab.closed:  # closed while sampling, so unresponsive nodes are not real failures
+            return
+        recorder.sync_events(self.lab.events)
+        last = recorder.last
+        # In `sim`, only the sampling itself advances time between cells; skip such unchanged
+        # frames.
+        if last is None or last.state != frame.state or frame.time - last.time > SAMPLE_SECONDS / 2:
+            recorder.add(frame)
+
+
+class LabView(TimedView):
+    """A view of a `LabWatch`, with its buttons and, in real time, a sampling thread.
+
+    In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
+    `sim`, where time is frozen between cells, frames are sampled as time is advanced.
+    """
+
+    watch_class: ClassVar[type[Any]]
+    """The class of the watch that records this view's frames."""
+
+    def __init__(self, watch: LabWatch, recorder: Recorder) -> None:
+        super().__init__(recorder, steps_time=watch.lab.world == "sim")
+        self.watch = watch
+        self._closed = Flag()
+        if recorder.last is None or not watch.lab.closed:  # a closed lab shows what was recorded
+            watch.sample()
+        if not self._steps_time:
+            Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
+
+    @classmethod
+    def of(cls, lab: Any) -> Self:
+        """Return a view of a lab."""
+        make: Any = cls
+        view: Self = make(cls.watch_class.of(lab))
+        return view
+
+    @classmethod
+    def from_replay(
+        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
+    ) -> Self:
+        """Replay a scenario on a fresh lab up to a given time, and return the lab's view.
+
+        Args:
+            lab: A lab created by `run.start`.
+            run: The scenario to replay.
+            time: The time to stop at, in seconds of the lab's clock; None means the end.
+            recording: A recording of the run, whose frames the view starts with.
+        """
+        cls.watch_class.of(lab).replay_until(run, time, recording)
+        return cls.of(lab)
+
+    def close(self) -> None:
+        """Stop sampling frames; the recording stays displayed."""
+        self.hold()
+        self._closed.set()
+        self.publish()
+        super().close()
+
+    def refresh(self) -> None:
+        """Sample a frame after a cell, which may have changed the lab directly."""
+        if not self._closed.is_set() and not self.watch.lab.closed:
+            self.watch.sample()
+            self.update_choices()
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the view or its lab was closed."""
+        return self._closed.is_set() or self.watch.lab.closed
+
+    def controls(self) -> list[Any]:
+        """Return the rows of buttons, or none if the view is closed."""
+        return [] if self._closed.is_set() else super().controls()
+
+    def before_action(self) -> None:
+        """Reopen a lab that is closed, if that is possible."""
+        if self.watch.lab.closed:
+            self.reopen()
+
+    def reopen(self) -> None:
+        """Continue after the lab was closed, in subclasses that support it.
+
+        Raises:
+            RuntimeError: The lab cannot be reopened.
+        """
+        raise refusal(RuntimeError("the lab is closed; run its cell again"))
+
+    def node_row(self) -> list[Control]:
+        """Return a node selector and the buttons that act on the selected node."""
+        return [
+            Control("choice", "node", options=self._nodes()),
+            self.button("kill -9", lambda: self._signal("kill"), "kill the process"),
+            self.button("restart", lambda: self.watch.restart(self.node), "start it again"),
+            self.button("pause", lambda: self._signal("pause"), "SIGSTOP: it stands still"),
+            self.button("resume", lambda: self._signal("resume"), "SIGCONT"),
+        ]
+
+    def _signal(self, action: Signal) -> None:
+        check_signal(self.watch.lab, self.node, action)
+        getattr(self.watch, action)(self.node)
+
+    def link_row(self) -> list[Control]:
+        """Return a link selector and the buttons that act on links."""
+        return [
+            Control("choice", "link", options=self._links()),
+            self.button("cut", lambda: self.watch.cut(*self.link), "let nothing through"),
+            self.button(
+                "drop", lambda: self.watch.drop(*self.link), "lose what is under way, once"
+            ),
+            self.button("heal all", self._heal, "undo every cut and delay"),
+        ]
+
+    def run_buttons(self) -> list[Control]:
+        """Return the buttons that advance time by one and by ten seconds."""
+        return [
+            self.button("run 1 s", lambda: self._run(1.0), "let a second pass"),
+            self.button("run 10 s", lambda: self._run(10.0), "let ten seconds pass"),
+        ]
+
+    def _run(self, seconds: float) -> None:
+        self.watch.advance_time(seconds)
+
+    def _heal(self) -> None:
+        self.watch.heal()
+
+    @property
+    def node(self) -> str:
+        """The selected node."""
+        return str(self.panel["node"].value)
+
+    @property
+    def link(self) -> tuple[str, str]:
+        """The two hosts of the selected link."""
+        a, b = str(self.panel["link"].value).split(" - ")
+        return a, b
+
+    def switch_watch(self, watch: LabWatch, recorder: Recorder) -> None:
+        """Switch the view and its buttons to another lab's watch and recorder."""
+        self.hold()
+        self.watch = watch
+        self.show(recorder)
+        self.update_choices()
+
+    def update_choices(self) -> None:
+        """Update the node and link selectors, keeping each selection if it still exists."""
+        for name, options in (("node", self._nodes()), ("link", self._links())):
+            if name in self.panel:
+                self.panel[name].set_options(options)
+
+    def _nodes(self) -> list[str]:
+        return list(self.watch.lab.nodes)
+
+    def _links(self) -> list[str]:
+        names = self._nodes()
+        links = [f"{a} - {b}" for at, a in enumerate(names) for b in names[at + 1 :]]
+        return links + [f"client - {name}" for name in names]
+
+    def pass_time(self, seconds: float) -> None:
+        """Advance time by one playback step."""
+        self.watch.tick(seconds)
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Handle a time step, or select the node or link that the reader clicked."""
+        if message.get("type") == "step":
+            self.take_step(message.get("turn"))
+            return
+        target = str(message.get("target", ""))
+        field = "link" if " - " in target else "node"
+        reversed_target = " - ".join(reversed(target.split(" - ")))
+        for chosen in (target, reversed_target):
+            if field in self.panel and chosen in self.panel[field].values:
+                self.panel[field].value = chosen
+
+    def _keep_sampling(self) -> None:
+        while not self._closed.wait(SAMPLE_SECONDS) and not self.watch.lab.closed:
+            with suppress(Exception):  # the lab was closed between two frames
+                self.watch.sample()

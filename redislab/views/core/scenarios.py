@@ -1,0 +1,257 @@
+"""Base classes for views that can rewind, fork, export and import their lab's scenario.
+
+Such a view can return to any moment of the run, which it reproduces from the seed and the recorded
+actions, and continue from there in a new lab with the same history. The reader can export the run
+as a scenario or a program (the buttons under the drawing, static/scenario-tools.js), and import a
+scenario.
+"""
+
+from __future__ import annotations
+
+import re
+import warnings
+from collections.abc import Callable, Mapping
+from typing import Any, Generic, TypeVar
+from weakref import WeakSet
+
+from redislab.labs.core import registry
+from redislab.labs.core.refusals import refusal
+from redislab.labs.scenarios.actions import Action
+from redislab.labs.scenarios.options import IgnoredOptionWarning
+from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.scenarios.scenario import Scenario
+from redislab.server.configuration.file import ConfigError
+from redislab.views.core.errors import describe
+from redislab.views.core.lab_view import SAMPLE_SECONDS, SAMPLES_MAX, LabView, LabWatch
+from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.worlds.base import WorldError
+
+AnyLab = TypeVar("AnyLab", bound=RecordedLab)
+
+IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
+_NOT_SAVED = "This run is too large or too unusual to be saved or repeated."
+# Validation errors quote the file's values as Python spells them.
+_IN_JSON = {"None": "null", "True": "true", "False": "false"}
+_CONSTANT = re.compile(rf"\b({'|'.join(_IN_JSON)})\b")
+
+
+class Rewindable:
+    """A mixin for watches that can replay a recorded scenario up to any moment.
+
+    Attributes:
+        lab: The lab being watched.
+        recorder: The recorder of the view's frames.
+    """
+
+    lab: Any
+    recorder: Recorder
+
+    def sample(self) -> None:
+        """Record a frame now."""
+        raise NotImplementedError
+
+    def recorder_of(self, _kind: str) -> Recorder:
+        """Return the recorder for a kind of recording, for watches that have several."""
+        return self.recorder
+
+    def replay_until(
+        self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
+    ) -> None:
+        """Replay a scenario on the lab, which must be in its initial state.
+
+        Args:
+            scenario: The scenario to replay.
+            until: The time to stop at, in seconds of the lab's clock; None means the end.
+            seen: A recording of that run. Without it, frames are sampled during the replay, which
+                is slower.
+        """
+        ends = scenario.seconds if until is None else min(until, scenario.seconds)
+        if seen is None:
+            every = max(SAMPLE_SECONDS, (ends - self.lab.now) / SAMPLES_MAX)
+            scenario = scenario.before(ends).with_polls(self.lab.now, every)
+        else:
+            scenario = scenario.without_polls().before(ends)
+            recorder = self.recorder_of(seen.kind)
+            recorder.prefill(seen, ends)
+            if recorder.last is not None:
+                self.restore_state(recorder.last.state)
+        scenario.replay_on(self.lab, ends, lambda action, _: self.replay_action(action))
+        self.sample()
+
+    def replay_action(self, action: Action) -> None:
+        """Replay a recorded action; a "look" action records a frame."""
+        if action.do == "look":
+            self.sample()
+        else:
+            action.apply(self.lab)
+
+    def restore_state(self, state: Mapping[str, Json]) -> None:
+        """Restore the last known state of unresponsive nodes from the last frame."""
+
+    def export_scenario(self) -> Mapping[str, Json]:
+        """Return the run so far as a scenario and as code; empty if it cannot be serialized."""
+        try:
+            scenario = self.lab.scenario()
+        except ValueError:  # the lab's arguments cannot be represented in JSON
+            return {}
+        return {"scenario": scenario.to_json(), "code": scenario.code()}
+
+
+class ScenarioWatch(Rewindable, LabWatch, Generic[AnyLab]):
+    """A rewindable watch of a multi-node lab."""
+
+    lab: AnyLab
+
+    def run_for(self, seconds: float) -> None:
+        """Advance time, recording frames along the way."""
+        self.advance_time(seconds)
+
+
+class ScenarioView(LabView, Generic[AnyLab]):
+    """A lab view that can fork its run at an earlier moment and import scenarios."""
+
+    watch: ScenarioWatch[AnyLab]
+
+    kind = ""
+    """The kind of recording to show, if the watch records several kinds."""
+
+    def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
+        super().__init__(watch, watch.recorder_of(self.kind))
+        self._original_lab = watch.lab
+        self._forked: WeakSet[RecordedLab] = WeakSet()
+
+    def close(self) -> None:
+        """Stop sampling frames, and close all forks if the original lab is closed."""
+        super().close()
+        if self._original_lab.closed:
+            for lab in list(self._forked):
+                lab.close()
+
+    @property
+    def lab(self) -> AnyLab:
+        """The lab being shown: the original one, or the latest fork."""
+        return self.watch.lab
+
+    def fork(self, time: float | None = None) -> AnyLab:
+        """Rewind to a moment and continue from there in a new lab with the same history.
+
+        The previously shown lab is left unchanged, because cells may still use it.
+
+        Args:
+            time: The moment, in seconds of the lab's clock; None means now.
+
+        Raises:
+            WorldError: The world is not `sim`, so the run cannot be repeated.
+        """
+        self._check_sim()
+        try:
+            before = self.lab.scenario()
+        except ValueError as error:
+            refusal(error, _NOT_SAVED)
+            raise
+        self._replay_in_new_lab(before, before.seconds if time is None else time, self.recording)
+        self.show_message(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
+        return self.lab
+
+    def load(self, scenario: Scenario | str | bytes) -> AnyLab:
+        """Replay a scenario to its end and show the new lab, leaving the previous lab unchanged.
+
+        Args:
+            scenario: A scenario, or its JSON.
+
+        Raises:
+            ValueError: The scenario is not valid for this kind of lab; a one-line message says why.
+            WorldError: The world is not `sim`, so the replay would take real time.
+        """
+        self._check_sim()
+        self._replay_in_new_lab(self.lab.read_scenario(scenario), None)
+        self.show_message(
+            f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it."
+        )
+        return self.lab
+
+    def reopen(self) -> None:
+        """Fork the closed lab, so that the buttons still work after the lesson's last cell.
+
+        Raises:
+            RuntimeError: The run was in real time, or the view is closed.
+        """
+        if self.lab.world != "sim" or self._closed.is_set():
+            super().reopen()
+        self.fork()
+        self.show_message("The lab was closed. This is a new one with the same past.")
+
+    def _check_sim(self) -> None:
+        if self._closed.is_set():
+            raise refusal(RuntimeError("this view is closed: run its cell again"))
+        if self.lab.world != "sim":
+            error = WorldError(
+                f"a run in the world {self.lab.world!r} cannot be repeated: use 'sim'"
+            )
+            raise refusal(error, "A run in real time cannot be repeated.")
+
+    def _replay_in_new_lab(
+        self, scenario: Scenario, until: float | None, seen: Recording | None = None
+    ) -> None:
+        with registry.untracked():
+            lab = scenario.start("sim")
+        watch = type(self.watch).of(lab)
+        try:
+            watch.replay_until(scenario, until, seen)
+        except BaseException:
+            lab.close()
+            raise
+        self._forked.add(lab)
+        self._original_lab.adopt(lab)
+        self.switch_watch(watch, watch.recorder_of(self.kind))
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Handle fork, export and import commands; pass other messages to the base class."""
+        kind = message.get("type")
+        if kind == "fork":
+            self._run_tool_action("Fork from here", lambda: self.fork(float(message["time"])))
+        elif kind == "scenario":
+            run = self.watch.export_scenario()
+            self.send({"type": "scenario", **run})
+            if not run:
+                self.show_message(_NOT_SAVED)
+        elif kind == "load":
+            self._run_tool_action("Import scenario", lambda: self._import(str(message["text"])))
+        else:
+            super().receive(message)
+
+    def _run_tool_action(self, label: str, action: Callable[[], object]) -> None:
+        """Run the action of a button under the drawing, and show any error there."""
+        try:
+            action()
+        except Exception as error:
+            self.show_message(f"{label}: {describe(error)}")
+
+    def _import(self, text: str) -> None:
+        """Load a reader's file, which may contain anything."""
+        self._check_sim()
+        try:
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
+                scenario = self.lab.read_scenario(text)
+        except ValueError as error:
+            raise refusal(error, f"The file cannot be used: {_problem_with_file(error)}") from None
+        if scenario.seconds > IMPORT_SECONDS_MAX:
+            raise refusal(ValueError("This scenario is longer than a day, too long to play here."))
+        try:
+            self.load(scenario)
+        except Exception as error:  # options of actions are checked only by the lab's own methods
+            why = "a setting or an action does not fit its lab"
+            if isinstance(error, ConfigError):
+                why = f"Redis rejects its configuration: {error}"
+            raise refusal(ValueError(f"This scenario cannot be played: {why}")) from error
+
+
+def _problem_with_file(error: ValueError) -> str:
+    """Reword a validation error in terms of the JSON file."""
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, TypeError):  # whose message is Python's own
+            return "a setting has a value of the wrong type"
+        cause = cause.__context__
+    return _CONSTANT.sub(lambda found: _IN_JSON[found[0]], str(error))

@@ -1,0 +1,117 @@
+"""Render recordings as standalone HTML, for the website, executed notebooks and files.
+
+A fragment has three layers, and a page uses the best one that it can:
+
+1. The static fallback (`fallback`): a table and, where useful, an SVG picture. This is what GitHub,
+   nbconvert without scripts, print, and browsers without JavaScript show.
+2. The recording as JSON, replayed by the site's JavaScript module. The module is located relative
+   to the page: Sphinx writes the path to the site's root into `<html data-content_root>`, and the
+   files of `redislab/views/static/` are served below it at `STATIC_PATH`.
+3. The same module embedded in the fragment, for pages without those files (a notebook opened in
+   JupyterLab, an HTML export). `fragment(..., inline=False)` or `for_site` omits it.
+
+Fragments have no id, so the same view can appear twice on a page. The short script at the end of
+each fragment mounts all fragments that are not mounted yet.
+"""
+
+from __future__ import annotations
+
+import html
+from collections.abc import MutableMapping
+from typing import Any
+
+from redislab.views.core.assets import packed_assets
+from redislab.views.core.fallback import fallback_html
+from redislab.views.core.recording import Recording
+
+STATIC_PATH = "_static/redislab/"
+
+_PACKED_OPEN = '<script type="text/plain" data-redislab-assets>'
+_WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
+
+# Load the site's module if there is a site, or else the one embedded in the page's fragments. All
+# fragments chain on one promise, so the module is loaded once, and no fragment draws before the
+# files of the other fragments are unpacked.
+_BOOT = """\
+const root = document.documentElement.dataset.content_root;
+const packed = [...document.querySelectorAll("script[data-redislab-assets]:not([data-used])")];
+packed.forEach((one) => { one.dataset.used = ""; });
+async function load(view) {
+  if (root !== undefined) {
+    return view ?? import(new URL(root + "%(path)sredislab-view.js", location.href).href);
+  }
+  const files = {};
+  for (const one of packed) {
+    const bytes = Uint8Array.from(atob(one.textContent), (letter) => letter.charCodeAt(0));
+    const plain = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"));
+    Object.assign(files, await new Response(plain).json());
+  }
+  if (!view && !files["redislab-view.js"]) return null;
+  view ??= await import(URL.createObjectURL(
+    new Blob([files["redislab-view.js"]], { type: "text/javascript" })));
+  view.use(files);
+  return view;
+}
+window.redislabReady = (window.redislabReady ?? Promise.resolve(null)).then(load);
+(await window.redislabReady)?.mountAll();
+"""
+
+
+def recording_html(recording: Recording, *, inline: bool = True) -> str:
+    """Return an HTML fragment that replays the recording.
+
+    With `inline`, the fragment embeds the JavaScript (about 12 kB packed) and works on any page.
+    Without it, the fragment works on a site that serves the static files at `STATIC_PATH`, and
+    shows the static fallback elsewhere.
+    """
+    data = recording.to_json().replace("<", "\\u003c")  # no "</script>" inside the script
+    packed = f"{_PACKED_OPEN}{packed_assets(recording.kind)}</script>" if inline else ""
+    label = html.escape(_aria_label(recording))
+    return (
+        f'<div class="redislab-view" role="group" aria-label="{label}">'
+        f"{fallback_html(recording)}"
+        f'<script type="application/json">{data}</script></div>'
+        f'{packed}<script type="module">{_BOOT % {"path": STATIC_PATH}}</script>'
+    )
+
+
+def page_html(recording: Recording) -> str:
+    """Return a complete, self-contained HTML page with one replay."""
+    return (
+        '<!doctype html><html lang="en"><head><meta charset="utf-8">'
+        '<meta name="viewport" content="width=device-width, initial-scale=1">'
+        f"<title>{html.escape(recording.title)}</title>"
+        "<style>:root{color-scheme:light dark}body{max-width:60rem;margin:1rem auto;padding:0 1rem;"
+        "font-family:system-ui,sans-serif}</style></head><body>"
+        f"<main>{recording_html(recording)}</main></body></html>\n"
+    )
+
+
+def for_site(notebook: MutableMapping[str, Any]) -> None:
+    """Prepare an executed notebook (nbformat 4, as parsed JSON) for the website, in place.
+
+    Widgets would not work without their kernel, so an output with both a widget and HTML keeps only
+    the HTML. The widget state and the scripts embedded in fragments are removed.
+    """
+    notebook.get("metadata", {}).pop("widgets", None)
+    for cell in notebook.get("cells", []):
+        for output in cell.get("outputs", []):
+            data = output.get("data", {})
+            page = data.get("text/html")
+            if page is None:
+                continue
+            data.pop(_WIDGET_VIEW, None)
+            text = "".join(page) if isinstance(page, list) else page
+            data["text/html"] = _without_packed(text)
+
+
+def _without_packed(text: str) -> str:
+    """Cut the packed assets out of a page's fragments."""
+    kept, *rest = text.split(_PACKED_OPEN)
+    return kept + "".join(part.partition("</script>")[2] for part in rest)
+
+
+def _aria_label(recording: Recording) -> str:
+    """Return a view's screen reader label: its title, and its question if it has one."""
+    question = recording.meta.get("question")
+    return f"{recording.title}: {question}" if isinstance(question, str) else recording.title

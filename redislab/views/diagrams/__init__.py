@@ -1,0 +1,1 @@
+"""Charts, space-time diagrams and state-machine diagrams of finished runs."""

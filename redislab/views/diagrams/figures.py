@@ -1,0 +1,434 @@
+"""Plotly charts of benchmark and experiment results, in the book's style.
+
+Every figure has a title, and alternative text in `layout.meta["alt"]`. Nothing is loaded from other
+sites: a notebook gets the figure as data for JupyterLab's own plotly, and the website draws the
+same data with its single copy of plotly.js, in the colors of the reader's theme. Colors and
+backgrounds are legible in both light and dark themes.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import plotly.graph_objects as go
+import plotly.io
+
+from redislab.benchmark.results import Result
+from redislab.experiments.replica_outage import Outage
+
+COLORS = ("#3b82d6", "#1f9d8a", "#c98a1b", "#8e63d9", "#d9534f", "#7b8794")
+INK = "#7b8794"  # readable on white and on near-black
+GRID = "rgba(123, 135, 148, 0.25)"
+PERCENTILE_TICKS = (0.0, 50.0, 90.0, 99.0, 99.9, 99.99, 99.999)
+
+# Only data goes into a notebook, not 4 MB of plotly.js with the first figure.
+plotly.io.renderers.default = "plotly_mimetype"
+
+
+def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
+    """Return an empty figure in the book's style; `x` and `y` are the axis titles."""
+    axis = {"gridcolor": GRID, "zerolinecolor": GRID, "linecolor": GRID, "ticks": ""}
+    return go.Figure(
+        layout={
+            "template": "none",
+            "title": {
+                "text": title,
+                "x": 0,
+                "xref": "paper",
+                "y": 0.97,
+                "yanchor": "top",
+                "font": {"size": 16},
+            },
+            "meta": {"alt": alt},
+            "font": {"family": "system-ui, sans-serif", "size": 13, "color": INK},
+            "colorway": list(COLORS),
+            "paper_bgcolor": "rgba(0,0,0,0)",
+            "plot_bgcolor": "rgba(0,0,0,0)",
+            "height": height,
+            "margin": {"l": 64, "r": 24, "t": 80, "b": 52},
+            "xaxis": {**axis, "title": {"text": x}},
+            "yaxis": {**axis, "title": {"text": y}, "rangemode": "tozero"},
+            "legend": {"orientation": "h", "x": 0, "y": 1.02, "yanchor": "bottom"},
+            "hovermode": "closest",
+        }
+    )
+
+
+def throughput(results: Mapping[str, Result], *, title: str = "Throughput over time") -> go.Figure:
+    """Plot the requests per second in each window of each labeled run."""
+    summary = "; ".join(f"{name}: {one.throughput:,.0f} a second" for name, one in results.items())
+    figure = styled_figure(
+        title,
+        alt=f"Line chart of requests a second over time. On the whole: {summary}.",
+        x="seconds since the run began",
+        y="requests a second",
+    )
+    for name, result in results.items():
+        figure.add_scatter(
+            x=[round(one.start_s + one.duration_s, 3) for one in result.windows],
+            y=[round(one.throughput, 1) for one in result.windows],
+            name=name,
+            mode="lines",
+            hovertemplate="%{y:,.0f} a second at %{x} s",
+        )
+    return figure
+
+
+def latency(results: Mapping[str, Result], *, title: str = "Latency by percentile") -> go.Figure:
+    """Plot latency by percentile for each labeled run.
+
+    The percentile axis counts nines: 90, 99 and 99.9% are equally spaced, because latencies differ
+    most in the tail.
+    """
+    summary = "; ".join(
+        f"{name}: median {one.p50_ms:.3g} ms, 99th percentile {one.p99_ms:.3g} ms"
+        for name, one in results.items()
+    )
+    figure = styled_figure(
+        title,
+        alt=f"Latency against percentile on an axis that counts nines. {summary}.",
+        x="percentile",
+        y="latency (ms)",
+    )
+    for name, result in results.items():
+        points = latency_curve(result)
+        figure.add_scatter(
+            x=[round(_nines(percentile), 4) for percentile, _ in points],
+            y=[value for _, value in points],
+            name=name,
+            mode="lines",
+            line={"shape": "hv"},
+            customdata=[round(percentile, 4) for percentile, _ in points],
+            hovertemplate="%{customdata} % within %{y:.3g} ms",
+        )
+    figure.update_xaxes(
+        tickvals=[_nines(percentile) for percentile in PERCENTILE_TICKS],
+        ticktext=[f"{percentile:g}" for percentile in PERCENTILE_TICKS],
+    )
+    shown = [value for result in results.values() for _, value in latency_curve(result)]
+    figure.update_yaxes(rangemode="normal", **_log_axis(shown))
+    return figure
+
+
+def latency_curve(result: Result, points_max: int = 200) -> list[tuple[float, float]]:
+    """Return ascending (percentile, latency in ms) points of a run, ending at the maximum.
+
+    The maximum is placed at the percentile of the second-to-last request, because 100% has
+    infinitely many nines.
+    """
+    histogram = result.histogram
+    if not histogram.total:
+        return []
+    last_percentile = 100.0 * (1 - 1 / max(histogram.total, 2))
+    steps = [
+        100.0 - 100.0 * 10 ** -(at * _nines(last_percentile) / points_max)
+        for at in range(points_max + 1)
+    ]
+    return [(step, histogram.percentile_us(step) / 1000) for step in steps]
+
+
+def littles_law(
+    results: Mapping[str, Result], *, title: str = "Little's law, checked"
+) -> go.Figure:
+    """Plot throughput times mean response time against each run's requests in flight.
+
+    Each run is one point, and Little's law puts all points on the diagonal. Raises ValueError if
+    there are no runs.
+    """
+    if not results:
+        raise ValueError("no run to check the law on")
+    configured = [one.settings.clients * one.settings.pipeline for one in results.values()]
+    measured = [one.concurrency for one in results.values()]
+    top = max([*configured, *measured, 1.0]) * 1.3
+    low = min([*configured, *measured]) / 4
+    ratios = ", ".join(f"{b / a:.2f}" for a, b in zip(configured, measured, strict=True))
+    figure = styled_figure(
+        title,
+        alt="Throughput times mean response time against clients times pipeline, one point a run. "
+        f"The law says they are equal; measured over asked for: {ratios}.",
+        x="N: clients times pipeline",
+        y="X · R: throughput times mean RT",
+    )
+    figure.add_scatter(
+        x=[low, top],
+        y=[low, top],
+        mode="lines",
+        name="N = X · R",
+        line={"dash": "dot", "color": INK},
+        hoverinfo="skip",
+    )
+    figure.add_scatter(
+        x=configured,
+        y=[round(value, 3) for value in measured],
+        text=list(results),
+        name="runs",
+        mode="markers+text",
+        textposition="top left",
+        marker={"size": 10},
+        hovertemplate="%{text}: %{y:.1f} under way",
+    )
+    figure.update_xaxes(**_log_axis([low, top]))
+    figure.update_yaxes(rangemode="normal", **_log_axis([low, top]))
+    return figure
+
+
+def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = True) -> go.Figure:
+    """Plot throughput and p99 latency against one setting (`by`: "clients", "pipeline" ...).
+
+    Raises AttributeError if the runs have no such setting.
+    """
+    xs = [getattr(one.settings, by) for one in results]
+    summary = "; ".join(
+        f"{x}: {one.throughput:,.0f} a second, p99 {one.p99_ms:.3g} ms"
+        for x, one in zip(xs, results, strict=True)
+    )
+    figure = styled_figure(
+        title or f"Throughput and latency against {by}",
+        alt=f"Throughput and 99th percentile of latency by {by}. {summary}.",
+        x=by,
+        y="requests a second",
+    )
+    figure.add_scatter(
+        x=xs,
+        y=[round(one.throughput, 1) for one in results],
+        name="requests a second",
+        mode="lines+markers",
+    )
+    figure.add_scatter(
+        x=xs,
+        y=[one.p99_ms for one in results],
+        name="p99 (ms), right axis",
+        mode="lines+markers",
+        yaxis="y2",
+        line={"dash": "dash"},
+    )
+    figure.update_layout(
+        yaxis2={
+            "overlaying": "y",
+            "side": "right",
+            "title": {"text": "p99 (ms)"},
+            "rangemode": "tozero",
+            "showgrid": False,
+            "tickmode": "auto",  # otherwise ticks align with the left axis, at odd values
+            "nticks": 6,
+        },
+        margin={"r": 64},
+    )
+    if log:
+        figure.update_xaxes(type="log", tickvals=xs, ticktext=[str(x) for x in xs])
+    return figure
+
+
+@dataclass(frozen=True)
+class CapacityPlan:
+    """The number of nodes that a service needs for each of its requirements.
+
+    `needs` maps each requirement to a node count; `nodes` is the resulting total.
+    """
+
+    needs: Mapping[str, int]
+
+    @property
+    def nodes(self) -> int:
+        """The number of nodes needed, which is the largest count in `needs`."""
+        return max(self.needs.values())
+
+    @property
+    def reason(self) -> str:
+        """The requirement that needs the most nodes."""
+        return max(self.needs, key=lambda name: self.needs[name])
+
+
+def plan_capacity(
+    *,
+    peak_qps: float,
+    node_qps: float,
+    data_bytes: float,
+    node_bytes: float,
+    headroom: float = 0.5,
+) -> CapacityPlan:
+    """Compute the nodes for a peak load and a data set, using `headroom` of each node's limits.
+
+    Raises ValueError for values that are not positive.
+    """
+    if min(peak_qps, node_qps, data_bytes, node_bytes) <= 0 or not 0 < headroom <= 1:
+        raise ValueError("loads and limits must be positive, and headroom must be in (0, 1]")
+    return CapacityPlan(
+        {
+            "requests at the peak": math.ceil(peak_qps / (node_qps * headroom)),
+            "data in memory": math.ceil(data_bytes / (node_bytes * headroom)),
+        }
+    )
+
+
+def capacity(plans: Mapping[str, CapacityPlan], *, title: str = "Nodes needed") -> go.Figure:
+    """Plot a labeled bar for the nodes that each plan needs for each requirement."""
+    summary = "; ".join(
+        f"{name}: {plan.nodes:,} nodes, because of {plan.reason}" for name, plan in plans.items()
+    )
+    figure = styled_figure(title, alt=f"Bar chart of nodes needed. {summary}.", x="nodes", y="")
+    reasons = list(dict.fromkeys(reason for plan in plans.values() for reason in plan.needs))
+    for reason in reasons:
+        counts = [plan.needs.get(reason, 0) for plan in plans.values()]
+        figure.add_bar(
+            y=list(plans),
+            x=counts,
+            name=reason,
+            orientation="h",
+            text=[f"{count:,}" for count in counts],
+            textposition="auto",
+            hovertemplate="%{x:,} nodes for %{y}",
+        )
+    figure.update_layout(barmode="group", height=140 + 70 * len(plans))
+    figure.update_yaxes(automargin=True, autorange="reversed", rangemode="normal")
+    return figure
+
+
+def read_scaling(
+    capacity: float,
+    *,
+    measured: Mapping[float, Mapping[int, float]],
+    shares: Sequence[float] = (0.05, 0.2, 0.5),
+    replicas_max: int = 8,
+) -> go.Figure:
+    """Plot the combined throughput of a master and its replicas against the replica count.
+
+    The lines show min(C / w, N C / (1 - w)): the master takes all writes and the replicas all
+    reads.
+
+    Args:
+        capacity: C, the capacity of one server, in requests per second.
+        measured: For each share of writes, the measured throughput by number of replicas.
+        shares: w, the shares of writes to draw a line for.
+        replicas_max: The largest number of replicas on the lines.
+    """
+
+    def rule(writes: float, replicas: float) -> float:
+        return min(capacity / writes, replicas * capacity / (1 - writes))
+
+    summary = "; ".join(
+        f"{writes:.0%} writes: {rule(writes, 1):,.0f} with one replica, "
+        f"{rule(writes, replicas_max):,.0f} with {replicas_max}"
+        for writes in shares
+    )
+    figure = styled_figure(
+        "Replicas multiply reads; writes set the limit",
+        alt=f"Requests a second against the number of replicas, by the rule. {summary}.",
+        x="replicas",
+        y="requests a second",
+    )
+    grid = [1 + step / 10 for step in range(10 * replicas_max - 9)]
+    for writes, color in zip(shares, COLORS, strict=False):
+        figure.add_scatter(
+            x=grid,
+            y=[rule(writes, each) for each in grid],
+            name=f"{writes:.0%} writes",
+            mode="lines",
+            line={"color": color},
+            hoverinfo="skip",
+        )
+        points = measured.get(writes, {})
+        if points:
+            figure.add_scatter(
+                x=list(points),
+                y=[round(each) for each in points.values()],
+                name=f"{writes:.0%}, measured",
+                mode="markers",
+                marker={"color": color, "size": 9},
+                hovertemplate="%{x} replicas: %{y:,} a second",
+            )
+    return figure
+
+
+def outage_map(
+    outages: Sequence[Outage], *, backlog_bytes: int, reconnect_seconds: float
+) -> go.Figure:
+    """Plot the kind of resync after each outage, by outage length and write rate.
+
+    The curve is the predicted boundary: a partial resync works as long as the backlog holds
+    everything written during the outage and the `reconnect_seconds` after it.
+    """
+    marker_styles = {
+        "not noticed": (COLORS[5], "circle-open"),
+        "partial": (COLORS[1], "circle"),
+        "full": (COLORS[4], "x"),
+    }
+    tally = ", ".join(
+        f"{verdict}: {sum(one.verdict == verdict for one in outages)}" for verdict in marker_styles
+    )
+    size = f"{backlog_bytes / 2**20:g} MB"
+    figure = styled_figure(
+        f"What an outage costs, with a backlog of {size}",
+        alt="Each outage by its length and the rate of writes. Those below the curve of the rule "
+        f"were repaired by a partial copy, those above it by a full one. {tally}.",
+        x="outage (s)",
+        y="written meanwhile (kB/s)",
+    )
+    for verdict, (color, symbol) in marker_styles.items():
+        points = [one for one in outages if one.verdict == verdict]
+        figure.add_scatter(
+            x=[one.seconds for one in points],
+            y=[one.bytes_per_second / 1000 for one in points],
+            mode="markers",
+            name=f"{verdict} copy" if verdict != "not noticed" else verdict,
+            marker={"size": 11, "color": color, "symbol": symbol},
+            text=[f"missed {one.missed:,} bytes, sent {one.sent:,}" for one in points],
+            hovertemplate="%{x} s at %{y} kB/s: %{text}",
+        )
+    longest = max(one.seconds for one in outages)
+    border = [longest ** (step / 50) for step in range(51)]
+    figure.add_scatter(
+        x=border,
+        y=[backlog_bytes / 1000 / (each + reconnect_seconds) for each in border],
+        mode="lines",
+        name="the rule",
+        line={"color": INK, "dash": "dot"},
+        hoverinfo="skip",
+    )
+    lengths = sorted({one.seconds for one in outages})
+    rates = sorted({one.bytes_per_second / 1000 for one in outages})
+    figure.update_xaxes(type="log", tickvals=lengths, ticktext=[f"{each:g}" for each in lengths])
+    figure.update_yaxes(
+        type="log", tickvals=rates, ticktext=[f"{each:g}" for each in rates], rangemode="normal"
+    )
+    return figure
+
+
+def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -> go.Figure:
+    """Plot how many open-loop requests were due but not yet sent at the end of each window."""
+    summary = "; ".join(
+        f"{name}: at most {max((one.waiting for one in result.windows), default=0):,}"
+        for name, result in results.items()
+    )
+    figure = styled_figure(
+        title,
+        alt=f"Line chart of requests that wait for a free connection over time. {summary}.",
+        x="seconds since the run began",
+        y="requests waiting",
+    )
+    for name, result in results.items():
+        figure.add_scatter(
+            x=[round(one.start_s + one.duration_s, 3) for one in result.windows],
+            y=[one.waiting for one in result.windows],
+            name=name,
+            mode="lines",
+            hovertemplate="%{y:,} waiting at %{x} s",
+        )
+    return figure
+
+
+def _log_axis(values: Sequence[float]) -> dict[str, Any]:
+    """Return log-axis settings with ticks at powers of ten, and at 2 and 5 on a short axis."""
+    above = [value for value in values if value > 0] or [1.0]
+    low, high = math.floor(math.log10(min(above))), math.ceil(math.log10(max(above)))
+    factors = (1, 2, 5) if math.log10(max(above) / min(above)) < 1.5 else (1,)
+    marks = [factor * 10.0**power for power in range(low, high + 1) for factor in factors]
+    return {"type": "log", "tickvals": marks, "ticktext": [f"{mark:g}" for mark in marks]}
+
+
+def _nines(percentile: float) -> float:
+    """Return the number of nines in a percentile: 0 for 0%, 1 for 90%, 2 for 99%."""
+    return -math.log10(1 - percentile / 100)

@@ -1,0 +1,323 @@
+"""The space-time diagram: hosts as lines, messages as arrows between them, time downward.
+
+It draws the journal of a simulation (`worlds/sim/journal.py`), for any protocol. A describing
+function labels each arrow. The default, `describe`, parses RESP in both directions and recognizes a
+data set by its first bytes; a lab with another protocol supplies its own.
+
+Each frame is one message or one event, in chronological order. In the real worlds the kernel
+carries the messages, so the journal has only events.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from typing import Any, Literal
+
+from redislab.views.core.display import View
+from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.views.lessons.resp import printable
+from redislab.wire.replies import ReplyParser
+from redislab.wire.requests import ProtocolError, RequestParser
+from redislab.worlds.base import OBSERVER, Event
+from redislab.worlds.sim.journal import Message
+
+Tone = Literal["request", "reply", "data", "error", "quiet"]
+
+ENTRIES_MAX = 400  # more would not fit on a page or be readable
+LABEL_CHARS_MAX = 60  # characters of one command on an arrow
+COMMANDS_MAX = 3  # shown per message
+MERGE_SECONDS = 0.001  # data chunks sent within this interval become one arrow
+_ID = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
+# The handshake commands that a client library sends before its first request.
+_GREETINGS = frozenset({b"HELLO", b"CLIENT"})
+_CONNECTION_LABELS = {
+    "open": "connects",
+    "fin": "closes",
+    "rst": "resets the connection",
+}
+
+
+@dataclass(frozen=True)
+class Label:
+    """The text of an arrow and its tone (color): request, reply, data, error or quiet.
+
+    Data chunks that are sent together become one arrow, with the total size beside the text.
+    """
+
+    text: str
+    tone: Tone = "request"
+
+
+Describe = Callable[[Message], Label | None]
+"""A function that labels a message, or returns None to omit it."""
+
+
+def describe(message: Message) -> Label:
+    """Label a message by parsing it as RESP commands or a RESP reply."""
+    if message.kind != "data":
+        return Label(
+            _CONNECTION_LABELS[message.kind], "error" if message.kind == "rst" else "quiet"
+        )
+    data = message.data
+    if data.startswith((b"$EOF:", b"REDIS00")) or b"\r\nREDIS00" in data[:64]:
+        return Label("data set", "data")
+    if data.startswith(b"*"):
+        return _commands(data) or Label("data", "data")
+    if data.startswith(b"+CONTINUE"):
+        line, _, stream = data.partition(b"\r\n")
+        rest = f" · {len(stream):,} bytes of the stream" if stream else ""
+        return Label(_short(line) + rest, "reply")
+    if data[:1] in {b"+", b"-", b":", b"$", b"%", b"_", b"~", b">"}:
+        return _reply(data) or Label("data", "data")
+    if not data.strip(b"\n"):
+        return Label("a bare newline: be patient", "quiet")
+    return Label("data", "data")
+
+
+def _commands(data: bytes) -> Label | None:
+    try:
+        commands = RequestParser().feed(data)
+    except ProtocolError:
+        return None
+    shown = [_short(b" ".join(words)) for words in commands[:COMMANDS_MAX]]
+    if not shown:
+        return None
+    more = len(commands) - len(shown)
+    quiet = all(words[0].upper() in {b"PING", b"REPLCONF"} for words in commands)
+    text = " · ".join(shown) + (f" · {more:,} more" if more else "")
+    return Label(text, "quiet" if quiet else "request")
+
+
+def _short(data: bytes) -> str:
+    """Return bytes as text that fits beside an arrow, with 40-digit IDs cut to six digits."""
+    text = _ID.sub(r"\1…", printable(data[: 4 * LABEL_CHARS_MAX]))
+    return text if len(text) <= LABEL_CHARS_MAX else f"{text[: LABEL_CHARS_MAX - 2]} …"
+
+
+def _reply(data: bytes) -> Label | None:
+    try:
+        replies = ReplyParser().feed(data)
+    except ValueError:
+        return None
+    if not replies:
+        return None
+    first = replies[0]
+    if first.items is not None:
+        text = f"{len(first.items)} values"
+    elif first.text is None:
+        text = "null"
+    else:
+        text = ("" if first.kind == "$" else first.kind) + _short(first.text)
+    more = f" · {len(replies) - 1:,} more" if len(replies) > 1 else ""
+    return Label(text + more, "error" if first.is_error else "reply")
+
+
+@dataclass(frozen=True)
+class Entry:
+    """One message or event of the diagram.
+
+    Attributes:
+        kind: "message" or "event".
+        source: The sender; for an event, its host, or "" for the network.
+        target: The receiver; "" for an event.
+        sent: The send time, in seconds.
+        delivered: The arrival time; None if the message has not arrived or never will.
+        text: The label.
+        tone: The category that determines the color.
+        size: The size in bytes.
+        lost: The number of TCP retransmissions.
+        connection: The connection number.
+    """
+
+    kind: Literal["message", "event"]
+    source: str
+    target: str
+    sent: float
+    delivered: float | None
+    text: str
+    tone: str
+    size: int = 0
+    lost: int = 0
+    connection: int = 0
+
+
+def entries(
+    journal: Iterable[Message | Event],
+    *,
+    hosts: Collection[str] = (),
+    since: float = 0.0,
+    until: float = float("inf"),
+    describe: Describe = describe,
+    greetings: bool = False,
+    events: bool = True,
+) -> Iterator[Entry]:
+    """Yield the journal's messages and events that a diagram shows, in order.
+
+    Args:
+        journal: The journal of a simulation.
+        hosts: The hosts to show; empty means all except the lab's own observer.
+        since: Omit entries before this time, in seconds.
+        until: Omit entries after this time.
+        describe: The function that labels a message.
+        greetings: Whether to show the handshake of client libraries (HELLO, CLIENT).
+        events: Whether to show events.
+    """
+    handshaking: dict[int, str] = {}  # by connection, the client still in its handshake
+    for entry in journal:
+        if isinstance(entry, Event):
+            shown = not hosts or entry.node in hosts or not entry.node
+            if events and shown and since <= entry.time <= until:
+                text = f"{entry.kind} {entry.detail}".strip()
+                yield Entry("event", entry.node, "", entry.time, entry.time, text, "quiet")
+            continue
+        if not greetings and _is_greeting(entry, handshaking):
+            continue
+        ends = {entry.source, entry.target}
+        if OBSERVER in ends or (hosts and not ends <= set(hosts)):
+            continue
+        label = describe(entry) if since <= entry.sent <= until else None
+        if label is not None:
+            yield Entry(
+                "message",
+                entry.source,
+                entry.target,
+                entry.sent,
+                entry.delivered,
+                label.text,
+                label.tone,
+                len(entry.data),
+                entry.lost,
+                entry.connection,
+            )
+
+
+def merge_chunks(shown: Iterable[Entry]) -> Iterator[Entry]:
+    """Yield the entries, merging data chunks that were sent back to back.
+
+    A merged entry has the first chunk's label, the total size, and the last chunk's arrival time.
+    """
+    held: Entry | None = None
+    pieces = 0
+    for entry in shown:
+        if held is not None and _continues(held, entry):
+            delivered = None if None in {held.delivered, entry.delivered} else entry.delivered
+            held = replace(held, delivered=delivered, size=held.size + entry.size)
+            pieces += 1
+            continue
+        if held is not None:
+            yield _with_size(held, pieces)
+        held, pieces = entry, 1
+    if held is not None:
+        yield _with_size(held, pieces)
+
+
+def _continues(first: Entry, second: Entry) -> bool:
+    return (
+        first.tone == second.tone == "data"
+        and (first.source, first.connection) == (second.source, second.connection)
+        and second.sent - first.sent < MERGE_SECONDS
+    )
+
+
+def _with_size(entry: Entry, pieces: int) -> Entry:
+    if entry.tone != "data":
+        return entry
+    many = f" in {pieces} messages" if pieces > 1 else ""
+    return replace(entry, text=f"{entry.text}: {entry.size:,} bytes{many}")
+
+
+def _is_greeting(message: Message, handshaking: dict[int, str]) -> bool:
+    """Return whether a message is part of a client handshake, and update `handshaking`."""
+    if message.kind != "data":
+        return False
+    first = message.data.split(b"\r\n", 3)[2:3]
+    if first and message.data.startswith(b"*") and first[0].upper() in _GREETINGS:
+        handshaking[message.connection] = message.source
+    elif handshaking.get(message.connection) == message.source:
+        del handshaking[message.connection]
+    return message.connection in handshaking
+
+
+class SpaceTimeView(View):
+    """A space-time diagram of messages between hosts.
+
+    Args:
+        shown: The entries to draw, in order.
+        hosts: The hosts from left to right; empty means in order of appearance.
+        title: The title, also used by screen readers.
+
+    Raises:
+        ValueError: There are no entries, or more than `ENTRIES_MAX`.
+    """
+
+    def __init__(
+        self,
+        shown: Iterable[Entry],
+        *,
+        hosts: Sequence[str] = (),
+        title: str = "Messages between hosts",
+    ) -> None:
+        drawn = list(merge_chunks(shown))
+        if not drawn:
+            raise ValueError("there are no messages and no events here to draw")
+        if len(drawn) > ENTRIES_MAX:
+            raise ValueError(
+                f"{len(drawn):,} messages and events are more than a diagram can show"
+                f" ({ENTRIES_MAX}): choose a shorter time, or fewer hosts"
+            )
+        seen = [host for entry in drawn for host in (entry.source, entry.target) if host]
+        lines: list[Json] = list(hosts or dict.fromkeys(seen))
+        recorder = Recorder(
+            "spacetime",
+            title,
+            now=lambda: 0.0,
+            sample=dict,
+            meta={"hosts": lines, "pace": "steps"},
+            frames_max=ENTRIES_MAX,
+        )
+        for entry in drawn:
+            recorder.add(Frame(entry.sent, asdict(entry)))
+        super().__init__(recorder)
+
+
+def spacetime(
+    lab: Any,
+    *,
+    hosts: Sequence[Any] = (),
+    title: str = "Messages between hosts",
+    **filters: Any,
+) -> SpaceTimeView:
+    """Return a space-time diagram of the messages of a lab in `sim`.
+
+    Args:
+        lab: Any lab.
+        hosts: The hosts from left to right: node handles, node names, or "client".
+        title: The title, also used by screen readers.
+        filters: Options that select journal entries; see `entries`.
+
+    Raises:
+        ValueError: There is nothing to draw, or too much.
+    """
+    names = [str(host) for host in hosts]
+    return SpaceTimeView(entries(lab.journal, hosts=names, **filters), hosts=names, title=title)
+
+
+@fallback_for("spacetime")
+def _spacetime_fallback(recording: Recording) -> str:
+    rows = []
+    for frame in recording.frames:
+        entry = frame.state
+        route = str(entry["source"]) + (f" → {entry['target']}" if entry["target"] else "")
+        arrived = entry["delivered"]
+        after = (
+            f"{(float(arrived) - frame.time) * 1000:.2f} ms"
+            if isinstance(arrived, int | float) and entry["target"]
+            else ""
+        )
+        size = cell_text(entry["size"]) if entry["target"] else ""
+        rows.append((f"{frame.time:.4f}", route, str(entry["text"]), size, after))
+    head = ("time (s)", "from → to", "what", "bytes", "on the way")
+    return table_html(head, rows, numbers=(0, 3, 4))

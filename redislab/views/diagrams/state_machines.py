@@ -1,0 +1,319 @@
+"""State machine diagrams, drawn from the transition tables that the code runs on.
+
+`StatesView` draws a table {state: {answer: next state}} of names, and can step through the
+transitions of a real run. `handshake` draws the replication handshake
+(`server/replication/handshake.py`) and derives the transitions from a journal's messages, with the
+same functions that the replica uses. `failover` draws a Sentinel failover (`sentinel/failover.py`)
+and derives the transitions from the log lines that the table lists for each. `election` and
+`slot_migration` draw the two tables of Redis Cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from typing import Any, Literal
+
+from redislab.cluster import migration
+from redislab.cluster.election import STATES as ELECTION
+from redislab.cluster.migration import SlotState
+from redislab.sentinel.failover import STATES as FAILOVER
+from redislab.sentinel.failover import Outcome
+from redislab.sentinel.model import FailoverState
+from redislab.server.replication.handshake import (
+    COMMAND_SENT,
+    HANDSHAKE_STATES,
+    TRANSITIONS,
+    HandshakeEvent,
+    IllegalTransitionError,
+    ReplState,
+    advance,
+    classify,
+)
+from redislab.views.core.display import View
+from redislab.views.core.fallback import fallback_for, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.wire.requests import RequestParser
+from redislab.worlds.base import Event
+from redislab.worlds.sim.journal import Message
+
+Machine = Mapping[str, Mapping[str, str]]
+"""A transition table: {state: {answer: next state}}."""
+
+
+@dataclass(frozen=True)
+class StateChange:
+    """One transition in a run of a state machine.
+
+    Attributes:
+        time: The time, in seconds.
+        state: The state that is entered.
+        before: The state that was left; "" for the first.
+        answer: The input that triggered the transition.
+        detail: The message text, or other detail.
+    """
+
+    time: float
+    state: str
+    before: str = ""
+    answer: str = ""
+    detail: str = ""
+
+
+class StatesView(View):
+    """A diagram of a state machine, optionally with a run to step through.
+
+    Args:
+        machine: The transition table.
+        title: The title, also used by screen readers.
+        says: The caption of each state, such as the command sent on entering it.
+        walk: The transitions of a run; if empty, the diagram is static.
+    """
+
+    def __init__(
+        self,
+        machine: Machine,
+        *,
+        title: str,
+        says: Mapping[str, str] | None = None,
+        walk: Sequence[StateChange] = (),
+    ) -> None:
+        edges: list[Json] = [
+            [state, answer, target]
+            for state, answers in machine.items()
+            for answer, target in answers.items()
+        ]
+        states: list[Json] = list(machine)
+        recorder = Recorder(
+            "states",
+            title,
+            now=lambda: 0.0,
+            sample=dict,
+            meta={"states": states, "edges": edges, "says": dict(says or {}), "pace": "steps"},
+        )
+        for step in walk or (StateChange(0.0, ""),):
+            recorder.add(Frame(step.time, asdict(step)))
+        super().__init__(recorder)
+
+
+def handshake(
+    lab: Any = None, replica: Any = None, *, since: float = 0.0, title: str = ""
+) -> StatesView:
+    """Return a diagram of the replication handshake, drawn from its transition table.
+
+    Args:
+        lab: A lab in `sim` whose journal is stepped through; None draws only the state machine.
+        replica: The replica whose handshake is followed.
+        since: Ignore messages before this time, in seconds.
+        title: The title; a default is used if empty.
+    """
+    machine = {
+        step.value: {answer.value: target.value for answer, target in answers.items()}
+        for step, answers in TRANSITIONS.items()
+    }
+    says = {step.value: words for step, words in COMMAND_SENT.items()}
+    steps: Sequence[StateChange] = ()
+    if lab is not None:
+        steps = list(trace_handshake(lab.journal.messages, str(replica), since=since))
+    heading = title or (
+        "How a replica meets its master" if lab is None else f"How {replica} meets its master"
+    )
+    return StatesView(machine, title=heading, says=says, walk=steps)
+
+
+def trace_handshake(
+    messages: Iterable[Message], replica: str, *, since: float = 0.0
+) -> list[StateChange]:
+    """Derive a replica's handshake transitions from the messages of a simulation.
+
+    A replica opens connections only to its master. The master's replies are interpreted with
+    `classify` and `advance`, as the replica itself does.
+    """
+    walk: list[StateChange] = []
+    step, connection = ReplState.CONNECT, -1
+    pending: list[ReplState] = []  # commands that were sent and not yet answered
+    for message in messages:
+        if message.sent < since:
+            continue
+        arrived = message.sent if message.delivered is None else message.delivered
+        if message.source == replica and message.kind == "open":
+            if step is not ReplState.CONNECT:
+                _apply_answer(walk, message.sent, step, HandshakeEvent.LOST, "")
+            connection, pending = message.connection, []
+            step = _apply_answer(walk, message.sent, ReplState.CONNECT, HandshakeEvent.YES, "")
+        if message.connection != connection:
+            continue
+        if message.source == replica and message.kind == "data":
+            pending += _handshake_steps(message.data)
+            if step is ReplState.CONNECTING:
+                step = _apply_answer(walk, message.sent, step, HandshakeEvent.OPENED, "")
+            if step is ReplState.TRANSFER and b"ACK" in message.data:
+                step = _apply_answer(
+                    walk, message.sent, step, HandshakeEvent.LOADED, _line(message.data)
+                )
+        elif message.kind in {"fin", "rst"}:
+            step = _apply_answer(walk, arrived, step, HandshakeEvent.LOST, "")
+            connection = -1
+        elif message.kind == "data" and step in HANDSHAKE_STATES:
+            for line in message.data.split(b"\r\n"):
+                if not line or not pending or step not in HANDSHAKE_STATES:
+                    continue
+                # Skip steps whose command was not sent: a lab without a password sends no AUTH.
+                while step in HANDSHAKE_STATES and step is not pending[0]:
+                    step = _apply_answer(walk, arrived, step, HandshakeEvent.YES, "not asked")
+                pending.pop(0)
+                step = _apply_answer(
+                    walk, arrived, step, classify(step, line), line.decode("latin-1")
+                )
+    return walk
+
+
+_STEP_BY_COMMAND = {
+    b"ping": ReplState.RECEIVE_PING,
+    b"auth": ReplState.RECEIVE_AUTH,
+    b"listening-port": ReplState.RECEIVE_PORT,
+    b"ip-address": ReplState.RECEIVE_IP,
+    b"capa": ReplState.RECEIVE_CAPA,
+    b"psync": ReplState.RECEIVE_PSYNC,
+}
+
+
+def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> StatesView:
+    """Return a diagram of the Sentinel failover state machine, drawn from its transition table.
+
+    Args:
+        lab: A Sentinel lab, in any world, whose logs are stepped through; None draws only the state
+            machine.
+        sentinel: The Sentinel whose failovers are followed; None means the last elected leader, or
+            else the first Sentinel.
+        title: The title; a default is used if empty.
+    """
+    machine = {
+        state.value: {
+            outcome.value: transition.target.value
+            for outcome, transition in stage.transitions.items()
+        }
+        for state, stage in FAILOVER.items()
+    }
+    says = {state.value: stage.does for state, stage in FAILOVER.items()}
+    steps: Sequence[StateChange] = ()
+    heading = title or "How a Sentinel replaces a master"
+    if lab is not None:
+        events = list(lab.events)
+        elected = [event.node for event in events if event.kind == "+elected-leader"]
+        leader = str(sentinel or (elected or [lab.sentinels[0].name])[-1])
+        steps = trace_failover(events, leader)
+        heading = title or f"How {leader} replaces the master"
+    return StatesView(machine, title=heading, says=says, walk=steps)
+
+
+def election(*, title: str = "How a replica is elected") -> StatesView:
+    """Return a diagram of a cluster replica's election, drawn from its transition table."""
+    machine = {
+        stage.value: {outcome.value: target.value for outcome, target in step.transitions.items()}
+        for stage, step in ELECTION.items()
+    }
+    says = {stage.value: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
+    return StatesView(machine, title=title, says=says)
+
+
+_PATHS = {
+    "target": (SlotState.ELSEWHERE, SlotState.IMPORTING, SlotState.OWNED),
+    "source": (SlotState.OWNED, SlotState.MIGRATING, SlotState.ELSEWHERE),
+}
+
+
+def slot_migration(end: Literal["source", "target"], *, title: str = "") -> StatesView:
+    """Return a diagram of the CLUSTER SETSLOT transitions at one end of a slot migration.
+
+    Raises:
+        ValueError: `end` is neither "source" nor "target".
+    """
+    if end not in _PATHS:
+        raise ValueError(f"the ends of a move are 'source' and 'target', not {end!r}")
+    path = _PATHS[end]
+    machine = {
+        state.value: {
+            form.value: to.value
+            for form, to in migration.TRANSITIONS[state].items()
+            if (state is path[1]) != (to is path[1])
+        }
+        for state in path
+    }
+    says = {state.value: migration.CLIENT_BEHAVIOR[state] for state in path}
+    return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=says)
+
+
+def trace_failover(events: Iterable[Event], sentinel: str) -> list[StateChange]:
+    """Derive the transitions of a Sentinel's failovers from its events.
+
+    A transition is identified by the first log line that is unique to it among those leaving the
+    state. A superseded failover is identified by the event that superseded it. A Sentinel that
+    exits forgets its failover.
+    """
+    walk: list[StateChange] = []
+    state = FailoverState.NONE
+    for event in events:
+        if event.node != sentinel:
+            continue
+        if event.kind in _EXIT_EVENTS and state is not FailoverState.NONE:
+            state = FailoverState.NONE
+            walk.append(StateChange(event.time, state.value, "", "", event.kind))
+        outcome = _outcome(state, event.kind)
+        if outcome is not None:
+            target = FAILOVER[state].transitions[outcome].target
+            detail = f"{event.kind} {event.detail}".rstrip()
+            walk.append(StateChange(event.time, target.value, state.value, outcome.value, detail))
+            state = target
+    return walk
+
+
+_EXIT_EVENTS = frozenset({"kill", "crash", "stop"})
+_SUPERSEDING_EVENTS = frozenset({"+config-update-from", "+reset-master"})
+
+
+def _outcome(state: FailoverState, kind: str) -> Outcome | None:
+    """Return the outcome of a state that an event indicates, or None if it indicates none."""
+    transitions = FAILOVER[state].transitions
+    if kind in _SUPERSEDING_EVENTS and Outcome.OVERTAKEN in transitions:
+        return Outcome.OVERTAKEN
+    for outcome, transition in transitions.items():
+        # Sentinels that only vote also log a new epoch.
+        if any(line.kind == kind and line.about != "epoch" for line in transition.lines):
+            return outcome
+    return None
+
+
+def _handshake_steps(data: bytes) -> list[ReplState]:
+    """Return the handshake steps for the commands in a replica's message."""
+    found = []
+    for words in RequestParser().feed(data):
+        word = words[1] if words[0].lower() == b"replconf" else words[0]
+        step = _STEP_BY_COMMAND.get(word.lower())
+        if step is not None:
+            found.append(step)
+    return found
+
+
+def _apply_answer(
+    walk: list[StateChange], time: float, step: ReplState, answer: HandshakeEvent, detail: str
+) -> ReplState:
+    try:
+        target = advance(step, answer)
+    except IllegalTransitionError:
+        return step
+    walk.append(StateChange(time, target.value, step.value, answer.value, detail))
+    return target
+
+
+def _line(data: bytes) -> str:
+    """Return a RESP command as one line of words."""
+    return " ".join(part.decode("latin-1") for part in data.split(b"\r\n")[2::2])
+
+
+@fallback_for("states")
+def _states_fallback(recording: Recording) -> str:
+    edges = recording.meta["edges"]
+    listed = edges if isinstance(edges, list) else []
+    rows = [[str(part) for part in edge] for edge in listed if isinstance(edge, list)]
+    return table_html(("state", "answer", "next state"), rows)

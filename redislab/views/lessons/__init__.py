@@ -1,0 +1,1 @@
+"""Interactive views that each belong to one lesson."""

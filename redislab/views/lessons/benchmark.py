@@ -1,0 +1,382 @@
+"""The benchmark dashboard: live runs side by side, and their recording.
+
+`RunsRecorder` turns the windows of `redislab.benchmark` into frames and needs no notebook.
+`runs_recording` builds a replay from existing results. `BenchmarkDashboard` adds the controls:
+test, number of clients, payload size, pipeline depth, start and stop.
+
+Latencies are in milliseconds. The histogram on a page has ten buckets per power of ten, because the
+source histogram is too fine for a screen.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from threading import Thread
+from typing import Any, Protocol
+
+from redislab.benchmark.histogram import Histogram
+from redislab.benchmark.results import Result, Window
+from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
+from redislab.benchmark.virtual import run_async
+from redislab.labs.core.refusals import refusal
+from redislab.views.core.controls import Control
+from redislab.views.core.display import View
+from redislab.views.core.errors import describe, require_open
+from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+
+BUCKETS_PER_DECADE = 10
+TITLE = "Benchmark runs side by side"
+LIST_LENGTH = 100  # what LRANGE_100 reads
+TESTS = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
+CLIENTS = (1, 2, 5, 10, 20, 50, 100, 200, 500)
+PAYLOADS = (3, 64, 256, 1024, 2048, 8192, 65536)  # bytes
+PIPELINES = (1, 2, 4, 8, 16, 32, 64)
+# With every slider at its end, LRANGE_100 would have 200 GB of replies in flight.
+IN_FLIGHT_BYTES_MAX = 128_000_000
+_VALUES_PER_REQUEST = {"LRANGE_100": LIST_LENGTH, "MSET": 10}
+_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
+SLIDER_WIDTH = "min(100%, 26rem)"
+
+
+def label_of(settings: Settings) -> str:
+    """Return a short label for a run: workload, clients, pipeline depth and offered rate."""
+    clients = "client" if settings.clients == 1 else "clients"
+    parts = [settings.workload.title, f"{settings.clients} {clients}"]
+    if settings.pipeline > 1:
+        parts.append(f"pipeline {settings.pipeline}")
+    if settings.rate is not None:
+        parts.append(f"{settings.rate:,.0f}/s offered")
+    return ", ".join(parts)
+
+
+def coarse_buckets(histogram: Histogram) -> list[tuple[int, int]]:
+    """Return the histogram as ascending (bucket, count) pairs, with ten buckets per decade.
+
+    Bucket b holds the latencies starting at 10 ** (b / 10) microseconds.
+    """
+    buckets: dict[int, int] = {}
+    for value_us, count in histogram.counts:
+        bucket = math.floor(math.log10(max(value_us, 1)) * BUCKETS_PER_DECADE + 1e-9)
+        buckets[bucket] = buckets.get(bucket, 0) + count
+    return sorted(buckets.items())
+
+
+@dataclass
+class _RunAccumulator:
+    label: str
+    requests: int = 0
+    seconds: float = 0.0
+    errors: int = 0
+    histogram: Histogram = field(default_factory=lambda: Histogram(digits=2))
+
+    def add(self, window: Window) -> None:
+        self.requests += window.requests
+        self.seconds = max(self.seconds, window.start_s + window.duration_s)
+        self.errors += sum(window.errors.values())
+        self.histogram = self.histogram + window.histogram
+
+
+@dataclass(frozen=True)
+class RunTotal:
+    """The summary of one benchmark run.
+
+    `throughput` is in requests per second, and latencies are in milliseconds.
+    """
+
+    label: str
+    throughput: float
+    p50_ms: float
+    p99_ms: float
+
+
+class RunsRecorder:
+    """Records consecutive benchmark runs, with one frame per window."""
+
+    def __init__(self, title: str = TITLE) -> None:
+        self._runs: list[_RunAccumulator] = []
+        self._begun_at = 0.0  # start of the current run on the recording's time axis
+        self.recorder = Recorder(
+            "benchmark",
+            title,
+            now=lambda: self._begun_at,
+            sample=dict,
+            meta={"runs": [], "buckets_a_decade": BUCKETS_PER_DECADE},
+        )
+
+    @property
+    def totals(self) -> tuple[RunTotal, ...]:
+        """The summary of each run, in order."""
+        return tuple(
+            RunTotal(
+                run.label,
+                run.requests / run.seconds if run.seconds > 0 else 0.0,
+                run.histogram.percentile_us(50.0) / 1000,
+                run.histogram.percentile_us(99.0) / 1000,
+            )
+            for run in self._runs
+        )
+
+    def begin(self, label: str) -> None:
+        """Start a new run; later windows belong to it."""
+        if self._runs:
+            self._begun_at = round(self._begun_at + self._runs[-1].seconds, 6)
+        self._runs.append(_RunAccumulator(label))
+        self.recorder.note(f"run {len(self._runs)}", "start", label, time=self._begun_at)
+        self.recorder.set_meta(runs=[{"label": run.label} for run in self._runs])
+
+    def add(self, window: Window) -> None:
+        """Record a window of the current run.  Raises ValueError before the first `begin`."""
+        if not self._runs:
+            raise ValueError("no run has started: call begin first")
+        run = self._runs[-1]
+        run.add(window)
+        cumulative = run.histogram
+        buckets: list[Json] = [list(pair) for pair in coarse_buckets(cumulative)]
+        state: dict[str, Json] = {
+            "run": len(self._runs) - 1,
+            "elapsed": round(run.seconds, 3),
+            "rps": round(window.throughput, 1),
+            "requests": run.requests,
+            "errors": run.errors,
+            "mean": round(window.mean_ms, 4),
+            "p50": window.p50_ms,
+            "p95": window.p95_ms,
+            "p99": window.p99_ms,
+            "max": window.max_ms,
+            "histogram": buckets,
+            "total": {
+                "rps": round(run.requests / run.seconds, 1) if run.seconds > 0 else 0.0,
+                "p50": cumulative.percentile_us(50.0) / 1000,
+                "p95": cumulative.percentile_us(95.0) / 1000,
+                "p99": cumulative.percentile_us(99.0) / 1000,
+                "max": cumulative.max_us / 1000,
+            },
+        }
+        self.recorder.add(Frame(round(self._begun_at + run.seconds, 6), state))
+
+
+def runs_recording(
+    results: Mapping[str, Result] | Iterable[Result], *, title: str = TITLE
+) -> Recording:
+    """Return a replay of finished runs, labeled by their keys or by their settings."""
+    if isinstance(results, Mapping):
+        pairs = list(results.items())
+    else:
+        pairs = [(label_of(result.settings), result) for result in results]
+    runs = RunsRecorder(title)
+    for label, result in pairs:
+        runs.begin(label)
+        for window in result.windows:
+            runs.add(window)
+    return runs.recorder.recording
+
+
+def seed_read_keys(client: Any, test: str, payload: int) -> None:
+    """Store values of `payload` bytes under the keys that redis-benchmark's read tests use.
+
+    redis-benchmark itself does not do this: its GET reads whatever happens to be there.
+    """
+    if test == "GET":
+        client.set("key:__rand_int__", b"x" * payload)
+    elif test.startswith("LRANGE"):
+        client.delete("mylist")
+        client.rpush("mylist", *[b"x" * payload] * LIST_LENGTH)
+    client.close()
+
+
+class Run(Protocol):
+    """A running benchmark."""
+
+    def stream(self) -> Iterator[Window]:
+        """Yield windows as they are measured."""
+        ...
+
+    def stop(self) -> None:
+        """End the run early."""
+        ...
+
+
+class _VirtualRun:
+    """A benchmark run in simulated time, which runs to completion inside `stream`."""
+
+    def __init__(self, lab: Any, settings: Settings) -> None:
+        self._lab = lab
+        self._settings = settings
+
+    def stream(self) -> Iterator[Window]:
+        windows: list[Window] = []
+        self._lab.run(run_async(self._settings, on_window=windows.append))
+        yield from windows
+
+    def stop(self) -> None:
+        """Do nothing: the run always finishes before it can be stopped."""
+
+
+class BenchmarkDashboard(View):
+    """A notebook dashboard to start, stop and watch benchmark runs.
+
+    `start_run` starts a benchmark with the given settings, and `host` and `port` are the server's
+    address. `prepare` receives the test name and payload size and writes the data that the test
+    will read. With `background`, a thread follows the run so that the buttons keep working. Without
+    it (in a simulation, where time passes only while something runs), the run is over when `start`
+    returns.
+    """
+
+    def __init__(
+        self,
+        start_run: Callable[[Settings], Run],
+        *,
+        host: str = "127.0.0.1",
+        port: int = 6379,
+        seconds: float = 5.0,
+        background: bool = True,
+        prepare: Callable[[str, int], object] | None = None,
+    ) -> None:
+        self.runs = RunsRecorder()
+        super().__init__(self.runs.recorder)
+        self._start_run = start_run
+        self._address = {"host": host, "port": port}
+        self._seconds = seconds
+        self._background = background
+        self.cell_thread_only = not background
+        self._prepare = prepare
+        self._run: Run | None = None
+        self._thread: Thread | None = None
+
+    @classmethod
+    def of(cls, lab: Any, *, seconds: float = 5.0) -> BenchmarkDashboard:
+        """Return a dashboard for a lab's node; in `sim`, runs take only simulated time."""
+
+        def start_run(settings: Settings) -> Run:
+            if lab.world == "sim":
+                return _VirtualRun(lab, settings)
+            from redislab.benchmark.process import Benchmark
+
+            return Benchmark(settings)
+
+        def prepare(test: str, payload: int) -> None:
+            require_open(lab)
+            seed_read_keys(lab.client(), test, payload)
+
+        return cls(
+            start_run,
+            host=lab.node.host,
+            port=lab.node.port,
+            seconds=seconds,
+            background=lab.world != "sim",
+            prepare=prepare,
+        )
+
+    def start(
+        self, test: str = "SET", *, clients: int = 50, payload: int = 3, pipeline: int = 1
+    ) -> None:
+        """Start a run with `payload` in bytes; raise ValueError if a run is in progress."""
+        if self._thread is not None and self._thread.is_alive():
+            raise refusal(ValueError("a run is under way: stop it first"))
+        settings = settings_for(
+            test,
+            payload=payload,
+            clients=clients,
+            pipeline=pipeline,
+            duration_s=self._seconds,
+            **self._address,
+        )
+        if self._prepare is not None:
+            self._prepare(test, payload)
+        label = label_of(settings) + (f", {payload:,} bytes" if payload != 3 else "")
+        self.runs.begin(label)
+        self._run = self._start_run(settings)
+        if self._background:
+            self._thread = Thread(target=self._follow, name="redislab-dashboard", daemon=True)
+            self._thread.start()
+        else:
+            self._follow()
+
+    def stop(self) -> None:
+        """Stop the current run, if any."""
+        if self._run is not None:
+            self._run.stop()
+
+    def close(self) -> None:
+        """Stop the current run and stop updating the notebook."""
+        self.stop()
+        super().close()
+
+    def wait(self) -> None:
+        """Block until the run is over."""
+        if self._thread is not None:
+            self._thread.join()
+
+    def rows(self) -> list[list[Control]]:
+        """Return controls for test, clients, payload, pipeline, start, stop and progress."""
+        stop = self.button("Stop", self.stop)
+        stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
+        return [
+            [Control("choice", "test", options=TESTS)],
+            [Control("slider", "clients", options=CLIENTS, value=50, width=SLIDER_WIDTH)],
+            [Control("slider", "payload (bytes)", options=PAYLOADS, value=3, width=SLIDER_WIDTH)],
+            [Control("slider", "pipeline", options=PIPELINES, value=1, width=SLIDER_WIDTH)],
+            [self.button("Start", self._start_from_fields), stop],
+            [Control("progress", "progress", value=0.0, maximum=self._seconds, width=SLIDER_WIDTH)],
+        ]
+
+    def _start_from_fields(self) -> None:
+        names = ("test", "clients", "payload (bytes)", "pipeline")
+        test, clients, payload, pipeline = (self.panel[name].value for name in names)
+        in_flight = clients * pipeline * payload * _VALUES_PER_REQUEST.get(test, 1)
+        if test not in _WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
+            reason = (
+                f"This load would keep {in_flight / 1e6:,.0f} MB in flight, and the limit here is"
+                f" {IN_FLIGHT_BYTES_MAX / 1e6:,.0f} MB. Lower the clients, payload or pipeline."
+            )
+            raise refusal(ValueError(reason))
+        self.start(test, clients=clients, payload=payload, pipeline=pipeline)
+
+    def _follow(self) -> None:
+        run = self._run
+        if run is None:
+            return
+        try:
+            for window in run.stream():
+                self.runs.add(window)
+                self.panel["progress"].value = window.start_s + window.duration_s
+        except Exception as error:
+            if isinstance(error, BenchmarkError):  # worded like redis-benchmark's own messages
+                refusal(error)
+            if not self._background:
+                raise
+            self.panel.set_error("Start", describe(error))
+
+
+@fallback_for("benchmark")
+def _benchmark_fallback(recording: Recording) -> str:
+    last: dict[int, Mapping[str, Json]] = {}
+    points = []
+    for frame in recording.frames:
+        state = frame.state
+        run, rps = state["run"], state["rps"]
+        if isinstance(run, int) and isinstance(rps, int | float):
+            last[run] = state
+            points.append((frame.time, float(rps)))
+    top = max((rps for _, rps in points), default=0.0)
+    chart = line_chart_svg(
+        points,
+        alt=f"Requests a second over {len(last)} runs, at most {top:,.0f}",
+        low="time",
+        high=f"{top:,.0f} requests a second",
+    )
+    rows = [_summary_row(run, state, recording.meta["runs"]) for run, state in last.items()]
+    head = ("run", "", "requests/s", "p50 (ms)", "p95 (ms)", "p99 (ms)", "max (ms)", "errors")
+    return chart + table_html(head, rows, numbers=range(2, 8))
+
+
+def _summary_row(run: int, state: Mapping[str, Json], runs: Json) -> Sequence[str]:
+    total = state["total"]
+    figures = total if isinstance(total, dict) else {}
+    listed = runs[run] if isinstance(runs, list) else {}
+    label = str(listed.get("label", "")) if isinstance(listed, dict) else ""
+    latencies = [f"{figures[name]:.3f}" for name in ("p50", "p95", "p99", "max")]
+    return (str(run + 1), label, f"{figures['rps']:,.0f}", *latencies, str(state["errors"]))

@@ -1,0 +1,90 @@
+"""The durability view: how far writes have been persisted, and what survives a crash.
+
+A write is acknowledged when it is in the server's memory. It survives a process crash once it is in
+the operating system's page cache, and a power failure once it is on disk. The view shows how far
+the latest writes have got. It uses `redislab.experiments.durability` in `sim`, where the disk can
+be inspected.
+"""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Any
+
+from redislab.experiments.durability import (
+    CrashResult,
+    DurabilityOffsets,
+    Fault,
+    PersistenceMode,
+    measure_crash_loss,
+)
+from redislab.labs.single import SingleLab
+from redislab.views.core.display import View
+from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+
+
+class DurabilityView(View):
+    """A view of one simulated crash: where the writes were, and which were recovered.
+
+    Args:
+        mode: The persistence mode.
+        fault: The kind of crash.
+        moment: The time of the crash, in seconds.
+        options: Further arguments for `redislab.experiments.durability.measure_crash_loss`.
+
+    Attributes:
+        plug: The result of the crash.
+    """
+
+    def __init__(self, mode: PersistenceMode, fault: Fault, moment: float, **options: Any) -> None:
+        super().__init__(
+            Recorder(
+                "durability",
+                f"Where the writes are: {mode.name}, then a {fault}",
+                now=lambda: 0.0,
+                sample=dict,
+                meta={"mode": mode.name, "fault": fault},
+            )
+        )
+        acknowledged = [0]
+
+        def record_frame(lab: SingleLab, offsets: DurabilityOffsets) -> None:
+            recorder = self.recorder
+            recorder.sync_events(lab.events)
+            is_over = any(event.kind in {"kill", "crash"} for event in lab.events)
+            if not is_over:
+                acknowledged[0] = offsets.acknowledged
+            lost = max(0, acknowledged[0] - offsets.acknowledged) if is_over else 0
+            state: dict[str, Json] = {**asdict(offsets), "over": is_over, "lost": lost}
+            recorder.add(Frame(lab.now, state))
+
+        self.plug: CrashResult = measure_crash_loss(
+            mode, fault, moment, on_sample=record_frame, **options
+        )
+
+
+@fallback_for("durability")
+def _durability_fallback(recording: Recording) -> str:
+    points = [
+        (frame.time, _number(frame.state["acknowledged"]) - _number(frame.state["stored"]))
+        for frame in recording.frames
+    ]
+    top = max((value for _, value in points), default=0.0)
+    chart = line_chart_svg(
+        points,
+        alt=f"Acknowledged writes that are not on the disk yet, at most {top:,.0f}",
+        low=f"{recording.seconds:g} s",
+        high=f"{top:,.0f} writes not on the disk",
+    )
+    rows = []
+    for frame in recording.frames[-4:]:
+        state = frame.state
+        numbers = [f"{_number(state[name]):,.0f}" for name in ("acknowledged", "cached", "stored")]
+        rows.append((f"{frame.time:.2f}", *numbers, f"{_number(state['lost']):,.0f}"))
+    head = ("time (s)", "acknowledged", "in the page cache", "on the disk", "lost")
+    return chart + table_html(head, rows, numbers=range(5))
+
+
+def _number(value: Json) -> float:
+    return float(value) if isinstance(value, int | float) else 0.0

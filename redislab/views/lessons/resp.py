@@ -1,0 +1,402 @@
+"""The RESP view: every byte of a request and its reply, explained.
+
+`explain` splits the bytes received so far into segments, without interpreting the command. It
+follows the RESP2 and RESP3 specifications, and the inline commands that Redis also accepts.
+`Conversation` records the exchange with one node. It needs only a function that sends bytes and
+returns bytes, so it works on a socket of any world. `WireView` shows it and lets the reader type
+commands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from redislab.labs.core.refusals import refusal
+from redislab.views.core.controls import well_formed
+from redislab.views.core.display import View
+from redislab.views.core.errors import describe
+from redislab.views.core.fallback import fallback_for, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.wire.replies import ReplyParser
+from redislab.wire.requests import RequestParser, split_words
+from redislab.wire.resp import bulks
+
+Role = Literal["type", "length", "value", "error", "crlf", "rest"]
+
+CRLF = b"\r\n"
+SHOWN_MAX = 64  # bytes shown per segment; the full size is given separately
+TALK_TIMEOUT = 5.0  # seconds to wait for a reply, on the lab's clock
+
+# Descriptions by type byte, for types whose value is on the same line.
+_LINE_TYPES: dict[bytes, tuple[str, str]] = {
+    b"+": ("a simple string follows, up to the end of the line", "the text"),
+    b"-": ("an error follows, up to the end of the line", "the error: a code, then words"),
+    b":": ("an integer follows, in decimal digits", "the integer"),
+    b"_": ("null (RESP3): there is no value", "nothing"),
+    b",": ("a floating-point number follows (RESP3)", "the number"),
+    b"#": ("a boolean follows (RESP3): t or f", "true or false"),
+    b"(": ("a big number follows (RESP3)", "the number"),
+}
+# Types that start with a length in bytes.
+_BULK_TYPES: dict[bytes, tuple[str, str]] = {
+    b"$": ("a bulk string follows: first its length, then its bytes", "bytes of the string"),
+    b"!": ("a bulk error follows (RESP3): first its length", "bytes of the error"),
+    b"=": ("a verbatim string follows (RESP3): first its length", "bytes: format, colon, text"),
+}
+# Types that start with a member count, and the number of values per member.
+_AGGREGATE_TYPES: dict[bytes, tuple[str, str, int]] = {
+    b"*": ("an array follows: first how many elements it has", "element", 1),
+    b"~": ("a set follows (RESP3): first how many members it has", "member", 1),
+    b">": ("a push message follows (RESP3), sent without a request", "element", 1),
+    b"%": ("a map follows (RESP3): first how many pairs it has", "pair", 2),
+    b"|": ("attributes of the value after them follow (RESP3)", "pair", 2),
+}
+
+
+@dataclass(frozen=True)
+class Segment:
+    """A run of bytes with one role in the protocol.
+
+    `start` is the offset of the first byte in the stream, `role` is the purpose of the bytes,
+    `text` explains it in words, and `depth` is the number of enclosing aggregates.
+    """
+
+    start: int
+    data: bytes
+    role: Role
+    text: str
+    depth: int = 0
+
+
+def explain(data: bytes, *, request: bool = False) -> list[Segment]:
+    """Split any bytes into explained RESP segments that concatenate to `data`.
+
+    `request` means that a client sent the bytes: the first element of an array is then the command
+    name, and a line that does not begin with `*` is an inline command. Incomplete or invalid input
+    becomes a final segment with the role "rest".
+    """
+    return _Scanner(data, request=request).run()
+
+
+class _Scanner:
+    """A single-pass RESP scanner that keeps open aggregates on a stack instead of recursing."""
+
+    def __init__(self, data: bytes, *, request: bool) -> None:
+        self.data = data
+        self.request = request
+        self.at = 0
+        self.segments: list[Segment] = []
+        self.open: list[tuple[str, int, int]] = []  # (member name, total values, values done)
+
+    def run(self) -> list[Segment]:
+        while self.at < len(self.data):
+            before = self.at
+            if not self._value():
+                self.segments = [one for one in self.segments if one.start < before]
+                self.at = before
+                rest = self.data[before:]
+                self.segments += self._partial(rest)
+                break
+            self._close_members()
+        return self.segments
+
+    def _value(self) -> bool:
+        """Consume one value or an aggregate header; return False if it is incomplete."""
+        kind = self.data[self.at : self.at + 1]
+        if self.request and not self.open and kind != b"*":
+            return self._inline()
+        if kind in _LINE_TYPES:
+            about, name = _LINE_TYPES[kind]
+            return self._line(kind, about, "error" if kind == b"-" else "value", name)
+        if kind in _BULK_TYPES:
+            return self._bulk(kind)
+        if kind in _AGGREGATE_TYPES:
+            return self._aggregate(kind)
+        return False
+
+    def _line(self, kind: bytes, about: str, role: Role, name: str) -> bool:
+        end = self.data.find(CRLF, self.at)
+        if end < 0:
+            return False
+        self._take(kind, "type", f"{kind.decode()}  {about}{self._place()}")
+        if end > self.at:
+            self._take(self.data[self.at : end], role, name)
+        self._crlf("ends the line")
+        return True
+
+    def _length(self, kind: bytes, about: str, unit: str) -> int | None:
+        """Consume the type byte, the length and its CRLF; return None if there is no length."""
+        end = self.data.find(CRLF, self.at)
+        digits = self.data[self.at + 1 : end] if end > 0 else b""
+        if not digits.removeprefix(b"-").isdigit():
+            return None
+        number = int(digits)
+        if number == 1:
+            unit = unit.replace("s follow, each a", " follows, a").replace("s follow", " follows")
+        self._take(kind, "type", f"{kind.decode()}  {about}{self._place()}")
+        null = "-1: there is no value here (null, as RESP2 writes it)"
+        self._take(digits, "length", null if number < 0 else f"{number:,} {unit}")
+        self._crlf("ends the line with the length")
+        return number
+
+    def _bulk(self, kind: bytes) -> bool:
+        about, name = _BULK_TYPES[kind]
+        number = self._length(kind, about, "bytes follow after the CRLF")
+        if number is None:
+            return False
+        if number < 0:
+            return True
+        value = self.data[self.at : self.at + number]
+        if len(value) < number or self.data[self.at + number : self.at + number + 2] != CRLF:
+            return False
+        if value:
+            description = self._member() or name
+            role: Role = "error" if kind == b"!" else "value"
+            self._take(value, role, f"{description}: {number:,} byte{'' if number == 1 else 's'}")
+        self._crlf("ends the value; it is not counted in the length")
+        return True
+
+    def _aggregate(self, kind: bytes) -> bool:
+        about, member, values = _AGGREGATE_TYPES[kind]
+        number = self._length(kind, about, f"{member}s follow, each a value of its own")
+        if number is None:
+            return False
+        if number > 0:
+            # The aggregate is itself a member of the one around it: it is counted when it closes.
+            self.open.append((member, number * values, 0))
+        return True
+
+    def _inline(self) -> bool:
+        end = self.data.find(b"\n", self.at)
+        if end < 0:
+            return False
+        line = self.data[self.at : end].removesuffix(b"\r")
+        if line:
+            about = "an inline command, as a person would type it: words apart by spaces"
+            self._take(line, "value", about)
+        self._take(self.data[self.at : end + 1], "crlf", "the end of the line ends the command")
+        return True
+
+    def _take(self, data: bytes, role: Role, text: str) -> None:
+        self.segments.append(Segment(self.at, data, role, text, len(self.open)))
+        self.at += len(data)
+
+    def _crlf(self, text: str) -> None:
+        self._take(self.data[self.at : self.at + 2], "crlf", f"CR LF (0d 0a): {text}")
+
+    def _member(self) -> str:
+        """Describe the current value's position in its enclosing aggregate."""
+        if not self.open:
+            return ""
+        member, total, done = self.open[-1]
+        if self.request and len(self.open) == 1:
+            return "the command's name" if done == 0 else f"argument {done} of {total - 1}"
+        if member == "pair":
+            return f"{'value' if done % 2 else 'key'} of pair {done // 2 + 1} of {total // 2}"
+        return f"{member} {done + 1} of {total}"
+
+    def _place(self) -> str:
+        member = self._member()
+        return f" ({member})" if member else ""
+
+    def _close_members(self) -> None:
+        """Count the value just taken, and close every aggregate that is complete with it."""
+        if self.open and self.segments[-1].depth < len(self.open):
+            return  # the value was the head of an aggregate, which has just been opened
+        while self.open:
+            member, total, done = self.open.pop()
+            if done + 1 < total:
+                self.open.append((member, total, done + 1))
+                return
+
+    def _partial(self, rest: bytes) -> list[Segment]:
+        known = rest[:1] in {**_LINE_TYPES, **_BULK_TYPES, **_AGGREGATE_TYPES} or self.request
+        text = "the rest has not arrived yet" if known else "no RESP type begins with this byte"
+        return [Segment(self.at, rest, "rest", text, len(self.open))]
+
+
+def printable(data: bytes) -> str:
+    """Return bytes as text, escaping everything except printable ASCII."""
+    return "".join(
+        chr(byte) if 32 <= byte < 127 and byte != 92 else _ESCAPES.get(byte, f"\\x{byte:02x}")
+        for byte in data
+    )
+
+
+_ESCAPES = {13: "\\r", 10: "\\n", 9: "\\t", 92: "\\\\"}
+
+
+def segment_to_plain(segment: Segment) -> dict[str, Json]:
+    """Return a segment as JSON data for a frame, with long data truncated but its full size."""
+    shown = segment.data[:SHOWN_MAX]
+    plain: dict[str, Json] = {
+        "text": printable(shown),
+        "hex": shown.hex(" "),
+        "size": len(segment.data),
+        "start": segment.start,
+        "role": segment.role,
+        "about": segment.text,
+        "depth": segment.depth,
+    }
+    return plain
+
+
+Talk = Callable[[bytes], bytes]
+
+
+class Conversation:
+    """A byte-exact record of the requests to one node and its replies.
+
+    `talk` sends bytes and returns the reply bytes; `now` returns the lab's time in seconds.
+    """
+
+    def __init__(self, talk: Talk, *, now: Callable[[], float], node: str = "redis") -> None:
+        self._talk = talk
+        self._now = now
+        self.recorder = Recorder(
+            "wire",
+            f"A conversation with {node}, byte for byte",
+            now=now,
+            sample=dict,
+            meta={"node": node, "pace": "steps"},
+        )
+
+    def say(self, command: str | Sequence[str | bytes]) -> bytes:
+        """Send a command as an array of bulk strings and return the reply bytes.
+
+        A string is split as redis-cli splits a line. Raises ValueError for unbalanced quotes or an
+        empty command.
+        """
+        words: list[bytes] | None
+        if isinstance(command, str):
+            words = split_words(command.encode())
+            label = command.strip()
+        else:
+            words = [one.encode() if isinstance(one, str) else one for one in command]
+            label = " ".join(printable(word) for word in words)
+        if words is None:
+            raise refusal(ValueError("Invalid argument(s)"))
+        if not words:
+            raise refusal(ValueError("an empty command"))
+        return self.say_bytes(bulks(words), label)
+
+    def say_bytes(self, data: bytes, label: str = "") -> bytes:
+        """Send raw bytes (an inline command, a pipeline) and return the reply bytes."""
+        self._add("request", data, label or printable(data[:SHOWN_MAX]))
+        reply = self._talk(data)
+        self._add("reply", reply, "")
+        return reply
+
+    def _add(self, side: str, data: bytes, label: str) -> None:
+        segments = explain(data, request=side == "request")
+        state: dict[str, Json] = {
+            "side": side,
+            "label": label,
+            "size": len(data),
+            "segments": [segment_to_plain(one) for one in segments],
+        }
+        self.recorder.add(Frame(round(self._now(), 6), state))
+
+
+_RECONNECTS = "The next command opens a new connection."
+
+
+def raw_exchange(client: Any) -> Talk:
+    """Return a function that exchanges raw bytes over a redis-py connection, in any world.
+
+    Create the client with `protocol=2` and `driver_info=None`, so that the connection sends no
+    handshake. The function raises the connection's exceptions. If a reply takes longer than
+    `TALK_TIMEOUT`, it returns the bytes received so far.
+    """
+    pool = client.connection_pool
+    connection = pool.get_connection()
+
+    def talk(data: bytes) -> bytes:
+        connection.connect()
+        try:
+            return exchange(data)
+        except ConnectionError as error:
+            connection.disconnect()  # or every later command would fail on it as well
+            refusal(error, f"The server closed the connection. {_RECONNECTS}")
+            raise
+
+    def exchange(data: bytes) -> bytes:
+        peer = connection._sock
+        peer.settimeout(TALK_TIMEOUT)
+        peer.sendall(data)
+        expected_replies = max(len(RequestParser().feed(data)), 1)
+        parser, reply, complete = ReplyParser(), b"", 0
+        while complete < expected_replies:
+            try:
+                part = peer.recv(65536)
+            except TimeoutError:
+                return reply
+            if not part:
+                connection.disconnect()
+                return reply
+            reply += part
+            try:
+                complete += len(parser.feed(part))
+            except ValueError as error:
+                connection.disconnect()
+                reason = "The server sent bytes that are not a reply, as it does after SYNC."
+                refusal(error, f"{reason} {_RECONNECTS}")
+                raise
+        return reply
+
+    return talk
+
+
+class WireView(View):
+    """A notebook view in which the reader types a command and sees its RESP bytes.
+
+    `lab` is any lab with one node.
+    """
+
+    def __init__(self, lab: Any) -> None:
+        self._lab = lab
+        client = lab.client(protocol=2, driver_info=None)
+        self.conversation = Conversation(
+            raw_exchange(client), now=lambda: lab.now, node=str(lab.node)
+        )
+        super().__init__(self.conversation.recorder)
+        self.cell_thread_only = lab.world == "sim"
+
+    def say(self, command: str | Sequence[str | bytes]) -> bytes:
+        """Send a command, show it, and return the reply bytes."""
+        return self.conversation.say(command)
+
+    def say_bytes(self, data: bytes) -> bytes:
+        """Send raw bytes, show them, and return the reply bytes."""
+        return self.conversation.say_bytes(data)
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Send the command that the reader typed, and show any error under the field."""
+        if self._lab.closed:
+            self.show_message("The lab is closed: run its cell again.")
+            return
+        try:
+            self.say(well_formed(str(message.get("command", ""))))
+        except Exception as error:
+            self.show_message(describe(error))
+        else:
+            self.show_message("")
+
+
+@fallback_for("wire")
+def _wire_fallback(recording: Recording) -> str:
+    rows = []
+    for frame in recording.frames:
+        segments = frame.state.get("segments")
+        parts = segments if isinstance(segments, list | tuple) else ()
+        text = "".join(_shown(one) for one in parts if isinstance(one, dict))
+        rows.append((str(frame.state["side"]), text, f"{frame.state['size']}"))
+    return table_html(("who", "bytes", "how many"), rows, numbers=(2,))
+
+
+def _shown(segment: dict[str, Json]) -> str:
+    size = segment.get("size")
+    cut = " ... " if isinstance(size, int) and size > SHOWN_MAX else ""
+    return f"{segment.get('text')}{cut}"

@@ -1,0 +1,175 @@
+"""The stale-read meter: what share of a replica's reads are out of date, and by how much.
+
+The experiment is in `redislab.experiments.stale_reads`. The meter injects the lag, shows the
+results as they arrive, and keeps all runs in sequence. The predicted share is shown beside the
+measured one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from redislab.experiments.stale_reads import ReadStats, expected_stale_fraction, stale_reads
+from redislab.labs.core.lab import NodeRef
+from redislab.labs.replication.lab import ReplicationLab
+from redislab.views.core.controls import Control
+from redislab.views.core.display import View
+from redislab.views.core.errors import require_open
+from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+
+RECENT_MAX = 160  # reads per frame that are drawn as dots
+LAGS_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
+RATES = (1, 2, 5, 10, 20, 50)
+SLIDER_WIDTH = "min(100%, 26rem)"
+
+
+@dataclass(frozen=True)
+class Run:
+    """One run of the meter: the lag in seconds, writes per second to each key, and the reads."""
+
+    lag: float
+    rate: float
+    reads: ReadStats
+
+    @property
+    def expected(self) -> float:
+        """The predicted share of stale reads, from 0 to 1."""
+        return expected_stale_fraction(self.rate, self.lag)
+
+
+class StaleReadMeter(View):
+    """Measures the stale reads of one replica at a chosen replication lag.
+
+    Args:
+        lab: A master and its replicas.
+        replica: The replica to read from; None means the first.
+        seconds: The duration of a run, on the lab's clock.
+        keys: The number of keys that are written and read.
+
+    Attributes:
+        runs: The measurements so far.
+    """
+
+    def __init__(
+        self,
+        lab: ReplicationLab,
+        replica: NodeRef | None = None,
+        *,
+        seconds: float = 4.0,
+        keys: int = 10,
+    ) -> None:
+        self.lab = lab
+        self.replica = lab.replicas[0] if replica is None else lab.find(replica)
+        self.seconds = seconds
+        self.keys = keys
+        self.runs: list[Run] = []
+        self._began = 0.0  # start of the current run on the recording's time axis
+        super().__init__(
+            Recorder(
+                "stale",
+                f"Stale reads from {self.replica.name}",
+                now=lambda: self._began,
+                sample=dict,
+                meta={"replica": self.replica.name},
+            )
+        )
+        self.cell_thread_only = lab.world == "sim"
+
+    def measure(self, lag: float, rate: float = 10.0) -> Run:
+        """Delay the replica's link, write and read keys, and count the stale reads.
+
+        Args:
+            lag: The added latency from the master to the replica, in seconds.
+            rate: Writes per second to each key, at random times.
+        """
+        master = self.lab.master
+        self.lab.delay(master, self.replica, lag)
+        self.lab.run_for(2 * lag + 0.05)
+        self.recorder.note(self.replica.name, "lag", f"{lag * 1000:g} ms", time=self._began)
+        so_far: list[ReadStats] = []
+
+        def add(window: ReadStats) -> None:
+            so_far.append(window)
+            self._add(so_far, lag, rate)
+
+        reads = stale_reads(
+            self.lab,
+            replica=self.replica,
+            seconds=self.seconds,
+            write_rate=rate * self.keys,
+            keys=self.keys,
+            settle=lag,
+            on_window=add,
+        )
+        self._began = round(self._began + sum(window.seconds for window in so_far), 6)
+        self.runs.append(Run(lag, rate, reads))
+        return self.runs[-1]
+
+    def rows(self) -> list[list[Control]]:
+        """Return the sliders for lag and write rate, and the measure button."""
+        lags = [(f"{lag} ms", lag / 1000) for lag in LAGS_MS]
+        rates = [(f"{rate} a second", float(rate)) for rate in RATES]
+        return [
+            [Control("slider", "lag", options=lags, value=0.05, width=SLIDER_WIDTH)],
+            [Control("slider", "writes to a key", options=rates, value=10.0, width=SLIDER_WIDTH)],
+            [self.button(f"Measure {self.seconds:g} s", self._measure)],
+        ]
+
+    def before_action(self) -> None:
+        """Refuse if the lab is closed."""
+        require_open(self.lab)
+
+    def _measure(self) -> None:
+        self.measure(self.panel["lag"].value, self.panel["writes to a key"].value)
+
+    def _add(self, so_far: list[ReadStats], lag: float, rate: float) -> None:
+        window = so_far[-1]
+        reads = sum(each.reads for each in so_far)
+        stale = sum(each.stale for each in so_far)
+        ages = sorted(age for each in so_far for age in each.ages)
+        state: dict[str, Json] = {
+            "lag": lag,
+            "rate": rate,
+            "expected": round(expected_stale_fraction(rate, lag), 4),
+            "share": round(window.share, 4),
+            "total": round(stale / reads, 4) if reads else 0.0,
+            "reads": reads,
+            "stale": stale,
+            "age": round(ages[len(ages) // 2], 6) if ages else 0.0,
+            "oldest": round(ages[-1], 6) if ages else 0.0,
+            "recent": "".join("1" if each else "0" for each in window.recent[-RECENT_MAX:]),
+        }
+        passed = sum(each.seconds for each in so_far)
+        self.recorder.add(Frame(round(self._began + passed, 6), state))
+
+
+@fallback_for("stale")
+def _stale_fallback(recording: Recording) -> str:
+    points = [(frame.time, 100 * _number(frame.state["share"])) for frame in recording.frames]
+    top = max((value for _, value in points), default=0.0)
+    chart = line_chart_svg(
+        points,
+        alt=f"The share of stale reads over time, at most {top:.0f}%",
+        low="time",
+        high=f"{top:.0f}% stale",
+    )
+    last: dict[tuple[float, float], Frame] = {}
+    for frame in recording.frames:
+        last[_number(frame.state["lag"]), _number(frame.state["rate"])] = frame
+    rows = [
+        (
+            f"{lag * 1000:g}",
+            f"{rate:g}",
+            f"{_number(frame.state['reads']):,.0f}",
+            f"{100 * _number(frame.state['total']):.1f}",
+            f"{100 * _number(frame.state['expected']):.1f}",
+        )
+        for (lag, rate), frame in last.items()
+    ]
+    head = ("lag (ms)", "writes to a key a second", "reads", "stale (%)", "expected (%)")
+    return chart + table_html(head, rows, numbers=range(5))
+
+
+def _number(value: Json) -> float:
+    return float(value) if isinstance(value, int | float) else 0.0

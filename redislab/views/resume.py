@@ -1,0 +1,101 @@
+"""Resume a recording as a live view, by replaying its scenario in a simulation.
+
+A resumable recording has its run in `meta["scenario"]`, as JSON. `resume_recording` replays that
+run up to the moment the reader is looking at, and the reader continues from there:
+
+```python
+view = resume_recording(recording, time=14.5)
+view.watch.kill("redis-2")
+```
+"""
+
+from __future__ import annotations
+
+import math
+from importlib import import_module
+from typing import Any
+
+from redislab.labs.core.refusals import refusal
+from redislab.labs.scenarios.scenario import Scenario
+from redislab.views.core import script
+from redislab.views.core.display import View
+from redislab.views.core.recording import Recording
+
+VIEWS = {
+    "sentinel": ("topologies.sentinel", "SentinelView"),
+    "failover": ("lessons.failover_demo", "FailoverView"),
+    "cluster": ("topologies.cluster", "ClusterView"),
+    "proxy": ("topologies.proxy", "ProxyView"),
+    "server": ("topologies.server", "ServerView"),
+    "replication": ("topologies.replication", "TopologyView"),
+    "backlog": ("topologies.replication", "BacklogView"),
+}
+"""The module and class of the live view for each kind of recording."""
+
+SCRIPTED_VIEWS = {
+    "ring": ("lessons.hash_ring", "RingView"),
+    "gossip": ("lessons.gossip", "GossipView"),
+    "byhand": ("lessons.manual_failover", "ManualFailoverView"),
+    "partition": ("lessons.partition", "PartitionView"),
+}
+"""The module and class of each view that records its own steps (`core/script.py`)."""
+
+
+def resume_recording(recording: Recording | str | bytes, time: float | None = None) -> View:
+    """Return a live view positioned at a moment of a recording.
+
+    The view starts with the recording's frames up to that moment.
+
+    Args:
+        recording: A recording of a run in `sim`, or its JSON.
+        time: The moment, in seconds of the lab's clock, as in the frames. None means the end.
+
+    Raises:
+        ValueError: The recording cannot be resumed. The message says why.
+    """
+    if not isinstance(recording, Recording):
+        recording = Recording.from_json(recording)
+    scenario = recording.meta.get("scenario")
+    if not scenario:
+        raise refusal(ValueError(f"this recording has no scenario to replay: {recording.title}"))
+    return resume_scenario(recording.kind, str(scenario), time, recording)
+
+
+def resume_scenario(
+    kind: str, scenario: str, time: float | None = None, recording: Recording | None = None
+) -> View:
+    """Return a live view from a recording's kind and scenario.
+
+    Args:
+        kind: The kind of the recording.
+        scenario: The recording's `meta["scenario"]`.
+        time: See `resume_recording`.
+        recording: The recording whose frames the view starts with. Without it, the view samples its
+            own frames during the replay, which is slower.
+
+    Raises:
+        ValueError: This kind has no live view, or the scenario is invalid.
+    """
+    if kind in SCRIPTED_VIEWS:
+        script_data = script.read(scenario)
+        played: View = _view_class(*SCRIPTED_VIEWS[kind]).from_script(
+            script_data, math.inf if time is None else time
+        )
+        return played
+    if kind not in VIEWS:
+        raise refusal(ValueError(f"a recording of the kind {kind!r} cannot be resumed"))
+    run = Scenario.from_json(scenario)
+    module, name = VIEWS[kind]
+    if run.lab == "stack":
+        module, name = "topologies.stack", "StackView"
+    lab = run.start("sim")
+    try:
+        view: View = _view_class(module, name).from_replay(lab, run, time, recording)
+    except BaseException:
+        lab.close()
+        raise
+    return view
+
+
+def _view_class(module: str, name: str) -> Any:
+    return getattr(import_module(f"redislab.views.{module}"), name)

@@ -1,0 +1,1 @@
+"""The view of each kind of lab, which `lab.view()` returns."""

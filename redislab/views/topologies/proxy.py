@@ -1,0 +1,333 @@
+"""The twemproxy view: request routing, ejected shards, and the results that clients see.
+
+`ProxyWatch` is the logic. It turns snapshots of a `RingLab` into the frames of a recording and
+performs the buttons' actions, all through the lab, so it works in every world, including with the
+real programs. The top of the drawing shows clients, proxies and shards, with request rates from the
+proxies' statistics. Below, one time axis shows the faults, each shard's requests and ejections, and
+the clients' results. `ProxyView` shows it in a notebook, with buttons.
+"""
+
+from __future__ import annotations
+
+import html
+from collections import Counter, deque
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, ClassVar
+
+from redislab.labs.core.refusals import refusal
+from redislab.labs.proxy.load import Load, LoadKind, Request
+from redislab.labs.proxy.ring_lab import RingLab
+from redislab.labs.proxy.snapshot import ProxyState, RingSnapshot
+from redislab.labs.scenarios.actions import Action
+from redislab.views.core.controls import Control
+from redislab.views.core.errors import without_class_name
+from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
+from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
+
+FRAMES_MAX = 240  # a frame of one proxy and three shards is about 900 bytes of JSON
+RATE_SECONDS = 1.0  # the window for request rates, because statistics update in steps
+BUCKET_SECONDS = 0.25  # the width of the time buckets for client results
+LOAD_RATE = 50.0  # requests per second of the client that the button starts
+LOAD_KEYS = 1000
+
+
+@dataclass(slots=True)
+class Tally:
+    """Counts of one client's request outcomes, in time buckets.
+
+    Attributes:
+        load: The client.
+        taken: The number of its requests that have been examined.
+        waiting: The examined requests that had not finished yet.
+        buckets: The count of each error text, by bucket number; "" counts successful replies.
+        missed: The number of replies that were cache misses, by bucket number.
+    """
+
+    load: Load
+    taken: int = 0
+    waiting: list[Request] = field(default_factory=list)
+    buckets: dict[int, Counter[str]] = field(default_factory=dict)
+    missed: Counter[int] = field(default_factory=Counter)
+
+    def count(self) -> None:
+        """Count the requests that have finished since the last call."""
+        fresh = [*self.waiting, *self.load.requests[self.taken :]]
+        self.taken = len(self.load.requests)
+        self.waiting = [each for each in fresh if each.ended is None]
+        for each in fresh:
+            if each.ended is not None:
+                number = int(each.ended // BUCKET_SECONDS)
+                self.buckets.setdefault(number, Counter())[each.error] += 1
+                self.missed[number] += each.ok and each.hit is False
+
+    def total(self) -> Counter[str]:
+        """Return the count of each outcome over all buckets."""
+        return sum(self.buckets.values(), Counter())
+
+
+class ProxyWatch(ScenarioWatch[RingLab]):
+    """Records frames of proxies and shards, and performs the actions of the view's buttons.
+
+    Args:
+        lab: The lab to watch.
+
+    Attributes:
+        title: The title of the recording.
+    """
+
+    title = "Clients, proxies and shards"
+
+    def __init__(self, lab: RingLab) -> None:
+        super().__init__(lab)
+        self._tallies: dict[str, Tally] = {}
+        self._count_history: deque[tuple[float, dict[tuple[str, str], int]]] = deque()
+        self.recorder = Recorder(
+            "proxy",
+            self.title,
+            now=lambda: self.lab.now,
+            sample=dict,
+            meta={"world": lab.world, "bucket": BUCKET_SECONDS, "loads": [], "errors": []},
+            late_meta=self.export_scenario,
+            frames_max=FRAMES_MAX,
+        )
+
+    def sample(self) -> None:
+        """Record a frame now."""
+        with self._lock:
+            snapshot = self.lab.snapshot()
+            self._count()
+            state = self._state(snapshot, self._rates(snapshot.time, snapshot.proxies))
+            self.add(self.recorder, Frame(round(snapshot.time, TIME_DIGITS), state))
+
+    def step(self, seconds: float) -> None:
+        """Advance time to the next frame.
+
+        Each frame queries the proxies, which report when each shard was last ejected. A shard
+        cannot be ejected twice within the retry timeout, so the lab only has to poll during longer
+        steps.
+        """
+        is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
+        (self.lab.run_without_polling if is_short else self.lab.run_for)(seconds)
+
+    def start_load(self, rate: float = LOAD_RATE, kind: LoadKind = "set") -> Load:
+        """Start a client that sends `rate` requests per second; see `RingLab.load`."""
+        self.sample()
+        # Reads are skewed toward a few keys, so that a cache warms up while the reader watches.
+        load = self.lab.load(kind, rate=rate, keys=LOAD_KEYS, zipf=0.0 if kind == "set" else 1.0)
+        self.sample()
+        return load
+
+    def add_shard(self) -> None:
+        """Start another shard and add it to the proxies' configuration."""
+        self.do(self.lab.add_shard)
+
+    def remove_shard(self, shard: str) -> None:
+        """Remove a shard from the proxies' configuration and stop it."""
+        self.do(lambda: self.lab.remove_shard(shard))
+
+    # -- internals -------------------------------------------------------------------------------
+
+    def _count(self) -> None:
+        """Update the clients' outcome counts and store them in the recording's metadata."""
+        for load in self.lab.loads:
+            self._tallies.setdefault(load.name, Tally(load)).count()
+        totals = [tally.total() for tally in self._tallies.values()]
+        errors = list(dict.fromkeys(text for total in totals for text in total if text))
+        loads: list[Json] = [
+            {"name": name, "kind": tally.load.kind, "buckets": _buckets(tally, errors)}
+            for name, tally in self._tallies.items()
+        ]
+        self.recorder.set_meta(loads=loads, errors=[without_class_name(each) for each in errors])
+
+    def replay_action(self, action: Action) -> None:
+        """Replay a recorded action, using recorded proxy queries to update the request rates."""
+        if action.do == "ask":
+            self._rates(self.lab.now, self.lab.topology())
+        else:
+            super().replay_action(action)
+
+    def _rates(self, now: float, proxies: Iterable[ProxyState]) -> dict[tuple[str, str], float]:
+        """Return the requests per second from each proxy to each shard, over the last second."""
+        counts = {
+            (proxy.name, server.name): server.requests
+            for proxy in proxies
+            for server in proxy.servers
+        }
+        while len(self._count_history) > 1 and self._count_history[1][0] <= now - RATE_SECONDS:
+            self._count_history.popleft()
+        since, before = self._count_history[0] if self._count_history else (now, {})
+        self._count_history.append((now, counts))
+        span = now - since
+        if span <= 0:
+            return dict.fromkeys(counts, 0.0)
+        # A restarted proxy counts from zero again.
+        return {
+            pair: max(0, count - before.get(pair, count)) / span for pair, count in counts.items()
+        }
+
+    def _state(
+        self, snapshot: RingSnapshot, rates: Mapping[tuple[str, str], float]
+    ) -> dict[str, Json]:
+        proxies: list[Json] = [
+            {
+                "name": proxy.name,
+                "state": _state_of(proxy),
+                "clients": proxy.clients,
+                "ejections": proxy.ejections,
+                "rate": _sum(rates, 0, proxy.name),
+            }
+            for proxy in snapshot.proxies
+        ]
+        shards: list[Json] = [
+            {
+                "name": shard.name,
+                "state": _state_of(shard),
+                "keys": shard.keys,
+                "weight": shard.weight,
+                "ejected": list(shard.ejected),
+                "rate": _sum(rates, 1, shard.name),
+                "failures": shard.failures,
+            }
+            for shard in snapshot.shards
+        ]
+        total = sum((tally.total() for tally in self._tallies.values()), Counter[str]())
+        answered = total.pop("", 0)
+        return {
+            "proxies": proxies,
+            "shards": shards,
+            "links": [[*pair, round(rate, 1)] for pair, rate in rates.items()],
+            "answered": answered,
+            "missed": sum(tally.missed.total() for tally in self._tallies.values()),
+            "failed": sum(total.values()),
+            "cuts": [list(pair) for pair in snapshot.cuts],
+            "delays": [list(delay) for delay in snapshot.delays],
+        }
+
+
+def _state_of(node: Any) -> str:
+    """Return a node's process state, or "silent" if it is running but does not answer."""
+    return "silent" if node.state == "running" and not node.up else str(node.state)
+
+
+def _sum(rates: Mapping[tuple[str, str], float], side: int, name: str) -> float:
+    return round(sum(rate for pair, rate in rates.items() if pair[side] == name), 1)
+
+
+def _buckets(tally: Tally, errors: Sequence[str]) -> list[Json]:
+    """Return [bucket, replies, [[error index, count]], cache misses] for each bucket, in order."""
+    return [
+        [
+            at,
+            bucket[""],
+            [[errors.index(text), n] for text, n in bucket.items() if text],
+            tally.missed[at],
+        ]
+        for at, bucket in sorted(tally.buckets.items())
+    ]
+
+
+class ProxyView(ScenarioView[RingLab]):
+    """A view of clients, proxies and shards, with a timeline of events."""
+
+    watch: ProxyWatch
+    watch_class: ClassVar[type[Any]] = ProxyWatch
+
+    def rows(self) -> list[list[Control]]:
+        """Return the controls for nodes, links, time and clients."""
+        kinds = [("writes", "set"), ("reads", "get"), ("uses a cache", "cache")]
+        return [
+            [
+                *self.node_row(),
+                self.button("add a shard", self._add_shard, "start one more, tell the proxies"),
+                self.button(
+                    "remove this shard", self._remove_shard, "tell the proxies, then stop it"
+                ),
+            ],
+            self.link_row(),
+            [
+                *self.time_controls(),
+                *self.run_buttons(),
+                Control("choice", "client", options=kinds, width="210px"),
+                self.button("start a client", self._start_load, f"{LOAD_RATE:g} requests a second"),
+            ],
+        ]
+
+    def _start_load(self) -> None:
+        self.watch.start_load(kind=self.panel["client"].value)
+
+    def _add_shard(self) -> None:
+        self.watch.add_shard()
+        self.update_choices()
+
+    def _remove_shard(self) -> None:
+        shards = [each.name for each in self.lab.shards]
+        if self.node not in shards:
+            raise refusal(ValueError(f"{self.node} is not a shard. Choose a shard as the node."))
+        if len(shards) == 1:
+            raise refusal(ValueError(f"{self.node} is the only shard, and a pool needs one."))
+        self.watch.remove_shard(self.node)
+        self.update_choices()
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Refresh the selectors first, because the clicked node may be newer than their options."""
+        self.update_choices()
+        super().receive(message)
+
+    def _nodes(self) -> list[str]:
+        lab = self.watch.lab
+        return [each.name for each in (*lab.shards, *lab.proxies)]
+
+    def _links(self) -> list[str]:
+        """Return the links that carry traffic; shards never talk to each other."""
+        lab = self.watch.lab
+        links = [f"{proxy.name} - {shard.name}" for proxy in lab.proxies for shard in lab.shards]
+        return links + [f"client - {proxy.name}" for proxy in lab.proxies]
+
+
+@fallback_for("proxy")
+def _proxy_fallback(recording: Recording) -> str:
+    if not recording.frames:
+        return "<p>Nothing was recorded.</p>"
+    state = recording.frames[-1].state
+    summary = (
+        f"<p>The clients saw {_pluralize(state['answered'], 'answer')} and"
+        f" {_pluralize(state['failed'], 'error')}.</p>"
+    )
+    if state["missed"]:
+        summary += (
+            f"<p>{cell_text(state['missed'])} of the answers were that there is no value.</p>"
+        )
+    texts = recording.meta.get("errors")
+    if isinstance(texts, list) and texts:
+        summary += f"<p>The errors: {html.escape('; '.join(map(str, texts)))}.</p>"
+    shown = ("name", "state", "weight", "keys", "rate", "failures")
+    head = ("shard", "state", "weight", "keys", "requests/s", "failures", "ejected by")
+    shards = [
+        [*(cell_text(each[name]) for name in shown), _listed(each["ejected"])]
+        for each in _dicts(state["shards"])
+    ]
+    proxies = [
+        [cell_text(each[name]) for name in ("name", "state", "clients", "rate", "ejections")]
+        for each in _dicts(state["proxies"])
+    ]
+    return (
+        summary
+        + table_html(head, shards, numbers=(2, 3, 4, 5))
+        + table_html(
+            ("proxy", "state", "clients", "requests/s", "ejections"), proxies, numbers=(2, 3, 4)
+        )
+    )
+
+
+def _pluralize(count: Json, word: str) -> str:
+    return f"{cell_text(count)} {word}{'' if count == 1 else 's'}"
+
+
+def _dicts(listed: Json) -> list[dict[str, Json]]:
+    return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+
+
+def _listed(names: Json) -> str:
+    return ", ".join(map(str, names)) if isinstance(names, list | tuple) else ""

@@ -1,0 +1,423 @@
+"""The replication views: the topology of a master and its replicas, and the backlog.
+
+`ReplicationWatch` is the logic. It turns snapshots of a `ReplicationLab` into the frames of two
+recordings and performs the buttons' actions, all through the lab, so it works in every world,
+including real Redis. `TopologyView` and `BacklogView` show the two recordings in a notebook, with
+the same buttons. The values come from the replication section of INFO.
+
+A node that does not answer is shown with its last reported state.
+"""
+
+from __future__ import annotations
+
+import html
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass, replace
+from typing import Any
+
+from redislab.labs.core.refusals import refusal
+from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.replication.lab import (
+    NO_MASTER_MESSAGE,
+    ReplicaStatus,
+    ReplicationLab,
+    ReplicationSnapshot,
+)
+from redislab.labs.sentinel.snapshot import SentinelSnapshot
+from redislab.views.core.controls import Control
+from redislab.views.core.errors import describe
+from redislab.views.core.fallback import cell_text, fallback_for, line_chart_svg, table_html
+from redislab.views.core.lab_view import SAMPLE_SECONDS, SAMPLES_MAX
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
+from redislab.worlds.base import CLIENT
+
+FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
+KEYS_AT_ONCE = 1000  # written by the button
+WRITE_RATES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
+WRITE_RATE = 50_000  # the slider's initial value
+WRITES = "writes"  # the slider's label
+
+
+@dataclass(frozen=True)
+class NodeState:
+    """The replication state of one node in one frame.
+
+    Attributes:
+        name: The node's name in the lab.
+        state: The process state: "running", "paused", "killed" ...
+        role: "master" or "replica".
+        offset: The replication offset in bytes: written by a master, or received by a replica.
+        keys: The number of keys in all databases.
+        follows: The name of a replica's master; "" for a master.
+        link: "up" or "down", as the replica reports it; "" for a master.
+        syncing: Whether a full resync is in progress.
+        behind: The number of bytes that it lags behind its master; None if unknown.
+        lag: Seconds since its master last heard from it; None if the master does not list it.
+    """
+
+    name: str
+    state: str
+    role: str = ""
+    offset: int = 0
+    keys: int = 0
+    follows: str = ""
+    link: str = ""
+    syncing: bool = False
+    behind: int | None = None
+    lag: int | None = None
+
+
+@dataclass(frozen=True)
+class BacklogPosition:
+    """A replica's position in the circular replication backlog.
+
+    Attributes:
+        name: The replica's name.
+        offset: The offset of the last byte that it has received.
+        connected: Whether its master lists it.
+        cut: Whether the link between it and the master is cut.
+        room: The number of bytes that can be written before the next byte it needs is overwritten;
+            negative once that has happened.
+    """
+
+    name: str
+    offset: int
+    connected: bool
+    cut: bool
+    room: int
+
+
+@dataclass(frozen=True)
+class BacklogState:
+    """A master's replication backlog in one frame.
+
+    Attributes:
+        master: The master's name; "" if there is no master.
+        active: Whether the backlog exists yet.
+        size: The capacity in bytes.
+        first: The offset of the oldest byte in the backlog.
+        length: The number of bytes in the backlog.
+        offset: The offset of the last byte written to the stream.
+        replicas: The positions of this master's replicas.
+    """
+
+    master: str = ""
+    active: bool = False
+    size: int = 0
+    first: int = 0
+    length: int = 0
+    offset: int = 0
+    replicas: tuple[BacklogPosition, ...] = ()
+
+
+def node_states(
+    snapshot: ReplicationSnapshot | SentinelSnapshot, before: Mapping[str, NodeState]
+) -> tuple[NodeState, ...]:
+    """Return the node states of a snapshot; unresponsive nodes keep their state in `before`."""
+    followers = {each.name: each for each in snapshot.followers}
+    known = {
+        node.name: _node_state(node, followers.get(node.name), before.get(node.name))
+        for node in snapshot.nodes
+    }
+    responsive = {node.name for node in snapshot.nodes if node.up}
+    return tuple(
+        state
+        if name in responsive
+        else replace(state, behind=_behind(state, known.get(state.follows)))
+        for name, state in known.items()
+    )
+
+
+def _node_state(
+    node: NodeSnapshot, follower: ReplicaStatus | None, before: NodeState | None
+) -> NodeState:
+    state = node.state if node.up or node.state != "running" else "silent"
+    if not node.up:
+        known = {} if before is None else asdict(before)
+        return NodeState(**{**known, "name": node.name, "state": state, "lag": None})
+    if follower is None:
+        offset = int(node.info.get("master_repl_offset", 0))
+        return NodeState(node.name, state, "master", offset, node.keys)
+    return NodeState(
+        name=node.name,
+        state=state,
+        role="replica",
+        offset=follower.offset,
+        keys=node.keys,
+        follows=follower.master,
+        link=follower.link,
+        syncing=follower.syncing,
+        behind=follower.behind,
+        lag=follower.lag,
+    )
+
+
+def _behind(replica: NodeState, master: NodeState | None) -> int | None:
+    """Return the lag in bytes of an unresponsive replica, whose master may have advanced."""
+    if master is None or master.state != "running" or replica.state not in {"paused", "silent"}:
+        return None
+    return max(0, master.offset - replica.offset)
+
+
+def backlog_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> BacklogState:
+    """Return the backlog of the snapshot's master, with the positions of its replicas.
+
+    A replica can continue without a full resync as long as the byte after its last one is in the
+    backlog or is the next to be written (`masterTryPartialResynchronization` in Redis).
+    """
+    if not snapshot.master:
+        return BacklogState()
+    info = snapshot.node(snapshot.master).info
+    size, offset = int(info.get("repl_backlog_size", 0)), int(info.get("master_repl_offset", 0))
+    active = bool(int(info.get("repl_backlog_active", 0)))
+    first = int(info.get("repl_backlog_first_byte_offset", 0))
+    length = int(info.get("repl_backlog_histlen", 0))
+    places = tuple(
+        BacklogPosition(
+            name=node.name,
+            offset=node.offset,
+            connected=node.lag is not None,
+            cut=any({node.name, snapshot.master} == set(pair) for pair in snapshot.cuts),
+            # Until it is full the backlog grows, and nothing is overwritten.
+            room=node.offset + 1 - first + (size - length),
+        )
+        for node in nodes
+        if node.follows == snapshot.master
+    )
+    return BacklogState(snapshot.master, active, size, first, length, offset, places)
+
+
+class ReplicationWatch(ScenarioWatch[ReplicationLab]):
+    """Records frames of a replication lab and performs the actions of its views' buttons.
+
+    Attributes:
+        topology: The recorder of the replication topology.
+        backlog: The recorder of the backlog.
+    """
+
+    def __init__(self, lab: ReplicationLab) -> None:
+        super().__init__(lab)
+        self._nodes: dict[str, NodeState] = {}
+        self._backlog_state = BacklogState()
+        self._state: dict[str, Json] = {}
+        self._keys_written = 0  # by the button
+        self.topology = self._recorder("replication", "A master and its replicas")
+        self.backlog = self._recorder("backlog", "The replication backlog of the master")
+
+    def sample(self) -> None:
+        """Record a frame of both recordings now."""
+        with self._lock:
+            snapshot = self.lab.brief_snapshot()
+            nodes = node_states(snapshot, self._nodes)
+            self._nodes = {node.name: node for node in nodes}
+            self._backlog_state = backlog_state(snapshot, nodes)
+            time = snapshot.time
+            topology: dict[str, Json] = {
+                "master": snapshot.master,
+                "nodes": [asdict(node) for node in nodes],
+                "cuts": [list(pair) for pair in snapshot.cuts],
+                "delays": [list(delay) for delay in snapshot.delays],
+            }
+            self.add(self.topology, Frame(time, topology))
+            self.add(self.backlog, Frame(time, asdict(self._backlog_state)))
+
+    def recorder_of(self, kind: str) -> Recorder:
+        """Return the backlog recorder for kind "backlog", and the topology recorder otherwise."""
+        return self.backlog if kind == "backlog" else self.topology
+
+    def restore_state(self, state: Mapping[str, Json]) -> None:
+        """Restore the last known node states from a frame, and continue the key numbering."""
+        nodes: Any = state.get("nodes", ())
+        self._nodes = {each["name"]: NodeState(**each) for each in nodes}
+        self._keys_written = max((each.keys for each in self._nodes.values()), default=0)
+
+    # -- what the buttons do -----------------------------------------------------------------------
+
+    def check_writable(self) -> None:
+        """Raise a refusal if, as of the last frame, the client cannot reach a master.
+
+        Trying anyway would make the lab's clock jump by the client's timeouts.
+        """
+        master = self._backlog_state.master
+        if not master:
+            raise refusal(LookupError(NO_MASTER_MESSAGE))
+        if any({CLIENT, master} == set(pair) for pair in self.lab.cuts):
+            raise refusal(ConnectionError(f"The client is cut off from {master}, so writes fail."))
+
+    def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
+        """SET `count` new keys with values of `size` bytes on the master.
+
+        Raises redis-py's exceptions if the master does not answer.
+        """
+        pipeline = self.lab.client().pipeline(transaction=False)
+        for _ in range(count):
+            pipeline.set(f"new:{self._keys_written:08d}", b"x" * size)
+            self._keys_written += 1
+        pipeline.execute()
+        self.sample()
+
+    def run_for(self, seconds: float, bytes_per_second: float = 0.0, **options: Any) -> None:
+        """Advance time while a client writes at the given rate, recording frames.
+
+        Args:
+            seconds: The duration, on the lab's clock.
+            bytes_per_second: The rate of the replication stream; 0 for no writes.
+            options: Further arguments for `ReplicationLab.write_for`.
+        """
+        if bytes_per_second:
+            gap = max(SAMPLE_SECONDS, seconds / SAMPLES_MAX)
+            self.lab.write_for(
+                seconds, bytes_per_second, on_step=lambda: self._sample_after(gap), **options
+            )
+            self.sample()
+            return
+        self.advance_time(seconds)
+
+    # -- internals ---------------------------------------------------------------------------------
+
+    def _recorder(self, kind: str, title: str) -> Recorder:
+        return Recorder(
+            kind,
+            title,
+            now=lambda: self.lab.now,
+            sample=dict,
+            meta={"world": self.lab.world},
+            late_meta=self.export_scenario,
+            frames_max=FRAMES_MAX,
+        )
+
+    def _sample_after(self, gap: float) -> None:
+        """Record a frame if the last one is at least `gap` seconds old."""
+        last = self.topology.last
+        if last is None or self.lab.now - last.time >= gap - 1e-6:
+            self.sample()
+
+
+class _ReplicationView(ScenarioView[ReplicationLab]):
+    """The base class of the topology and backlog views, with their shared buttons."""
+
+    watch: ReplicationWatch
+    watch_class = ReplicationWatch
+
+    def rows(self) -> list[list[Control]]:
+        """Return the controls for nodes, links, writes and time."""
+        rates = [(f"{rate // 1000} kB/s", rate) for rate in WRITE_RATES]
+        return [
+            self.node_row(),
+            self.link_row(),
+            [
+                Control("slider", WRITES, options=rates, value=WRITE_RATE),
+                *self.time_controls(),
+                *self.run_buttons(),
+                self.button("write 1,000 keys", self._write, "1,000 SET to the master"),
+            ],
+        ]
+
+    def _write(self) -> None:
+        self.watch.check_writable()
+        self.watch.write_keys()
+
+    def _run(self, seconds: float) -> None:
+        self._advance_with_writes(seconds, self.watch.run_for, self.watch.advance_time)
+
+    def pass_time(self, seconds: float) -> None:
+        """Advance by one playback step, writing at the slider's rate."""
+        watch = self.watch
+        watch.tick(
+            seconds, lambda span: self._advance_with_writes(span, watch.lab.write_for, watch.step)
+        )
+
+    def _advance_with_writes(
+        self,
+        seconds: float,
+        write: Callable[[float, float], object],
+        wait: Callable[[float], object],
+    ) -> None:
+        """Advance time with writes at the slider's rate, or without them if they fail."""
+        rate = float(self.panel[WRITES].value)
+        ends = self.lab.now + seconds
+        problem = ""
+        if not rate:
+            wait(seconds)
+        else:
+            try:
+                self.watch.check_writable()
+                write(seconds, rate)
+            except Exception as error:
+                problem = describe(error)
+                wait(max(0.0, ends - self.lab.now))
+        # Do not overwrite an error from a button, which is more recent.
+        if self.panel.last_error[0] in {"", WRITES}:
+            self.panel.set_error(WRITES if problem else "", problem)
+
+
+class TopologyView(_ReplicationView):
+    """A view of the replication topology, with each replica's lag and the network faults."""
+
+    kind = "replication"
+
+
+class BacklogView(_ReplicationView):
+    """A view of the backlog as a circular buffer, with each replica's position."""
+
+    kind = "backlog"
+
+
+@fallback_for("replication")
+def _topology_fallback(recording: Recording) -> str:
+    last = recording.frames[-1].state if recording.frames else {}
+    nodes = _dicts(last.get("nodes"))
+    rows = [
+        (
+            str(node["name"]),
+            str(node["role"]),
+            str(node["state"]),
+            str(node["follows"]),
+            str(node["link"]),
+            f"{_as_int(node['offset']):,}",
+            "" if node["behind"] is None else f"{_as_int(node['behind']):,}",
+        )
+        for node in nodes
+    ]
+    points = [
+        (frame.time, float(max((_as_int(n["behind"]) for n in _dicts(frame.state["nodes"])),
+                               default=0)))
+        for frame in recording.frames
+    ]  # fmt: skip
+    top = max((value for _, value in points), default=0.0)
+    chart = line_chart_svg(
+        points,
+        alt=f"Bytes that the last replica was behind, over {recording.seconds:g} seconds: at "
+        f"most {top:,.0f}",
+        low=f"{recording.seconds:g} s",
+        high=f"{top:,.0f} bytes behind",
+    )
+    head = ("node", "role", "state", "follows", "link", "offset", "bytes behind")
+    return chart + table_html(head, rows, numbers=(5, 6))
+
+
+@fallback_for("backlog")
+def _backlog_fallback(recording: Recording) -> str:
+    last = recording.frames[-1].state if recording.frames else {}
+    size, first, length = (_as_int(last.get(name)) for name in ("size", "first", "length"))
+    summary = (
+        f"<p>{html.escape(str(last.get('master', '')))} keeps {length:,} of at most {size:,} bytes "
+        f"of its stream, from byte {first:,} to byte {first + length - 1:,}.</p>"
+    )
+    rows = [
+        (str(place["name"]), cell_text(place["connected"]), f"{_as_int(place['offset']):,}",
+         f"{_as_int(place['room']):,}")
+        for place in _dicts(last.get("replicas"))
+    ]  # fmt: skip
+    return summary + table_html(("replica", "connected", "offset", "room"), rows, numbers=(2, 3))
+
+
+def _dicts(value: Json) -> list[dict[str, Json]]:
+    if not isinstance(value, list | tuple):
+        return []
+    return [item for item in value if isinstance(item, dict)]
+
+
+def _as_int(value: Json) -> int:
+    return int(value) if isinstance(value, int | float) else 0

@@ -1,0 +1,323 @@
+"""The Sentinel view: a master, its replicas, each Sentinel's state, and a timeline.
+
+`SentinelWatch` is the logic. It turns snapshots of a `SentinelLab` into the frames of a recording
+and performs the buttons' actions, all through the lab, so it works in every world, including real
+Redis. The top of the drawing shows the servers and each Sentinel's view of the master, in the terms
+of SENTINEL MASTER. Below, one time axis shows the faults, the Sentinels' log events, and the
+outcomes of the clients' writes. `SentinelView` shows it in a notebook, with buttons.
+
+A node that does not answer is shown with its last reported state.
+"""
+
+from __future__ import annotations
+
+import html
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, fields, replace
+from typing import Any
+
+from redislab.labs.core.writer import Write
+from redislab.labs.scenarios.actions import Action
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
+from redislab.labs.sentinel.writer import LostWrite, SentinelWriter
+from redislab.views.core.controls import Control
+from redislab.views.core.errors import without_class_name
+from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
+from redislab.views.core.writers import WriterView, WriterWatch
+from redislab.views.topologies.replication import NodeState, node_states
+
+FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
+JOIN_SECONDS = 1.0  # writes this close together, with the same outcome, form one span
+
+
+@dataclass(frozen=True)
+class SentinelState:
+    """The state of one Sentinel in one frame: the displayed fields of `SentinelStatus`.
+
+    Attributes:
+        name: The Sentinel's name in the lab.
+        state: The process state: "running", "paused", "killed" ..., or "silent".
+        master: The name of the server that it considers the master.
+        s_down: Whether it considers the master down (SDOWN).
+        o_down: Whether it knows that a quorum agrees (ODOWN).
+        config_epoch: The epoch of the failover that promoted this master.
+        leader: The Sentinel that it last voted for; "" for none.
+        leader_epoch: The epoch of that vote.
+        failover: The state of its own failover; "" for none.
+        others: The number of other Sentinels that it knows.
+        quorum: The number of Sentinels that must agree that the master is down.
+        tilt: Whether it is in TILT mode, in which it distrusts its clock and does not act.
+    """
+
+    name: str
+    state: str
+    master: str = ""
+    s_down: bool = False
+    o_down: bool = False
+    config_epoch: int = 0
+    leader: str = ""
+    leader_epoch: int = 0
+    failover: str = ""
+    others: int = 0
+    quorum: int = 0
+    tilt: bool = False
+
+
+@dataclass(frozen=True)
+class WriteSpan:
+    """Consecutive writes of one client that had the same outcome.
+
+    Attributes:
+        writer: The client's name.
+        since: When the first write was sent, in seconds.
+        until: When the last write finished, in seconds.
+        outcome: "acknowledged", "failed", or "lost" (acknowledged, but missing later).
+        count: The number of writes.
+        node: The server that acknowledged them; "" for none.
+        detail: The error, or the reason why they were lost.
+        found: When the loss was detected, in seconds; None if they are not lost.
+    """
+
+    writer: str
+    since: float
+    until: float
+    outcome: str
+    count: int = 1
+    node: str = ""
+    detail: str = ""
+    found: float | None = None
+
+    def to_plain(self) -> dict[str, Json]:
+        """Return the span as JSON data for the drawing."""
+        return asdict(self) | {"detail": without_class_name(self.detail)}
+
+    def joins(self, other: WriteSpan) -> bool:
+        """Return whether the next span continues this one."""
+        ends = (self.outcome, self.node, self.detail, self.found)
+        return (
+            ends == (other.outcome, other.node, other.detail, other.found)
+            and other.since - self.until <= JOIN_SECONDS
+        )
+
+
+def sentinel_states(
+    snapshot: SentinelSnapshot, before: Mapping[str, SentinelState]
+) -> tuple[SentinelState, ...]:
+    """Return the Sentinels' states; unresponsive Sentinels keep their state in `before`."""
+    return tuple(_sentinel_state(each, before.get(each.name)) for each in snapshot.sentinels)
+
+
+def _sentinel_state(status: SentinelStatus, before: SentinelState | None) -> SentinelState:
+    if status.up:
+        shown = {each.name: getattr(status, each.name) for each in fields(SentinelState)}
+        return SentinelState(**shown)
+    state = "silent" if status.state == "running" else status.state
+    return replace(before or SentinelState(status.name, state), state=state)
+
+
+def write_spans(
+    writer: str, writes: Iterable[Write], lost: Mapping[str, tuple[float, str]]
+) -> list[WriteSpan]:
+    """Group a client's finished writes into spans with the same outcome, in order.
+
+    Args:
+        writer: The client's name.
+        writes: Its writes, in order.
+        lost: The detection time and reason of each lost write, by key.
+    """
+    spans: list[WriteSpan] = []
+    extend_spans(spans, writer, writes, lost)
+    return spans
+
+
+def extend_spans(
+    spans: list[WriteSpan],
+    writer: str,
+    writes: Iterable[Write],
+    lost: Mapping[str, tuple[float, str]],
+) -> int:
+    """Extend the spans with further writes, and return how many of those have finished."""
+    count = 0
+    for write in writes:
+        if write.ended is None:
+            continue
+        count += 1
+        span = WriteSpan(
+            writer,
+            round(write.sent, TIME_DIGITS),
+            round(write.ended, TIME_DIGITS),
+            "acknowledged" if write.acknowledged else "failed",
+            node=write.node,
+            detail=write.error,
+        )
+        if write.key in lost:
+            at, reason = lost[write.key]
+            span = replace(span, outcome="lost", detail=reason, found=round(at, TIME_DIGITS))
+        if spans and spans[-1].joins(span):
+            spans[-1] = replace(spans[-1], until=span.until, count=spans[-1].count + 1)
+        else:
+            spans.append(span)
+    return count
+
+
+class SentinelWatch(WriterWatch[SentinelLab]):
+    """Records frames of a Sentinel lab and performs the actions of its view's buttons.
+
+    Args:
+        lab: The lab to watch.
+    """
+
+    def __init__(self, lab: SentinelLab) -> None:
+        super().__init__(lab)
+        self._nodes: dict[str, NodeState] = {}
+        self._sentinels: dict[str, SentinelState] = {}
+        self._lost: dict[str, tuple[float, str]] = {}
+        self._spans: dict[
+            str, tuple[list[WriteSpan], int]
+        ] = {}  # with the number of writes covered
+        self.recorder = Recorder(
+            "sentinel",
+            "A master, its replicas, and the Sentinels that watch them",
+            now=lambda: self.lab.now,
+            sample=dict,
+            meta={"writes": [], "world": lab.world},
+            late_meta=self.export_scenario,
+            frames_max=FRAMES_MAX,
+        )
+
+    def sample(self) -> None:
+        """Record a frame now."""
+        with self._lock:
+            snapshot = self.lab.brief_snapshot()
+            nodes = node_states(snapshot, self._nodes)
+            sentinels = sentinel_states(snapshot, self._sentinels)
+            self._nodes = {each.name: each for each in nodes}
+            self._sentinels = {each.name: each for each in sentinels}
+            spans: list[WriteSpan] = []
+            for writer in self.lab.writers:
+                spans += self._spans_of(writer)
+            self.recorder.set_meta(writes=[each.to_plain() for each in spans])
+            state: dict[str, Json] = {
+                "master": snapshot.master_name,
+                "nodes": [asdict(each) for each in nodes],
+                "sentinels": [asdict(each) for each in sentinels],
+                "cuts": [list(pair) for pair in snapshot.cuts],
+                "delays": [list(delay) for delay in snapshot.delays],
+                "writes": _counts(spans),
+            }
+            self.add(self.recorder, Frame(snapshot.time, state))
+
+    def restore_state(self, state: Mapping[str, Json]) -> None:
+        """Restore the last known server and Sentinel states from a frame."""
+        frame_state: Any = state
+        self._nodes = {each["name"]: NodeState(**each) for each in frame_state["nodes"]}
+        self._sentinels = {each["name"]: SentinelState(**each) for each in frame_state["sentinels"]}
+
+    def _spans_of(self, writer: SentinelWriter) -> list[WriteSpan]:
+        """Return a client's write spans, extended by the writes since the last frame.
+
+        A client sends a write only after the previous one has finished, so only the last can be
+        pending.
+        """
+        known, count = self._spans.get(writer.name, ([], 0))
+        count += extend_spans(known, writer.name, writer.writes[count:], self._lost)
+        self._spans[writer.name] = known, count
+        return known
+
+    def failover(self, sentinel: str | None = None) -> None:
+        """Send SENTINEL FAILOVER; raise whatever `SentinelLab.failover` raises."""
+        self.do(lambda: self.lab.failover(sentinel))
+
+    def find_lost(self) -> list[LostWrite]:
+        """Return the acknowledged writes that the current master lacks, and show them as lost.
+
+        Raises:
+            redis.RedisError: The master does not answer.
+        """
+        lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
+        self.sample()
+        return lost
+
+    def _find_lost_of(self, writer: SentinelWriter) -> list[LostWrite]:
+        lost = writer.lost()
+        now = self.lab.now
+        with self._lock:
+            own = [key for key in self._lost if key.startswith(f"{writer.name}:")]
+            known = {key: self._lost.pop(key) for key in own}
+            for each in lost:
+                self._lost[each.key] = (known.get(each.key, (now, ""))[0], each.reason)
+            self._spans.pop(writer.name, None)
+        return lost
+
+    def replay_action(self, action: Action) -> None:
+        """Replay a recorded action; a "find_lost" action also marks the lost writes."""
+        if action.do == "find_lost":
+            self._find_lost_of(self.lab.writer_of(action.a))
+        else:
+            super().replay_action(action)
+
+
+def _counts(spans: Iterable[WriteSpan]) -> dict[str, Json]:
+    """Return the number of writes with each outcome."""
+    counts = {"acknowledged": 0, "failed": 0, "lost": 0}
+    for each in spans:
+        counts[each.outcome] += each.count
+    return {**counts}
+
+
+class SentinelView(WriterView[SentinelLab]):
+    """A view of servers and Sentinels, with a timeline of events."""
+
+    watch: SentinelWatch
+    watch_class = SentinelWatch
+
+    def rows(self) -> list[list[Control]]:
+        """Return the controls for nodes, links, time and clients."""
+        return [
+            self.node_row(),
+            [
+                *self.link_row(),
+                self.button("failover", self._failover, "SENTINEL FAILOVER, of the chosen one"),
+            ],
+            [*self.time_controls(), *self.run_buttons()],
+            [
+                *self.writer_buttons("compare with the master's data"),
+            ],
+        ]
+
+    def _failover(self) -> None:
+        """Request a failover from the selected Sentinel, or else from the first running one."""
+        states = self.watch.lab.snapshot().sentinels
+        running = [each.name for each in states if each.up]
+        chosen = [self.node] if self.node in {each.name for each in states} else running
+        self.watch.failover(chosen[0] if chosen else None)
+
+
+@fallback_for("sentinel")
+def _sentinel_fallback(recording: Recording) -> str:
+    if not recording.frames:
+        return "<p>Nothing was recorded.</p>"
+    state = recording.frames[-1].state
+    writes = state["writes"]
+    counts = writes if isinstance(writes, dict) else {}
+    summary = (
+        f"<p>The Sentinels name {html.escape(str(state['master'])) or 'nobody'} as the master."
+        f" Writes: {cell_text(counts['acknowledged'])} acknowledged,"
+        f" {cell_text(counts['failed'])} failed, {cell_text(counts['lost'])} found lost.</p>"
+    )
+    shown = ("name", "state", "master", "s_down", "o_down", "config_epoch", "leader", "failover")
+    head = ("Sentinel", "state", "master", "s_down", "o_down", "epoch", "voted for", "failover")
+    servers = ("name", "state", "role", "follows", "link", "offset")
+    return (
+        summary
+        + table_html(head, _rows(state["sentinels"], shown), numbers=(5,))
+        + table_html(("server", *servers[1:]), _rows(state["nodes"], servers), numbers=(5,))
+    )
+
+
+def _rows(listed: Json, names: Sequence[str]) -> list[list[str]]:
+    if not isinstance(listed, list | tuple):
+        return []
+    return [[cell_text(each[name]) for name in names] for each in listed if isinstance(each, dict)]

@@ -1,0 +1,321 @@
+"""The single-server view: clients, keys, memory and throughput over time, from INFO.
+
+`ServerWatch` is the logic. It turns a node's INFO reply into the state of a frame and performs the
+buttons' actions, all through the lab, so it works in every world and against any Redis.
+`ServerView` shows it in a notebook.
+
+Field names are those of the INFO command (sections clients, memory, stats and keyspace).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from functools import partial
+from threading import Event as Flag
+from threading import Lock, Thread
+from typing import Any, Self
+
+from redislab.labs.scenarios.scenario import Scenario
+from redislab.views.core.controls import Control
+from redislab.views.core.display import View
+from redislab.views.core.errors import require_open
+from redislab.views.core.fallback import fallback_for, last_frame_table, line_chart_svg
+from redislab.views.core.lab_view import Signal, check_signal
+from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.views.core.scenarios import Rewindable
+from redislab.worlds.base import Event
+
+SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
+STEPS_MAX = 400  # frames of one `run_for`: a long wait is sampled more coarsely
+LIFECYCLE_EVENTS = ("start", "kill", "pause", "resume", "stop", "crash")
+KEYS_AT_ONCE = 1000  # written by the button
+
+
+@dataclass(frozen=True)
+class ServerState:
+    """One frame of the server view.
+
+    `used`, `peak`, `rss` and `limit` (maxmemory; 0 for none) are in bytes. `ops` is the commands
+    per second since the previous frame, and `commands` is the total since the node started. The
+    monitoring connection is not counted among the clients or the commands.
+    """
+
+    up: bool = False
+    paused: bool = False
+    cut: bool = False
+    clients: int = 0
+    blocked: int = 0
+    keys: int = 0
+    used: int = 0
+    rss: int = 0
+    peak: int = 0
+    limit: int = 0
+    ops: float = 0.0
+    commands: int = 0
+
+
+def keys_in(info: Mapping[str, Any]) -> int:
+    """Count the keys of all databases in INFO's keyspace section (redis-py parses dbN to dicts)."""
+    return sum(
+        int(value["keys"])
+        for name, value in info.items()
+        if name.startswith("db") and name[2:].isdigit() and isinstance(value, Mapping)
+    )
+
+
+def last_event_kind(events: Iterable[Event], node: str | None, kinds: Sequence[str]) -> str:
+    """Return the kind of the last event among `kinds`, for `node` if given; "" if there is none."""
+    last = ""
+    for event in events:
+        if event.kind in kinds and (node is None or event.node == node):
+            last = event.kind
+    return last
+
+
+def state_from_info(
+    info: Mapping[str, Any],
+    *,
+    before: ServerState | None = None,
+    seconds: float = 0.0,
+    watchers: int = 1,
+    own_commands: int = 1,
+) -> ServerState:
+    """Build a server state from an INFO reply.
+
+    `before` is the previous frame and `seconds` the time since then; they give the command rate.
+    `watchers` connections and `own_commands` commands belong to the monitoring and are subtracted.
+    """
+    commands = int(info.get("total_commands_processed", 0))
+    ops = 0.0
+    if before is not None and seconds > 0 and commands >= before.commands > 0:
+        ops = max(commands - before.commands - own_commands, 0) / seconds
+    return ServerState(
+        up=True,
+        clients=max(int(info.get("connected_clients", 0)) - watchers, 0),
+        blocked=int(info.get("blocked_clients", 0)),
+        keys=keys_in(info),
+        used=int(info.get("used_memory", 0)),
+        rss=int(info.get("used_memory_rss", 0)),
+        peak=int(info.get("used_memory_peak", 0)),
+        limit=int(info.get("maxmemory", 0)),
+        ops=round(ops, 1),
+        commands=commands,
+    )
+
+
+class ServerWatch(Rewindable):
+    """Records frames of a single node and performs the actions of the view's buttons.
+
+    `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
+    the node's INFO as a mapping, or None if there was no reply. Whether the node is paused or cut
+    off is derived from the lab's events.
+    """
+
+    def __init__(
+        self, lab: Any, *, info: Callable[[], Mapping[str, Any] | None] | None = None
+    ) -> None:
+        self.lab = lab
+        self._info = self._fetch_info if info is None else info
+        self._lock = Lock()  # both the sampling thread and the cell thread record frames
+        self._keys_written = 0
+        self._writer: Any = None
+        self._state = ServerState()
+        self._last_info_at = 0.0
+        name = str(lab.node)
+        self.recorder = Recorder(
+            "server",
+            f"One Redis node: {name}",
+            now=lambda: self.lab.now,
+            sample=self._sample,
+            meta={"node": name, "port": int(lab.node.port)},
+            late_meta=self.export_scenario,
+        )
+
+    def sample(self) -> None:
+        """Record a frame now."""
+        with self._lock:
+            self.recorder.sync_events(self.lab.events)
+            self.recorder.sample()
+
+    def restore_state(self, state: Mapping[str, Json]) -> None:
+        """Restore the node's last known state from a frame, and continue the key numbering."""
+        frame_state: Any = state
+        self._state = ServerState(**frame_state)
+        self._keys_written = self._state.keys
+
+    def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
+        """Write `count` new keys with values of `size` bytes, in pipelines, and record the growth.
+
+        Raises redis-py's exceptions if the node does not answer.
+        """
+        if self._writer is None:
+            self._writer = self.lab.client()
+        parts = 10
+        for part in range(parts):
+            pipeline = self._writer.pipeline(transaction=False)
+            for _ in range(count * part // parts, count * (part + 1) // parts):
+                pipeline.set(f"key:{self._keys_written:08d}", b"x" * size)
+                self._keys_written += 1
+            pipeline.execute()
+            self.sample()
+
+    def kill(self) -> None:
+        """Kill the node with `kill -9`."""
+        self._do(self.lab.kill)
+
+    def restart(self) -> None:
+        """Restart the node at the same address."""
+        self._do(self.lab.restart)
+
+    def pause(self) -> None:
+        """Suspend the node's process."""
+        self._do(self.lab.pause)
+
+    def resume(self) -> None:
+        """Resume the suspended node."""
+        self._do(self.lab.resume)
+
+    def cut(self) -> None:
+        """Cut the clients off from the node."""
+        self.lab.cut("client", self.lab.node)
+        self.sample()
+
+    def heal(self) -> None:
+        """Undo the cut."""
+        self.lab.heal()
+        self.sample()
+
+    def run_for(self, seconds: float) -> None:
+        """Advance the lab's clock, recording frames along the way."""
+        steps = max(1, min(STEPS_MAX, round(seconds / SAMPLE_EVERY)))
+        for _ in range(steps):
+            self.lab.run_for(seconds / steps)
+            self.sample()
+
+    def _do(self, action: Callable[[Any], Any]) -> None:
+        self.sample()
+        action(self.lab.node)
+        self.sample()
+
+    def _fetch_info(self) -> Mapping[str, Any] | None:
+        node = self.lab.snapshot().node
+        return node.info if node.up else None
+
+    def _sample(self) -> dict[str, Json]:
+        now = self.lab.now
+        paused = (
+            last_event_kind(self.recorder.events, str(self.lab.node), LIFECYCLE_EVENTS) == "pause"
+        )
+        info = None if paused else self._info()
+        if info is not None:
+            state = state_from_info(info, before=self._state, seconds=now - self._last_info_at)
+            self._state = state
+            self._last_info_at = now
+        plain = asdict(self._state)
+        plain["up"] = info is not None or paused
+        plain["paused"] = paused
+        plain["cut"] = last_event_kind(self.recorder.events, None, ("cut", "heal")) == "cut"
+        if info is None:
+            plain["ops"] = 0.0
+        if not plain["up"]:
+            plain.update(clients=0, blocked=0, keys=0, used=0, rss=0)
+        return plain
+
+
+class ServerView(View):
+    """The single-server view in a notebook, as created by `lab.view()`.
+
+    In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
+    `sim`, where time is frozen between cells, frames are sampled as time is advanced.
+    """
+
+    def __init__(self, watch: ServerWatch, *, background: bool = False) -> None:
+        super().__init__(watch.recorder)
+        self.watch = watch
+        self._background = background
+        self.cell_thread_only = not background
+        self._closed = Flag()
+        watch.sample()
+        if background:
+            Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
+
+    @classmethod
+    def of(cls, lab: Any) -> Self:
+        """Return a view of a lab with one node."""
+        return cls(ServerWatch(lab), background=lab.world != "sim")
+
+    @classmethod
+    def from_replay(
+        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
+    ) -> Self:
+        """Replay a scenario on a fresh lab and return its view; see `LabView.from_replay`."""
+        watch = ServerWatch(lab)
+        watch.replay_until(run, time, recording)
+        return cls(watch)
+
+    def close(self) -> None:
+        """Stop sampling frames; the recording stays displayed."""
+        self._closed.set()
+        self.publish()
+        super().close()
+
+    def refresh(self) -> None:
+        """Sample a frame after a cell, which may have changed the lab directly."""
+        if not self._closed.is_set() and not self.watch.lab.closed:
+            self.watch.sample()
+
+    def rows(self) -> list[list[Control]]:
+        """Return a button for each action on the node."""
+        watch = self.watch
+        row = [
+            self.button("write 1,000 keys", watch.write_keys, "SET a thousand keys of 100 bytes"),
+            self.button("kill -9", partial(self._signal, "kill"), "kill the process"),
+            self.button("restart", watch.restart, "start it again"),
+            self.button(
+                "pause",
+                partial(self._signal, "pause"),
+                "SIGSTOP: it stands still, connections stay open",
+            ),
+            self.button("resume", partial(self._signal, "resume"), "SIGCONT"),
+            self.button("cut", watch.cut, "cut the network between client and node"),
+            self.button("heal", watch.heal, "undo the cut"),
+        ]
+        if not self._background:
+            row += [
+                self.button("run 1 s", lambda: watch.run_for(1.0), "let a second pass"),
+                self.button("run 10 s", lambda: watch.run_for(10.0), "let ten seconds pass"),
+            ]
+        return [row]
+
+    def before_action(self) -> None:
+        """Refuse if the lab is closed."""
+        require_open(self.watch.lab)
+
+    def _signal(self, action: Signal) -> None:
+        check_signal(self.watch.lab, str(self.watch.lab.node), action)
+        getattr(self.watch, action)()
+
+    def _keep_sampling(self) -> None:
+        while not self._closed.wait(SAMPLE_EVERY) and not self.watch.lab.closed:
+            try:
+                self.watch.sample()
+            except Exception:  # the lab was closed between two frames
+                return
+
+
+@fallback_for("server")
+def _server_fallback(recording: Recording) -> str:
+    points = [(frame.time, float(_number(frame.state.get("keys")))) for frame in recording.frames]
+    top = max((value for _, value in points), default=0.0)
+    chart = line_chart_svg(
+        points,
+        alt=f"The number of keys over {recording.seconds:g} seconds, at most {top:,.0f}",
+        low=f"{recording.seconds:g} s",
+        high=f"{top:,.0f} keys",
+    )
+    return chart + last_frame_table(recording)
+
+
+def _number(value: Json) -> float:
+    return float(value) if isinstance(value, int | float) else 0.0

@@ -1,0 +1,607 @@
+"""The base class of the real worlds, which run in real time on real sockets.
+
+`RealWorld` owns what they share: addresses and routing (`routes.py`), one background thread
+(`loop_thread.py`), a directory for files (`workspace.py`), clients and events. Nodes are started
+and stopped by `live.py` (redislab nodes on that thread) and `processes.py` (processes). The `live`
+and `redis` worlds differ only in the default kind of node.
+"""
+
+from __future__ import annotations
+
+import json
+import socket
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import asdict
+from pathlib import Path, PurePosixPath
+from random import Random
+from threading import Event as Flag
+from threading import Lock, Timer, current_thread
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+
+import redis
+import redis.asyncio
+from redis.backoff import ExponentialWithJitterBackoff
+from redis.retry import Retry
+
+from redislab.worlds import progress
+from redislab.worlds.base import (
+    CLIENT,
+    CLIENT_RETRIES,
+    OBSERVER,
+    Address,
+    Event,
+    LogLine,
+    NodeHandle,
+    NodeSpec,
+    State,
+    WorldError,
+    check_seconds,
+    host_name,
+)
+from redislab.worlds.client_cleanup import close_client
+from redislab.worlds.common import CommonWorld
+from redislab.worlds.floating_ip import FloatingAddress
+from redislab.worlds.nodes import (
+    Directives,
+    check_program,
+    check_reload,
+    config_name,
+    directives,
+    has_bus,
+    merge_directives,
+    node_name,
+    render_config,
+    requested_port,
+)
+from redislab.worlds.programs import Server
+from redislab.worlds.provided import ScriptFunction, ScriptRegistry, ScriptServer
+from redislab.worlds.proxies import is_proxy
+from redislab.worlds.real.connections import (
+    Dial,
+    RoutedAsyncConnection,
+    RoutedConnection,
+    routed,
+)
+from redislab.worlds.real.datafiles import clear_directory, read_files
+from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX, LoopThread, Owner
+from redislab.worlds.real.ports import LOCALHOST, free_port
+from redislab.worlds.real.routes import NodeSite, Route, Routes, is_address_in_use
+from redislab.worlds.real.socket_owner import make_owner_finder
+from redislab.worlds.real.workspace import Workspace
+from redislab.worlds.retries import set_async_retry
+
+if TYPE_CHECKING:
+    from redislab.worlds.sim.disk import SimDisk
+
+T = TypeVar("T")
+
+# The number of ports to try, since a port that looks free may be taken before it is bound.
+PORT_TRIES = 5
+# The directory of the scripts that a lab provides.
+SCRIPTS_DIRECTORY = "programs"
+
+
+class EventJournal:
+    """The event journal of a real world. It has no messages, since the kernel carries those."""
+
+    def __init__(self, began: float) -> None:
+        self._began = began
+        self._events: list[Event] = []
+        self._lock = Lock()
+
+    def __len__(self) -> int:
+        return len(self._events)
+
+    def __repr__(self) -> str:
+        return f"<Journal of {len(self._events)} events>"
+
+    @property
+    def events(self) -> list[Event]:
+        """The events so far."""
+        with self._lock:
+            return list(self._events)
+
+    def event(self, node: str, kind: str, detail: str = "") -> None:
+        """Record an event at the current time."""
+        with self._lock:
+            self._events.append(Event(time.monotonic() - self._began, node, kind, detail))
+
+    def to_json(self) -> str:
+        """Serialize the events as a JSON array, one per line."""
+        lines = [json.dumps(asdict(event), separators=(",", ":")) for event in self.events]
+        return "[" + ",\n".join(lines) + "]"
+
+
+class RealNode(ABC):
+    """A node of a real world.
+
+    Attributes:
+        state: Its last known state.
+        runs: The number of times that it was started.
+        process_id: Its process ID, or None if it has no process of its own.
+        support_files: The names of the files in its directory that are not data, such as its
+            configuration.
+        server: The real server or Sentinel that it runs, if any.
+    """
+
+    def __init__(
+        self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: NodeSite
+    ) -> None:
+        self.world = world
+        self.spec = spec
+        self.handle = handle
+        self.site = site
+        self.state: State = "stopped"
+        self.runs = 0
+        self.process_id: int | None = None
+        self.support_files: tuple[str, ...] = (config_name(spec),)
+        self.server: Server | None = None
+
+    @abstractmethod
+    def launch(self) -> None:
+        """Start the node and wait until it listens; raise OSError or WorldError on failure."""
+
+    @abstractmethod
+    def kill(self) -> None:
+        """Kill the node like `kill -9`, unless it has already exited."""
+
+    @abstractmethod
+    def pause(self) -> None:
+        """Suspend the node like `SIGSTOP`."""
+
+    @abstractmethod
+    def resume(self) -> None:
+        """Resume the node like `SIGCONT`."""
+
+    def poll(self) -> State:
+        """Return the node's state, after checking whether it has exited."""
+        return self.state
+
+    def check_reload(self, spec: NodeSpec) -> None:
+        """Raise WorldError if the node would reject the configuration in a new spec."""
+        check_reload(spec, self.handle, self.site.private_address)
+
+    @abstractmethod
+    def reload(self) -> bool:
+        """Make the node reload its configuration; return False if that needs a restart."""
+
+    @abstractmethod
+    def log(self) -> str:
+        """Return the node's log text."""
+
+    @abstractmethod
+    def log_lines(self) -> list[LogLine]:
+        """Return the node's log lines."""
+
+    def cache_log(self) -> None:  # noqa: B027 - some nodes log to memory
+        """Copy the log into memory, so that it is available after the files are deleted."""
+
+    def directives(self) -> Directives:
+        """Return the node's directives: those of its spec, plus its actual listen address."""
+        config = directives(self.spec)
+        host, port = self.site.private_address
+        config["port"] = str(port)
+        if self.site.private_address == self.site.public_address:
+            config.setdefault("bind", host)
+        else:
+            config["bind"] = host
+        return merge_directives(self.site.directives, config)
+
+    def configure(self) -> Path:
+        """Write the configuration file before the first run only, and return its path."""
+        path = self.world.workspace.ensure_directory(self.handle.name) / config_name(self.spec)
+        if self.runs == 1:
+            config = render_config(self.spec, self.site.private_address, self.directives())
+            path.write_bytes(config)
+        return path
+
+    @property
+    def directory(self) -> Path:
+        """The node's data directory (its `dir`), which may not exist yet."""
+        return self.home / str(self.spec.config.get("dir", ""))
+
+    @property
+    def home(self) -> Path:
+        """The directory of the node's configuration file."""
+        return self.world.workspace.path / self.handle.name
+
+    def mark_stopped(self) -> None:
+        """Record that the node has exited on its own."""
+        self.state = "stopped"
+        self.world.mark_down(self)
+        self.world.journal.event(self.handle.name, "stop")
+
+
+class RealWorld(CommonWorld[RealNode]):
+    """A world that runs nodes on real ports of 127.0.0.1, in real time.
+
+    Args:
+        seed: The seed for redislab's random numbers; timing is not deterministic.
+        relayed: Whether to route all traffic between nodes through relays (`routes.py`), so that
+            faults can be injected. For a single node it only adds overhead.
+        own_addresses: For tests: whether each host has its own loopback address. None enables that
+            if the machine supports it.
+
+    Attributes:
+        began_at: The world's start time, in seconds since the epoch.
+        provided: The scripts that the lab provides for nodes.
+    """
+
+    name: str
+
+    def __init__(
+        self, *, seed: int = 0, relayed: bool = False, own_addresses: bool | None = None
+    ) -> None:
+        self._began = time.monotonic()
+        self.began_at = time.time()
+        self._journal = EventJournal(self._began)
+        super().__init__(seed, self._journal)
+        self.workspace = Workspace()
+        self._background: LoopThread | None = None
+        self._routes = Routes(
+            Random(f"network/{seed}"),
+            self.background,
+            relayed=relayed,
+            own_addresses=own_addresses,
+        )
+        if relayed:
+            self._routes.set_owner_finder(make_owner_finder(self._processes))
+        self._owner = Owner(CLIENT)
+        self._client_hosts: dict[str, None] = {CLIENT: None, OBSERVER: None}
+        self._timers: list[Timer] = []
+        self._timers_lock = Lock()
+        # A scheduled action may be running in its thread when the world is closed.
+        self._closed = Flag()
+        self._closed_at: float | None = None
+        self.provided = ScriptRegistry(self.schedule)
+        self._script_server: ScriptServer | None = None
+
+    @abstractmethod
+    def make_node(self, spec: NodeSpec, handle: NodeHandle, site: NodeSite) -> RealNode:
+        """Create a node of the kind that the spec asks for."""
+
+    @property
+    def now(self) -> float:
+        """Seconds since the world started. The clock stops when the world is closed."""
+        return (self._closed_at or time.monotonic()) - self._began
+
+    @property
+    def journal(self) -> EventJournal:
+        """The journal of events."""
+        return self._journal
+
+    def background(self) -> LoopThread:
+        """Return the thread that runs the world's loop, starting it on first use."""
+        if self._background is None:
+            if self._closed_at is not None:
+                raise RuntimeError("the lab is closed")
+            self._background = LoopThread(f"redislab-{self.name}")
+            self._background.loop.routes = self._routes
+        return self._background
+
+    # -- nodes ---------------------------------------------------------------------------------
+
+    def start(self, spec: NodeSpec) -> NodeHandle:
+        """Start a node and wait until it listens.
+
+        Raises:
+            OSError: If a redislab node cannot bind its port.
+            WorldError: If a process exits during startup; the message includes the end of its log.
+        """
+        is_auto_port = requested_port(spec) == 0
+        for tries_left in reversed(range(PORT_TRIES)):
+            handle = self._prepare(spec)
+            try:
+                self._place_and_launch(spec, handle)
+            except (OSError, WorldError) as failure:
+                if not (is_address_in_use(failure) and is_auto_port and tries_left):
+                    raise
+            else:
+                break
+        return handle
+
+    def state(self, name: str) -> State:
+        """Return a node's state; a node that exited on its own is "stopped"."""
+        return self._node(name).poll()
+
+    def kill(self, name: str) -> None:
+        """Kill a node like `kill -9`."""
+        node = self._node(name)
+        if node.poll() in {"running", "paused"}:
+            # Mark it down first, so that new connections are refused immediately, as by a kernel.
+            self.mark_down(node)
+            node.kill()
+            node.state = "killed"
+            self._journal.event(name, "kill")
+
+    def power_off(self, name: str, unsynced_fraction: float | None = None) -> NoReturn:
+        """Raise WorldError: only the simulation can cut a node's power."""
+        raise WorldError(
+            f"{name} runs on this machine, and a lab does not cut its power. Use `kill`, or the"
+            " world 'sim'"
+        )
+
+    def restart(self, name: str, *, wipe: bool = False) -> None:
+        """Restart a node at the same address, with its existing files unless `wipe` is set."""
+        self.kill(name)
+        node = self._node(name)
+        if wipe:
+            if not node.directory.is_relative_to(self.workspace.path):
+                raise WorldError(
+                    f"{node.directory} is not the lab's own directory: wipe it yourself"
+                )
+            clear_directory(node.directory, keep=node.support_files)
+        self._launch(node)
+
+    def pause(self, name: str) -> None:
+        """Suspend a node like `SIGSTOP`."""
+        node = self._node(name)
+        if node.poll() == "running":
+            node.pause()
+            node.state = "paused"
+            self._journal.event(name, "pause")
+
+    def resume(self, name: str) -> None:
+        """Resume a node like `SIGCONT`."""
+        node = self._node(name)
+        if node.state == "paused":
+            node.state = "running"
+            self._journal.event(name, "resume")
+            node.resume()
+
+    def server_of(self, name: str) -> Server | None:
+        """Return the implementation and version of a server or Sentinel, or None for a proxy."""
+        return self._node(name).server or super().server_of(name)
+
+    def log(self, name: str) -> str:
+        """Return the text of a node's log."""
+        return self._node(name).log()
+
+    def log_lines(self, name: str, since: int = 0) -> list[LogLine]:
+        """Return a node's log lines, skipping the first `since`."""
+        return self._node(name).log_lines()[since:]
+
+    def process_id(self, name: str) -> int:
+        """Return a running node's process ID; raise WorldError if it has no process of its own."""
+        node = self._node(name)
+        node.poll()
+        if node.process_id is None:
+            raise WorldError(f"{name} runs in no process of its own now")
+        return node.process_id
+
+    def direct(self, name: str) -> Address:
+        """Return the address that a node listens on, bypassing the relays."""
+        return self._node(name).site.private_address
+
+    def provide(self, name: str, call: ScriptFunction) -> str:
+        """Register a function as a script that nodes can run, and return its path."""
+        path = self.workspace.ensure_directory(SCRIPTS_DIRECTORY) / name
+        self.provided.calls[str(path)] = call
+        if hasattr(socket, "AF_UNIX"):  # otherwise only redislab nodes can run it
+            if self._script_server is None:
+                self._script_server = ScriptServer(self.provided, path.parent, self.schedule)
+                self.background().call(self._script_server.open())
+            self._script_server.write(path)
+        return str(path)
+
+    # -- floating addresses -------------------------------------------------------------------
+
+    def announce(self, name: str, node: str) -> None:
+        """Send gratuitous ARP for a floating address from a node's host."""
+        self._routes.announce(name, node, self._hosts())
+
+    def send(
+        self, source: str, target: str, data: bytes, on_arrival: Callable[[bytes], None]
+    ) -> None:
+        """Send a datagram from one host to another."""
+        self._routes.send(source, target, data, on_arrival)
+
+    def _create_floating_address(
+        self, name: str, _handles: Sequence[NodeHandle]
+    ) -> FloatingAddress:
+        return self._routes.add_floating(name)
+
+    # -- files ---------------------------------------------------------------------------------
+
+    @property
+    def directory(self) -> Path:
+        """The parent of all node directories, which may not exist yet."""
+        return self.workspace.path
+
+    def files(self, name: str) -> dict[str, bytes]:
+        """Return the contents of all files under a node's `dir`, by relative path."""
+        node = self._node(name)
+        return read_files(node.directory, node.support_files)
+
+    def put_files(self, name: str, files: Mapping[str, bytes]) -> None:
+        """Write files into a node's `dir`."""
+        directory = self._node(name).directory
+        self.workspace.ensure_directory(name)
+        for path, data in files.items():
+            target = directory / PurePosixPath(path)
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.write_bytes(data)
+
+    def disk(self, name: str) -> SimDisk:
+        """Raise WorldError: only the simulation has simulated disks."""
+        raise WorldError(
+            f"the files of {name} are real ones: `files` reads them; the world 'sim' has disks"
+            " with fault injection"
+        )
+
+    # -- time and code -------------------------------------------------------------------------
+
+    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+        """Run a coroutine on the world's loop, and return its result.
+
+        Raises:
+            TimeoutError: If it does not finish within `timeout` seconds.
+        """
+        return self.background().call(coroutine, self._owner, timeout)
+
+    def check_idle(self) -> None:
+        """Raise RuntimeError if called from the background thread."""
+        if self._background is not None:
+            self._background.check_not_in_loop()
+
+    def run_for(self, seconds: float) -> None:
+        """Sleep for `seconds`; raise RuntimeError as soon as the world is closed."""
+        if progress.wait(self._closed, check_seconds(seconds)):
+            raise RuntimeError("the lab is closed")
+
+    def run_until(self, moment: float) -> None:
+        """Sleep until `moment` on the world's clock, possibly a few microseconds longer."""
+        self.run_for(max(0.0, moment - self.now))
+
+    def schedule(self, seconds: float, action: Callable[[], object]) -> None:
+        """Call `action` after `seconds`, in a separate thread."""
+        timer = Timer(check_seconds(seconds), action)
+        timer.name, timer.daemon = f"redislab-after-{seconds:g}-s", True
+        with self._timers_lock:
+            if self._closed.is_set():
+                raise RuntimeError("the lab is closed")
+            timer.start()
+            self._timers = [*(each for each in self._timers if each.is_alive()), timer]
+
+    def close(self) -> None:
+        """Stop all nodes and release all resources."""
+        with self._timers_lock:
+            if self._closed.is_set():
+                return
+            self._closed.set()
+        for timer in self._timers:
+            timer.cancel()
+        try:
+            for node in list(self._nodes.values()):
+                if node.state in {"running", "paused"}:
+                    node.kill()
+                    node.state = "stopped"
+            for node in list(self._nodes.values()):
+                with suppress(OSError):  # a node that never ran has no log
+                    node.cache_log()
+        finally:
+            self._closed_at = time.monotonic()
+            if self._background is not None:
+                self._routes.close()
+                if self._script_server is not None:
+                    self._background.run_callback(self._script_server.close)
+            for client in self._clients:
+                close_client(client)
+            self._clients.clear()
+            for timer in self._timers:
+                if timer is not current_thread():
+                    timer.join(CLOSE_SECONDS_MAX)
+            if self._background is not None:
+                self._background.close()
+            self.workspace.close()
+
+    def mark_down(self, node: RealNode) -> None:
+        """Record that a node has stopped listening."""
+        node.process_id = None
+        self._routes.set_status(node.handle.name, up=False)
+
+    # -- internals ----------------------------------------------------------------------------
+
+    def _place_and_launch(self, spec: NodeSpec, handle: NodeHandle) -> None:
+        name = handle.name
+        site = self._routes.add(
+            name,
+            (handle.host, handle.port),
+            with_bus=has_bus(spec),
+            is_sentinel=spec.program == "sentinel",
+        )
+        try:
+            node = self._nodes[name] = self.make_node(spec, handle, site)
+            self._launch(node)
+        except BaseException:
+            self._nodes.pop(name, None)
+            self._routes.remove(name)
+            raise
+
+    def _launch(self, node: RealNode) -> None:
+        node.runs += 1
+        node.launch()
+        node.state = "running"
+        if self._closed.is_set():  # another thread closed the world during startup
+            node.kill()
+            node.state = "stopped"
+            raise RuntimeError("the lab is closed")
+        self._routes.set_status(node.handle.name, up=True)
+        self._journal.event(node.handle.name, "start", f"listens on port {node.handle.port}")
+
+    def _prepare(self, spec: NodeSpec) -> NodeHandle:
+        """Validate a spec, and choose the new node's name and public address."""
+        if self._closed.is_set():
+            raise RuntimeError("the lab is closed")
+        check_program(spec)
+        port = requested_port(spec) or free_port(with_bus=has_bus(spec) or is_proxy(spec))
+        name = node_name(spec, port)
+        self._check_new(name)
+        host = str(spec.config.get("bind", LOCALHOST)).split()[0].lstrip("-")
+        return NodeHandle(name, LOCALHOST if host in {"*", "0.0.0.0"} else host, port)
+
+    def _check_reload(self, node: RealNode, spec: NodeSpec) -> None:
+        node.check_reload(spec)
+
+    def _reload(self, node: RealNode) -> None:
+        name = node.handle.name
+        path = self.workspace.ensure_directory(name) / config_name(node.spec)
+        path.write_bytes(render_config(node.spec, node.site.private_address, {}))
+        state = node.poll()
+        if state in {"running", "paused"} and not node.reload():
+            self.restart(name)
+            if state == "paused":
+                self.pause(name)
+
+    def _processes(self) -> Iterator[tuple[str, int]]:
+        for name, node in list(self._nodes.items()):
+            if node.process_id is not None:
+                yield name, node.process_id
+
+    def _hosts(self) -> list[str]:
+        return [*self._client_hosts, *self._nodes]
+
+    def _cut(self, source: str, target: str) -> None:
+        self._routes.cut(source, target)
+
+    def _delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
+        self._routes.delay(source, target, seconds, jitter)
+
+    def _drop(self, a: str, b: str) -> None:
+        self._routes.drop(a, b)
+
+    def _heal(self) -> None:
+        self._routes.heal()
+
+    def _heal_one(self, source: str, target: str) -> None:
+        self._routes.heal_one(source, target)
+
+    def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
+        """Return the blocking connection class for a host, and add defaults to `options`."""
+        options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
+        find = self._dial_from(at)
+
+        def dial(host: str, port: int) -> Route | None:
+            self.check_idle()  # blocking the loop would stop its nodes from replying
+            return find(host, port)
+
+        return routed(RoutedConnection, dial)
+
+    def async_connection_class(
+        self, at: str, options: dict[str, Any]
+    ) -> type[redis.asyncio.Connection]:
+        """Return the asyncio connection class for a host, and add defaults to `options`."""
+        set_async_retry(options, ExponentialWithJitterBackoff())
+        return routed(RoutedAsyncConnection, self._dial_from(at))
+
+    def _dial_from(self, at: str) -> Dial:
+        name = host_name(at)
+        self._client_hosts.setdefault(name)
+
+        def dial(host: str, port: int) -> Route | None:
+            return self._routes.dial(name, host, port)
+
+        return dial

@@ -1,0 +1,105 @@
+"""The versions in pyproject.toml, environment.yml and constraints.txt agree.
+
+The package's own dependencies are ranges in pyproject.toml, so that it can be installed alongside
+other projects. The other two files pin the exact versions that the project uses.
+"""
+
+import re
+import tomllib
+
+import yaml
+from packaging.requirements import Requirement
+
+from book.tools import node
+from tests.conventions.tree import ROOT
+
+BOOK_EXTRAS = ("fast", "scripts", "book")
+
+
+def pins(requirements):
+    """Return {name: version} of `name==version` lines; anything else is an error."""
+    found = {}
+    for line in requirements:
+        match = re.fullmatch(r"([A-Za-z0-9_.-]+)==([^;\s]+)(\s*;.*)?", line)
+        assert match, f"not pinned: {line}"
+        found[match[1].lower().replace("_", "-")] = match[2]
+    return found
+
+
+def constraints():
+    lines = (ROOT / "constraints.txt").read_text(encoding="utf-8").splitlines()
+    return pins(line for line in lines if line and not line.startswith("#"))
+
+
+def runtime_requirements():
+    """Return the version ranges of the package's required dependencies, by name."""
+    found = [Requirement(line) for line in project()["dependencies"]]
+    return {each.name.lower(): each.specifier for each in found}
+
+
+def project():
+    return tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+
+
+def conda_dependencies():
+    return yaml.safe_load((ROOT / "environment.yml").read_text(encoding="utf-8"))["dependencies"]
+
+
+def conda_pip_lines():
+    return next(entry["pip"] for entry in conda_dependencies() if isinstance(entry, dict))
+
+
+def test_conda_and_binder_install_the_versions_of_the_project():
+    extras = project()["optional-dependencies"]
+    expected = {name: constraints()[name] for name in runtime_requirements()}
+    for extra in BOOK_EXTRAS:
+        expected |= pins(extras[extra])
+    lines = [line for line in conda_pip_lines() if not line.startswith("--")]
+    assert pins(lines) == expected
+
+
+def test_conda_and_binder_install_the_package_itself_under_the_constraints():
+    assert conda_pip_lines()[-2:] == ["--constraint constraints.txt", "--editable ."]
+
+
+def test_conda_installs_redis_7_0():
+    assert any(str(entry).startswith("redis-server=7.0.") for entry in conda_dependencies())
+
+
+def test_conda_node_version_meets_the_book_and_lint_requirements():
+    [entry] = [entry for entry in conda_dependencies() if str(entry).startswith("nodejs=")]
+    version = (int(entry.removeprefix("nodejs=")), 0)
+    assert node.BOOK_REQUIREMENT.allows(version)
+    assert node.LINT_REQUIREMENT.allows(version)
+
+
+def test_the_fallback_node_is_pinned_and_recent_enough():
+    pin = constraints()[node.FALLBACK_PACKAGE]
+    assert constraints()[f"{node.FALLBACK_PACKAGE}-binaries"] == pin
+    major, minor, *_ = pin.split(".")
+    assert node.BOOK_REQUIREMENT.allows((int(major), int(minor)))
+    assert node.LINT_REQUIREMENT.allows((int(major), int(minor)))
+
+
+def test_conda_python_is_the_oldest_supported_version():
+    python = next(entry for entry in conda_dependencies() if str(entry).startswith("python="))
+    lowest = project()["requires-python"].removeprefix(">=")
+    assert python == f"python={lowest}"
+
+
+def test_dependency_ranges_are_bounded_and_contain_the_pinned_version():
+    for name, versions in runtime_requirements().items():
+        assert {each.operator for each in versions} == {">=", "<"}, name
+        assert versions.contains(constraints()[name]), name
+
+
+def test_extras_are_pinned_and_the_constraints_agree():
+    named = {}
+    for extra in project()["optional-dependencies"].values():
+        named |= pins(extra)
+    assert {name: constraints().get(name) for name in named} == named
+
+
+def test_the_build_tool_is_pinned():
+    text = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
+    assert pins(tomllib.loads(text)["build-system"]["requires"])

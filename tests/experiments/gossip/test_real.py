@@ -1,0 +1,60 @@
+"""Compare the cluster bus model with real clusters: traffic and failure detection time."""
+
+import pytest
+
+from redislab.experiments.gossip import analysis
+from redislab.experiments.gossip.real import SLOTS, BusLab
+from redislab.worlds.programs import server_here
+
+pytestmark = [
+    pytest.mark.redis,
+    pytest.mark.skipif(
+        server_here() is None, reason="redis-server is not installed (apt install redis-server)"
+    ),
+]
+
+
+def test_real_bus_traffic_and_detection_time_match_the_model():
+    timeout = 1.0
+    with BusLab(8, timeout, metered=True) as lab:
+        assert f"0-{SLOTS // 8 - 1}" in lab.cli("CLUSTER NODES", next(iter(lab.nodes)))
+        lab.run_for(timeout)
+        before = lab.sizes
+        measured = lab.traffic(2.0)
+        metered = lab.sizes - before
+        model = analysis.traffic(8, timeout, seconds=10 * timeout)
+        assert measured.messages_per_node == pytest.approx(model.messages_per_node, rel=0.25)
+        # Only pings and pongs, of the expected size. The counts are approximate, because the nodes
+        # are queried one by one while messages keep passing the meters.
+        assert {kind for kind, _ in metered} == {"ping", "pong"}
+        messages = metered.total()
+        assert messages == pytest.approx(measured.pings + measured.pongs, rel=0.1)
+        length = sum(size * count for (_, size), count in metered.items()) / messages
+        # The model follows 7.0. Messages also carry a shard ID since 7.2, and a secret since 8.0.
+        size = max(each for _, each in lab.sizes)
+        extensions = {48, 96} if lab.server.version >= (7, 2) else {0}
+        assert size - analysis.message_bytes(8) in extensions
+        assert length == pytest.approx(size, rel=0.02)
+        assert measured.bytes > 0
+        complete_bytes = sum(size * count for (_, size), count in lab.sizes.items())
+        assert lab.metered_bytes == pytest.approx(
+            complete_bytes, rel=0.02
+        )  # some are still partial
+        for ping in lab.samples["ping"]:
+            assert ping.startswith(b"RCmb")
+            assert len(ping) == int.from_bytes(ping[4:8])
+
+        discovered = lab.discovery_times()
+        assert len(discovered) == 8
+        found = lab.detection()
+        assert timeout <= found.first_suspected <= found.failed
+        assert found.failed <= 2.5 * timeout
+    assert lab.closed
+
+
+def test_bus_lab_times_out_if_the_cluster_does_not_come_up(monkeypatch):
+    monkeypatch.setattr("redislab.experiments.gossip.real._READY_SECONDS", -1.0)
+    # On a busy machine, the nodes may already be connected at the first check.
+    monkeypatch.setattr(BusLab, "_is_linked", lambda *_: False)
+    with pytest.raises(TimeoutError, match="did not come up"):
+        BusLab(3)

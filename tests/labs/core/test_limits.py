@@ -1,0 +1,198 @@
+"""Every size and duration of every lab has a limit that is checked before any work is done."""
+
+import inspect
+import math
+import pkgutil
+from importlib import import_module
+
+import pytest
+
+import redislab.labs
+from redislab import ClusterLab, ReplicationLab, RingLab, SingleLab, StackLab
+from redislab.experiments.gossip.real import BusLab
+from redislab.labs.core import limits
+from redislab.labs.core.lab import Lab
+from tests.conventions.tree import ROOT
+
+HUGE = 10**9
+
+
+def lab_classes():
+    for module in pkgutil.iter_modules(redislab.labs.__path__, "redislab.labs."):
+        for found in vars(import_module(module.name)).values():
+            is_lab = inspect.isclass(found) and issubclass(found, Lab)
+            if is_lab and found.__module__ == module.name and not inspect.isabstract(found):
+                yield found
+
+
+LABS = list(lab_classes())
+SIMULATED = [each for each in LABS if each is not BusLab]
+
+
+def numeric_parameters(function, kind):
+    parameters = inspect.signature(function).parameters.values()
+    return [each.name for each in parameters if kind in str(each.annotation).split(" | ")]
+
+
+@pytest.fixture
+def no_starts(monkeypatch):
+    monkeypatch.setattr(Lab, "_start", lambda *_: pytest.fail("a node was started"))
+
+
+@pytest.mark.parametrize("make", LABS)
+@pytest.mark.usefixtures("no_starts")
+def test_every_number_of_every_lab_has_a_limit(make):
+    names = [*numeric_parameters(make, "int"), *numeric_parameters(make, "float")]
+    names.remove("seed")
+    assert names
+    for name in names:
+        for value in (HUGE, math.inf, math.nan, -1):
+            with pytest.raises(ValueError, match=name):
+                make(**{name: value})
+
+
+@pytest.mark.parametrize(
+    ("make", "sizes", "message"),
+    [
+        (ClusterLab, {"masters": 50, "replicas": 50}, "2,550 nodes.*at most 120"),
+        (ClusterLab, {"masters": 11, "replicas": 10, "world": "live"}, "121 nodes"),
+        (StackLab, {"shards": 50, "replicas": 50}, "2,555 nodes.*at most 500"),
+        (StackLab, {"shards": 50, "sentinels": 50}, "use fewer Sentinels"),
+    ],
+)
+@pytest.mark.usefixtures("no_starts")
+def test_total_node_and_sentinel_counts_are_limited(make, sizes, message):
+    with pytest.raises(ValueError, match=message):
+        make(**sizes)
+
+
+def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
+    monkeypatch.setattr("redislab.labs.cluster.lab.MAX_CLUSTER_NODES", 3)
+    monkeypatch.setattr(Lab._check_node_limit, "__defaults__", (3,))
+    with ClusterLab(replicas=0) as cluster, ReplicationLab() as replicas, RingLab(shards=2) as ring:
+        for grow in (
+            cluster.add_master,
+            lambda: cluster.add_replica("redis-1"),
+            replicas.add_replica,
+            ring.add_shard,
+        ):
+            with pytest.raises(ValueError, match="4 nodes"):
+                grow()
+        assert [len(lab.nodes) for lab in (cluster, replicas, ring)] == [3, 3, 3]
+        assert cluster.client().set("a", 1)
+
+
+DURATION_PARAMETERS = {
+    "seconds",
+    "timeout",
+    "moment",
+    "every",
+    "step",
+    "jitter",
+    "wait_s",
+    "silence_s",
+}
+OTHER_FLOAT_PARAMETERS = {
+    "rate",
+    "unsynced_fraction",
+    "zipf",
+    "threshold",
+    "bytes_per_second",
+    "at",
+    "since",
+    "until",
+}
+# The lab does not run through these durations, so any finite value returns at once.
+UNLIMITED = {
+    *("after.seconds", "delay.seconds", "delay.jitter", "jump.seconds", "run.timeout"),
+    *("exchange.wait_s", "reshard.timeout", "wait_until.every", "write_for.step"),
+}
+
+
+async def noop():
+    pass
+
+
+def valid_arguments(lab, method):
+    node = next(iter(lab.nodes))
+    known = {
+        "a": "client", "b": node, "node": node, "target": node, "slots": 0, "data": b"PING\r\n",
+        "seconds": 0, "timeout": 1, "bytes_per_second": 1, "moment": 0,
+        "action": lambda: None, "condition": lambda _: True,
+    }  # fmt: skip
+    parameters = inspect.signature(method).parameters
+    arguments = {name: value for name, value in known.items() if name in parameters}
+    return arguments | ({"coroutine": noop()} if "coroutine" in parameters else {})
+
+
+@pytest.mark.parametrize("make", SIMULATED)
+def test_every_duration_parameter_is_validated(make, record_property):
+    checked = 0
+    with make() as lab:
+        for name, function in inspect.getmembers(make, inspect.isfunction):
+            spans = set() if name[0] == "_" else set(numeric_parameters(function, "float"))
+            assert spans <= DURATION_PARAMETERS | OTHER_FLOAT_PARAMETERS, (
+                f"is this a duration of {name}?"
+            )
+            for span in sorted(spans & DURATION_PARAMETERS):
+                refused = [math.nan, math.inf, 1e9]
+                if f"{name}.{span}" in UNLIMITED:
+                    refused.remove(1e9)
+                if name == "run":  # here, infinity means no timeout
+                    refused.remove(math.inf)
+                for value in refused:
+                    method, before = getattr(lab, name), lab.now
+                    with pytest.raises(ValueError, match=r"nan|inf|1000000000|9999\d+"):
+                        method(**valid_arguments(lab, method) | {span: value})
+                    assert lab.now == before
+                checked += 1
+    record_property("spans", checked)
+    assert checked >= 10
+
+
+def test_the_limit_itself_and_distant_timeouts_are_accepted():
+    with SingleLab() as lab:
+        lab.after(1e9, lab.kill)
+        assert lab.run(noop(), timeout=1e9) is lab.run(noop(), timeout=math.inf) is None
+        assert lab.exchange(b"PING\r\n", wait_s=1e9) == b"+PONG\r\n"
+        lab.kill()
+        lab.run_for(limits.MAX_RUN_SECONDS)
+        lab.run_until(lab.now + 1000)
+        lab.run_until(-math.inf)
+        assert round(lab.now) == limits.MAX_RUN_SECONDS + 1000
+        with pytest.raises(TimeoutError):
+            lab.wait_until(lambda _: False, 0.1, every=0)
+
+
+def test_a_live_lab_has_the_same_limit():
+    with SingleLab("live") as lab, pytest.raises(ValueError, match="30 days"):
+        lab.run_for(1e9)
+
+
+def test_amounts_of_work_are_limited():
+    with ReplicationLab(replicas=0) as lab, RingLab(shards=1) as ring:
+        for call in (
+            lambda: lab.write_for(1, 1e15),
+            lambda: lab.write_for(1, math.inf),
+            lambda: lab.write_for(1, 100, value_bytes=HUGE),
+            lambda: lab.write_for(1, 100, step=1e-9),
+            lambda: lab.write_for(0, 100, step=0),
+            lambda: lab.measure(duration_s=1e9),
+            lambda: lab.measure(requests=HUGE),
+            lambda: lab.measure(requests=1000, rate=1e-6),
+            lambda: lab.measure(clients=HUGE),
+            lambda: lab.measure(pipeline=HUGE),
+            lambda: lab.drift("client", 1e9),
+            lambda: ring.load(keys=HUGE),
+        ):
+            with pytest.raises(ValueError, match="at most"):
+                call()
+        with pytest.raises(RuntimeError, match="at most"):
+            lab.benchmark("-n", str(HUGE))
+
+
+def test_the_book_states_every_limit():
+    page = (ROOT / "book" / "how-to-run.md").read_text(encoding="utf-8")
+    for name, value in vars(limits).items():
+        if name.startswith("MAX_"):
+            assert f"{value:,.0f}" in page, name

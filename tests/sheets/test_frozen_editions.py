@@ -1,0 +1,74 @@
+"""Regression tests that sheets already handed out keep their numbers and answers.
+
+`kept/` has a solved sheet of each edition, with literal answers. If one loses points here, a change
+has altered that edition's numbers or answers: keep the old question, and put the new one into a new
+edition (`redislab/sheets/catalog.py`).
+
+`python -m tests.sheets.test_frozen_editions` writes the missing sheets.
+"""
+
+import json
+import re
+
+import pytest
+
+from redislab.sheets import Sheet, notebooks
+from redislab.sheets.catalog import SHEETS
+from redislab.sheets.forms import Program
+from redislab.sheets.submission import read
+from tests.conventions.tree import ROOT
+from tests.sheets.students import EDITIONS, sheet_of
+
+FROZEN_SHEETS = ROOT / "tests" / "sheets" / "kept"
+
+
+def path_of(name, edition):
+    return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
+
+
+@pytest.mark.tick_order(3)
+@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+def test_frozen_sheet_still_earns_full_points(name, edition):
+    work = read(path_of(name, edition))
+    assert (work.sheet, work.edition) == (name, edition)
+    sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)
+    names = {}
+    for cell in work.cells:
+        if "sheet.check" not in cell and "board" not in cell:
+            exec(cell, names)
+    shares = {each: sheet.judge(each, names[each]).share for each in sheet.questions}
+    assert shares == dict.fromkeys(shares, 1.0)
+
+
+@pytest.mark.tick_order(3)
+@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+def test_frozen_sheet_still_shows_the_same_numbers(name, edition):
+    frozen = json.loads(path_of(name, edition).read_text(encoding="utf-8"))
+    metadata = frozen["metadata"]["redislab"]
+    sheet = Sheet(name, student=metadata["student"], seed=metadata["seed"], edition=edition)
+    assert numbers_in(notebooks.for_student(SHEETS[name], sheet)) == numbers_in(frozen)
+
+
+def numbers_in(notebook):
+    texts = [notebooks.text_of(each) for each in notebook["cells"] if each["cell_type"] != "code"]
+    return re.findall(r"\d+", "".join(text for text in texts if text.startswith("## ")))
+
+
+def write_frozen_sheet(name, edition):
+    """Save a sheet from the current code, with the correct answers filled in."""
+    sheet = sheet_of(name, "a student of today", edition)
+    notebook = notebooks.for_student(SHEETS[name], sheet)
+    for cell in notebook["cells"]:
+        if question := notebooks.question_of(cell):
+            answer = sheet.solved(question).answer
+            is_program = isinstance(sheet.question(question).form, Program)
+            code = f"import time\n\nimport redis\n{answer}" if is_program else answer
+            notebooks.set_text(cell, code if is_program else f"{question} = {answer!r}")
+    text = notebooks.dumps(notebook).replace(notebooks.repository(), "ADDRESS")
+    path_of(name, edition).write_text(text, encoding="utf-8")
+
+
+if __name__ == "__main__":
+    for each in EDITIONS:
+        if not path_of(*each).exists():
+            write_frozen_sheet(*each)

@@ -1,0 +1,80 @@
+"""Tests that the what-if calculations in the pages' JavaScript match the Python package."""
+
+import json
+import shutil
+import subprocess
+from itertools import product
+from pathlib import Path
+
+import pytest
+
+import redislab
+from redislab.views.lessons.partition import Rules, Side, expected_answers
+
+STATIC = Path(redislab.__file__).parent / "views" / "static"
+SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]
+HOSTS = [*SERVERS, *SENTINELS, "client-1"]
+
+pytestmark = [
+    pytest.mark.node,
+    pytest.mark.skipif(shutil.which("node") is None, reason="there is no node"),
+]
+
+
+PROGRAM = """
+let text = "";
+for await (const piece of process.stdin) text += piece;
+const { source, data } = JSON.parse(text);
+const kind = await import(`data:text/javascript,${encodeURIComponent(source)}`);
+const say = (answer) => console.log(JSON.stringify(answer));
+"""
+
+
+def run(kind, script, data):
+    """Run a script against a kind's JavaScript module; it reads `data` and replies with `say`."""
+    source = (STATIC / f"kind-{kind}.js").read_text(encoding="utf-8")
+    done = subprocess.run(
+        ["node", "--input-type=module", "--eval", PROGRAM + script],
+        input=json.dumps({"source": source, "data": data}),
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
+    )
+    return json.loads(done.stdout)
+
+
+def side_of(sides, side):
+    here = {host for host, host_side in sides.items() if host_side == side}
+    return Side(
+        sentinels=len(here & set(SENTINELS)),
+        replicas=len(here & set(SERVERS[1:])),
+        has_master="redis-1" in here,
+        has_client="client-1" in here,
+    )
+
+
+def test_javascript_predicts_every_partition_like_python():
+    kinds = ["replica"] * 3 + ["Sentinel"] * 3 + ["client"]
+    hosts = [{"name": name, "kind": kind} for name, kind in zip(HOSTS, kinds, strict=True)]
+    cases, expected = [], []
+    for sides in product("AB", repeat=len(HOSTS)):
+        placed = dict(zip(HOSTS, sides, strict=True))
+        for quorum, min_replicas in ((1, 0), (2, 1), (3, 0)):
+            cases.append([placed, {"voters": 3, "quorum": quorum, "min_replicas": min_replicas}])
+            rules = Rules(voters=3, quorum=quorum, min_replicas=min_replicas)
+            expected.append(expected_answers(side_of(placed, "A"), side_of(placed, "B"), rules))
+    script = "say(data.cases.map(([s, r]) => kind.foretell(data.hosts, s, 'redis-1', r)))"
+    assert run("partition", script, {"hosts": hosts, "cases": cases}) == expected
+
+
+def test_javascript_backlog_has_room_until_the_missed_bytes_exceed_its_size():
+    place = {"name": "redis-2", "offset": 500, "room": 1000, "cut": False, "connected": True}
+    state = {"active": True, "size": 1000, "first": 1, "length": 500, "offset": 500}
+    script = "say(data.missed.map((bytes) => kind.afterOutage(data.state, bytes)))"
+    just, over = run(
+        "backlog", script, {"state": {**state, "replicas": [place]}, "missed": [1000, 1001]}
+    )
+    assert (just["first"], just["length"], just["offset"]) == (501, 1000, 1500)
+    assert just["replicas"][0]["room"] == 0 > over["replicas"][0]["room"]
+    assert over["first"] == place["offset"] + 2  # the next byte of the replica is gone

@@ -1,0 +1,77 @@
+"""Tests for recordings: JSON round trips, frame limits, and HTML output."""
+
+import pytest
+
+from redislab.views.core.recording import Frame, Recorder, Recording
+from redislab.views.core.static_html import for_site, page_html, recording_html
+from redislab.worlds.base import Event
+
+
+def sample() -> Recording:
+    return Recording(
+        "server",
+        "One <node>",
+        (Frame(0.0, {"keys": 1, "up": True}), Frame(1.5, {"keys": 2, "up": True})),
+        (Event(1.0, "redis-6379", "kill", "</script>"),),
+        {"node": "redis-6379"},
+    )
+
+
+def test_recording_round_trips_through_deterministic_json():
+    one = sample()
+    again = Recording.from_json(one.to_json())
+    assert again == one
+    assert again.to_json() == one.to_json()
+    assert one.seconds == 1.5
+
+
+@pytest.mark.parametrize("text", ["[]", '{"version": 99}', '{"version": 1, "kind": "server"}'])
+def test_invalid_recording_json_is_rejected(text):
+    with pytest.raises(ValueError, match="not a redislab recording"):
+        Recording.from_json(text)
+
+
+def test_full_recorder_keeps_first_and_last_frames_and_halves_the_detail():
+    clock = iter(range(100))
+    recorder = Recorder("server", "t", now=lambda: next(clock), sample=dict, frames_max=10)
+    for _ in range(10):
+        recorder.sample()
+    recorder.set_meta(open=6)
+    recorder.sample()
+    times = [frame.time for frame in recorder.recording.frames]
+    assert times == [0, 2, 4, 6, 8, 10]
+    assert times[recorder.meta["open"]] == 6
+
+
+def test_time_does_not_run_backwards():
+    recorder = Recorder("server", "t", now=lambda: 0.0, sample=dict)
+    recorder.add(Frame(2.0, {}))
+    with pytest.raises(ValueError, match="after one at"):
+        recorder.add(Frame(1.0, {}))
+
+
+def test_fragment_escapes_its_data_and_has_a_fallback():
+    fragment = recording_html(sample())
+    data = fragment.partition('<script type="application/json">')[2].partition("</script>")[0]
+    assert Recording.from_json(data) == sample()  # the event's "</script>" did not end the script
+    assert 'aria-label="One &lt;node&gt;"' in fragment
+    assert "<table>" in fragment
+    assert "http://" not in fragment.replace("http://www.w3.org/", "")
+    assert recording_html(sample(), inline=False) in page_html(sample()).replace(
+        fragment, recording_html(sample(), inline=False)
+    )
+
+
+def test_for_site_replaces_widgets_with_html():
+    widget = "application/vnd.jupyter.widget-view+json"
+    lean = recording_html(sample(), inline=False)
+    data = {widget: {"model_id": "1"}, "text/html": recording_html(sample())}
+    alone = {widget: {"model_id": "2"}}
+    notebook = {
+        "metadata": {"widgets": {}, "kernelspec": {}},
+        "cells": [{"outputs": [{"data": data}, {"data": alone}, {"text": "x"}]}, {}],
+    }
+    for_site(notebook)
+    assert data == {"text/html": lean}
+    assert alone == {widget: {"model_id": "2"}}  # nothing to show instead: left for the build
+    assert notebook["metadata"] == {"kernelspec": {}}

@@ -1,0 +1,191 @@
+"""Tests for the gossip view: its frames, its buttons, and the rendered page."""
+
+import shutil
+
+import pytest
+
+from redislab.experiments.gossip.analysis import warmed_up_bus
+from redislab.views import GossipView
+from redislab.views.core.recording import Recording
+from redislab.views.core.static_html import page_html, recording_html
+from redislab.views.lessons.gossip import NODES_MAX
+
+
+def last(view):
+    return view.recording.frames[-1].state
+
+
+def kinds(view):
+    return [event.kind for event in view.recording.events]
+
+
+def test_frame_has_the_pong_age_and_source_for_each_node_pair():
+    view = GossipView(8, 4.0, seed=3)
+    view.run_for(5)
+    state = last(view)
+    for node, ages, letters in zip(view.bus.nodes, state["ages"], state["how"], strict=True):
+        for other in range(8):
+            if other == node.number:
+                assert (ages[other], letters[other]) == (-1, "-")
+                continue
+            assert ages[other] == round((view.bus.now - node.pongs[other]) * 10)
+            assert letters[other] == ("p" if node.source[other] == node.number else "g")
+    assert view.now == pytest.approx(5)
+    # Every sent message appears in some frame.
+    sent = [one for frame in view.recording.frames for one in frame.state["sent"]]
+    assert all(why in "rd" and answered for _, _, why, answered in sent)
+    whole = warmed_up_bus(8, 4.0, seed=3)
+    assert len(sent) == view.bus.pings - whole.pings
+
+
+def test_distrusting_gossip_uses_only_direct_pongs_and_sends_more_messages():
+    view = GossipView(12, 5.0)
+    view.run_for(8)
+    believing = [frame.state["rate"] for frame in view.recording.frames[1:]]
+    assert "g" in "".join(last(view)["how"])
+    view.trust(others=False)
+    view.run_for(3)
+    mark = len(view.recording.frames)
+    view.run_for(8)
+    doubting = [frame.state["rate"] for frame in view.recording.frames[mark:]]
+    assert "g" not in "".join(last(view)["how"])
+    assert sum(doubting) / len(doubting) > 1.1 * sum(believing) / len(believing)
+    assert kinds(view) == ["believe nobody"]
+
+
+def test_new_node_is_discovered_and_silent_node_is_marked_failed():
+    view = GossipView(6, 2.0)
+    assert view.add() == "n7"
+    assert [letters[6] for letters in last(view)["how"]] == list("p.....-")
+    view.run_for(10)
+    heard = [event for event in view.recording.events if event.kind == "hears of n7"]
+    assert sorted(event.node for event in heard) == ["n2", "n3", "n4", "n5", "n6"]
+    assert view.recording.meta["names"][-1] == "n7"
+    view.silence("n2")
+    view.run_for(4.4)
+    assert kinds(view).count("n2: fail?") >= 4
+    # Only the node that decides FAIL gets an event; those that adopt it show in the frame.
+    assert kinds(view).count("n2: fail") == 1
+    assert [letters[1] for letters in last(view)["how"]] == list("x-xxxxx")
+    view.wake("n2")
+    view.run_for(8)
+    assert "x" not in "".join(last(view)["how"])
+    assert kinds(view).count("n2: well") == 6
+
+
+def test_time_advances_in_whole_ticks_and_carries_the_remainder():
+    view = GossipView(5, 2.0)
+    view.play()
+    for turn in range(1, 9):
+        view.take_step(turn)
+    assert view.now == pytest.approx(0.8)
+    for _ in range(4):
+        view.pass_time(0.025)
+    assert view.now == pytest.approx(0.9)
+    view.hold()
+    view.take_step(9)
+    assert view.now == pytest.approx(0.9)
+
+
+def test_invalid_cluster_parameters_are_rejected():
+    for invalid_call, message in (
+        (lambda: GossipView(2), "3 to 16 nodes can be drawn, not 2"),
+        (lambda: GossipView(17), "3 to 16 nodes can be drawn, not 17"),
+        (lambda: GossipView(5, 0), "the timeout must be above zero, not 0 s"),
+        (lambda: GossipView(5).silence("n9"), "no node 'n9'; there are n1, n2, n3, n4, n5"),
+        (lambda: GossipView(5).restart(40, 1.0), "not 40"),
+    ):
+        with pytest.raises(ValueError, match=message):
+            invalid_call()
+    view = GossipView(NODES_MAX, 1.0)
+    view.add()
+    with pytest.raises(ValueError, match="17 nodes are as many as can be drawn"):
+        view.add()
+    view = GossipView(3, 1.0)
+    for name in view.names:
+        view.silence(name)
+    with pytest.raises(ValueError, match="none could meet a new node"):
+        view.add()
+
+
+def test_buttons_perform_their_actions_and_report_errors():
+    pytest.importorskip("ipywidgets")
+    view = GossipView(4, 1.0)
+    rows = view.controls()
+    widgets = {one.description: one for row in rows[:3] for one in row.children}
+    widgets["step"].click()
+    assert view.now == pytest.approx(0.1)
+    widgets["add a node"].click()
+    assert widgets["node"].options == ("n1", "n2", "n3", "n4", "n5")
+    view.receive({"type": "pick", "target": "n2"})
+    widgets["silence"].click()
+    assert last(view)["silent"] == [1]
+    widgets["wake"].click()
+    assert last(view)["silent"] == []
+    widgets["believe gossip (Redis 4)"].value = False
+    assert not view.bus.trust_gossip
+    widgets["play time"].click()
+    assert widgets["play time"].description == "pause time"
+    widgets["nodes"].value = 9
+    widgets["timeout"].value = 2.0
+    widgets["new cluster"].click()
+    assert len(last(view)["how"]) == 9
+    assert view.recording.meta["timeout"] == 2.0
+    assert not view.bus.trust_gossip
+    assert widgets["play time"].description == "play time"
+    for _ in range(NODES_MAX - 9 + 2):
+        widgets["add a node"].click()
+    assert "as many as can be drawn" in rows[-1].value
+
+
+def test_largest_recording_is_small_and_self_contained():
+    view = GossipView(NODES_MAX, 5.0)
+    view.add()
+    view.silence("n3")
+    view.run_for(60)
+    again = Recording.from_json(view.recording.to_json())
+    assert again == Recording.from_json(again.to_json())
+    assert len(view.recording.to_json()) < 300_000
+    page = recording_html(again)
+    assert "in brackets if it was told of it" in page
+    assert "<td class=rl-number style=text-align:right>fail</td>" in page
+
+
+@pytest.mark.browser
+@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
+def test_page_shows_each_nodes_knowledge_of_the_others(show):
+    view = GossipView(6, 2.0)
+    view.run_for(2)
+    view.add()
+    view.run_for(6)
+    view.silence("n2")
+    view.run_for(4.4)
+    recording = view.recording
+    driver = show(page_html(recording), width=390, dark=True)
+    assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
+
+    def seek(time):
+        driver.execute_script(
+            "const s = document.querySelector('.rl-slider'); s.value = arguments[0];"
+            "s.dispatchEvent(new Event('input'))",
+            time,
+        )
+
+    def aria_label():
+        return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
+
+    def titles():
+        found = driver.find_elements("css selector", ".rl-stage svg title")
+        return [one.get_attribute("textContent") for one in found]
+
+    assert "n2 is silent. 6 of 6 say fail of n2" in aria_label()
+    assert "n3 of n2: last knew of a PONG" in " ".join(titles())
+    seek(2.0)
+    assert "1 of 6 know n7" in aria_label()
+    assert "n2 does not know n7" in titles()
+    verdict = next(event for event in recording.events if event.kind == "n2: fail")
+    seek(next(frame.time for frame in recording.frames if frame.time >= verdict.time))
+    assert f"{verdict.node} has a majority, and tells 5 others at once" in aria_label()
+    assert sum("FAIL (a verdict)" in one for one in titles()) == 5
+    seek(0)
+    assert aria_label().startswith("6 nodes, timeout 2 s, gossip is believed.")

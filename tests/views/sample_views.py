@@ -1,0 +1,111 @@
+"""Factories for a small instance of every kind of view, for tests that cover all views.
+
+Each factory takes `keep`, which registers a lab to be closed later and returns it, and a seed.
+"""
+
+from itertools import count
+
+from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab, attach
+from redislab.attached import views as attached
+from redislab.experiments.durability import persistence_modes
+from redislab.sheets.drill import Drill
+from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
+from redislab.views.diagrams.state_machines import StatesView, handshake
+from redislab.views.lessons.benchmark import BenchmarkDashboard
+from redislab.views.lessons.choosing import ChoosingView
+from redislab.views.lessons.durability import DurabilityView
+from redislab.views.lessons.failover_demo import FailoverView
+from redislab.views.lessons.gossip import GossipView
+from redislab.views.lessons.hash_ring import RingView
+from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
+from redislab.views.lessons.partition import PartitionView
+from redislab.views.lessons.resp import WireView
+from redislab.views.lessons.stale_reads import StaleReadMeter
+from redislab.views.predictions import Prediction, predict
+from redislab.views.topologies.cluster import ClusterView
+from redislab.views.topologies.proxy import ProxyView
+from redislab.views.topologies.replication import BacklogView, TopologyView
+from redislab.views.topologies.sentinel import SentinelView
+from redislab.views.topologies.server import ServerView
+from redislab.views.topologies.stack import StackView
+
+QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+
+
+def replication(kind, keep, seed):
+    config = [{}, {"repl-backlog-size": "16kb"}, {"min-replicas-to-write": 1}][seed % 3]
+    view = kind.of(keep(ReplicationLab(seed=seed, replicas=1 + seed % 2, config=config)))
+    view.panel["writes"].set_options([1000, 0, 10_000])  # higher rates only take longer
+    view.panel["writes"].value = 1000
+    return view
+
+
+def failover(keep, seed):
+    lab = keep(SentinelLab(seed=seed, **QUICK))
+    lab.writer(rate=5)
+    return FailoverView.of(lab)
+
+
+def manual_failover(kind, keep, seed):
+    lab = keep(ReplicationLab(seed=seed, config={"appendonly": "yes"}))
+    return kind(ManualFailoverWatch(lab, rate=5, boot_seconds=2), clock=count(0, 0.5).__next__)
+
+
+def messages(keep, seed):
+    lab = keep(SingleLab(seed=seed))
+    lab.client().ping()
+    return spacetime(lab)
+
+
+def attached_to(keep, lab, node):
+    """Attach to servers that this test has started on the loopback interface."""
+    keep(lab)
+    handle = node(lab)
+    return keep(attach(f"redis://{handle.host}:{handle.port}", drills=True))
+
+
+def attached_replicas(keep, picture):
+    lab = ReplicationLab("live", replicas=1)
+    return attached_to(keep, lab, lambda own: own.master).view(picture)
+
+
+VIEW_FACTORIES = {
+    ServerView: lambda keep, seed: keep(SingleLab(seed=seed)).view(),
+    WireView: lambda keep, seed: WireView(keep(SingleLab(seed=seed))),
+    BenchmarkDashboard: lambda keep, seed: BenchmarkDashboard.of(
+        keep(SingleLab(seed=seed)), seconds=0.002
+    ),
+    TopologyView: lambda keep, seed: replication(TopologyView, keep, seed),
+    BacklogView: lambda keep, seed: replication(BacklogView, keep, seed),
+    StaleReadMeter: lambda keep, seed: StaleReadMeter(
+        keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2
+    ),
+    ManualFailoverView: lambda keep, seed: manual_failover(ManualFailoverView, keep, seed),
+    Drill: lambda keep, seed: manual_failover(Drill, keep, seed + 1000),
+    SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **QUICK)).view(),
+    FailoverView: failover,
+    PartitionView: lambda keep, seed: PartitionView(keep(SentinelLab(seed=seed, **QUICK))),
+    ClusterView: lambda keep, seed: keep(ClusterLab(seed=seed, replicas=seed % 2)).view(),
+    ProxyView: lambda keep, seed: keep(RingLab(seed=seed, shards=2)).view(),
+    StackView: lambda keep, seed: keep(StackLab(seed=seed, shards=1, **QUICK)).view(),
+    RingView: lambda _, seed: RingView("ABC"[: 1 + seed % 3], sample=100),
+    GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
+    ChoosingView: lambda *_: ChoosingView(),
+    Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
+    DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
+    SpaceTimeView: messages,
+    StatesView: lambda *_: handshake(),
+    attached.AttachedServerView: lambda keep, _: attached_to(
+        keep, SingleLab("live"), lambda own: own.node
+    ).view(),
+    attached.AttachedTopologyView: lambda keep, _: attached_replicas(keep, "topology"),
+    attached.AttachedBacklogView: lambda keep, _: attached_replicas(keep, "backlog"),
+    attached.AttachedSentinelView: lambda keep, _: attached_to(
+        keep,
+        SentinelLab(world="live", replicas=1, sentinels=1, quorum=1),
+        lambda own: own.sentinels[0],
+    ).view(),
+    attached.AttachedClusterView: lambda keep, _: attached_to(
+        keep, ClusterLab(world="live", replicas=0), lambda own: own.find()
+    ).view(),
+}

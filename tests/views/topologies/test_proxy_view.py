@@ -1,0 +1,277 @@
+"""Tests for the proxy view: its frames, its buttons, and the rendered page."""
+
+import shutil
+
+import pytest
+
+from redislab import RingLab
+from redislab.views.core.recording import Recording
+from redislab.views.core.static_html import page_html, recording_html
+from redislab.views.topologies.proxy import ProxyView
+
+
+@pytest.fixture(scope="module")
+def run():
+    """A run in which a shard dies and comes back, and a link is cut and healed."""
+    with RingLab(seed=3, hash="md5", proxies=2) as lab:
+        view = lab.view()
+        assert isinstance(view, ProxyView)
+        load = lab.load(rate=200, keys=1000, clients=4)
+        watch = view.watch
+        watch.run_for(2)
+        watch.kill("redis-2")
+        watch.run_for(3)
+        watch.restart("redis-2")
+        watch.run_for(3)
+        watch.cut("proxy-1", "redis-1")
+        watch.run_for(1)
+        cut = watch.recorder.last
+        watch.heal()
+        watch.run_for(3)
+        load.stop()
+        watch.sample()
+        return view.recording, load.errors, len(load.answered), cut
+
+
+def frame_at(recording, time):
+    return [frame for frame in recording.frames if frame.time <= time][-1].state
+
+
+def named(listed, name):
+    (found,) = [each for each in listed if each["name"] == name]
+    return found
+
+
+def test_request_rates_add_up_and_shift_while_a_shard_is_ejected(run):
+    recording, *_ = run
+    before, dead = frame_at(recording, 2.0), frame_at(recording, 3.6)
+    assert named(before["proxies"], "proxy-1")["rate"] == pytest.approx(200, rel=0.1)
+    assert named(before["proxies"], "proxy-2")["rate"] == 0
+    assert sum(each["rate"] for each in before["shards"]) == pytest.approx(200, rel=0.1)
+    assert named(before["shards"], "redis-2")["rate"] > 20
+    shard = named(dead["shards"], "redis-2")
+    assert (shard["state"], shard["ejected"], shard["keys"]) == ("killed", ["proxy-1"], 0)
+    assert shard["rate"] == 0
+    assert sum(each["rate"] for each in dead["shards"]) == pytest.approx(200, rel=0.1)
+    after = recording.frames[-1].state
+    assert named(after["shards"], "redis-2")["ejected"] == []
+    assert named(after["shards"], "redis-2")["rate"] > 20
+
+
+def test_client_outcomes_are_counted_exactly_once(run):
+    recording, errors, answered, cut = run
+    last = recording.frames[-1].state
+    assert (last["answered"], last["failed"]) == (answered, sum(errors.values()))
+    (load,) = recording.meta["loads"]
+    assert load["name"] == "set-1"
+    buckets = load["buckets"]
+    assert sum(count for _, count, *_ in buckets) == answered
+    error_counts = dict.fromkeys(recording.meta["errors"], 0)
+    for _, _, failed, _ in buckets:
+        for error, count in failed:
+            error_counts[recording.meta["errors"][error]] += count
+    assert error_counts == errors
+    assert "Connection timed out" in errors
+    assert ["proxy-1", "redis-1"] in cut.state["cuts"]
+    kinds = [event.kind for event in recording.events]
+    assert kinds.count("eject") == kinds.count("return") >= 2
+
+
+def test_buttons_control_nodes_links_and_a_client():
+    pytest.importorskip("ipywidgets")
+    with RingLab(seed=3, hash="md5") as lab:
+        view = lab.view()
+        rows = view.controls()
+        buttons = {one.description: one for row in rows[:3] for one in row.children}
+        assert buttons["node"].options == ("redis-1", "redis-2", "redis-3", "proxy-1")
+        # There is no link between two shards, which never talk to each other.
+        assert buttons["link"].options == (
+            *(f"proxy-1 - redis-{number}" for number in (1, 2, 3)),
+            "client - proxy-1",
+        )
+        buttons["start a client"].click()
+        buttons["run 1 s"].click()
+        (load,) = lab.loads
+        assert len(load.answered) == pytest.approx(50, abs=3)
+        view.receive({"type": "pick", "target": "redis-2 - proxy-1"})
+        assert view.link == ("proxy-1", "redis-2")
+        view.receive({"type": "pick", "target": "client - proxy-1"})
+        buttons["cut"].click()
+        assert lab.cuts == (("client", "proxy-1"), ("proxy-1", "client"))
+        buttons["heal all"].click()
+        view.receive({"type": "pick", "target": "proxy-1"})
+        buttons["kill -9"].click()
+        buttons["run 1 s"].click()
+        state = view.recording.frames[-1].state
+        assert state["proxies"][0]["state"] == "killed"
+        assert state["failed"] > 0
+        assert rows[-1].value == ""
+        view.close()
+        lab.close()
+        for button in ("kill -9", "run 1 s", "play time", "start a client"):
+            buttons[button].click()
+            message = f"<b>{button}</b>: The lab is closed; run its cell again"
+            assert message in rows[-1].value
+        assert view.recording.frames[-1].state == state
+
+
+def test_recording_is_small_and_self_contained(run):
+    recording, errors, answered, _ = run
+    again = Recording.from_json(recording.to_json())
+    assert again.frames[-1].state == Recording.from_json(again.to_json()).frames[-1].state
+    page = recording_html(again)
+    assert f"The clients saw {answered:,} answers and {sum(errors.values())} errors" in page
+    assert "Connection timed out" in page
+    assert len(recording.to_json()) < 100_000
+
+
+OVERLAPPING_TEXTS_JS = """
+const boxes = [...document.querySelectorAll(".rl-stage svg text")]
+  .map((text) => [text.textContent, text.getBoundingClientRect()]);
+return boxes.flatMap(([one, a], at) => boxes.slice(at + 1)
+  .filter(([, b]) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1
+    && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 4)
+  .map(([other]) => [one, other]));
+"""
+
+
+@pytest.mark.browser
+@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
+@pytest.mark.parametrize("width", [390, 540, 900])
+def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
+    recording, errors, answered, _ = run
+    driver = show(page_html(recording), width=width, dark=width == 390)
+    assert driver.execute_script("return document.documentElement.scrollWidth") <= width
+
+    def aria_label():
+        return driver.find_element("css selector", "svg[role=img]").get_attribute("aria-label")
+
+    def seek(time):
+        driver.execute_script(
+            "const s = document.querySelector('.rl-slider'); s.value = arguments[0];"
+            "s.dispatchEvent(new Event('input'))",
+            time - recording.frames[0].time,
+        )
+
+    summary = f"The clients saw {answered:,} answers and {sum(errors.values())} errors"
+    assert aria_label().endswith(summary)
+    texts = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
+    assert {"Connection timed out", "Requests a second to each shard", "set-1"} <= set(texts)
+    seek(3.6)
+    assert "redis-2: killed, ejected by proxy-1, 0 keys, 0/s" in aria_label()
+    assert driver.execute_script(OVERLAPPING_TEXTS_JS) == []
+    assert "Cut" not in aria_label()
+    seek(8.6)
+    assert "Cut: proxy-1 - redis-1" in aria_label()
+    assert "Cut: proxy-1 - redis-1." in driver.find_element("css selector", "p[aria-live]").text
+    bands = driver.find_elements("css selector", ".rl-stage svg rect > title")
+    left_out = [one.get_attribute("textContent") for one in bands]
+    assert any(text.startswith("redis-2 is left out by proxy-1, 2 s to 4") for text in left_out)
+
+
+@pytest.fixture(scope="module")
+def resized_run():
+    """A run in which one shard is added and another removed while a client reads."""
+    with RingLab(seed=3, hash="md5") as lab:
+        view = lab.view()
+        watch = view.watch
+        writer = lab.client()
+        for n in range(300):
+            writer.set(f"key:{n}", n)
+        lab.load("cache", rate=200, keys=300, clients=2)
+        watch.run_for(2)
+        watch.add_shard()
+        added = lab.now
+        watch.run_for(4)
+        watch.remove_shard("redis-1")
+        removed = lab.now
+        watch.run_for(2)
+        return view.recording, added, removed
+
+
+def miss_rate(recording, since, until):
+    """Return the share of replies that were cache misses in a time interval."""
+    (load,) = recording.meta["loads"]
+    found = [each for each in load["buckets"] if since <= each[0] * 0.25 < until]
+    return sum(each[3] for each in found) / sum(each[1] for each in found)
+
+
+def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
+    recording, added, removed = resized_run
+    assert miss_rate(recording, added - 1, added - 0.25) == 0
+    assert 0.1 < miss_rate(recording, added + 0.25, added + 1) < 0.4
+    assert miss_rate(recording, removed - 1, removed - 0.5) < 0.1
+    assert miss_rate(recording, removed + 0.25, removed + 1) > 0.1
+    before, between, last = (
+        frame_at(recording, added - 0.5),
+        frame_at(recording, removed - 0.5),
+        recording.frames[-1].state,
+    )
+    assert len(before["shards"]) == 3
+    assert [each["name"] for each in between["shards"]] == [f"redis-{n}" for n in range(1, 5)]
+    assert [each["name"] for each in last["shards"]] == [f"redis-{n}" for n in range(2, 5)]
+    # Keys stay on their previous owners.
+    kept = sum(named(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4))
+    assert kept == 300 < sum(each["keys"] for each in between["shards"])
+    assert last["missed"] == sum(each[3] for each in recording.meta["loads"][0]["buckets"])
+    kinds = [event.kind for event in recording.events]
+    assert (kinds.count("reload"), kinds[-1]) == (2, "stop")
+    assert f"{last['missed']} of the answers were that there is no value" in recording_html(
+        recording
+    )
+
+
+def test_a_shard_can_be_added_and_removed_by_buttons():
+    pytest.importorskip("ipywidgets")
+    with RingLab(seed=3, hash="md5") as lab:
+        view = lab.view()
+        rows = view.controls()
+        buttons = {one.description: one for row in rows[:3] for one in row.children}
+        buttons["client"].value = "cache"
+        buttons["start a client"].click()
+        assert lab.loads[0].kind == "cache"
+        buttons["node"].value = "redis-3"
+        buttons["add a shard"].click()
+        assert buttons["node"].options == (*(f"redis-{n}" for n in range(1, 5)), "proxy-1")
+        assert buttons["node"].value == "redis-3"
+        assert "proxy-1 - redis-4" in {*buttons["link"].options} | {
+            " - ".join(reversed(each.split(" - "))) for each in buttons["link"].options
+        }
+        buttons["remove this shard"].click()
+        assert [each.name for each in lab.shards] == ["redis-1", "redis-2", "redis-4"]
+        assert "redis-3" not in buttons["node"].options
+        view.receive({"type": "pick", "target": "proxy-1"})
+        buttons["remove this shard"].click()
+        assert "proxy-1 is not a shard" in rows[-1].value
+        # The error stays visible while time runs.
+        buttons["play time"].click()
+        for turn in range(1, 3):
+            view.receive({"type": "step", "turn": turn})
+        assert "proxy-1 is not a shard" in rows[-1].value
+        # A cell can also add a shard.
+        lab.add_shard()
+        view.refresh()
+        assert "redis-5" in buttons["node"].options
+        view.close()
+
+
+@pytest.mark.browser
+@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
+def test_page_shows_the_new_shard_and_the_cache_misses(resized_run, show):
+    recording, added, _ = resized_run
+    driver = show(page_html(recording), width=390)
+    assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
+
+    def texts(time):
+        driver.execute_script(
+            "const s = document.querySelector('.rl-slider'); s.value = arguments[0];"
+            "s.dispatchEvent(new Event('input'))",
+            time - recording.frames[0].time,
+        )
+        return [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
+
+    before, after = texts(added - 0.5), texts(added + 1)
+    assert "100% hit" in before
+    assert "redis-4" not in before
+    assert {"redis-4", "answered: there is no value"} <= set(after)
+    assert any(text.endswith("% hit") and text != "100% hit" for text in after)

@@ -1,0 +1,185 @@
+"""Tests for the topology and backlog views, in every world, live and as a replay."""
+
+import pytest
+
+from redislab import ReplicationLab
+from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.replication.lab import ReplicaStatus, ReplicationSnapshot
+from redislab.views.core.fallback import fallback_html
+from redislab.views.topologies.replication import backlog_state, node_states
+from tests.servers import WORLDS
+
+
+def node(frame, name):
+    return next(each for each in frame.state["nodes"] if each["name"] == name)
+
+
+@pytest.mark.parametrize("world", WORLDS)
+def test_view_reflects_faults_applied_to_nodes_and_links(world):
+    with ReplicationLab(world, seed=7, replicas=2) as lab:
+        master, first, second = lab.nodes
+        view, ring = lab.view(), lab.view("backlog")
+        watch = view.watch
+        assert ring.watch is watch
+        watch.write_keys(100)
+        lab.wait_until(lambda now: now.in_sync, timeout=10)
+        watch.sample()
+        in_sync = view.recording.frames[-1]
+        watch.cut(master, first)
+        watch.run_for(0.3, bytes_per_second=50_000)
+        cut_off = view.recording.frames[-1]
+        cut_off_ring = ring.recording.frames[-1]
+        watch.heal()
+        watch.pause(second)
+        watch.run_for(0.2, bytes_per_second=50_000)
+        paused = view.recording.frames[-1]
+        watch.resume(second)
+        watch.kill(first)
+        killed = view.recording.frames[-1]
+        watch.restart(first)
+        lab.wait_until(lambda now: now.linked, timeout=20)
+        view.close()
+        ring.close()
+    assert node(in_sync, master)["keys"] == node(in_sync, first)["keys"] == 100
+    assert node(in_sync, first)["behind"] == 0
+    assert node(in_sync, first)["follows"] == master
+    assert sorted(cut_off.state["cuts"]) == sorted([[master, first], [first, master]])
+    assert node(cut_off, first)["behind"] > 10_000
+    place = next(each for each in cut_off_ring.state["replicas"] if each["name"] == first)
+    assert place["cut"]
+    assert place["room"] == cut_off_ring.state["size"] - node(cut_off, first)["behind"]
+    assert node(paused, second)["state"] == "paused"
+    assert node(paused, second)["offset"] >= node(in_sync, second)["offset"]
+    assert node(paused, second)["behind"] > 5_000
+    assert node(killed, first)["state"] == "killed"
+    assert node(killed, first)["behind"] is None
+    kinds = [event.kind for event in view.recording.events]
+    assert [kind for kind in kinds if kind not in {"start", "cut"}] == [
+        "heal",
+        "pause",
+        "resume",
+        "kill",
+    ]
+
+
+def test_chained_replicas_show_their_own_master():
+    with ReplicationLab("sim", replicas=2, chain=True) as lab:
+        first, second, third = lab.nodes
+        frame = lab.view().recording.frames[-1]
+    assert [node(frame, name)["follows"] for name in (first, second, third)] == ["", first, second]
+
+
+def test_unknown_view_name_is_rejected():
+    with (
+        ReplicationLab("sim", replicas=1) as lab,
+        pytest.raises(ValueError, match="topology, backlog"),
+    ):
+        lab.view("clouds")
+
+
+def test_buttons_perform_their_actions_and_report_errors():
+    with ReplicationLab("sim", replicas=1) as lab:
+        master, replica = lab.nodes
+        view = lab.view()
+        *rows, status = view.controls()
+        buttons = {
+            each.description: each
+            for row in rows
+            for each in row.children
+            if hasattr(each, "click")
+        }
+        view.receive({"type": "pick", "target": f"{master} - {replica}"})
+        buttons["cut"].click()
+        assert lab.snapshot().cuts
+        buttons["heal all"].click()
+        assert not lab.snapshot().cuts
+        view.receive({"type": "pick", "target": replica})
+        buttons["pause"].click()
+        assert lab.snapshot().node(replica).state == "paused"
+        buttons["resume"].click()
+        before = lab.now
+        buttons["run 1 s"].click()
+        assert lab.now >= before + 1
+        assert lab.client().info("replication")["master_repl_offset"] > 45_000
+        keys = lab.client().dbsize()
+        buttons["write 1,000 keys"].click()
+        assert lab.client().dbsize() == keys + 1000
+        view.receive({"type": "pick", "target": master})
+        buttons["kill -9"].click()
+        assert status.value == ""
+        buttons["write 1,000 keys"].click()
+        assert "No master is running" in status.value
+
+
+def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
+    info = {
+        "repl_backlog_active": 1,
+        "repl_backlog_size": size,
+        "repl_backlog_first_byte_offset": first,
+        "repl_backlog_histlen": length,
+        "master_repl_offset": offset,
+    }
+    nodes = (
+        NodeSnapshot("a", "127.0.0.1", 1, up=True, state="running", role="master", info=info),
+        NodeSnapshot("b", "127.0.0.1", 2, up=True, state="running", role="slave"),
+    )
+    follower = ReplicaStatus("b", "a", "up", at, offset - at, lag, syncing=False)
+    return ReplicationSnapshot(1.0, nodes, "a", (follower,), cuts)
+
+
+@pytest.mark.parametrize(
+    ("case", "room"),
+    [
+        # Nothing is overwritten before the backlog is full.
+        ({"offset": 100, "first": 1, "length": 100, "size": 1000, "at": 100}, 1000),
+        ({"offset": 100, "first": 1, "length": 100, "size": 1000, "at": 0}, 900),
+        # When full, the room is the size minus the bytes that the replica is missing.
+        ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 4500}, 500),
+        ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 4000}, 0),
+        ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 3990}, -10),
+    ],
+)
+def test_room_is_the_bytes_writable_before_the_replicas_position_is_overwritten(case, room):
+    shot = snapshot(**case)
+    ring = backlog_state(shot, node_states(shot, {}))
+    assert [place.room for place in ring.replicas] == [room]
+    assert ring.master == "a"
+
+
+def test_lab_without_a_master_has_an_empty_backlog():
+    with ReplicationLab("sim", replicas=1) as lab:
+        lab.kill(lab.master)
+        ring = lab.view("backlog").recording.frames[-1].state
+    assert ring["master"] == ""
+    assert not ring["active"]
+
+
+def test_unchanged_state_adds_no_frame_and_closed_view_has_no_buttons():
+    with ReplicationLab("sim", replicas=1) as lab:
+        view = lab.view()
+        view.refresh()
+        view.refresh()
+        assert len(view.recording.frames) == 1
+        lab.client().set("a", 1)
+        view.refresh()
+        assert len(view.recording.frames) == 2
+        assert view.controls()
+        view.open_at(0)
+        view.close()
+        lab.run_for(1)
+        view.refresh()
+    assert len(view.recording.frames) == 2
+    assert view.recording.meta["open"] == 0
+    assert view.controls() == []
+
+
+def test_fallback_has_a_table_and_a_chart():
+    with ReplicationLab("sim", replicas=1) as lab:
+        view, ring = lab.view(), lab.view("backlog")
+        view.watch.run_for(0.5, bytes_per_second=10_000)
+        page, ring_page = fallback_html(view.recording), fallback_html(ring.recording)
+    assert "bytes behind" in page
+    assert "<svg" in page
+    assert "redis-6380" in page
+    assert "redis-6379 keeps" in ring_page
+    assert "of at most 1,048,576 bytes" in ring_page
