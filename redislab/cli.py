@@ -86,7 +86,10 @@ def typographic_hints(args: list[str]) -> Iterator[str]:
         if dashes is not None:
             plain = word[dashes.end() :]
             hyphens = "-" if len(plain) == 1 else "--"
-            yield f"{word} begins with {with_code_point(word[0])}, which is no hyphen: write {hyphens}{plain}"
+            yield (
+                f"{word} begins with {with_code_point(word[0])}, "
+                f"which is no hyphen: write {hyphens}{plain}"
+            )
         quotes = find_smart_quotes(word.encode("utf-8", "surrogateescape"))
         if quotes is not None:
             yield f"{quotes.reason}, and is taken as it is: write '{quotes.value}'"

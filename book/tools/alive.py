@@ -52,10 +52,8 @@ def build_runtime(root: Path) -> Path:
     source = _zip(bundle.own_files(root))
     texts = [file.read_bytes() for file in sorted(source_dir.iterdir()) if file.is_file()]
     templates = bundle.sheet_templates()
-    folder = (
-        build_dir
-        / f"site-{_digest(source, first_lab_json.encode(), templates, *texts, *_toolchain_inputs())}"
-    )
+    digest = _digest(source, first_lab_json.encode(), templates, *texts, *_toolchain_inputs())
+    folder = build_dir / f"site-{digest}"
     if (folder / INDEX_FILE).exists():
         return folder
     build_dir.mkdir(parents=True, exist_ok=True)

@@ -114,7 +114,8 @@ class LessonRunner:
             return
         due, seconds = len(self._waiting), self._seconds_left()
         self._terminal.write_line(
-            f"Running {due} of {_format_lesson_count(len(targets))}, for about {format_estimate(seconds)}"
+            f"Running {due} of {_format_lesson_count(len(targets))}, "
+            f"for about {format_estimate(seconds)}"
         )
         if reasons.keys() != {NEVER_RUN}:
             for reason, count in reasons.most_common():

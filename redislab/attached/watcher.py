@@ -82,7 +82,8 @@ class Watcher:
             topology = await finder.discover()
         except NoPermissionError as failure:
             raise ConnectionError(
-                f"the Sentinels deny access to this user ({failure}): it needs {SENTINEL_PERMISSIONS}"
+                f"the Sentinels deny access to this user "
+                f"({failure}): it needs {SENTINEL_PERMISSIONS}"
             ) from None
         except redis.RedisError as failure:
             raise ConnectionError(f"cannot list the servers: {failure}") from None

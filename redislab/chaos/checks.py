@@ -159,7 +159,10 @@ class SentinelChecks:
             first = self._masters.get(epoch, (observation.master, ""))
             if first[0] != observation.master and stray not in self._strays:
                 self._strays[stray] = None
-                message = f"{observation.name}, overtaken in its failover, names {observation.master} in epoch"
+                message = (
+                    f"{observation.name}, overtaken in its "
+                    f"failover, names {observation.master} in epoch"
+                )
                 self.notes.append(
                     Failure(time, f"{message} {epoch}, the master of which is {first[0]}")
                 )

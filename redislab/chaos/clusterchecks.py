@@ -95,7 +95,10 @@ class ClusterChecks:
             first = self.winners.setdefault(int(won[1]), name)
             description = f"{name} is elected in epoch {won[1]}, in which {first} was"
             if first != name and int(won[1]) in self._shared:
-                known = f"as Redis 7.0 allows in different shards, {description}, with the vote of {first}"
+                known = (
+                    f"as Redis 7.0 allows in different shards, "
+                    f"{description}, with the vote of {first}"
+                )
                 self.notes.append(Failure(line.time, known))
             elif first != name:
                 self._fail(line.time, description)

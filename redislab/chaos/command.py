@@ -327,7 +327,10 @@ class _Runner:
             selection = f"--schedule {options.schedule}"
         elif options.shrink and options.export is not None:
             selection = f"--schedule {options.export}"
-        return f"redislab chaos --lab {report.schedule.setup.lab} {selection}{world} --journal chaos-{seed}"
+        return (
+            f"redislab chaos --lab {report.schedule.setup.lab} "
+            f"{selection}{world} --journal chaos-{seed}"
+        )
 
     def _print_summary(self, wall_s: float) -> None:
         reports = self.reports

@@ -191,7 +191,8 @@ class StackRun:
         unsettled = [each.name for each in now.shards if not each.settled]
         self._fail(
             f"{longest:g} s after the last fault not all is well:"
-            f" shards {', '.join(unsettled) or 'ok'}, address at {', '.join(now.holders) or 'nobody'}"
+            f" shards {', '.join(unsettled) or 'ok'}, "
+            f"address at {', '.join(now.holders) or 'nobody'}"
         )
         return None
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster.commands import member_named, node_of
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, format_error_argument
+from redislab.engine.errors import CommandError, error_arg
 from redislab.engine.table import HANDLERS as SERVER
 from redislab.engine.table import Handler, Reply
 from redislab.server.arguments import long_argument
@@ -108,7 +108,7 @@ def debug(c: Client, args: list[bytes]) -> Reply:
         case [b"clusterlink", b"kill", direction, _]:
             member = member_named(membership.cluster, args[4])
             if direction not in {b"to", b"from", b"all"}:
-                raise CommandError(f"ERR Unknown direction {format_error_argument(args[3])}")
+                raise CommandError(f"ERR Unknown direction {error_arg(args[3])}")
             if direction != b"from":
                 membership.links.close(member.link)
             if direction != b"to":

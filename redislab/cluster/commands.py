@@ -21,7 +21,7 @@ from redislab.cluster import (
 from redislab.cluster.membership import BUS_PORT_OFFSET
 from redislab.cluster.model import Todo
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error
+from redislab.engine.errors import CommandError, error_arg, syntax_error
 from redislab.engine.table import Handler, Reply
 from redislab.server.help import help_reply
 from redislab.server.persistence.disk import error_text
@@ -53,7 +53,7 @@ def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node
     """
     member = cluster.members.get(name.decode("latin-1"))
     if member is None:
-        raise CommandError(message.format(format_error_argument(name)))
+        raise CommandError(message.format(error_arg(name)))
     return member
 
 
@@ -65,18 +65,14 @@ def meet(c: Client, args: list[bytes]) -> Reply:
     if len(args) > 5:
         raise _subcommand_syntax_error(args)
     membership = node_of(c).membership
-    port = parse_int(
-        args[3], f"ERR Invalid TCP base port specified: {format_error_argument(args[3])}"
-    )
+    port = parse_int(args[3], f"ERR Invalid TCP base port specified: {error_arg(args[3])}")
     bus_port = port + BUS_PORT_OFFSET
     if len(args) == 5:
-        bus_port = parse_int(
-            args[4], f"ERR Invalid TCP bus port specified: {format_error_argument(args[4])}"
-        )
+        bus_port = parse_int(args[4], f"ERR Invalid TCP bus port specified: {error_arg(args[4])}")
     host = _normalize_ip(args[2])
     if not host or not (0 < port <= _PORT_MAX and 0 < bus_port <= _PORT_MAX):
         raise CommandError(
-            f"ERR Invalid node address specified: {format_error_argument(args[2])}:{format_error_argument(args[3])}"
+            f"ERR Invalid node address specified: {error_arg(args[2])}:{error_arg(args[3])}"
         )
     if not gossip.is_handshake_in_progress(membership.cluster, host, port, bus_port):
         member = membership.make_member(Flag.HANDSHAKE | Flag.MEET)
@@ -98,7 +94,7 @@ def _normalize_ip(word: bytes) -> str:
 
 def _subcommand_syntax_error(args: Sequence[bytes]) -> CommandError:
     return CommandError(
-        f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. "
+        f"ERR unknown subcommand or wrong number of arguments for '{error_arg(args[1])}'. "
         "Try CLUSTER HELP."
     )
 

@@ -25,14 +25,14 @@ OUT_OF_RANGE = "ERR index out of range"
 WOULD_OVERFLOW = "ERR increment or decrement would overflow"
 
 
-def format_error_argument(word: bytes) -> str:
+def error_arg(word: bytes) -> str:
     """Decode an argument for an error message, truncating at the first NUL like a C string."""
     return word.partition(b"\0")[0].decode("utf-8", "surrogateescape")
 
 
 def trailing_error_text(word: bytes) -> str:
     """Decode an argument that ends a message, where `addReplyErrorFormat` strips line breaks."""
-    return format_error_argument(word).rstrip("\r\n")
+    return error_arg(word).rstrip("\r\n")
 
 
 def wrong_type() -> CommandError:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from redislab.engine import geohash
 from redislab.engine.arguments import parse_float, parse_int
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error
+from redislab.engine.errors import CommandError, error_arg, syntax_error
 from redislab.engine.sorted_set_ranges import store
 from redislab.engine.sorted_sets import add
 from redislab.engine.table import Caller, Reply, command
@@ -304,7 +304,7 @@ class _Search:
             raise CommandError(
                 f"ERR {subject} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
             )
-        name = format_error_argument(self.args[0])
+        name = error_arg(self.args[0])
         if not (self.fixed or self.from_member or self.from_lonlat):
             raise CommandError(
                 f"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}"

@@ -7,7 +7,7 @@ Follows the commands of `src/hyperloglog.c` in Redis 7.0.
 from __future__ import annotations
 
 from redislab.engine import hll
-from redislab.engine.errors import CommandError, format_error_argument, wrong_type
+from redislab.engine.errors import CommandError, error_arg, wrong_type
 from redislab.engine.strings import String, writable_string
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import OK, ONE, ZERO, array, bulk, integer, simple
@@ -112,7 +112,7 @@ def pfdebug(c: Caller, args: list[bytes]) -> Reply:
         if name == b"todense":
             return ONE if is_sparse else ZERO
         return array([integer(register) for register in values])
-    raise CommandError(f"ERR Unknown PFDEBUG subcommand '{format_error_argument(args[1])}'")
+    raise CommandError(f"ERR Unknown PFDEBUG subcommand '{error_arg(args[1])}'")
 
 
 @command("pfselftest")

@@ -10,7 +10,7 @@ from itertools import islice
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int, parse_ranged
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error, wrong_type
+from redislab.engine.errors import CommandError, error_arg, syntax_error, wrong_type
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Group, Pending
 from redislab.engine.stream_ids import StreamId
@@ -97,8 +97,8 @@ def _parse_last_id(text: bytes, stream: Stream | None, *, allow_min_max: bool = 
 
 def _subcommand_syntax_error(args: list[bytes]) -> CommandError:
     return CommandError(
-        f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. Try "
-        f"{format_error_argument(args[0]).upper()} HELP."
+        f"ERR unknown subcommand or wrong number of arguments for '{error_arg(args[1])}'. Try "
+        f"{error_arg(args[0]).upper()} HELP."
     )
 
 
@@ -144,7 +144,8 @@ def _existing_group(c: Caller, args: list[bytes]) -> tuple[Stream, Group]:
     group = fake.groups(stream).get(args[3])
     if group is None:
         raise CommandError(
-            f"NOGROUP No such consumer group '{format_error_argument(args[3])}' for key name '{format_error_argument(args[2])}'"
+            f"NOGROUP No such consumer group '{error_arg(args[3])}' "
+            f"for key name '{error_arg(args[2])}'"
         )
     return stream, group
 
@@ -170,7 +171,7 @@ def _group(stream: Stream | None, args: list[bytes]) -> tuple[Stream, Group]:
     group = None if stream is None else fake.groups(stream).get(args[2])
     if stream is None or group is None:
         raise CommandError(
-            f"NOGROUP No such key '{format_error_argument(args[1])}' or consumer group '{format_error_argument(args[2])}'"
+            f"NOGROUP No such key '{error_arg(args[1])}' or consumer group '{error_arg(args[2])}'"
         )
     return stream, group
 
@@ -359,9 +360,7 @@ class _Claim:
                 at += 1
                 continue
             if value is None or word not in {b"idle", b"time", b"retrycount", b"lastid"}:
-                raise CommandError(
-                    f"ERR Unrecognized XCLAIM option '{format_error_argument(args[at])}'"
-                )
+                raise CommandError(f"ERR Unrecognized XCLAIM option '{error_arg(args[at])}'")
             if word == b"lastid":
                 self.last_id = stream_ids.parse(value)
             else:

@@ -10,7 +10,7 @@ from itertools import islice
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import NO_SUCH_KEY, CommandError, format_error_argument
+from redislab.engine.errors import NO_SUCH_KEY, CommandError, error_arg
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Counters, Group
 from redislab.engine.streams import counters, encode, encode_entry
@@ -62,7 +62,7 @@ def _full_count(args: list[bytes]) -> int | None:
         or (counted and options[1].lower() != b"count")
     ):
         raise CommandError(
-            f"ERR unknown subcommand or wrong number of arguments for '{format_error_argument(args[1])}'. "
+            f"ERR unknown subcommand or wrong number of arguments for '{error_arg(args[1])}'. "
             "Try XINFO HELP."
         )
     count = parse_int(options[2]) if counted else FULL_COUNT_DEFAULT
@@ -96,7 +96,8 @@ def xinfo_consumers(c: Caller, args: list[bytes]) -> Reply:
     group = fake.groups(_stream(c, args[2])).get(args[3])
     if group is None:
         raise CommandError(
-            f"NOGROUP No such consumer group '{format_error_argument(args[3])}' for key name '{format_error_argument(args[2])}'"
+            f"NOGROUP No such consumer group '{error_arg(args[3])}' "
+            f"for key name '{error_arg(args[2])}'"
         )
     now_ms = c.engine.now_ms()
     return array(

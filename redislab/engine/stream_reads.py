@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from redislab.engine import fake, stream_ids
 from redislab.engine.arguments import parse_int
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error
+from redislab.engine.errors import CommandError, error_arg, syntax_error
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Consumer, Group, Pending
 from redislab.engine.stream_ids import StreamId
@@ -143,7 +143,8 @@ def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
     grouped = read.group is not None
     if grouped and (stream is None or read.group not in fake.groups(stream)):
         raise CommandError(
-            f"NOGROUP No such key '{format_error_argument(key)}' or consumer group '{format_error_argument(read.group or b'')}' in "
+            f"NOGROUP No such key '{error_arg(key)}' or "
+            f"consumer group '{error_arg(read.group or b'')}' in "
             "XREADGROUP with GROUP option"
         )
     text = text.partition(b"\0")[0] if text[:1] in {b"$", b">"} else text

@@ -178,7 +178,10 @@ def _adopt_config(watch: Watch, master: Master, peer: Peer, hello: Hello) -> Non
 def emit_switch_master(watch: Watch, master: Master, address: Address) -> None:
     """Emit `+switch-master` with the master's old and new address."""
     state, before = watch.state, master.address
-    words = f"{master.name} {announced_host(state, before)} {before.port} {announced_host(state, address)} {address.port}"
+    words = (
+        f"{master.name} {announced_host(state, before)} "
+        f"{before.port} {announced_host(state, address)} {address.port}"
+    )
     events.emit(watch, events.WARNING, "+switch-master", words, master)
 
 

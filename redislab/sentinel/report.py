@@ -60,7 +60,8 @@ def _master_info_line(state: SentinelState, master: Master) -> str:
     status = "odown" if master.o_down else "sdown" if master.s_down else "ok"
     address = master.address
     return (
-        f"name={master.name},status={status},address={announced_host(state, address)}:{address.port},"
+        f"name={master.name},status={status},"
+        f"address={announced_host(state, address)}:{address.port},"
         f"slaves={len(master.replicas)},sentinels={len(master.peers) + 1}"
     )
 

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import fields
 from typing import TYPE_CHECKING, cast
 
-from redislab.engine.errors import CommandError, format_error_argument
+from redislab.engine.errors import CommandError, error_arg
 from redislab.engine.glob import matches
 from redislab.engine.table import Reply
 from redislab.sentinel import events
@@ -108,16 +108,16 @@ def _set_one(node: SentinelNode, master: Master, words: list[bytes]) -> list[byt
     option = to_text(words[0])
     known = _OPTIONS.get(option.lower())
     if known is None or len(words) - 1 < known[1]:
-        message = f"ERR Unknown option or number of arguments for SENTINEL SET '{format_error_argument(words[0])}'"
+        message = (
+            f"ERR Unknown option or number of arguments for SENTINEL SET '{error_arg(words[0])}'"
+        )
         raise CommandError(message)
     change, count = known
     values = words[1 : 1 + count]
     try:
         change(node, master, values)
     except BadValueError as error:
-        message = (
-            f"ERR Invalid argument '{error}' for SENTINEL SET '{format_error_argument(words[0])}'"
-        )
+        message = f"ERR Invalid argument '{error}' for SENTINEL SET '{error_arg(words[0])}'"
         raise CommandError(message) from None
     logged_value = "******" if option.lower() == "auth-pass" else " ".join(map(to_text, values))
     events.emit_for(node.watch, events.WARNING, "+set", master, f" {option} {logged_value}")
@@ -128,9 +128,9 @@ def _parse_at_least(word: bytes, minimum: int) -> int:
     try:
         number = integer_argument(word)
     except CommandError:
-        raise BadValueError(format_error_argument(word)) from None
+        raise BadValueError(error_arg(word)) from None
     if number < minimum:
-        raise BadValueError(format_error_argument(word))
+        raise BadValueError(error_arg(word))
     return number
 
 
@@ -267,14 +267,10 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
             case b"sentinel-pass":
                 state.auth_pass = text
             case _:
-                message = (
-                    f"ERR Invalid argument '{format_error_argument(name)}' to SENTINEL CONFIG SET"
-                )
+                message = f"ERR Invalid argument '{error_arg(name)}' to SENTINEL CONFIG SET"
                 raise CommandError(message)
     except BadValueError as error:
-        message = (
-            f"ERR Invalid value '{error}' to SENTINEL CONFIG SET '{format_error_argument(name)}'"
-        )
+        message = f"ERR Invalid value '{error}' to SENTINEL CONFIG SET '{error_arg(name)}'"
         raise CommandError(message) from None
     try:
         return flush_and_reply(node)
@@ -288,14 +284,14 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
 def _parse_yes_no(word: bytes) -> bool:
     value = to_bool(to_text(word))
     if value is None:
-        raise BadValueError(format_error_argument(word))
+        raise BadValueError(error_arg(word))
     return value
 
 
 def _port(word: bytes) -> int:
     port = _parse_at_least(word, 0)
     if port > 65535:
-        raise BadValueError(format_error_argument(word))
+        raise BadValueError(error_arg(word))
     return port
 
 
@@ -320,12 +316,15 @@ def debug(c: Client, args: list[bytes]) -> Reply:
     for at in range(2, len(args), 2):
         name = to_text(args[at])
         if name.lower() not in _TIMING or at + 1 == len(args):
-            message = f"ERR Unknown option or number of arguments for SENTINEL DEBUG '{format_error_argument(args[at])}'"
+            message = (
+                f"ERR Unknown option or number of arguments "
+                f"for SENTINEL DEBUG '{error_arg(args[at])}'"
+            )
             raise CommandError(message)
         try:
             milliseconds = _parse_at_least(args[at + 1], 1)
         except BadValueError as error:
-            message = f"ERR Invalid argument '{error}' for SENTINEL DEBUG '{format_error_argument(args[at])}'"
+            message = f"ERR Invalid argument '{error}' for SENTINEL DEBUG '{error_arg(args[at])}'"
             raise CommandError(message) from None
         setattr(timing, name.lower().replace("-", "_"), milliseconds)
     return OK

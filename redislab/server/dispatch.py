@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, RedirectError, format_error_argument, wrong_arity
+from redislab.engine.errors import CommandError, RedirectError, error_arg, wrong_arity
 from redislab.engine.table import Block
 from redislab.server import prechecks
 from redislab.wire.resp import QUEUED, error
@@ -86,8 +86,8 @@ def find(client: Client, args: list[bytes]) -> Command:
         chosen = entry.subcommands.get(args[1].lower())
         if chosen is None:
             subcommand, typed = (
-                format_error_argument(args[1][:_ECHO_BYTES_MAX]),
-                format_error_argument(args[0].upper()),
+                error_arg(args[1][:_ECHO_BYTES_MAX]),
+                error_arg(args[0].upper()),
             )
             raise CommandError(f"ERR unknown subcommand '{subcommand}'. Try {typed} HELP.")
         entry = chosen
@@ -167,5 +167,5 @@ def _unknown_command(args: list[bytes]) -> str:
             break
         piece = argument.partition(b"\0")[0][: _ECHO_BYTES_MAX - len(words)]
         words += b"'%b' " % piece
-    name = format_error_argument(args[0][:_ECHO_BYTES_MAX])
-    return f"ERR unknown command '{name}', with args beginning with: {format_error_argument(words)}"
+    name = error_arg(args[0][:_ECHO_BYTES_MAX])
+    return f"ERR unknown command '{name}', with args beginning with: {error_arg(words)}"

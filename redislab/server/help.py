@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from redislab.engine.errors import CommandError, format_error_argument
+from redislab.engine.errors import CommandError, error_arg
 from redislab.wire.resp import array, simple
 
 
@@ -22,7 +22,7 @@ def help_reply(name: str, forms: Sequence[tuple[str, str]]) -> bytes:
 
 def subcommand_syntax_error(args: Sequence[bytes]) -> CommandError:
     """Return the error for an unknown subcommand or a wrong number of arguments."""
-    subcommand, name = format_error_argument(args[1][:128]), format_error_argument(args[0].upper())
+    subcommand, name = error_arg(args[1][:128]), error_arg(args[0].upper())
     return CommandError(
         f"ERR unknown subcommand or wrong number of arguments for '{subcommand}'. Try {name} HELP."
     )

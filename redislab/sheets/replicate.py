@@ -224,7 +224,8 @@ def _solve_wait_latency(numbers: Numbers) -> Solution:
     slowest = sorted(delays)[num_replicas - 1]
     return Solution(
         answer=round(took, 1),
-        why=f"WAIT {num_replicas} returns when that many replicas have confirmed. The last of them is "
+        why=f"WAIT {num_replicas} returns when that many "
+        f"replicas have confirmed. The last of them is "
         f"{slowest:g} ms away, and its confirmation takes as long again.",
         mistakes=(
             Mistake(slowest, "That is the one-way delay. The confirmation must come back too."),

@@ -161,7 +161,8 @@ def _solve_partition_outcome(numbers: Numbers) -> Solution:
     return Solution(
         answer=expected,
         also=(observed,),  # after a split vote, the run ends before a leader is elected
-        why=f"Side B has {on_side_b} of {numbers['sentinels']} Sentinels. Agreeing that the master is "
+        why=f"Side B has {on_side_b} of {numbers['sentinels']} "
+        f"Sentinels. Agreeing that the master is "
         f"down takes {numbers['quorum']}, the quorum. Electing a leader takes "
         f"{max(majority, numbers['quorum'])}: a majority of all Sentinels, and at least the "
         "quorum.",

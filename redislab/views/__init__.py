@@ -152,7 +152,7 @@ class _Package(ModuleType):
 
     def __setattr__(self, name: str, value: object) -> None:
         if name in _MODULE_OF and isinstance(value, ModuleType):
-            # `redislab.views.lessons.failover_demo.record_failover` keeps working as an attribute.
+            # `redislab.views.failover` is also an old module path, and its attributes still work.
             public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
             value = __getattr__(name)
             vars(value).update(public)

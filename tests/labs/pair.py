@@ -33,7 +33,7 @@ NO_REPLY_SECONDS = 0.3
 
 
 class Pair(Lab):
-    """A lab with the nodes `one` and `two`. Those that are not real servers are `ToyServer` nodes."""
+    """A lab with the nodes `one` and `two`. Each is a real server or a `ToyServer`."""
 
     def __init__(self, kind, **options):
         self.kind = kind

@@ -61,7 +61,7 @@ class WorldOptions(TypedDict, total=False):
     work: Work | None
     messages_max: int | None
     bytes_max: int | None
-    patience_seconds: float
+    max_wait_s: float
     make_node: NodeFactory | None
     own_addresses: bool | None
     program: str | None

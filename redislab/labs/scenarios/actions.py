@@ -160,6 +160,8 @@ class Action:
                 lab.client(_FIRST_NODE, at=self.a)
             case "look":
                 (lab.brief_snapshot if self.options.get("brief") else lab.snapshot)()
+            case "ask":
+                any_lab.topology(*([self.a] if self.a else []), **self.options)
             case "say":
                 lab._replay_bytes(self.a, self.b or CLIENT, self.options)
             case "cli":
@@ -225,7 +227,7 @@ class Action:
         if self.do == "delay":
             words += [repr(self.seconds), *([repr(self.jitter)] if self.jitter else [])]
         words += ["wipe=True"] if self.wipe else []
-        words += [f"kept={self.kept!r}"] if self.kept is not None else []
+        words += [f"unsynced_fraction={self.kept!r}"] if self.kept is not None else []
         words += [f"{name}={value!r}" for name, value in self.options.items()]
         return f"lab.{self.do}({', '.join(words)})"
 

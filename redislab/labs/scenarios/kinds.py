@@ -35,7 +35,7 @@ DATACLASS_ARGUMENTS = {
 WORLD_OPTION_TYPES: dict[str, Any] = {
     "messages_max": int | None,
     "bytes_max": int | None,
-    "patience_seconds": float | int,
+    "max_wait_s": float | int,
     "own_process": bool,
 }
 

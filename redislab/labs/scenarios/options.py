@@ -68,7 +68,7 @@ def check_options(action: Action, kind: LabKind) -> None:
 def _arguments(action: Action, kind: LabKind) -> tuple[list[str], list[str]]:
     """Return the names that an action's method takes as options, and those that it requires."""
     do = action.do
-    method = getattr(kind.lab_class, do, None)
+    method = getattr(kind.lab_class, "topology" if do == "ask" else do, None)
     if method is None:
         raise ValueError(f"a {kind.lab} cannot {do}")
     parameters = _parameters(method)

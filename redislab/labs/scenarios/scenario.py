@@ -69,6 +69,8 @@ _MICROSECOND = 1e-6
 VERSIONS = (1, 2)
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
+# The keys of "setup" in a file that differ from the name of the lab's argument.
+_FILE_KEYS = {"max_wait_s": "patience_seconds"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,7 +250,7 @@ class Scenario:
             "lab": self.lab,
             "seed": self.seed,
             "seconds": self.seconds,
-            "setup": dict(self.setup),
+            "setup": {_FILE_KEYS.get(name, name): value for name, value in self.setup.items()},
         }
         return actions_json(head, self.actions)
 
@@ -274,7 +276,7 @@ class Scenario:
         kind = KINDS[lab]
         seed = document.get("seed", 0)
         kind.check({"seed": seed})
-        setup = kind.validate_setup(document.get("setup", {}))
+        setup = kind.validate_setup(_from_file_keys(document.get("setup", {})))
         nodes = kind.nodes(kind.default_arguments() | setup)
         check_size(nodes, is_cluster=kind is CLUSTER)
         programs = Counter(name.partition("-")[0] for name in nodes)
@@ -288,6 +290,13 @@ class Scenario:
         last = actions[-1].at if actions else 0.0
         seconds = require_duration(document.get("seconds", last), "seconds")
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
+
+
+def _from_file_keys(setup: object) -> object:
+    if not isinstance(setup, dict):
+        return setup  # the validation rejects it
+    arguments = {key: argument for argument, key in _FILE_KEYS.items()}
+    return {arguments.get(key, key): value for key, value in setup.items()}
 
 
 def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: RecordedLab) -> None:

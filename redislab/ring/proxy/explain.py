@@ -27,7 +27,8 @@ def explain_key(pool: PoolConfig, key: bytes) -> str:
         return "\n".join(lines) + "\n"
     if explanation.hashed != key:
         lines.append(
-            f"  hashed  {_escape(explanation.hashed)}, between the signs of hash_tag {pool.hash_tag}"
+            f"  hashed  {_escape(explanation.hashed)}, "
+            f"between the signs of hash_tag {pool.hash_tag}"
         )
     if explanation.value is None:
         lines.append("  hash    none: there is one server")

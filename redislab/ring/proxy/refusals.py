@@ -71,9 +71,15 @@ def refusal_message(words: list[bytes]) -> str:
     if command is None and name not in FACTS:
         return f"ERR unknown command '{printable_name}'"
     if command is None:
-        return f"ERR '{printable_name}' does not go through this proxy: {_REASON_BY_COMMAND.get(name, _NO_KEY_FOUND)}"
+        return (
+            f"ERR '{printable_name}' does not go through this "
+            f"proxy: {_REASON_BY_COMMAND.get(name, _NO_KEY_FOUND)}"
+        )
     if command.key == 3 and len(words) >= command.min_arity:
-        return f"ERR '{printable_name}' goes through this proxy only with a key, which says to which server"
+        return (
+            f"ERR '{printable_name}' goes through this proxy "
+            f"only with a key, which says to which server"
+        )
     if command.step == 2:
         expected = "a value for each key"
     elif command.max_arity == UNLIMITED:

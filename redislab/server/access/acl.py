@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, format_error_argument
+from redislab.engine.errors import CommandError, error_arg
 from redislab.engine.table import Reply, command
 from redislab.server.access import file, users
 from redislab.server.access.users import RuleError, Selector, User
@@ -324,13 +324,13 @@ def acl_dryrun(c: Client, args: list[bytes]) -> Reply:
     """ACL DRYRUN name command [argument ...]."""
     user = c.node.acl.users.get(args[2])
     if user is None:
-        raise CommandError(f"ERR User '{format_error_argument(args[2])}' not found")
+        raise CommandError(f"ERR User '{error_arg(args[2])}' not found")
     words = args[3:]
     entry = c.node.commands.get(words[0].lower())
     if entry is not None and entry.subcommands and len(words) > 1:
         entry = entry.subcommands.get(words[1].lower())
     if entry is None:
-        raise CommandError(f"ERR Command '{format_error_argument(words[0])}' not found")
+        raise CommandError(f"ERR Command '{error_arg(words[0])}' not found")
     if not entry.min_arity <= len(words) <= entry.max_arity:
         message = f"ERR wrong number of arguments for '{entry.name}' command"
         raise CommandError(message)

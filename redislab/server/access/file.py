@@ -39,7 +39,7 @@ _NOT_SAVED = (
     "information"
 )
 _QUOTED_PASSWORD = re.compile(rb""">(["']).*\1""").fullmatch
-_QUOTES_IN_PASSWORD = (
+_QUOTES_ARE_LITERAL = (
     "the quotation marks are part of the password, as in Redis: an ACL file needs none"
 )
 _REQUIREPASS_IGNORED = (
@@ -171,7 +171,7 @@ def _read_user(
     reported = False
     for rule in (each.strip(b"\t\r\n") for each in rules):
         if _QUOTED_PASSWORD(rule):
-            node.log.warning(f"WARNING: {location}: {_QUOTES_IN_PASSWORD}")
+            node.log.warning(f"WARNING: {location}: {_QUOTES_ARE_LITERAL}")
         try:
             user.apply(rule)
         except RuleError as error:

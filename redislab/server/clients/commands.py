@@ -10,7 +10,7 @@ from asyncio import Transport
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error
+from redislab.engine.errors import CommandError, error_arg, syntax_error
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, timeout_seconds
 from redislab.server.clients import tracking  # registers the tracking subcommands
@@ -268,7 +268,7 @@ def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
 def _kind(word: bytes) -> str:
     kind = _KINDS.get(word.lower())
     if kind is None:
-        raise CommandError(f"ERR Unknown client type '{format_error_argument(word)}'")
+        raise CommandError(f"ERR Unknown client type '{error_arg(word)}'")
     return kind
 
 

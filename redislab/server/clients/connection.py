@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.engine.errors import CommandError, format_error_argument, syntax_error, wrong_arity
+from redislab.engine.errors import CommandError, error_arg, syntax_error, wrong_arity
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, long_argument
 from redislab.server.names import VERSION, check_name
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 WRONG_PASSWORD = "WRONGPASS invalid username-password pair or user is disabled."  # noqa: S105
-_NO_PASSWORD_CONFIGURED = (
+_AUTH_NOT_CONFIGURED = (
     "ERR AUTH <password> called without any password configured for the default user. Are you "
     "sure your configuration is correct?"
 )
@@ -75,7 +75,7 @@ def auth(c: Client, args: list[bytes]) -> Reply:
         raise syntax_error()
     if len(args) == 2:
         if c.node.acl.default.no_password:
-            raise CommandError(_NO_PASSWORD_CONFIGURED)
+            raise CommandError(_AUTH_NOT_CONFIGURED)
         log_in(c, args[0], b"default", args[1])
     else:
         log_in(c, *args)
@@ -125,9 +125,7 @@ def hello(c: Client, args: list[bytes]) -> Reply:
             c.name = args[at + 1]
             at += 2
         else:
-            raise CommandError(
-                f"ERR Syntax error in HELLO option '{format_error_argument(args[at])}'"
-            )
+            raise CommandError(f"ERR Syntax error in HELLO option '{error_arg(args[at])}'")
     if c.must_authenticate:
         raise CommandError(_HELLO_NEEDS_AUTH)
     if version:

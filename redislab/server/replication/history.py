@@ -89,7 +89,8 @@ class History:
             )
         else:
             reason = (
-                f"Replication ID mismatch (Replica asked for '{requested_id}', my replication IDs are "
+                f"Replication ID mismatch (Replica asked for "
+                f"'{requested_id}', my replication IDs are "
                 f"'{self.id}' and '{self.second_id}')"
             )
         return f"Partial resynchronization not accepted: {reason}"

@@ -191,7 +191,8 @@ class ReplicaSide:
         if self.master is not None and seconds:
             host, port = self.master
             self.node.log.warning(
-                f"No synchronization with MASTER {host}:{port} in {self._failed_attempts} attempts; "
+                f"No synchronization with MASTER {host}:{port} "
+                f"in {self._failed_attempts} attempts; "
                 f"trying again in {seconds:g} seconds"
             )
             self.node.call_later(seconds, self._try_again)

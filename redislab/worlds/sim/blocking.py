@@ -168,7 +168,8 @@ def _wait_for_user(
     driver.wait(lambda: ready() or not user_code_can_run(driver.loop), None)
     if not ready():
         raise DeadlockError(
-            f"this call waits for {description} without a timeout, and no other code is scheduled that"
+            f"this call waits for {description} without a "
+            f"timeout, and no other code is scheduled that"
             f" could provide one. {THREADS_ADVICE}"
         )
     return True

@@ -413,7 +413,7 @@ class Mount:
 
 
 class SimClaim:
-    """An exclusively held file that is rewritten whole; a `redislab.server.environment.LockedFile`."""
+    """An exclusively held file that is rewritten whole; a `LockedFile`."""
 
     def __init__(self, mount: Mount, path: str) -> None:
         self._mount = mount

@@ -324,7 +324,7 @@ class SimWorld(CommonWorld[_SimNode]):
         return self._run_as(self.network.process(CLIENT), coroutine)
 
     def check_thread(self) -> None:
-        """Warn or raise RuntimeError if this is a second thread; see `SingleThreadGuard.note_use`."""
+        """Warn or raise RuntimeError in a second thread; see `SingleThreadGuard.note_use`."""
         self.loop.one_thread.note_use()
 
     def check_idle(self) -> None:

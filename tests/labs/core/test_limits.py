@@ -7,7 +7,7 @@ from importlib import import_module
 
 import pytest
 
-import redislab.labs
+import redislab
 from redislab import ClusterLab, ReplicationLab, RingLab, SingleLab, StackLab
 from redislab.experiments.gossip.real import BusLab
 from redislab.labs.core import limits
@@ -18,7 +18,9 @@ HUGE = 10**9
 
 
 def lab_classes():
-    for module in pkgutil.iter_modules(redislab.labs.__path__, "redislab.labs."):
+    for module in pkgutil.walk_packages(redislab.__path__, "redislab."):
+        if not module.name.startswith(("redislab.labs.", "redislab.experiments.")):
+            continue
         for found in vars(import_module(module.name)).values():
             is_lab = inspect.isclass(found) and issubclass(found, Lab)
             if is_lab and found.__module__ == module.name and not inspect.isabstract(found):

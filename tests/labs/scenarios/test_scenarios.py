@@ -293,7 +293,7 @@ def test_invalid_fault_values_are_rejected_and_not_recorded():
 
 
 def test_scenario_accepts_all_constructor_options():
-    options = {"messages_max": 100, "patience_seconds": 100, "real_sentinels": {1, 0}}
+    options = {"messages_max": 100, "max_wait_s": 100, "real_sentinels": {1, 0}}
     with SentinelLab(world="live", real_sentinels=set(), ready=False) as lab:
         Scenario.from_json(lab.scenario().to_json())
         lab._arguments = {**lab._arguments, **options}

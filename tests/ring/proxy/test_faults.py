@@ -75,7 +75,7 @@ def require_nutcracker() -> Iterator[None]:
 
 def timeout_directive(behavior: str) -> str:
     """Return a short timeout only for the silent server; others may be slow on a busy machine."""
-    return f"timeout: {100 * TIMEOUT_SCALE if behavior == 'says nothing' else 5000 * TIMEOUT_SCALE:.0f}"
+    return f"timeout: {(100 if behavior == 'says nothing' else 5000) * TIMEOUT_SCALE:.0f}"
 
 
 async def _counters(proxy: Proxy) -> list[object]:
@@ -274,7 +274,10 @@ def test_server_connection_count_matches_nutcracker(more: str) -> None:
 
 
 RETRY_TIMEOUT_S = 0.4 * TIMEOUT_SCALE
-EJECTION_DIRECTIVES = f"auto_eject_hosts: true\nserver_failure_limit: 2\nserver_retry_timeout: {RETRY_TIMEOUT_S * 1000:.0f}"
+EJECTION_DIRECTIVES = (
+    f"auto_eject_hosts: true\nserver_failure_limit: 2\n"
+    f"server_retry_timeout: {RETRY_TIMEOUT_S * 1000:.0f}"
+)
 
 
 def test_a_server_is_ejected_and_comes_back() -> None:
