@@ -23,8 +23,8 @@ def read(*texts, **options):
         (["a:1", "b:2"], [("a", 1), ("b", 2)]),
     ],
 )
-def test_addresses(told, found):
-    assert read(*told)[0] == found
+def test_addresses(texts, expected):
+    assert read(*texts)[0] == expected
 
 
 def test_credentials_database_and_tls_are_parsed():
@@ -43,9 +43,9 @@ def test_credentials_database_and_tls_are_parsed():
         ([], "attach to what"),
     ],
 )
-def test_invalid_address_error_omits_the_password(told, said):
-    with pytest.raises(ValueError, match=said) as caught:
-        read(*told)
+def test_invalid_address_error_omits_the_password(texts, message):
+    with pytest.raises(ValueError, match=message) as caught:
+        read(*texts)
     assert "s3cret" not in str(caught.value)
 
 

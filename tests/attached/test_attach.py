@@ -187,7 +187,7 @@ def test_sentinel_discovers_all_nodes_and_failover_needs_drills():
             assert "guard" not in str(lab.events) + repr(lab)
 
 
-@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.tick_order(4))])
+@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.turns(4))])
 def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world):
     if world == "redis" and not server_here():
         pytest.skip("no real server here")

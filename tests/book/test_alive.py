@@ -164,7 +164,7 @@ def master_in(boxes):
 @pytest.mark.slow
 @pytest.mark.xdist_group("browser")  # several Pyodides at once starve each other
 @pytest.mark.timeout(600)
-@pytest.mark.tick_order(20)
+@pytest.mark.turns(20)
 @pytest.mark.parametrize("page", [f"{lesson.name}.html" for lesson in lessons(ROOT)])
 def test_every_recording_can_be_resumed_as_a_live_lab(reader, site, labs, page):
     reader.open(page)

@@ -39,8 +39,8 @@ def test_redirect_uses_a_url_relative_to_the_old_page(build_redirects):
         ("book/old: book/gone", "redirects to book/gone"),
     ],
 )
-def test_invalid_redirect_entry_is_rejected(build_redirects, line, told):
-    with pytest.raises(LessonError, match=told):
+def test_invalid_redirect_entry_is_rejected(build_redirects, line, message):
+    with pytest.raises(LessonError, match=message):
         build_redirects(line)
 
 

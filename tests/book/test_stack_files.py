@@ -95,7 +95,7 @@ def test_keepalived_accepts_its_file(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
     if reason := skip_reason():
         pytest.skip(reason)

@@ -101,11 +101,11 @@ def test_cell_failure_reports_the_notebook_cell_and_error(project):
         ("import time\ntime.sleep(1000)", "TimeoutError: the cell timed out after 5 s"),
     ],
 )
-def test_outputs_before_a_hanging_or_crashing_cell_are_kept(project, monkeypatch, source, told):
+def test_outputs_before_a_hanging_or_crashing_cell_are_kept(project, monkeypatch, source, message):
     monkeypatch.setattr("book.tools.execute.CELL_SECONDS_MAX", 5)
     folder, write = project
     run = execute(folder, write(notebook("print('fine')", source)), "sim")
-    assert f"cell 4 raised {told}" in run.error
+    assert f"cell 4 raised {message}" in run.error
     executed = nbformat.read(executed_path(folder, "lesson", "sim"), as_version=4)
     assert "fine" in str(executed.cells)
 
@@ -194,7 +194,7 @@ def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project)
 
 @pytest.mark.notebook
 @pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-def test_stopped_build_leaves_no_processes_behind(tmp_path, how):
+def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):
     long = notebook("import time\nopen('begun', 'w').close()\ntime.sleep(100)")
     write_book(tmp_path, {"lesson": long})
     command = [sys.executable, "-m", "book.tools.build", "--root", tmp_path, "--serve", "--port=0"]
@@ -204,11 +204,11 @@ def test_stopped_build_leaves_no_processes_behind(tmp_path, how):
             time.sleep(0.05)
         children = psutil.Process(build.pid).children(recursive=True)
         assert any("ipykernel_launcher" in " ".join(each.cmdline()) for each in children)
-        build.send_signal(how)
+        build.send_signal(stop_signal)
         stderr = build.communicate()[1]
         # The kernel checks once per second whether its parent is alive.
         assert psutil.wait_procs(children, timeout=30)[1] == []
-    if how != signal.SIGKILL:
+    if stop_signal != signal.SIGKILL:
         assert (build.returncode, stderr.strip()[:7]) == (130, "Stopped")
 
 

@@ -18,7 +18,7 @@ pytestmark = [
     pytest.mark.node,
     pytest.mark.slow,
     pytest.mark.timeout(300),
-    pytest.mark.tick_order(2),
+    pytest.mark.turns(2),
 ]
 
 

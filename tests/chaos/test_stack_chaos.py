@@ -46,6 +46,6 @@ def test_two_connected_holders_of_the_virtual_ip_are_a_failure():
         run.close()
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 def test_random_schedules_pass(capsys):
     assert main(["--lab", "stack", "--seeds", "1..4", "--minutes", "1"]) == 0, capsys.readouterr()

@@ -10,7 +10,7 @@ from tests.clients.conftest import PROGRAM
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.usefixtures("ioredis")
 def test_ioredis_follows_slots_and_a_failover():
     program = PROGRAM.with_name("cluster.cjs")

@@ -16,7 +16,7 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return make_certificates(tmp_path_factory.mktemp("certificates"))
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 def test_tls_only_cluster(certificates: Path) -> None:
     programs = (REAL, OURS, OURS, OURS, REAL, REAL)
     timeout = ("--cluster-node-timeout", "5000")

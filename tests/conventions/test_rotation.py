@@ -13,7 +13,7 @@ from tests.rotation import RotationPlugin, commit_number
 
 def fake_items(function, count, every):
     """Return fake pytest items for a function with `count` parameter sets."""
-    mark = pytest.mark.tick_order(every).mark if every else None
+    mark = pytest.mark.turns(every).mark if every else None
     return [
         SimpleNamespace(nodeid=f"{function}[{n}]", get_closest_marker=lambda _: mark)
         for n in range(count)

@@ -111,7 +111,7 @@ def test_byte_by_byte_requests_do_not_block_others(ours: Address) -> None:
         sender.close()
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_ten_thousand_connections_leak_no_descriptors_or_memory(ours: Address) -> None:
     with Wire(ours) as other:

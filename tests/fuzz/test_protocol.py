@@ -89,7 +89,7 @@ def test_lines_at_the_length_limit_match_redis(
     assert raw_reply(ours, [data]) == raw_reply(real, [data])
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.redis
 @pytest.mark.parametrize(
     "data",

@@ -24,7 +24,7 @@ def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]],
     return commands, None
 
 
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 @pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
 @pytest.mark.parametrize("part", range(5))
 def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyPatch) -> None:

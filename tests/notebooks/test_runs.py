@@ -18,7 +18,7 @@ RUNS = [
     pytest.param(
         *(lesson, world),
         id=f"{lesson.name}-{world}",
-        marks=() if world == lesson.world else pytest.mark.tick_order(4),
+        marks=() if world == lesson.world else pytest.mark.turns(4),
     )
     for lesson in LESSONS
     for world in available_worlds(lesson)

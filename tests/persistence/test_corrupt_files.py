@@ -95,7 +95,7 @@ def failed_start(
         return code, log_lines(instance), left
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.parametrize("name", REFUSED)
 def test_corrupt_files_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
     files, options = REFUSED[name]

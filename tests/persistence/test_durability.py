@@ -46,7 +46,7 @@ def write_randomly(
             return
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 @pytest.mark.parametrize("policy", POLICIES)
@@ -94,7 +94,7 @@ FAULTS = {
 }
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("policy", POLICIES)

@@ -44,7 +44,7 @@ def digest_and_description(instance: Server) -> tuple[str, list[str]]:
         return instance.digest(), describe_dataset(wire)
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("reader", KINDS)
 @pytest.mark.parametrize("writer", KINDS)
@@ -85,7 +85,7 @@ def check(name: str, path: Path) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.parametrize("reader", KINDS)
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 def test_legacy_single_file_aof_is_upgraded(preamble: str, reader: Kind, tmp_path: Path) -> None:

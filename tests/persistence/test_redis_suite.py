@@ -22,7 +22,7 @@ from tests.waiting import TIMEOUT_SCALE
 TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 pytestmark = [
-    *(pytest.mark.redis, pytest.mark.slow, pytest.mark.tick_order(5)),
+    *(pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(5)),
     pytest.mark.timeout(360),
 ]
 

@@ -51,7 +51,7 @@ def with_slow_script(kind: Kind, folder: Path, *, in_transaction: bool) -> Serve
     return server
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("in_transaction", [False, True])
 @pytest.mark.parametrize("kind", KINDS)
 def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tmp_path):

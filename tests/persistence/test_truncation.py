@@ -59,7 +59,7 @@ def is_undetectable_truncation(name: str, data: bytes, size: int) -> bool:
     return ".base." in name and data[:size] in {b"", data[: len(select(0))]}
 
 
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 @pytest.mark.parametrize("form", FORMS)
 def test_each_file_truncated_at_each_byte(form: str) -> None:
     outcomes: dict[tuple[str, bool], int] = {}

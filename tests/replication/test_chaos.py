@@ -13,7 +13,7 @@ SEEDS = 60
 PARTS = 4
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("part", range(PARTS))
 def test_nodes_converge_after_faults_stop(part: int) -> None:
     reports = [run("sim", seed) for seed in range(part, SEEDS, PARTS)]

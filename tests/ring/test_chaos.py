@@ -9,7 +9,7 @@ from tests.ring.chaos import run
 SECONDS = 40.0
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", [1, 2, 5, 8])
 def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     report = run(seed, SECONDS)
@@ -20,6 +20,6 @@ def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     assert report.checked > 1000
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 def test_same_seed_gives_same_run() -> None:
     assert run(3, 15.0) == run(3, 15.0)

@@ -27,7 +27,7 @@ def _require_nutcracker():
     nutcracker()
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 @pytest.mark.parametrize("name", SERVER_SETS)
 def test_placement_matches_nutcracker(name, tmp_path):
     count, found = find_differences(name, tmp_path)
@@ -35,7 +35,7 @@ def test_placement_matches_nutcracker(name, tmp_path):
     assert found == []
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.parametrize("seed", [1, 6])
 def test_placement_in_random_pools_matches_nutcracker(seed, tmp_path):
     count, found = fuzz_placements(seed, tmp_path, keys_each=100)

@@ -283,7 +283,7 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
 
 
 @pytest.mark.slow
-@pytest.mark.tick_order(8)
+@pytest.mark.turns(8)
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("first", range(1, 41, 5))
 def test_random_schedules_pass_all_checks(first):
@@ -352,7 +352,7 @@ def test_injected_sentinel_bug_is_detected(monkeypatch, bug, replicas, actions, 
     assert any(found in failure.what for failure in failures), failures
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 def test_same_seed_reproduces_the_history():
     def history():
         run = SentinelRun(generate_schedule(13, 60.0), keep_journal=True)
@@ -385,7 +385,7 @@ def test_leader_killed_after_promotion_remembers_the_new_master():
         assert lab.snapshot().sentinel(ended[0]).master == promoted
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.slow
 @pytest.mark.redis
 @needs_redis

@@ -82,7 +82,7 @@ KILL_ME = b"CLIENT KILL TYPE normal SKIPME no"
     ],
 )
 def test_exec_suppresses_replies_per_command(
-    server: Address, queued: tuple[bytes, ...], heard: bytes
+    server: Address, queued: tuple[bytes, ...], expected: bytes
 ) -> None:
     with Wire(server) as client:
         client.call(b"ACL", b"SETUSER", b"me", b"on", b"nopass", b"allcommands", b"allkeys", b"&*")
@@ -92,7 +92,7 @@ def test_exec_suppresses_replies_per_command(
         while data := client.socket.recv(65536):
             received += data
     received = received.removeprefix(b"+OK\r\n" + b"+QUEUED\r\n" * len(queued))
-    assert received.removesuffix(b"+OK\r\n").replace(b"$4\r\nlast", b"+last") == heard
+    assert received.removesuffix(b"+OK\r\n").replace(b"$4\r\nlast", b"+last") == expected
 
 
 def test_a_blocked_client_is_unblocked_with_an_error(server: Address) -> None:

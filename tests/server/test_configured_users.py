@@ -67,13 +67,13 @@ def test_default_user_line_overrides_requirepass(text: str, argv: list[str]) -> 
         (USER, False),
     ],
 )
-def test_ignored_requirepass_logs_a_warning(text: str, is_told: bool, tmp_path: Path) -> None:
+def test_ignored_requirepass_logs_a_warning(text: str, warns: bool, tmp_path: Path) -> None:
     (tmp_path / "users.acl").write_text("user amy on >other +@all\n")
     log_lines: list[str] = []
     config = Config.from_text(text.encode(), directory=str(tmp_path))
     node = Node(config, environment(log_lines.append, "node"))
     node.acl.start_up()
-    assert ["requirepass has no effect" in line for line in log_lines] == [True] * is_told
+    assert ["requirepass has no effect" in line for line in log_lines] == [True] * warns
 
 
 def test_other_users_do_not_affect_requirepass() -> None:

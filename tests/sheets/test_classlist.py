@@ -24,10 +24,10 @@ GERMAN_LIST = (
         ("Ann,4711\nBo,4712\n", "utf-8", [("4711", ""), ("4712", "")]),
     ],
 )
-def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, encoding, wanted):
+def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, encoding, expected):
     path = tmp_path / "class.csv"
     path.write_bytes(text.encode(encoding))
-    assert [(each.id, each.name) for each in read_class(path)] == wanted
+    assert [(each.id, each.name) for each in read_class(path)] == expected
 
 
 @pytest.mark.parametrize(

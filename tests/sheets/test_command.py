@@ -96,10 +96,10 @@ def test_a_sheet_can_be_printed(folder, capsys):
         ),
     ],
 )
-def test_usage_errors_are_reported(capsys, words, said):
+def test_usage_errors_are_reported(capsys, words, message):
     code, output = run(capsys, *words)
     assert code == 2
-    assert said in output
+    assert message in output
 
 
 @pytest.mark.parametrize(

@@ -38,7 +38,7 @@ def guesses(question, answers):
     return [0, 100, *distinct, 10**4, 10**9]
 
 
-@pytest.mark.tick_order(12)
+@pytest.mark.turns(12)
 @pytest.mark.timeout(600)
 @for_each_question(lambda question: not isinstance(question.form, Program))
 def test_no_constant_earns_points_for_most_students(name, question):
@@ -66,7 +66,7 @@ def test_a_text_that_does_nothing_earns_nothing(name, question):
         assert cached_sheet(name, 0).judge(question.name, text).share == 0, text
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @for_each_question(lambda question: question.form == Text("a redis.conf"))
 def test_each_correct_redis_conf_line_earns_equal_credit(name, question):
     sheet = cached_sheet(name, 0)

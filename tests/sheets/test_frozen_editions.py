@@ -26,7 +26,7 @@ def path_of(name, edition):
     return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_earns_full_points(name, edition):
     work = read(path_of(name, edition))
@@ -40,7 +40,7 @@ def test_frozen_sheet_still_earns_full_points(name, edition):
     assert shares == dict.fromkeys(shares, 1.0)
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_shows_the_same_numbers(name, edition):
     frozen = json.loads(path_of(name, edition).read_text(encoding="utf-8"))

@@ -111,9 +111,9 @@ def pairs(students):
         ("Nr;Matr.-Nr.;Name;Vorname\n1;70001;Roy;Jö\n", "cp1252", "", [("70001", "Jö Roy", ())]),
     ],
 )
-def test_exports_give_students_and_aliases(tmp_path, text, encoding, platform, wanted):
+def test_exports_give_students_and_aliases(tmp_path, text, encoding, platform, expected):
     roster = read(tmp_path, text, encoding)
-    assert [(each.id, each.name, each.aliases) for each in roster.students] == wanted
+    assert [(each.id, each.name, each.aliases) for each in roster.students] == expected
     assert roster.platform == platform
 
 
@@ -187,8 +187,8 @@ def test_ids_are_found_by_their_values_without_known_headings(text):
         ("id,name\n70001,Test Student\n", ["70001"]),
     ],
 )
-def test_id_column_choice_is_stable_for_sheets_already_handed_out(text, wanted):
-    assert [each.id for each in students_in(text)] == wanted
+def test_id_column_choice_is_stable_for_sheets_already_handed_out(text, expected):
+    assert [each.id for each in students_in(text)] == expected
 
 
 def test_the_description_names_the_columns_and_every_skipped_row(tmp_path):

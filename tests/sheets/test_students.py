@@ -24,7 +24,7 @@ def test_no_two_students_have_the_same_numbers(name):
         assert not any(same), question.name
 
 
-@pytest.mark.tick_order(STUDENTS // BATCH_SIZE)
+@pytest.mark.turns(STUDENTS // BATCH_SIZE)
 @pytest.mark.parametrize("begin", range(0, STUDENTS, BATCH_SIZE))
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_the_solutions_get_full_points(name, edition, begin):

@@ -45,12 +45,12 @@ def saved(tmp_path, book, *replacements):
         ("0070001", "@", "0070001"),
     ],
 )
-def test_ids_read_as_the_spreadsheet_shows_them(tmp_path, value, number_format, wanted):
+def test_ids_read_as_the_spreadsheet_shows_them(tmp_path, value, number_format, expected):
     book = workbook(["Databases 101"], [], ["No.", "ID", "Name"], ["=ROW()-3", value, "Ida"])
     book.active.merge_cells("A1:C1")
     book.active["B4"].number_format = number_format
     [student] = read_roster(saved(tmp_path, book)).students
-    assert (student.id, student.name, student.row) == (wanted, "Ida", 4)
+    assert (student.id, student.name, student.row) == (expected, "Ida", 4)
 
 
 def test_the_worksheet_with_ids_is_read_and_the_others_are_named(tmp_path):

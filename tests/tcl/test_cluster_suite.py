@@ -47,7 +47,7 @@ TIMEOUT_S = 1800.0
 
 # Two such clusters at once starve each other into failovers that the suite doesn't expect.
 @pytest.mark.xdist_group("twenty-nodes")
-@pytest.mark.tick_order(20)
+@pytest.mark.turns(20)
 @pytest.mark.parametrize("units", GROUPS, ids=" ".join)
 def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) -> None:
     outcome = run_cluster_units(source, units, OUR_PROGRAM, TIMEOUT_S)
@@ -56,7 +56,7 @@ def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) 
     assert len(outcome.passed) >= GROUPS[units], outcome.passed
 
 
-@pytest.mark.tick_order(12)
+@pytest.mark.turns(12)
 @pytest.mark.parametrize("unit", UNITS)
 def test_our_nodes_pass_the_cluster_units_of_the_main_suite(unit: str, source: Path) -> None:
     outcome = run_unit_with_program(source, f"unit/{unit}", OUR_PROGRAM, TIMEOUT_S)

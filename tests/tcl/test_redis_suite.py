@@ -60,7 +60,7 @@ UNITS_WITH_PROGRAM = ("unit/acl", "unit/acl-v2", "unit/info")
 UNIT_TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 @pytest.mark.parametrize("unit", UNITS)
 def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     with ExitStack() as stack:
@@ -74,7 +74,7 @@ def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     check_against_baseline(unit, real, ours)
 
 
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 @pytest.mark.parametrize("unit", UNITS_WITH_PROGRAM)
 def test_our_server_passes_what_redis_passes_when_the_suite_starts_it(
     unit: str, source: Path

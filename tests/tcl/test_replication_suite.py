@@ -39,8 +39,8 @@ UNIT_TIMEOUT_S = 900.0
 @pytest.mark.parametrize(
     "unit",
     [
-        *(pytest.param(unit, marks=pytest.mark.tick_order(6)) for unit in UNITS),
-        *(pytest.param(unit, marks=pytest.mark.tick_order(14)) for unit in LONG_UNITS),
+        *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in UNITS),
+        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in LONG_UNITS),
     ],
 )
 def test_our_servers_pass_the_replication_units(unit: str, source: Path) -> None:

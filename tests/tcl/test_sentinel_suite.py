@@ -55,15 +55,15 @@ def check_unit_passes(source: Path, combination: str, unit: str) -> None:
 
 
 @pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.tick_order(18)
+@pytest.mark.turns(18)
 @pytest.mark.parametrize("unit", UNITS)
 @pytest.mark.parametrize("combination", COMBINATIONS)
-def test_every_combination_passes_the_core_units(form: str, unit: str, source: Path) -> None:
-    check_unit_passes(source, form, unit)
+def test_every_combination_passes_the_core_units(combination: str, unit: str, source: Path) -> None:
+    check_unit_passes(source, combination, unit)
 
 
 @pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.tick_order(20)
+@pytest.mark.turns(20)
 @pytest.mark.parametrize("unit", MORE_UNITS)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
     check_unit_passes(source, "our Sentinels over real servers", unit)

@@ -33,7 +33,7 @@ def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
     return request.param
 
 
-@pytest.mark.tick_order(6)
+@pytest.mark.turns(6)
 def test_newer_servers_and_our_nodes_fail_over_and_migrate_slots_to_each_other(server: str) -> None:
     # The masters are real, ours, real; each has a replica of the other kind.
     real_indexes = [0, 2, 4]

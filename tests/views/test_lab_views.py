@@ -75,14 +75,14 @@ def test_dashboard_records_multiple_runs(world):
 @pytest.mark.parametrize(
     ("test", "reply_bytes"), [("GET", 8192 + 9), ("LRANGE_100", 100 * (8192 + 9))]
 )
-def test_read_benchmark_uses_the_selected_payload_size(test, each):
+def test_read_benchmark_uses_the_selected_payload_size(test, reply_bytes):
     with SingleLab(world="sim", seed=1) as lab:
         dashboard = BenchmarkDashboard.of(lab, seconds=0.1)
         dashboard.start(test, clients=1, payload=8192)
         sent = lab.client().info("stats")["total_net_output_bytes"]
         requests = dashboard.recording.frames[-1].state["requests"]
     assert requests > 5
-    assert sent / requests == pytest.approx(each, rel=0.1)
+    assert sent / requests == pytest.approx(reply_bytes, rel=0.1)
 
 
 def test_a_dashboard_in_simulated_time_runs_after_a_kill():

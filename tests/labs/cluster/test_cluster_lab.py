@@ -108,7 +108,7 @@ def test_slot_client_reloads_its_slot_map_after_five_moved_redirects():
         assert (client.redirects.moved, client.redirects.refreshed) == (5, 2)
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 def test_nodes_can_be_added_and_removed():
     with ClusterLab(node_timeout_ms=1000, seed=2) as lab:
         lab.client().set("city", "Paris")
@@ -266,8 +266,8 @@ def test_rebalance_fills_and_empties_a_master_by_weight():
         ({"c": 1}, "c has a weight, but only a, b take part"),
     ],
 )
-def test_invalid_rebalance_weights_are_rejected(weights, why):
-    with pytest.raises(ValueError, match=why):
+def test_invalid_rebalance_weights_are_rejected(weights, message):
+    with pytest.raises(ValueError, match=message):
         rebalance_plan({"a": 8192, "b": 8192}, weights, 2)
 
 

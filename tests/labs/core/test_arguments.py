@@ -40,7 +40,7 @@ SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, max_wait
 """
 
 
-@pytest.mark.tick_order(4)
+@pytest.mark.turns(4)
 def test_mypy_reports_each_wrong_argument(tmp_path: Path) -> None:
     """mypy reads the rest of the package from the cache that `make lint` has filled."""
     if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():
@@ -96,8 +96,8 @@ def test_all_lab_arguments_have_precise_types(lab: type[Any]) -> None:
         (lambda: ReplicationLab(replicas="2"), "replicas is a whole number from 0 to 50"),
     ],
 )
-def test_misspelled_argument_gets_a_suggestion(make: Callable[[], object], said: str) -> None:
-    with pytest.raises((TypeError, ValueError), match=said.replace("?", r"\?")):
+def test_misspelled_argument_gets_a_suggestion(make: Callable[[], object], message: str) -> None:
+    with pytest.raises((TypeError, ValueError), match=message.replace("?", r"\?")):
         make()
 
 

@@ -54,7 +54,7 @@ POOLS = {
 }
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.parametrize("pool", POOLS)
 @pytest.mark.parametrize("where", WORLDS)
 def test_key_maps_to_the_same_single_shard_in_every_world(where, pool, expected):
@@ -297,8 +297,8 @@ class TestInSim:
             ({"world": "moon"}, "no world 'moon'"),
         ],
     )
-    def test_invalid_arguments_are_rejected(self, options, said):
-        with pytest.raises(ValueError, match=said):
+    def test_invalid_arguments_are_rejected(self, options, message):
+        with pytest.raises(ValueError, match=message):
             RingLab(**options)
 
     def test_invalid_proxy_config_is_rejected_with_nutcrackers_message(self):

@@ -16,7 +16,7 @@ WORLDS = [
 ]
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.parametrize("where", WORLDS)
 def test_adding_and_removing_shards_remaps_keys_as_the_lab_predicts(where):
     with RingLab(seed=7, hash="md5", proxies=2, **where) as lab:
@@ -88,7 +88,7 @@ def test_weights_without_names_are_refused():
         lab.reload(weights=[1, 2, 3])
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 @pytest.mark.parametrize("where", WORLDS)
 def test_paused_or_killed_proxy_gets_the_new_config_when_it_comes_back(where):
     with RingLab(seed=7, proxies=2, **where) as lab:

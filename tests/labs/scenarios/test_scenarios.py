@@ -254,11 +254,11 @@ def test_failed_action_is_amended_despite_concurrent_recording():
         ({"password": 1234}, "password of SentinelLab cannot be 1234"),
     ],
 )
-def test_constructor_and_scenario_reject_the_same_arguments(arguments, said):
-    with pytest.raises(ValueError, match=said):
+def test_constructor_and_scenario_reject_the_same_arguments(arguments, message):
+    with pytest.raises(ValueError, match=message):
         SentinelLab(**arguments)
     seed = {name: value for name, value in arguments.items() if name == "seed"}
-    with pytest.raises(ValueError, match=said):
+    with pytest.raises(ValueError, match=message):
         Scenario.from_json(json.dumps({"version": 1, "setup": {} if seed else arguments, **seed}))
 
 

@@ -192,7 +192,7 @@ def test_reply_splitting_is_independent_of_chunking(seed: int) -> None:
 # -- against nutcracker ----------------------------------------------------------------------------
 
 
-@pytest.mark.tick_order(2)
+@pytest.mark.turns(2)
 def test_random_input_gets_the_same_replies_as_from_nutcracker() -> None:
     found, summary = asyncio.run(search(seed=1, calls=3000))
     assert not found, summary

@@ -57,7 +57,7 @@ ADDRESSES = {"proxy-1": FIRST, "proxy-2": SECOND}
 
 
 @pytest.mark.slow
-@pytest.mark.tick_order(5)
+@pytest.mark.turns(5)
 def test_failover_timing_matches_keepalived(tmp_path: Path):
     reason = skip_reason()
     if reason:

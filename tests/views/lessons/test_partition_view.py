@@ -77,7 +77,7 @@ def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
         assert len(set(lab.snapshot().masters)) == 2
 
 
-@pytest.mark.tick_order(3)
+@pytest.mark.turns(3)
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
