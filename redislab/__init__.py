@@ -12,6 +12,8 @@ packages. A lab in the simulated world runs without threads, sockets or Jupyter.
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from redislab import compat
+
 if TYPE_CHECKING:
     from redislab.attached.labs import attach
     from redislab.labs.cluster.lab import ClusterLab
@@ -23,6 +25,8 @@ if TYPE_CHECKING:
     from redislab.magics import load_ipython_extension
 
 __version__ = "0.1.0"
+
+compat.install()
 
 __all__ = [
     "ClusterLab",

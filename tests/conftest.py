@@ -12,17 +12,22 @@ Timeouts scale with the machine's speed (`waiting.py`).
 from __future__ import annotations
 
 import gc
+import re
 import signal
+import traceback
 import zlib
 from collections.abc import Iterator
 
 import pytest
 from hypothesis import HealthCheck, settings
 
+from redislab import compat
 from tests.waiting import TIMEOUT_SCALE
 
 BROWSER_FIXTURES = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
+
+_MACHINERY = re.compile(r"redislab.compat|importlib|tests.conftest")
 
 pytest_plugins = ["tests.rerun", "tests.timing", "tests.rotation"]
 
@@ -115,3 +120,22 @@ def uses_module_fixture(item: pytest.Item) -> bool:
     """Return whether the test uses a module-scoped fixture."""
     known = item._fixtureinfo.name2fixturedefs.values()
     return any(definitions[-1].scope == "module" for definitions in known)
+
+
+@pytest.fixture(autouse=True)
+def _no_old_names(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Fail a test in which the project's own code uses a name of an earlier release."""
+    if request.node.get_closest_marker("old_names"):
+        yield
+        return
+    used = set()
+
+    def record(old: str, current: str) -> None:
+        frames = traceback.StackSummary.extract(traceback.walk_stack(None), lookup_lines=False)
+        caller = next(each for each in frames if not _MACHINERY.search(each.filename))
+        used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
+
+    compat.listeners.append(record)
+    yield
+    compat.listeners.remove(record)
+    assert not used, "old names were used:\n" + "\n".join(sorted(used))

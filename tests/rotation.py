@@ -1,6 +1,6 @@
 """Pytest plugin that rotates slow tests: each commit's `make test` runs a different subset.
 
-`@pytest.mark.tick_order(5)` runs a test on every fifth commit; a function's parameter sets run on
+`@pytest.mark.turns(5)` runs a test on every fifth commit; a function's parameter sets run on
 consecutive commits. `--turn 542` runs the marked tests that are due at commit 542, plus all
 unmarked tests; `--turn commit` uses this repository's commit count. Without the option, everything
 runs.

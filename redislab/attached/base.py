@@ -30,6 +30,7 @@ from redislab.attached.discovery import ReplicationFinder
 from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, refuse
+from redislab.compat import HidesOldNames
 from redislab.experiments.manual_failover import FixedWriter
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.lab import Lab, NodeRef
@@ -65,7 +66,7 @@ class WorldFacade:
     server_of = DelegatedMethod[Server | None]()
 
 
-class AttachedLab:
+class AttachedLab(metaclass=HidesOldNames):
     """The base class of labs that are attached to existing servers.
 
     Attributes:

@@ -5,13 +5,14 @@ from __future__ import annotations
 import math
 import sys
 import traceback
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import copy_context
 from inspect import iscoroutine
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from redislab.compat import HidesOldNames
 from redislab.labs.core.arguments import check_moment
 from redislab.labs.core.limits import check_duration
 from redislab.worlds import progress
@@ -27,7 +28,7 @@ POLL_SECONDS = 0.05
 _MIN_POLL_SECONDS = 0.001
 
 
-class TimedLab(ABC):
+class TimedLab(metaclass=HidesOldNames):
     """The methods of `Lab` that deal with time."""
 
     @property

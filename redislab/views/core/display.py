@@ -17,6 +17,7 @@ from html import escape
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
+from redislab.compat import HidesOldNames
 from redislab.labs.core import registry
 from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
@@ -35,7 +36,7 @@ _NO_BUTTONS = (
 )
 
 
-class View:
+class View(metaclass=HidesOldNames):
     """A cell output that shows a growing recording and offers controls to the reader.
 
     A view holds its own state, and its front ends connect through a `Channel`. Subclasses provide a

@@ -1,0 +1,20 @@
+"""Keep the names of earlier releases working.
+
+`old_names.json` is the only place that knows an old name. It has two sections:
+
+- `modules` maps an old import path to the current one.
+- `names` maps a current module to its old names. A key is `Name`, `Class.attribute`,
+  `function(keyword)` or `Class.method(keyword)`, where only the last part is old. The value is the
+  current spelling of that part, or `module:Name` for a name that lives in another module.
+
+`importer.py` serves the table through an import hook, which `redislab/__init__.py` installs. It
+applies the aliases of `aliases.py` to a module as soon as that module has been executed. Old names
+work without a warning, and `dir()` leaves them out, so they stay out of tab completion.
+
+To rename something that was released, add a row to the table.
+"""
+
+from redislab.compat.aliases import HidesOldNames, listeners
+from redislab.compat.importer import install, table
+
+__all__ = ["HidesOldNames", "install", "listeners", "table"]

@@ -1,0 +1,100 @@
+"""The import hook that redirects old module paths and applies a module's aliases."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Sequence
+from functools import cache
+from importlib import import_module
+from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any, NamedTuple
+
+from redislab.compat.aliases import apply_aliases, report_use
+
+
+class Table(NamedTuple):
+    """The contents of `old_names.json`; the package docstring describes the format."""
+
+    modules: dict[str, str]
+    names: dict[str, dict[str, str]]
+
+
+@cache
+def table() -> Table:
+    """Return the table of old names."""
+    return Table(**json.loads(Path(__file__).with_name("old_names.json").read_bytes()))
+
+
+def install() -> None:
+    """Install the import hook, unless it is installed already."""
+    if not any(isinstance(finder, _Finder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _Finder(table()))
+
+
+class _Finder:
+    """Find the modules that the table mentions, and leave all others to the next finder."""
+
+    def __init__(self, old: Table) -> None:
+        self._moved = old.modules
+        self._aliases = dict(old.names)
+        # A submodule is also an attribute of its package.
+        for old_path, new_path in old.modules.items():
+            package, _, name = old_path.rpartition(".")
+            package = old.modules.get(package, package)
+            if new_path != f"{package}.{name}":
+                self._aliases[package] = {name: f"{new_path}:", **self._aliases.get(package, {})}
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        if name in self._moved:
+            return ModuleSpec(name, _Redirect(self._moved[name]))  # type: ignore[arg-type]
+        if name not in self._aliases:
+            return None
+        for finder in sys.meta_path[sys.meta_path.index(self) + 1 :]:
+            spec = finder.find_spec(name, path, target)
+            if spec is not None:
+                spec.loader = _AliasingLoader(spec.loader, self._aliases[name])  # type: ignore[assignment]
+                return spec
+        return None
+
+
+class _Redirect:
+    """Load an old path as the current module itself, so that both share their globals."""
+
+    def __init__(self, current: str) -> None:
+        self._current = current
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        report_use(module.__name__, self._current)
+        sys.modules[module.__name__] = import_module(self._current)
+
+    def get_code(self, name: str) -> CodeType:
+        """Return the current module's code, for `python -m` with the old path."""
+        spec: Any = find_spec(self._current)
+        code: CodeType = spec.loader.get_code(self._current)
+        return code
+
+
+class _AliasingLoader:
+    """Execute a module with its own loader, then apply its aliases."""
+
+    def __init__(self, loader: Any, aliases: dict[str, str]) -> None:
+        self._loader = loader
+        self._aliases = aliases
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._loader, name)
+
+    def exec_module(self, module: Any) -> None:
+        # Tools such as `inspect` and `importlib.resources` expect the real loader.
+        module.__loader__ = module.__spec__.loader = self._loader
+        self._loader.exec_module(module)
+        apply_aliases(module, self._aliases)
