@@ -47,7 +47,7 @@ INSTALL := $(PY) -m book.tools.install
 WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick $(if $(WORLD),--world $(WORLD))
 
-.PHONY: help book site serve lab test test-website test-all lint format notebooks bench chaos servers venv venv-test clean
+.PHONY: help book site serve lab test test-website test-all coverage lint format notebooks bench chaos servers venv venv-test clean
 
 help: ## list these commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -92,6 +92,15 @@ test-all: ## all that takes turns, the website, notebooks in full in every world
 		summary="$$summary$$result  make $$stage  ($$(( ($$(date +%s) - began + 30) / 60 )) min)\n"; \
 	done; \
 	printf "\n%b" "$$summary"; exit $$status
+
+# Use Python 3.12 or newer if you can: there, tracing through sys.monitoring costs almost no time.
+coverage: venv-test ## run the tests, and report the lines of the package that none reaches
+	@$(QUICK_SITE)
+	@rm -rf _build/coverage && mkdir -p _build/coverage
+	@export COVERAGE_CORE=$$($(PY) -c 'import sys; print("sysmon" if sys.version_info >= (3, 12) else "ctrace")'); \
+	$(WITH_NODE) $(BIN)/coverage run -m pytest -q -n $(TEST_JOBS) --dist loadgroup --no-loadscope-reorder \
+		$(if $(TURN),--turn $(TURN)) --ignore=tests/website $(TESTS); status=$$?; \
+	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet && $(BIN)/coverage report && exit $$status
 
 lint: venv-test ## ruff and mypy for Python, ESLint and tsc for JavaScript
 	@echo "Checking the code"
