@@ -49,11 +49,11 @@ KEYS_EXPIRE_SECONDS = 3600
 class Backend(RecordedLab):
     """The base class of the four backends."""
 
-    relayed = False
+    _relayed = False
 
     def __init__(self, watcher: Watcher) -> None:
-        self.keys_prefix = f"redislab:{token_hex(4)}:"
-        self.keys_expire_s = KEYS_EXPIRE_SECONDS
+        self._keys_prefix = f"redislab:{token_hex(4)}:"
+        self._keys_expire_s = KEYS_EXPIRE_SECONDS
         self.watcher = watcher
         self.members = watcher.world.members
         self._make_world = cast("Callable[..., World]", lambda *_, **__: watcher.world)
@@ -175,7 +175,7 @@ class SentinelsBackend(Backend, SentinelLab):
         self._writers = []
         self._first = self.nodes[self.name_of(None)]
 
-    def event_server(self, detail: str) -> str:
+    def _event_server(self, detail: str) -> str:
         """Return the server named in a Sentinel event, such as "slave name 127.0.0.1 6380 ..."."""
         _, _, host, port, *_ = detail.split(" ")
         return self.members.name_at((host, int(port)))
@@ -240,9 +240,9 @@ class ClusterBackend(Backend, ClusterLab):
 
         return SlotClient(connect, [self._seed_address(name) for name in self._seeds()])
 
-    def brief_snapshot(self) -> ClusterSnapshot:
+    def _brief_snapshot(self) -> ClusterSnapshot:
         """Return a snapshot for a view, using peers' reports for nodes that are not polled."""
-        now: ClusterSnapshot = super().brief_snapshot()
+        now: ClusterSnapshot = super()._brief_snapshot()
 
         def completed(member: Member) -> Member:
             name = member.node.name

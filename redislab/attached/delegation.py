@@ -9,17 +9,19 @@ T = TypeVar("T")
 
 
 class Delegated(Generic[T]):
-    """A descriptor that forwards to the attribute of the same name on `_backend`.
+    """A descriptor that forwards to an attribute of `_backend`.
 
     Args:
+        name: The name of that attribute, if it differs.
         settable: Whether assignment is allowed.
     """
 
-    def __init__(self, *, settable: bool = False) -> None:
+    def __init__(self, name: str = "", *, settable: bool = False) -> None:
+        self._name = name
         self._settable = settable
 
     def __set_name__(self, owner: type, name: str) -> None:
-        self._name = name
+        self._name = self._name or name
 
     def __get__(self, instance: Any, owner: type | None = None) -> T:
         return cast("T", self if instance is None else getattr(instance._backend, self._name))

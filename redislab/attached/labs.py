@@ -94,10 +94,10 @@ class AttachedReplicas(AttachedLab):
 class _AttachedFailover(AttachedLab):
     """The base class of Sentinel and cluster labs, whose writers follow a failover."""
 
-    ask = DelegatedMethod[Any]()
-    told = DelegatedMethod[list[Event]]()
+    topology = DelegatedMethod[Any]()
+    log_events = DelegatedMethod[list[Event]]()
     log_lines = DelegatedMethod[list[LogLine]]()
-    reigns = DelegatedMethod[list[Any]]()
+    master_history = DelegatedMethod[list[Any]]()
     writers = Delegated[tuple[Any, ...]]()
     writer_of = DelegatedMethod[Any]()
 
@@ -124,7 +124,7 @@ class AttachedSentinels(_AttachedFailover):
     replicas = Delegated[list[NodeHandle]]()
     servers = Delegated[list[NodeHandle]]()
     sentinels = Delegated[list[NodeHandle]]()
-    event_server = DelegatedMethod[str]()
+    _event_server = DelegatedMethod[str]()
     replica_client = DelegatedMethod[redis.Redis]()
     sentinel_client = DelegatedMethod[redis.Redis]()
 
@@ -176,7 +176,7 @@ class AttachedCluster(_AttachedFailover):
         return cluster_view(self)
 
     def _key_at(self, node: str, name: str) -> str:
-        slots = self.ask().claims().get(node)
+        slots = self.topology().claims().get(node)
         self._node(node).route()  # raises with the reason if it is unreachable
         if not slots:
             raise refusal(ValueError(f"{node} serves no slots: measure a master"))

@@ -215,7 +215,7 @@ class StackRun:
         if self._monitor is not None:
             return self._monitor.evidence.explain(request.key, request.ended)
         found = []
-        for name in self.lab.targets(request.shard, request.sent, request.ended):
+        for name in self.lab._targets(request.shard, request.sent, request.ended):
             write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node=name)
             found.append(explain_loss(write, terms))
         return next((each for each in found if each.reason != "unexplained"), found[0])

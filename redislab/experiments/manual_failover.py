@@ -143,7 +143,7 @@ class FixedWriter(NumberedWriter):
 
     async def _send(self, write: Write) -> str:
         address = self.address  # it may change before the reply arrives
-        await self._client.set(write.key, write.number, ex=self._lab.keys_expire_s)
+        await self._client.set(write.key, write.number, ex=self._lab._keys_expire_s)
         return address
 
     @staticmethod

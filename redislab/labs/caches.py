@@ -54,7 +54,7 @@ class CacheLab(Lab):
     """
 
     # The servers never connect to each other, so there are no links to inject faults into.
-    relayed = False
+    _relayed = False
 
     def __init__(
         self,

@@ -43,7 +43,7 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
         host = "" if at == CLIENT else at
         self._hosts_known.add(at)
         with self._record_before("write", host, rate=rate, options=options):
-            name = f"{self.keys_prefix}write-{len(self._writers) + 1}"
+            name = f"{self._keys_prefix}write-{len(self._writers) + 1}"
             writer = self._new_writer(name, rate=rate, at=at, **options)
         self._writers.append(writer)
         return writer

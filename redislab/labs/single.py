@@ -39,8 +39,8 @@ class SingleLab(RecordedLab):
         OSError: The port is in use.
     """
 
-    kind = SINGLE
-    relayed = False
+    _kind = SINGLE
+    _relayed = False
 
     def __init__(
         self,

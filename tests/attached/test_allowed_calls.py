@@ -8,6 +8,7 @@ import pytest
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab, attach
 from redislab.attached import rules
+from redislab.attached.delegation import Delegated
 from redislab.attached.labs import DrillsOffError
 from redislab.attached.watcher import SENTINEL_PERMISSIONS
 from redislab.attached.world import refuse
@@ -68,41 +69,46 @@ def harmless_calls(lab):
             pass
 
     return {
-        "adopt": lambda: lab.adopt(Closable),
+        "_adopt": lambda: lab._adopt(Closable),
         "after": lambda: lab.after(1000, print),
         "async_client": lambda: lab.run(read(lab.async_client())),
         "cli": lambda: lab.cli("PING"),
         "client": lambda: lab.client().get(key),
-        "doing": lambda: enter(lab._record_before("kill", "redis-1")),
-        "done": lambda: enter(lab._record_after("kill", "redis-1")),
+        "_record_before": lambda: enter(lab._record_before("kill", "redis-1")),
+        "_record_after": lambda: enter(lab._record_after("kill", "redis-1")),
         "exchange": lambda: lab.exchange(b"PING\r\n"),
         "id_of": lambda: lab.id_of("redis-1"),
         "log_lines": lambda: lab.log_lines("redis-1"),
-        "looking": lambda: enter(lab._record_poll("look")),
+        "_record_poll": lambda: enter(lab._record_poll("look")),
         "measure": lambda: lab.measure("SET", **BRIEF),
         "measure_together": lambda: lab.measure_together({"redis-2": BRIEF}),
-        "name_in": lambda: lab.event_server("slave a 127.0.0.1 1"),
+        "_event_server": lambda: lab._event_server("slave a 127.0.0.1 1"),
         "needs": lambda: lab.needs(0.01),
         "owner": lambda: lab.owner(key),
         "read_all": lambda: lab.run(lab.read_all([key])),
-        "read_scenario": lambda: assert_raises(ValueError, lab.read_scenario, "{}"),
-        "reigns": lambda: lab.master_history(
+        "_read_scenario": lambda: assert_raises(ValueError, lab._read_scenario, "{}"),
+        "master_history": lambda: lab.master_history(
             *[0] * len(inspect.signature(lab.master_history).parameters)
         ),
         "replicas_of": lambda: lab.replicas_of("redis-1"),
         "run": lambda: lab.run(nothing()),
         "run_for": lambda: lab.run_for(0),
-        "run_silently": lambda: lab.run_without_polling(0),
+        "_run_without_polling": lambda: lab._run_without_polling(0),
         "run_until": lambda: lab.run_until(0),
         "scenario": lambda: assert_raises(ValueError, lab.scenario),
         "benchmark": lambda: assert_raises(WorldError, lab.benchmark),
-        "settle_at": lambda: lab._register_host("client"),
+        "_register_host": lambda: lab._register_host("client"),
         "cluster_command": lambda: lab.cluster_command("redis-1", "myid"),
         "view": lambda: press_all_buttons(lab.view()),
         "wait_until": lambda: lab.wait_until(lambda _: True, 1),
         "writer": lambda: write_some(lab).missing(),
         "writer_of": lambda: lab.writer_of(lab.writers[0].name),
     }
+
+
+def is_forwarded(lab, name):
+    member = inspect.getattr_static(lab, name)
+    return isinstance(member, Delegated) or member is refuse
 
 
 def press_all_buttons(view):
@@ -134,6 +140,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
     with attach(deployment.entry.url, **deployment.options | login) as lab:
         calls = harmless_calls(lab)
         names = [name for name in dir(lab) if not name.startswith("_") and name != "close"]
+        names += [name for name in dir(lab) if name.startswith("_") and is_forwarded(lab, name)]
         for name in names:
             member = getattr(lab, name)
             if name == "failover" and deployment.kind in {"single", "replicated"}:

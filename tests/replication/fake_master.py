@@ -129,7 +129,7 @@ class FakeMasterLab(Lab):
         follows: Whether to send REPLICAOF immediately.
     """
 
-    relayed = False
+    _relayed = False
 
     def __init__(
         self, *scripts: Script, config: Mapping[str, str] | None = None, follows: bool = True

@@ -192,7 +192,7 @@ class BusLab(Lab):
         TimeoutError: The servers are not connected to each other after ten seconds.
     """
 
-    relayed = False
+    _relayed = False
 
     def __init__(
         self, nodes: int = 6, timeout: float = 15.0, *, metered: bool = False, seed: int = 0

@@ -72,7 +72,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         TimeoutError: The cluster did not come up within 60 seconds.
     """
 
-    kind = CLUSTER
+    _kind = CLUSTER
 
     def __init__(
         self,

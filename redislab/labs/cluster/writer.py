@@ -105,7 +105,7 @@ class ClusterWriter(NumberedWriter):
 
     async def _send(self, write: Write) -> str:
         client: SlotClient = self._client
-        expiry = self._lab.keys_expire_s
+        expiry = self._lab._keys_expire_s
         expiry_args = () if expiry is None else ("EX", expiry)
         _, address = await client.execute(write.key, "SET", write.key, write.number, *expiry_args)
         return self._node_at(address)

@@ -73,15 +73,13 @@ class Lab(TimedLab):
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
     Attributes:
-        relayed: Whether faults can be injected between nodes. A single node does not need that.
-        keys_prefix: The prefix of the keys that the lab's writers create.
-        keys_expire_s: The TTL of those keys, in seconds. None means no expiry.
+        seed: The seed for all random choices.
     """
 
-    relayed: bool = True
+    _relayed: bool = True  # whether faults can be injected between nodes
     _info_sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
-    keys_prefix: str = ""
-    keys_expire_s: int | None = None
+    _keys_prefix: str = ""  # of the keys that the lab's writers create
+    _keys_expire_s: int | None = None  # the TTL of those keys
     _make_world: Callable[..., World] = staticmethod(make_world)
 
     def __init__(
@@ -89,7 +87,7 @@ class Lab(TimedLab):
     ) -> None:
         check_arguments(type(self), world, options)
         registry.register(self)
-        self.__world = self._make_world(world, seed=seed, relayed=self.relayed, **options)
+        self.__world = self._make_world(world, seed=seed, relayed=self._relayed, **options)
         self.seed = seed
         self._password = password
         self._origin = ForkGuard()

@@ -193,7 +193,7 @@ class ProxyLab(RecordedLab):
         """Stop a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         self.writer_of(name).stop()
 
-    def no_retry(self) -> AsyncRetry:
+    def _no_retry(self) -> AsyncRetry:
         """Return a redis-py asyncio retry policy that never retries."""
         return AsyncRetry(NoBackoff(), 0)
 

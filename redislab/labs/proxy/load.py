@@ -143,7 +143,7 @@ class Load:
         self._at = at
         self._next_key = _key_sampler(Random(f"{name}/{lab.seed}"), keys, zipf)
         self._clients: list[Any] = [
-            lab.async_client(proxy, at=at, retry=lab.no_retry(), **options) for _ in range(clients)
+            lab.async_client(proxy, at=at, retry=lab._no_retry(), **options) for _ in range(clients)
         ]
         self._tasks: list[asyncio.Task[None]] = []
         lab.run(self._start())

@@ -78,7 +78,7 @@ class RingLab(ProxyLab):
         ProgramMissingError: A real program is missing. The message names the package.
     """
 
-    kind = RING
+    _kind = RING
 
     def __init__(
         self,
@@ -104,7 +104,7 @@ class RingLab(ProxyLab):
         relayed: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
-        self.relayed = relayed
+        self._relayed = relayed
         super().__init__(
             {**locals(), **options},
             password=password,
@@ -190,7 +190,7 @@ class RingLab(ProxyLab):
         if unknown:
             known = ", ".join(PoolChanges.__annotations__)
             raise ValueError(f"{', '.join(unknown)}: there is {known} to change")
-        self.kind.check(settings)
+        self._kind.check(settings)
         description = ", ".join(f"{name}={value!r}" for name, value in changes.items())
         with self._record_after("reload", **changes):
             self._reload(replace(self._pool, servers=servers, **cast("Any", settings)), description)

@@ -147,7 +147,7 @@ class ReplicationLab(RecordedLab):
         TimeoutError: The replicas did not sync within 30 seconds.
     """
 
-    kind = REPLICATION
+    _kind = REPLICATION
 
     def __init__(
         self,
@@ -331,7 +331,7 @@ class ReplicationLab(RecordedLab):
         steps = max(1, round(seconds / step))
         for number in range(1, steps + 1):
             elapsed = seconds * number / steps
-            if began + elapsed > self.horizon:
+            if began + elapsed > self._horizon:
                 break
             pipeline = self._writers[master].pipeline(transaction=False)
             for _ in range(

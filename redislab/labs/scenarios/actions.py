@@ -159,7 +159,7 @@ class Action:
             case "host":
                 lab.client(_FIRST_NODE, at=self.a)
             case "look":
-                (lab.brief_snapshot if self.options.get("brief") else lab.snapshot)()
+                (lab._brief_snapshot if self.options.get("brief") else lab.snapshot)()
             case "ask":
                 any_lab.topology(*([self.a] if self.a else []), **self.options)
             case "say":

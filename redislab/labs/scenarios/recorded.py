@@ -37,20 +37,16 @@ from redislab.worlds.base import BOTH, CLIENT, OBSERVER, WorldError, host_name
 
 
 class RecordedLab(NetworkLab):
-    """A lab that records its actions, so that it can be replayed and forked.
+    """A lab that records its actions, so that it can be replayed and forked."""
 
-    Attributes:
-        kind: The description of this type of lab for scenarios.
-    """
-
-    kind: ClassVar[LabKind]
+    _kind: ClassVar[LabKind]
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
         """Validate and record the constructor arguments, then create the world."""
         # `arguments` is `locals()` at the start of a subclass's `__init__`, plus its extra options.
         # Drop `self`, because the reference cycle would keep an unused lab alive.
         recorded = {k: copy_containers(v) for k, v in arguments.items() if v is not self}
-        self.kind.check(recorded)
+        self._kind.check(recorded)
         self._init_recording(recorded)
         super().__init__(arguments["world"], arguments["seed"], **options)
 
@@ -59,10 +55,10 @@ class RecordedLab(NetworkLab):
         self._arguments = arguments
         self._history = History()
         # Objects that other modules attach to the lab by key, to share its lifetime.
-        self.attachments: dict[str, Any] = {}
+        self._attachments: dict[str, Any] = {}
         self._adopted: list[ref[RecordedLab]] = []
         # During a replay, the lab time at which to stop.
-        self.horizon = math.inf
+        self._horizon = math.inf
         self._traffic_recorder, self._traffic_replayer = TrafficRecorder(), TrafficReplayer()
         self._hosts_known = {CLIENT, OBSERVER}
 
@@ -73,9 +69,9 @@ class RecordedLab(NetworkLab):
 
     def run_for(self, seconds: float) -> None:
         """Run the lab for a number of seconds. "sim" skips idle time, so it is usually faster."""
-        self.run_without_polling(seconds)
+        self._run_without_polling(seconds)
 
-    def run_without_polling(self, seconds: float) -> None:
+    def _run_without_polling(self, seconds: float) -> None:
         """Run the lab for a number of seconds, without the automatic polls of a subclass."""
         super().run_for(seconds)
         self._history.add_elapsed(seconds)
@@ -260,11 +256,11 @@ class RecordedLab(NetworkLab):
                 f"clients have sent too much to write it down: {TRAFFIC_SENDS_MAX:,} times, or"
                 f" {TRAFFIC_BYTES_MAX // 2**20} MB"
             )
-        setup = self.kind.serialize_setup(self._arguments)
-        canonical = self.kind.canonical_names(setup, len(self.nodes))
+        setup = self._kind.serialize_setup(self._arguments)
+        canonical = self._kind.canonical_names(setup, len(self.nodes))
         names = dict(zip(self.nodes, canonical, strict=False))
         actions = serialize_actions(each.renamed(names) for each in self.actions)
-        return Scenario(self.seed, self.now, setup, actions, self.kind.name)
+        return Scenario(self.seed, self.now, setup, actions, self._kind.name)
 
     @classmethod
     def from_scenario(
@@ -284,15 +280,17 @@ class RecordedLab(NetworkLab):
         Raises:
             ValueError: The scenario is invalid or for another type of lab. The message says why.
         """
-        return cast("Self", cls.read_scenario(scenario).play(until, world=world))
+        return cast("Self", cls._read_scenario(scenario).play(until, world=world))
 
     @classmethod
-    def read_scenario(cls, scenario: Scenario | str | bytes) -> Scenario:
+    def _read_scenario(cls, scenario: Scenario | str | bytes) -> Scenario:
         """Parse a scenario for this type of lab; raise ValueError as `from_scenario` does."""
         if not isinstance(scenario, Scenario):
             scenario = Scenario.from_json(scenario)
-        if scenario.lab != cls.kind.name:
-            raise ValueError(f"this is a scenario of a lab {scenario.lab!r}, not {cls.kind.name!r}")
+        if scenario.lab != cls._kind.name:
+            raise ValueError(
+                f"this is a scenario of a lab {scenario.lab!r}, not {cls._kind.name!r}"
+            )
         return scenario
 
     def fork(self, at: float | None = None) -> Self:
@@ -312,10 +310,10 @@ class RecordedLab(NetworkLab):
         scenario = self.scenario()
         ends = math.inf if at is None else require_number(at, "a moment", -math.inf)
         other = scenario.play(min(ends, scenario.seconds))
-        self.adopt(other)
+        self._adopt(other)
         return cast("Self", other)
 
-    def brief_snapshot(self) -> Any:
+    def _brief_snapshot(self) -> Any:
         """Return a cheaper snapshot: in "sim", `info` has only the replication and keyspace fields.
 
         A view takes four snapshots per second, and the rest of INFO is most of their cost.
@@ -423,7 +421,7 @@ class RecordedLab(NetworkLab):
             self._hosts_known.add(at)
             self._history.add(Action(self.now, "host", at))
 
-    def adopt(self, other: RecordedLab) -> None:
+    def _adopt(self, other: RecordedLab) -> None:
         """Close another lab when this one closes. Does nothing if this lab is already closed."""
         if not self.closed:
             self._adopted.append(ref(other))

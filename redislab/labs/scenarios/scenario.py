@@ -182,7 +182,7 @@ class Scenario:
             until: The lab time to stop at. None replays to the end.
             do: Performs one action. It is called once for each repetition of a poll.
         """
-        ends = lab.horizon = self.seconds if until is None else until
+        ends = lab._horizon = self.seconds if until is None else until
         # Some labs poll their nodes automatically while they run. If the scenario has recorded
         # polls, an extra one would change the run.
         has_polls = any(each.do in POLL_ACTIONS for each in self.actions)
@@ -197,19 +197,19 @@ class Scenario:
         with progress.Progress(describe):
             for action in actions:
                 run_until(action.at)
-                canonical = lab.kind.canonical_names(self.setup, len(lab.nodes))
+                canonical = lab._kind.canonical_names(self.setup, len(lab.nodes))
                 names = dict(zip(canonical, lab.nodes, strict=False))
                 single = replace(action, times=1, every=0.0).renamed(names)
                 for repetition in range(action.times):
                     if repetition:
                         if lab.now + action.every > ends:
                             break
-                        lab.run_without_polling(action.every)
+                        lab._run_without_polling(action.every)
                     _do_once(do, single, lab)
                     done += 1
                     progress.tick()
             run_until(max(ends, lab.now))
-        lab.horizon = math.inf
+        lab._horizon = math.inf
 
     # -- code and JSON ---------------------------------------------------------------------------
 

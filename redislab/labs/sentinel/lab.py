@@ -94,7 +94,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         TimeoutError: The nodes did not discover each other within 60 seconds.
     """
 
-    kind = SENTINEL
+    _kind = SENTINEL
 
     def __init__(
         self,
@@ -298,7 +298,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         """Return the successive masters, reconstructed from the logs."""
         logs = {each.name: self.log_lines(each.name) for each in self.servers}
         promotions = [
-            (event.time, self.event_server(event.detail))
+            (event.time, self._event_server(event.detail))
             for event in self.log_events()
             if event.kind == "+promoted-slave"
         ]
@@ -306,7 +306,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             self._first.name, logs, promotions, self._names_by_address()
         )
 
-    def event_server(self, detail: str) -> str:
+    def _event_server(self, detail: str) -> str:
         """Return the server name for a Sentinel event detail such as "slave 127.0.0.1:6380 ..."."""
         address = detail.split(" ")[1]
         return self._names_by_address().get(address, address)

@@ -120,7 +120,7 @@ class SentinelWriter(NumberedWriter):
         return [explain_loss(write, terms) for write in self.missing()]
 
     async def _send(self, write: Write) -> str:
-        await self._client.set(write.key, write.number, ex=self._lab.keys_expire_s)
+        await self._client.set(write.key, write.number, ex=self._lab._keys_expire_s)
         return self._node_at(self._client.connection_pool.master_address)
 
 

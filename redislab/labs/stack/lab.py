@@ -105,7 +105,7 @@ class StackLab(ProxyLab):
         TimeoutError: The nodes did not discover each other within 60 seconds.
     """
 
-    kind = STACK
+    _kind = STACK
 
     def __init__(
         self,
@@ -180,7 +180,7 @@ class StackLab(ProxyLab):
             self._virtual_ip = VirtualIp(
                 self._world,
                 list(self._pools),
-                {**CLIENT_OPTIONS, "password": password, "retry": self.no_retry()},
+                {**CLIENT_OPTIONS, "password": password, "retry": self._no_retry()},
                 preempts=preempt,
                 checks=check,
                 refresh=garp_refresh_s,
@@ -195,7 +195,7 @@ class StackLab(ProxyLab):
             )
             # The virtual IP comes up last, and checking it needs no network traffic.
             while not self.holders and self.now < _READY_SECONDS:
-                self.run_without_polling(_READY_POLL_SECONDS)
+                self._run_without_polling(_READY_POLL_SECONDS)
             self.wait_until(
                 lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
             )
@@ -332,7 +332,7 @@ class StackLab(ProxyLab):
         ]
         return master_history_from_logs(members[0].name, logs, found, names)
 
-    def targets(self, shard: str, since: float, until: float) -> list[str]:
+    def _targets(self, shard: str, since: float, until: float) -> list[str]:
         """Return the servers that any proxy routed a shard's keys to between two lab times."""
         found: dict[str, None] = {}
         for proxy in self._pools:
@@ -385,7 +385,7 @@ class StackLab(ProxyLab):
             while (self._fetch_info(members[0].name) or {}).get("connected_slaves", 0) < replicas:
                 if self.now > deadline:
                     raise TimeoutError(f"{members[0]} has no replicas after {_READY_SECONDS:g} s")
-                self.run_without_polling(_READY_POLL_SECONDS)
+                self._run_without_polling(_READY_POLL_SECONDS)
 
     def _start_sentinels(self, count: int, config: Mapping[str, Any], **settings: int) -> None:
         quorum = settings.pop("quorum")
@@ -407,7 +407,7 @@ class StackLab(ProxyLab):
         self._labels[decode_label(server.label)] = shard
         return server
 
-    def reconfigure(self, sentinel: str, arguments: Sequence[str]) -> int:
+    def _reconfigure(self, sentinel: str, arguments: Sequence[str]) -> int:
         """Point all proxies at a shard's master. This is the Sentinels' `client-reconfig-script`.
 
         The address comes from the Sentinel, not from the arguments: a failed script is retried
@@ -493,4 +493,4 @@ class StackLab(ProxyLab):
 def _reconfigure(lab: ref[StackLab], sentinel: str, arguments: Sequence[str]) -> int:
     """Run the reconfiguration script through a weak reference, so the lab can be collected."""
     found = lab()
-    return _EXIT_RETRY if found is None or found.closed else found.reconfigure(sentinel, arguments)
+    return _EXIT_RETRY if found is None or found.closed else found._reconfigure(sentinel, arguments)

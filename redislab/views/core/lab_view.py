@@ -57,9 +57,9 @@ class LabWatch(ABC):
     @classmethod
     def of(cls, lab: Any) -> Self:
         """Return the lab's shared watch of this class, creating it on first use."""
-        if cls.__name__ not in lab.attachments:
-            lab.attachments[cls.__name__] = cls(lab)
-        watch: Self = lab.attachments[cls.__name__]
+        if cls.__name__ not in lab._attachments:
+            lab._attachments[cls.__name__] = cls(lab)
+        watch: Self = lab._attachments[cls.__name__]
         return watch
 
     @abstractmethod

@@ -164,7 +164,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
             WorldError: The world is not `sim`, so the replay would take real time.
         """
         self._check_sim()
-        self._replay_in_new_lab(self.lab.read_scenario(scenario), None)
+        self._replay_in_new_lab(self.lab._read_scenario(scenario), None)
         self.show_message(
             f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it."
         )
@@ -202,7 +202,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
             lab.close()
             raise
         self._forked.add(lab)
-        self._original_lab.adopt(lab)
+        self._original_lab._adopt(lab)
         self.switch_watch(watch, watch.recorder_of(self.kind))
 
     def receive(self, message: dict[str, Any]) -> None:
@@ -233,7 +233,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
-                scenario = self.lab.read_scenario(text)
+                scenario = self.lab._read_scenario(text)
         except ValueError as error:
             raise refusal(error, f"The file cannot be used: {_problem_with_file(error)}") from None
         if scenario.seconds > IMPORT_SECONDS_MAX:

@@ -123,7 +123,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            snapshot = self.lab.brief_snapshot()
+            snapshot = self.lab._brief_snapshot()
             nodes = cluster_states(snapshot, self._nodes)
             self._nodes = {each.name: each for each in nodes}
             state: dict[str, Json] = {

@@ -109,7 +109,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         steps.
         """
         is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
-        (self.lab.run_without_polling if is_short else self.lab.run_for)(seconds)
+        (self.lab._run_without_polling if is_short else self.lab.run_for)(seconds)
 
     def start_load(self, rate: float = LOAD_RATE, kind: LoadKind = "set") -> Load:
         """Start a client that sends `rate` requests per second; see `RingLab.load`."""

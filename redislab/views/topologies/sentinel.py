@@ -190,7 +190,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            snapshot = self.lab.brief_snapshot()
+            snapshot = self.lab._brief_snapshot()
             nodes = node_states(snapshot, self._nodes)
             sentinels = sentinel_states(snapshot, self._sentinels)
             self._nodes = {each.name: each for each in nodes}

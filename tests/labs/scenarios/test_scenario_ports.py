@@ -46,5 +46,7 @@ def test_faults_are_replayed_on_the_server_with_the_same_index(way):
 
 
 def test_code_is_generated_for_a_null_config():
-    scenario = SingleLab.read_scenario('{"version": 2, "lab": "single", "setup": {"config": null}}')
+    scenario = SingleLab._read_scenario(
+        '{"version": 2, "lab": "single", "setup": {"config": null}}'
+    )
     assert "SingleLab(config=None, seed=0)" in scenario.code()
