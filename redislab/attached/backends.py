@@ -27,6 +27,7 @@ from redislab.labs.cluster.slot_client import SlotClient
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView
 from redislab.labs.cluster.writer import ClusterWriter
 from redislab.labs.core.lab import QUERY_TIMEOUT_SECONDS, NodeRef
+from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import refusal
 from redislab.labs.core.snapshot import NodeSnapshot
@@ -39,7 +40,7 @@ from redislab.labs.replication.lab import (
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus, parse_sentinel_status
-from redislab.labs.sentinel.writer import MasterTerm, SentinelWriter
+from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.labs.single import SingleLab
 from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, World
 

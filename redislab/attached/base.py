@@ -31,7 +31,6 @@ from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.compat import HidesOldNames
-from redislab.experiments.manual_failover import FixedWriter
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.lab import Lab, NodeRef
 from redislab.labs.core.resp_client import (
@@ -42,6 +41,7 @@ from redislab.labs.core.resp_client import (
     exchange_over,
 )
 from redislab.labs.core.writer import NumberedWriter
+from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
 

@@ -24,9 +24,9 @@ from redislab.attached.rules import DrillsOffError
 from redislab.attached.watcher import Watcher
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
-from redislab.experiments.manual_failover import FixedWriter
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.refusals import refusal
+from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.base import Event, LogLine, NodeHandle
 
 if TYPE_CHECKING:

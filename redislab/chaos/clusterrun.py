@@ -25,7 +25,7 @@ from redislab.cluster.slots import iter_slots, key_slot, lowest
 from redislab.labs.cluster.lab import MIGRATE_BATCH_SIZE, ClusterLab
 from redislab.labs.cluster.snapshot import ClusterSnapshot
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.wire.bus import SLOTS
 
 _MOVE_TIMEOUT_MS = 5_000

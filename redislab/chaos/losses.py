@@ -22,7 +22,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from redislab.chaos.keytracking import Copy, KeyLossChecker
-from redislab.labs.sentinel.writer import LostWrite
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.server.replication.stream import Encoder
 
 # A write may be preceded by a SELECT, after which a replica can stop.

@@ -20,8 +20,8 @@ from redislab.chaos.clients import Reader
 from redislab.chaos.monitor import Monitor
 from redislab.chaos.probe import Probe
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup, Schedule, Setup
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.labs.core.writer import Write
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm
 from redislab.worlds.base import WorldError
 
 # The interval between checks, in virtual and in real seconds.

@@ -17,10 +17,10 @@ from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
 from redislab.labs.core.writer import mget_in_batches
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import OBSERVER
 
 

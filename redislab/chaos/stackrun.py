@@ -24,9 +24,9 @@ from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, start_probes
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
 from redislab.labs.core.writer import Write
 from redislab.labs.proxy.load import Request
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
 from redislab.labs.stack.lab import StackLab
 from redislab.worlds.base import WorldError
 from redislab.worlds.floating_ip import ARP_TIMEOUT_SECONDS

@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from redislab.labs.cluster.lab import ClusterLab
+from redislab.labs.core.lost_writes import LostWrite, explain_loss
 from redislab.labs.core.writer import Write, find_missing_writes
-from redislab.labs.sentinel.writer import LostWrite, explain_loss
 from redislab.worlds.base import OBSERVER, Event
 
 if TYPE_CHECKING:

@@ -13,9 +13,9 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.cluster.slots import key_slot
-from redislab.experiments.manual_failover import FixedWriter
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.replication.lab import ReplicationLab
+from redislab.labs.replication.writer import FixedWriter
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error

@@ -22,8 +22,8 @@ from redis.retry import Retry
 
 from redislab import SentinelLab
 from redislab.experiments.external_writer import ExternalWriter, missing_program
+from redislab.labs.core.lost_writes import explain_loss
 from redislab.labs.core.writer import Write, find_missing_writes
-from redislab.labs.sentinel.writer import explain_loss
 from tests.clients.conftest import PROGRAM
 
 # Nodes can stall on a busy machine; with one second, Sentinels would mark them as down.

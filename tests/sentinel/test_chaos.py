@@ -16,7 +16,7 @@ from redislab.chaos.observations import SentinelObservation
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
 from redislab.chaos.shrink import shrink
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.sentinel import replica_selection
 from redislab.sentinel.node import SentinelNode
 from redislab.worlds.base import LogLine

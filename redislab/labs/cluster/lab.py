@@ -26,7 +26,7 @@ from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
 from redislab.worlds.cluster_client import async_cluster_client, cluster_client
 
 if TYPE_CHECKING:
-    from redislab.labs.sentinel.writer import MasterTerm
+    from redislab.labs.core.lost_writes import MasterTerm
 
 _READY_SECONDS = 60.0
 _POLL_SECONDS = 0.25

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.slot_client import RedirectStats, SlotClient
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
 from redislab.labs.core.writer import NumberedWriter, Write
-from redislab.labs.sentinel.writer import LostWrite, MasterTerm, explain_loss
 from redislab.worlds.base import CLIENT, LogLine
 
 if TYPE_CHECKING:

@@ -13,6 +13,7 @@ import redis.sentinel
 
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
 from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.core.network import (
     RealNodes,
     check_can_replicate,
@@ -29,7 +30,7 @@ from redislab.labs.sentinel.snapshot import (
     parse_sentinel_event,
     parse_sentinel_status,
 )
-from redislab.labs.sentinel.writer import MasterTerm, SentinelWriter, master_history_from_logs
+from redislab.labs.sentinel.writer import SentinelWriter, master_history_from_logs
 from redislab.worlds.base import (
     CLIENT,
     Event,

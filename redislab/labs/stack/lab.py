@@ -29,12 +29,13 @@ from redislab.labs.core.arguments import (
 )
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_nodes, check_sentinels
+from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.proxy.base import ProxyLab, decode_label
 from redislab.labs.proxy.pool import PoolConfig
 from redislab.labs.scenarios.kinds import STACK
 from redislab.labs.sentinel.lab import monitor_directives
 from redislab.labs.sentinel.snapshot import SentinelStatus, parse_sentinel_event
-from redislab.labs.sentinel.writer import MasterTerm, master_history_from_logs
+from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.labs.stack.snapshot import (
     ShardGroup,
     StackSnapshot,

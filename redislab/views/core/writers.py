@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal
-from redislab.labs.sentinel.writer import LostWrite
 from redislab.views.core.controls import Control
 from redislab.views.core.scenarios import AnyLab, ScenarioView, ScenarioWatch
 

@@ -24,10 +24,8 @@ import redis
 
 from redislab.experiments.manual_failover import (
     SYNC_TIMEOUT_SECONDS,
-    FixedWriter,
     ManualFailoverResult,
     OperatorStep,
-    count_failures,
     longest_outage,
     outage_start,
     summarize_failover,
@@ -36,6 +34,7 @@ from redislab.experiments.manual_failover import (
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.refusals import refusal
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
+from redislab.labs.replication.writer import FixedWriter, count_failures
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.lab_view import LabView, LabWatch

@@ -20,10 +20,11 @@ from typing import Any, Self
 
 import redis
 
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
-from redislab.labs.sentinel.writer import LostWrite, SentinelWriter
+from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe, require_open
 from redislab.views.core.fallback import fallback_for, table_html

@@ -17,8 +17,8 @@ import redis
 
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange, to_slot_ranges
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal
-from redislab.labs.sentinel.writer import LostWrite
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording

@@ -16,11 +16,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.writer import Write
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
-from redislab.labs.sentinel.writer import LostWrite, SentinelWriter
+from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html

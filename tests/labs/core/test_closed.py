@@ -5,9 +5,9 @@ import shutil
 import pytest
 
 from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
-from redislab.experiments.manual_failover import FixedWriter
 from redislab.labs.caches import CacheLab
 from redislab.labs.core import registry
+from redislab.labs.replication.writer import FixedWriter
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
 
 CLOSED = r"^the lab is closed$"

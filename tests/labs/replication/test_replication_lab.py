@@ -6,9 +6,10 @@ import pytest
 import redis
 
 from redislab import ReplicationLab
-from redislab.experiments.manual_failover import FixedWriter, wait_for_replication
+from redislab.experiments.manual_failover import wait_for_replication
 from redislab.experiments.replica_outage import outage
 from redislab.labs.replication.router import mixed_load
+from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.sim import Faults, Work
 
 needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")

@@ -8,8 +8,9 @@ import pytest
 import redis
 
 from redislab import SentinelLab
+from redislab.labs.core.lost_writes import MasterTerm, explain_loss
 from redislab.labs.core.writer import Write
-from redislab.labs.sentinel.writer import MasterTerm, explain_loss, master_history_from_logs
+from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.worlds.base import LogLine
 
 needs_redis = pytest.mark.skipif(

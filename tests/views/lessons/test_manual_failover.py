@@ -7,13 +7,13 @@ import redis
 
 from redislab import ReplicationLab
 from redislab.experiments.manual_failover import (
-    FixedWriter,
     longest_outage,
     outage_start,
     summarize_failover,
     wait_for_replication,
 )
 from redislab.labs.core.writer import Write
+from redislab.labs.replication.writer import FixedWriter
 from redislab.views import ManualFailoverView, ManualFailoverWatch
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.recording import Recording

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from redislab.labs.sentinel.writer import MasterTerm, master_history_from_logs
+from redislab.labs.core.lost_writes import MasterTerm
+from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.worlds.base import LogLine, WorldError
 from redislab.worlds.real import datafiles
 from redislab.worlds.real.datafiles import read_files
