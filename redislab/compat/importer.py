@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
+import pkgutil
 import sys
 from collections.abc import Sequence
 from functools import cache
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
-from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, NamedTuple
 
@@ -26,7 +26,8 @@ class Table(NamedTuple):
 @cache
 def table() -> Table:
     """Return the table of old names."""
-    return Table(**json.loads(Path(__file__).with_name("old_names.json").read_bytes()))
+    # In a browser the package is a ZIP file, so read through its loader.
+    return Table(**json.loads(pkgutil.get_data("redislab.compat", "old_names.json") or b""))
 
 
 def install() -> None:
