@@ -1,5 +1,7 @@
 """`NetworkLab`: network partitions, and a record of the active cuts and delays for views."""
 
+# ruff: noqa: D102 - an override inherits its docstring
+
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
@@ -35,16 +37,6 @@ class NetworkLab(Lab):
         return tuple((*pair, seconds) for pair, seconds in self._delays.items())
 
     def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
-        """Block all traffic between two hosts.
-
-        Each node runs on its own host, which has the node's name. The lab's clients and all other
-        programs run on the host "client".
-
-        Args:
-            a: The first host.
-            b: The second host.
-            direction: "both", or one direction only: "a->b" or "b->a".
-        """
         super().cut(a, b, direction)
         self._cuts |= dict.fromkeys(directions(str(a), str(b), direction))
 
@@ -67,23 +59,10 @@ class NetworkLab(Lab):
             self._cuts |= dict.fromkeys(product(side, other))
 
     def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
-        """Add latency between two hosts.
-
-        Args:
-            a: The first host.
-            b: The second host.
-            seconds: The latency to add in each direction.
-            jitter: The maximum additional random latency, in seconds.
-        """
         super().delay(a, b, seconds, jitter)
         self._delays[str(a), str(b)] = seconds
 
     def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
-        """Remove all cuts and delays, or only those between two hosts.
-
-        Raises:
-            ValueError: Only one host is given.
-        """
         super().heal(a, b)
         if a is None:
             self._cuts.clear()

@@ -7,6 +7,8 @@ time. So polls are recorded as well; those at a steady interval share one entry.
 Traffic from a cell's own clients is recorded only in labs that opt in (`client_traffic.py`).
 """
 
+# ruff: noqa: D102 - an override inherits its docstring
+
 from __future__ import annotations
 
 import math
@@ -68,7 +70,6 @@ class RecordedLab(NetworkLab):
         return tuple(self._history.actions)
 
     def run_for(self, seconds: float) -> None:
-        """Run the lab for a number of seconds. "sim" skips idle time, so it is usually faster."""
         self._run_without_polling(seconds)
 
     def _run_without_polling(self, seconds: float) -> None:
@@ -77,7 +78,6 @@ class RecordedLab(NetworkLab):
         self._history.add_elapsed(seconds)
 
     def kill(self, node: NodeRef | None = None) -> None:
-        """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
         at, name = self.now, self._node_name(node)
         super().kill(name)
         self._history.add(Action(at, "kill", name))
@@ -85,39 +85,21 @@ class RecordedLab(NetworkLab):
     def power_off(
         self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
     ) -> None:
-        """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
-
-        Args:
-            node: The node.
-            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
-                1. None picks it at random.
-
-        Raises:
-            WorldError: The world is not "sim". Use `kill` instead.
-        """
         at, name = self.now, self._node_name(node)
         super().power_off(name, unsynced_fraction=unsynced_fraction)
         self._history.add(Action(at, "power_off", name, kept=unsynced_fraction))
 
     def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
-        """Restart a node at the same address, with its existing files.
-
-        Args:
-            node: The node.
-            wipe: Delete the files first.
-        """
         at, name = self.now, self._node_name(node)
         super().restart(name, wipe=wipe)
         self._history.add(Action(at, "restart", name, wipe=wipe))
 
     def pause(self, node: NodeRef | None = None) -> None:
-        """Suspend a node, like `kill -STOP`. Its connections stay open."""
         at, name = self.now, self._node_name(node)
         super().pause(name)
         self._history.add(Action(at, "pause", name))
 
     def resume(self, node: NodeRef | None = None) -> None:
-        """Resume a paused node, like `kill -CONT`."""
         at, name = self.now, self._node_name(node)
         super().resume(name)
         self._history.add(Action(at, "resume", name))
@@ -155,67 +137,28 @@ class RecordedLab(NetworkLab):
         self._history.add(Action(at, "jump", str(node), seconds=seconds))
 
     def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
-        """Block all traffic between two hosts.
-
-        Each node runs on its own host, which has the node's name. The lab's clients and all other
-        programs run on the host "client".
-
-        Args:
-            a: The first host.
-            b: The second host.
-            direction: "both", or one direction only: "a->b" or "b->a".
-        """
         at = self.now
         super().cut(a, b, direction)
         self._history.add(Action(at, "cut", str(a), str(b), direction))
 
     def partition(self, *sides: Side, between: Side = ()) -> None:
-        """Partition the network, blocking all traffic between the sides.
-
-        The hosts that you do not list form one more side, so `lab.partition(["redis-1", "client"])`
-        isolates these two from all others. Earlier cuts remain. `heal` removes all of them.
-
-        Args:
-            sides: The hosts of each side: nodes, "client", and other hosts that have clients.
-            between: Hosts that stay connected to all sides.
-
-        Raises:
-            ValueError: A host does not exist or is on two sides. Nothing is cut in that case.
-        """
         at = self.now
         named, others = tuple(tuple(host_names(side)) for side in sides), tuple(host_names(between))
         super().partition(*named, between=others)
         self._history.add(Action(at, "partition", sides=named, between=others))
 
     def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
-        """Add latency between two hosts.
-
-        Args:
-            a: The first host.
-            b: The second host.
-            seconds: The latency to add in each direction.
-            jitter: The maximum additional random latency, in seconds.
-        """
         at = self.now
         super().delay(a, b, seconds, jitter)
         self._history.add(Action(at, "delay", str(a), str(b), seconds=seconds, jitter=jitter))
 
     def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
-        """Remove all cuts and delays, or only those between two hosts.
-
-        Raises:
-            ValueError: Only one host is given.
-        """
         at = self.now
         super().heal(a, b)
         first, second = ("" if end is None else str(end) for end in (a, b))
         self._history.add(Action(at, "heal", first, second))
 
     def drop(self, a: NodeRef, b: NodeRef) -> None:
-        """Reset the open connections between two hosts.
-
-        Data in flight is lost, and both ends see a reset. New connections work.
-        """
         at = self.now
         super().drop(a, b)
         self._history.add(Action(at, "drop", str(a), str(b)))
@@ -334,13 +277,6 @@ class RecordedLab(NetworkLab):
         self._history.is_started = True
 
     def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
-        """Run a command and return the reply as redis-cli would print it.
-
-        Args:
-            command: The command line, such as "INFO memory".
-            node: The node to send it to.
-            password: The password, like `redis-cli -a`.
-        """
         options = {"command": command} | ({} if password is None else {"password": password})
         with self._record_after("cli", self._node_name(node), **options):
             return super().cli(command, node, password=password)
@@ -427,13 +363,6 @@ class RecordedLab(NetworkLab):
             self._adopted.append(ref(other))
 
     def close(self) -> None:
-        """Stop all nodes and release all processes, ports and threads.
-
-        This method is idempotent. A closed lab still provides its events, logs and scenario.
-
-        Raises:
-            RuntimeError: It was called from a coroutine on the lab's own event loop.
-        """
         for each in self._adopted:
             other = each()
             if other is not None:
