@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Unpack
 import redis
 import redis.asyncio
 
-from redislab.cluster.slots import ALL, key_slot
+from redislab.cluster.slots import key_slot
+from redislab.labs.cluster import formation
 from redislab.labs.cluster import reshard as plans
 from redislab.labs.cluster.log_events import parse_cluster_event
 from redislab.labs.cluster.slot_client import Address, SlotClient
@@ -28,8 +29,6 @@ from redislab.worlds.cluster_client import async_cluster_client, cluster_client
 if TYPE_CHECKING:
     from redislab.labs.core.lost_writes import MasterTerm
 
-_READY_SECONDS = 60.0
-_POLL_SECONDS = 0.25
 MIGRATE_BATCH_SIZE = 10
 """The number of keys per MIGRATE, as in `redis-cli --cluster reshard`."""
 MIGRATE_TIMEOUT_SECONDS = 60.0
@@ -110,7 +109,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             for index in range(masters * (1 + replicas)):
                 self._start_node(real=is_real(real_servers, index))
             if ready:
-                self._create_cluster(masters)
+                formation.create_cluster(self, masters)
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -243,7 +242,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
         with self._record_after("add_master"):
             handle = self._add_to_cluster(self.topology(), real=real)
-            self._wait_until_serving(handle.name)
+            formation.wait_until_serving(self, handle.name)
         return handle
 
     def add_replica(self, master: NodeRef, *, real: bool | None = None) -> NodeHandle:
@@ -254,7 +253,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             plans.check_master(now, name, "get a replica")
             handle = self._add_to_cluster(now, real=real)
             self.cluster_command(handle, "REPLICATE", self.id_of(name))
-            self._wait_until_settled()
+            formation.wait_until_settled(self)
         return handle
 
     def remove(self, node: NodeRef) -> None:
@@ -445,7 +444,11 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return client.execute_command("CLUSTER", *args)
 
     def wait_until(
-        self, condition: Callable[[Any], bool], timeout: float, *, every: float = _POLL_SECONDS
+        self,
+        condition: Callable[[Any], bool],
+        timeout: float,
+        *,
+        every: float = formation.POLL_SECONDS,
     ) -> Any:
         """Run the lab until a condition holds; see `Lab.wait_until`."""
         return super().wait_until(condition, timeout, every=every)
@@ -469,7 +472,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         client = self._migrate_clients.get((name, timeout))
         if client is None:
             client = self._migrate_clients[name, timeout] = self._world.client(
-                name, OBSERVER, password=self._password, socket_timeout=timeout + _POLL_SECONDS
+                name,
+                OBSERVER,
+                password=self._password,
+                socket_timeout=timeout + formation.POLL_SECONDS,
             )
         return client
 
@@ -479,81 +485,13 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self.id_of(handle)  # cache the ID, which the logs use instead of the name
         return handle
 
-    def _create_cluster(self, masters: int) -> None:
-        """Form the cluster with the commands that `redis-cli --cluster create` sends."""
-        names = list(self.nodes)
-        for epoch, name in enumerate(names, 1):
-            self.cluster_command(name, "SET-CONFIG-EPOCH", epoch)
-        count = ALL.bit_length()
-        for index, name in enumerate(names[:masters]):
-            first, end = (round(count * at / masters) for at in (index, index + 1))
-            try:
-                self.cluster_command(name, "ADDSLOTSRANGE", first, end - 1)
-            except redis.ResponseError:  # Redis 6.2 has no ranges
-                self.cluster_command(name, "ADDSLOTS", *range(first, end))
-        first_node = self.nodes[names[0]]
-        for name in names[1:]:
-            self.cluster_command(name, "MEET", first_node.host, first_node.port)
-        self._wait_until_meshed()
-        for index, name in enumerate(names[masters:]):
-            self.cluster_command(name, "REPLICATE", self.id_of(names[index % masters]))
-        self._wait_until_settled()
-
     def _add_to_cluster(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
         self._check_node_limit(MAX_CLUSTER_NODES)
         seed_node = self.nodes[plans.choose_seed_node(now)]
         handle = self._start_node(real=real)
         self.cluster_command(handle, "MEET", seed_node.host, seed_node.port)
-        self._wait_until_meshed()
+        formation.wait_until_meshed(self)
         return handle
-
-    def _wait_for_each_node(self, predicate: Callable[[str], bool], problem: str) -> None:
-        """Wait until a predicate holds for every running node.
-
-        Nodes are checked one at a time and not rechecked, which is much cheaper than snapshots.
-
-        Raises:
-            TimeoutError: The predicate does not hold within 60 seconds.
-        """
-        deadline = self.now + _READY_SECONDS
-        for name in self.nodes:
-            while self._world.state(name) == "running" and not predicate(name):
-                if self.now >= deadline:
-                    raise TimeoutError(f"{name} {problem} within {_READY_SECONDS:g} s")
-                self.run_for(_POLL_SECONDS)
-
-    def _wait_until_meshed(self) -> None:
-        """Wait until all running nodes know each other."""
-        running = [name for name in self.nodes if self._world.state(name) == "running"]
-        ids = {self.id_of(name) for name in running}
-
-        def knows_all(name: str) -> bool:
-            return ids <= {view.id for view in self._node_views(name).values()}
-
-        self._wait_for_each_node(knows_all, "does not know all others")
-
-    def _wait_until_serving(self, name: str) -> None:
-        """Wait until a new master reports `cluster_state:ok`, or another node reports `fail`."""
-
-        def serves(now: ClusterSnapshot) -> bool:
-            states = {each.node.name: each.ok for each in now.members}
-            return states.pop(name) is True or False in states.values()
-
-        self.wait_until(serves, _READY_SECONDS)
-
-    def _wait_until_settled(self) -> None:
-        own_views = {each.node.name: each.myself for each in self.topology().members}
-        roles = {
-            name: (own.slots, own.master) for name, own in own_views.items() if own is not None
-        }
-
-        def agrees(name: str) -> bool:
-            views = self._node_views(name)
-            seen = {each: (view.slots, view.master) for each, view in views.items()}
-            return seen.items() >= roles.items() and self._is_ok(name) is True
-
-        self._wait_for_each_node(agrees, "did not agree with the other nodes on their roles")
-        self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
     def _node_views(self, name: str) -> dict[str, NodeView]:
         """Return a node's parsed CLUSTER NODES, or an empty dict if it does not respond."""
