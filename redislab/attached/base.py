@@ -9,7 +9,7 @@ one of the book's labs does not appear here until it is listed.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING, Any, NoReturn, Self, cast
@@ -40,6 +40,7 @@ from redislab.labs.core.resp_client import (
     cli_connection,
     exchange_over,
 )
+from redislab.labs.core.timing import HasSnapshot, SnapshotT
 from redislab.labs.core.writer import NumberedWriter
 from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
@@ -101,7 +102,6 @@ class AttachedLab(metaclass=HidesOldNames):
     run_for = DelegatedMethod[None]()
     _run_without_polling = DelegatedMethod[None]()
     run_until = DelegatedMethod[None]()
-    wait_until = DelegatedMethod[Any]()
     after = DelegatedMethod[None]()
     close = DelegatedMethod[None]()
     closed = Delegated[bool]()
@@ -164,6 +164,25 @@ class AttachedLab(metaclass=HidesOldNames):
     def is_writing(self) -> bool:
         """Whether any of the lab's writers is running."""
         return any(writer.is_running for writer in self._started)
+
+    def wait_until(
+        self: HasSnapshot[SnapshotT],
+        condition: Callable[[SnapshotT], object],
+        timeout: float,
+        **options: float,
+    ) -> SnapshotT:
+        """Wait until a condition holds, and return the snapshot that satisfies it.
+
+        Args:
+            condition: A function that takes a snapshot and returns whether to stop.
+            timeout: Seconds after which to give up.
+            options: `every`, the seconds between two snapshots.
+
+        Raises:
+            TimeoutError: The condition did not hold in time.
+        """
+        backend = cast("AttachedLab", self)._backend
+        return cast("SnapshotT", backend.wait_until(condition, timeout, **options))
 
     def needs(self, seconds: float = 5.0) -> dict[str, float]:
         """Measure the inputs for `redislab.choosing` from server statistics, without writing.

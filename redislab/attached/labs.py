@@ -24,13 +24,21 @@ from redislab.attached.rules import DrillsOffError
 from redislab.attached.watcher import Watcher
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
+from redislab.labs.cluster.snapshot import ClusterSnapshot
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.refusals import refusal
+from redislab.labs.core.snapshot import Snapshot
+from redislab.labs.replication.lab import ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter
+from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.worlds.base import Event, LogLine, NodeHandle
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
+    from redislab.views.core.lab_view import LabView
+    from redislab.views.topologies.cluster import ClusterView
+    from redislab.views.topologies.sentinel import SentinelView
+    from redislab.views.topologies.server import ServerView
 
 __all__ = [
     "AttachedCluster",
@@ -46,6 +54,7 @@ __all__ = [
 class AttachedServer(AttachedLab):
     """A lab attached to a single existing server."""
 
+    snapshot = DelegatedMethod[Snapshot]()
     node = Delegated[NodeHandle]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
@@ -53,7 +62,7 @@ class AttachedServer(AttachedLab):
         self._check_rate(rate)
         return self._fixed_writer(self.node, rate)
 
-    def view(self, _name: str = "") -> Any:
+    def view(self, _name: str = "") -> ServerView:
         """Return a view of the server, which is live in a notebook and a recording on a page."""
         from redislab.attached.views import server_view
 
@@ -65,6 +74,7 @@ class AttachedReplicas(AttachedLab):
 
     master = Delegated[NodeHandle]()
     replicas = Delegated[list[NodeHandle]]()
+    snapshot = DelegatedMethod[ReplicationSnapshot]()
     router = DelegatedMethod[Any]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
@@ -79,7 +89,7 @@ class AttachedReplicas(AttachedLab):
             running = {name: pool.submit(self.measure, node=name, **named[name]) for name in named}
             return {name: future.result() for name, future in running.items()}
 
-    def view(self, name: str = "topology") -> Any:
+    def view(self, name: str = "topology") -> LabView:
         """Return a view of the servers: "topology" or "backlog"."""
         from redislab.attached.views import replicas_view
 
@@ -119,6 +129,7 @@ class AttachedSentinels(_AttachedFailover):
 
     _backend: SentinelsBackend
 
+    snapshot = DelegatedMethod[SentinelSnapshot]()
     service = Delegated[str]()
     master = Delegated[NodeHandle]()
     replicas = Delegated[list[NodeHandle]]()
@@ -133,7 +144,7 @@ class AttachedSentinels(_AttachedFailover):
         self._require_drills("SENTINEL FAILOVER")
         self._backend.failover(sentinel)
 
-    def view(self, _name: str = "") -> Any:
+    def view(self, _name: str = "") -> SentinelView:
         """Return a view of the servers and of each Sentinel's state."""
         from redislab.attached.views import sentinels_view
 
@@ -145,6 +156,7 @@ class AttachedCluster(_AttachedFailover):
 
     _backend: ClusterBackend
 
+    snapshot = DelegatedMethod[ClusterSnapshot]()
     masters = Delegated[list[NodeHandle]]()
     owner = DelegatedMethod[NodeHandle]()
     replicas_of = DelegatedMethod[list[NodeHandle]]()
@@ -169,7 +181,7 @@ class AttachedCluster(_AttachedFailover):
         self._require_drills("CLUSTER FAILOVER")
         self._backend.failover(replica, how)
 
-    def view(self, _name: str = "") -> Any:
+    def view(self, _name: str = "") -> ClusterView:
         """Return a view of the cluster and its slot assignment."""
         from redislab.attached.views import cluster_view
 
@@ -199,7 +211,7 @@ def attach(
     drills: bool = False,
     follow: bool = True,
     **tls: Any,
-) -> AttachedLab:
+) -> AttachedServer | AttachedReplicas | AttachedSentinels | AttachedCluster:
     """Create a lab from servers that are already running, locally or remotely.
 
         lab = attach("redis://user:password@redis.example.com:6379")
@@ -251,7 +263,9 @@ def attach(
         raise
 
 
-def _lab_for(watcher: Watcher, *, drills: bool) -> AttachedLab:
+def _lab_for(
+    watcher: Watcher, *, drills: bool
+) -> AttachedServer | AttachedReplicas | AttachedSentinels | AttachedCluster:
     finder = watcher.finder
     if isinstance(finder, ReplicationFinder):
         if finder.has_peers or len(watcher.topology) > 1:

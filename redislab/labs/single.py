@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
@@ -13,6 +13,9 @@ from redislab.labs.core.snapshot import Snapshot
 from redislab.labs.scenarios.kinds import SINGLE
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec
+
+if TYPE_CHECKING:
+    from redislab.views.topologies.server import ServerView
 
 
 class SingleLab(RecordedLab):
@@ -75,6 +78,10 @@ class SingleLab(RecordedLab):
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         return self._record_traffic(super().client(node, at=at, **options), self.node, at)
+
+    def view(self, name: str = "") -> ServerView:
+        """Return a view of the server: live in a notebook, a recording on a page."""
+        return cast("ServerView", super().view(name))
 
     def snapshot(self) -> Snapshot:
         """Return the current state of the server. `up` is false if it does not respond."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast, overload
 
 import redis
 import redis.asyncio
@@ -28,6 +28,7 @@ from redislab.worlds.cluster_client import async_cluster_client, cluster_client
 
 if TYPE_CHECKING:
     from redislab.labs.core.lost_writes import MasterTerm
+    from redislab.views.topologies.cluster import ClusterView
 
 MIGRATE_BATCH_SIZE = 10
 """The number of keys per MIGRATE, as in `redis-cli --cluster reshard`."""
@@ -308,6 +309,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     # -- clients ---------------------------------------------------------------------------------
 
+    @overload  # type: ignore[override]
+    def client(
+        self, node: None = None, *, first: NodeRef | None = None, at: str = CLIENT, **options: Any
+    ) -> redis.RedisCluster: ...
+    @overload
+    def client(self, node: NodeRef, *, at: str = CLIENT, **options: Any) -> redis.Redis: ...
     def client(
         self,
         node: NodeRef | None = None,
@@ -315,7 +322,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         first: NodeRef | None = None,
         at: str = CLIENT,
         **options: Any,
-    ) -> Any:
+    ) -> redis.RedisCluster | redis.Redis:
         """Return a blocking redis-py `RedisCluster` client.
 
         Args:
@@ -331,8 +338,19 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         start, options = self._seed_node(first), _TIMEOUTS | options
         retry = options.pop("retry", None)
         connection = self._world.connection_class(at, options)
-        return cluster_client(connection, start.host, start.port, options, retry)
+        client: redis.RedisCluster = cluster_client(
+            connection, start.host, start.port, options, retry
+        )
+        return client
 
+    @overload  # type: ignore[override]
+    def async_client(
+        self, node: None = None, *, first: NodeRef | None = None, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.RedisCluster: ...
+    @overload
+    def async_client(
+        self, node: NodeRef, *, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.Redis: ...
     def async_client(
         self,
         node: NodeRef | None = None,
@@ -340,7 +358,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         first: NodeRef | None = None,
         at: str = CLIENT,
         **options: Any,
-    ) -> Any:
+    ) -> redis.asyncio.RedisCluster | redis.asyncio.Redis:
         """Return an asyncio redis-py `RedisCluster` client; the arguments are those of `client`.
 
         Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
@@ -352,7 +370,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             return self._world.async_client(self.find(node).name, at, **options)
         start, options = self._seed_node(first), _TIMEOUTS | options
         connection = self._world.async_connection_class(at, options)
-        client = async_cluster_client(connection, start.host, start.port, options, self.seed)
+        client: redis.asyncio.RedisCluster = async_cluster_client(
+            connection, start.host, start.port, options, self.seed
+        )
         self._world.register_client(client)
         return client
 
@@ -407,6 +427,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                     found.append(Event(line.time, name, kind, names.get(about, words)))
         return found
 
+    def view(self, name: str = "") -> ClusterView:
+        """Return a view of the cluster: live in a notebook, a recording on a page."""
+        return cast("ClusterView", super().view(name))
+
     def snapshot(self) -> ClusterSnapshot:
         """Return the current state of every node and its view of the cluster."""
         with self._record_poll("look"):
@@ -443,14 +467,23 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         client: Any = self._observer(self.find(node).name)
         return client.execute_command("CLUSTER", *args)
 
-    def wait_until(
+    def wait_until(  # type: ignore[override]
         self,
-        condition: Callable[[Any], bool],
+        condition: Callable[[ClusterSnapshot], object],
         timeout: float,
         *,
         every: float = formation.POLL_SECONDS,
-    ) -> Any:
-        """Run the lab until a condition holds; see `Lab.wait_until`."""
+    ) -> ClusterSnapshot:
+        """Run the lab until a condition holds, and return the snapshot that satisfies it.
+
+        Args:
+            condition: A function that takes a snapshot and returns whether to stop.
+            timeout: Seconds after which to give up, at most 30 days.
+            every: Seconds between two snapshots.
+
+        Raises:
+            TimeoutError: The condition did not hold in time. The message shows the last snapshot.
+        """
         return super().wait_until(condition, timeout, every=every)
 
     # -- internals -------------------------------------------------------------------------------

@@ -10,7 +10,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import copy_context
 from inspect import iscoroutine
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
 from redislab.compat import HidesOldNames
 from redislab.labs.core.arguments import check_moment
@@ -22,10 +22,19 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.world import SimWorld
 
 T = TypeVar("T")
+SnapshotT = TypeVar("SnapshotT")
+SnapshotT_co = TypeVar("SnapshotT_co", covariant=True)
 
 # The default polling interval of `wait_until`.
 POLL_SECONDS = 0.05
 _MIN_POLL_SECONDS = 0.001
+
+
+class HasSnapshot(Protocol[SnapshotT_co]):
+    """A lab, as the type of `self` that gives `wait_until` the lab's own snapshot type."""
+
+    def snapshot(self) -> SnapshotT_co:
+        """Query the nodes and return their current state."""
 
 
 class TimedLab(metaclass=HidesOldNames):
@@ -74,8 +83,12 @@ class TimedLab(metaclass=HidesOldNames):
                 self._world.run_until(moment)
 
     def wait_until(
-        self, condition: Callable[[Any], bool], timeout: float, *, every: float = POLL_SECONDS
-    ) -> Any:
+        self: HasSnapshot[SnapshotT],
+        condition: Callable[[SnapshotT], object],
+        timeout: float,
+        *,
+        every: float = POLL_SECONDS,
+    ) -> SnapshotT:
         """Run the lab until a condition holds, and return the snapshot that satisfies it.
 
             lab.wait_until(lambda now: now.master.up, timeout=60)
@@ -94,20 +107,21 @@ class TimedLab(metaclass=HidesOldNames):
                 "condition is a function of a snapshot, `lambda now: now.master.up`,"
                 f" not {argument!r}"
             )
-        deadline = self.now + check_duration(timeout, "timeout")
+        lab = cast("TimedLab", self)
+        deadline = lab.now + check_duration(timeout, "timeout")
         check_seconds(every, "every")
-        with progress.timed("waiting for a condition", lambda: self.now, timeout):
+        with progress.timed("waiting for a condition", lambda: lab.now, timeout):
             while True:
-                before, snapshot = self.now, self.snapshot()
+                before, snapshot = lab.now, self.snapshot()
                 if condition(snapshot):
                     return snapshot
-                if self.now >= deadline:
+                if lab.now >= deadline:
                     raise TimeoutError(
                         f"the condition did not hold within {timeout:g} s; last seen: {snapshot}"
                     )
                 # In "sim", a snapshot of nodes that are all down takes no time.
-                step = every if self.now > before else max(every, _MIN_POLL_SECONDS)
-                self.run_for(min(step, max(0.0, deadline - self.now)))
+                step = every if lab.now > before else max(every, _MIN_POLL_SECONDS)
+                lab.run_for(min(step, max(0.0, deadline - lab.now)))
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
         """Schedule a function call after a delay: `lab.after(5, lab.pause, "redis-1")`.

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import count
 from random import Random
-from typing import Any, Unpack, cast
+from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
@@ -26,6 +26,9 @@ from redislab.labs.proxy.snapshot import RingSnapshot, shard_state
 from redislab.labs.scenarios.kinds import RING
 from redislab.ring.servers import Server
 from redislab.worlds.base import NodeHandle, NodeSpec
+
+if TYPE_CHECKING:
+    from redislab.views.topologies.proxy import ProxyView
 
 # A removed shard gets this long to drain, and as long again to shut down. The second value is the
 # polling interval.
@@ -234,6 +237,10 @@ class RingLab(ProxyLab):
             self._drain_and_stop(name)
 
     # -- inspection ------------------------------------------------------------------------------
+
+    def view(self, name: str = "") -> ProxyView:
+        """Return a view of the proxies and shards: live in a notebook, a recording on a page."""
+        return cast("ProxyView", super().view(name))
 
     def snapshot(self) -> RingSnapshot:
         """Return the current state of shards and proxies. `up` is false for an unresponsive one."""

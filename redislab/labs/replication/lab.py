@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from random import Random
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
@@ -28,6 +28,7 @@ from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_seconds
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
+    from redislab.views.topologies.replication import BacklogView, TopologyView
 
 # How long a new lab waits for the replicas' initial sync.
 _SYNC_SECONDS = 30.0
@@ -395,6 +396,18 @@ class ReplicationLab(RecordedLab):
         self.wait_until(lambda now: now.linked, timeout=timeout)
 
     # -- inspection ------------------------------------------------------------------------------
+
+    def view(self, name: str = "") -> TopologyView | BacklogView:
+        """Return a view of the servers: live in a notebook, a recording on a page.
+
+        Args:
+            name: "topology", the default, shows the replication links and each replica's lag in
+                bytes. "backlog" shows the master's replication backlog with each replica's offset.
+
+        Raises:
+            ValueError: The lab has no such view.
+        """
+        return cast("TopologyView | BacklogView", super().view(name))
 
     def snapshot(self) -> ReplicationSnapshot:
         """Return the current state of the servers. `up` is false for an unresponsive one."""

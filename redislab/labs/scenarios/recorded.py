@@ -15,7 +15,7 @@ import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, ClassVar, Self, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Self, cast
 from weakref import ref
 
 import redis
@@ -36,6 +36,9 @@ from redislab.labs.scenarios.kinds import LabKind
 from redislab.labs.scenarios.scenario import Scenario, serialize_actions
 from redislab.labs.scenarios.validation import require_number
 from redislab.worlds.base import BOTH, CLIENT, OBSERVER, WorldError, host_name
+
+if TYPE_CHECKING:
+    from redislab.views.core.display import View
 
 
 class RecordedLab(NetworkLab):
@@ -170,13 +173,11 @@ class RecordedLab(NetworkLab):
             raise WorldError(f"the world {world.name!r} cannot set a clock: use world='sim'")
         return world
 
-    def view(self, name: str = "") -> Any:
+    def view(self, name: str = "") -> View:
         """Return a view of the lab: interactive in a notebook, and a recording on a book page.
 
         Args:
-            name: The view, for labs that have several. A `ReplicationLab` has "topology", which
-                shows the replication links and each replica's lag in bytes, and "backlog", which
-                shows the master's replication backlog with each replica's offset.
+            name: The view, for labs that have several.
 
         Raises:
             ValueError: The lab has no such view.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Mapping
-from typing import Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 import redis.asyncio
@@ -37,6 +37,9 @@ from redislab.worlds.base import (
     NodeHandle,
     NodeSpec,
 )
+
+if TYPE_CHECKING:
+    from redislab.views.topologies.sentinel import SentinelView
 
 # How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
@@ -315,6 +318,10 @@ class SentinelLab(FailoverLab[SentinelWriter]):
     def _names_by_address(self) -> dict[str, str]:
         """Return the server names by "host:port"."""
         return {f"{each.host}:{each.port}": each.name for each in self.servers}
+
+    def view(self, name: str = "") -> SentinelView:
+        """Return a view of the servers and Sentinels: live in a notebook, a recording on a page."""
+        return cast("SentinelView", super().view(name))
 
     def snapshot(self) -> SentinelSnapshot:
         """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""

@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import partial
 from random import Random
 from threading import RLock
-from typing import Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast
 from weakref import ref
 
 import redis
@@ -46,6 +46,9 @@ from redislab.labs.stack.virtual_ip import ADDRESS, VirtualIp
 from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
 from redislab.worlds.proxies import CLIENT_OPTIONS
+
+if TYPE_CHECKING:
+    from redislab.views.topologies.stack import StackView
 
 # How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
@@ -294,6 +297,10 @@ class StackLab(ProxyLab):
             self._virtual_ip.boot(name)
 
     # -- inspection ------------------------------------------------------------------------------
+
+    def view(self, name: str = "") -> StackView:
+        """Return a view of the whole stack: live in a notebook, a recording on a page."""
+        return cast("StackView", super().view(name))
 
     def snapshot(self) -> StackSnapshot:
         """Return the current state of all nodes. `up` is false for an unresponsive one."""
