@@ -56,7 +56,7 @@ def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
     """Sample until the view or its lab is closed, within the CPU budget.
 
     Args:
-        lab: The lab; its `changed` and `is_recording` signal activity.
+        lab: The lab; its `changed` and `is_writing` signal activity.
         sample: Records one frame.
         closed: Set when the view is closed.
     """
@@ -67,7 +67,7 @@ def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
         if lab.changed != seen:
             seen, due = lab.changed, 0.0
             last_activity = now
-        elif lab.is_recording:
+        elif lab.is_writing:
             last_activity = now
         if now < due:
             continue

@@ -467,7 +467,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         client: Any = self._observer(self.find(node).name)
         return client.execute_command("CLUSTER", *args)
 
-    def wait_until(  # type: ignore[override]
+    def wait_until(
         self,
         condition: Callable[[ClusterSnapshot], object],
         timeout: float,
