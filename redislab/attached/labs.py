@@ -35,8 +35,8 @@ from redislab.worlds.base import Event, LogLine, NodeHandle
 
 if TYPE_CHECKING:
     from redislab.benchmark import Result
-    from redislab.views.core.lab_view import LabView
     from redislab.views.topologies.cluster import ClusterView
+    from redislab.views.topologies.replication import BacklogView, TopologyView
     from redislab.views.topologies.sentinel import SentinelView
     from redislab.views.topologies.server import ServerView
 
@@ -89,11 +89,11 @@ class AttachedReplicas(AttachedLab):
             running = {name: pool.submit(self.measure, node=name, **named[name]) for name in named}
             return {name: future.result() for name, future in running.items()}
 
-    def view(self, name: str = "topology") -> LabView:
+    def view(self, name: str = "topology") -> TopologyView | BacklogView:
         """Return a view of the servers: "topology" or "backlog"."""
         from redislab.attached.views import replicas_view
 
-        return replicas_view(self, name)
+        return cast("TopologyView | BacklogView", replicas_view(self, name))
 
     def _writable(self) -> NodeRef:
         return self.master

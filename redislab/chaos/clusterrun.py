@@ -284,7 +284,8 @@ def cluster_fix(lab: ClusterLab, snapshot: ClusterSnapshot, orphans: Iterable[in
         for name in [name for name in masters if name != owner]:
             while keys := lab.cluster_command(name, "GETKEYSINSLOT", slot, MIGRATE_BATCH_SIZE):
                 lab.cluster_command(name, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
-                lab.client(name).execute_command("MIGRATE", *migrate_args, "KEYS", *keys)
+                client: Any = lab.client(name)
+                client.execute_command("MIGRATE", *migrate_args, "KEYS", *keys)
             lab.cluster_command(name, "SETSLOT", slot, "STABLE")
 
 

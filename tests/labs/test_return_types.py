@@ -23,7 +23,9 @@ def expected_types() -> dict[str, str]:
         "ClusterLab().async_client()": "RedisCluster",
         "ClusterLab().async_client('redis-1')": "Redis",
         "attach('')": ATTACHED,
-        "attach('').view()": "ServerView | LabView | SentinelView | ClusterView",
+        "attach('').view()": (
+            "ServerView | TopologyView | BacklogView | SentinelView | ClusterView"
+        ),
         "attach('').wait_until(lambda now: now.time, 1)": (
             "Snapshot | ReplicationSnapshot | SentinelSnapshot | ClusterSnapshot"
         ),
