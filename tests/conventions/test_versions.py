@@ -10,6 +10,7 @@ import tomllib
 import yaml
 from packaging.requirements import Requirement
 
+import redislab
 from book.tools import node
 from tests.conventions.tree import ROOT
 
@@ -98,6 +99,23 @@ def test_extras_are_pinned_and_the_constraints_agree():
     for extra in project()["optional-dependencies"].values():
         named |= pins(extra)
     assert {name: constraints().get(name) for name in named} == named
+
+
+def test_the_package_citation_and_changelog_have_the_same_version():
+    citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
+    changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+    newest = re.findall(r"(?m)^## ([\d.]+)", changelog)[0]
+    assert {citation["version"], newest, redislab.__version__} == {project()["version"]}
+
+
+def test_the_nightly_workflow_covers_the_supported_range():
+    workflow = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text(encoding="utf-8"))
+    makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
+    [newest] = re.findall(r"for newest in (\d+) ", makefile)
+    assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["include"] == [
+        {"python": project()["requires-python"].removeprefix(">="), "redis-py": "oldest"},
+        {"python": f"3.{newest}", "redis-py": "newest"},
+    ]
 
 
 def test_the_build_tool_is_pinned():

@@ -1,0 +1,25 @@
+name: CI
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    # Debian 12 has Redis 7.0, the reference for the tests. --init reaps killed servers, Chromium
+    # needs the shared memory, and the keepalived tests need privileges for network namespaces.
+    container:
+      image: python:3.11-bookworm
+      options: --init --shm-size=2g --privileged
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the number of commits selects the rotating tests
+      - run: git config --global --add safe.directory "$PWD"
+      # GitHub sets CI everywhere, but .ci/run decides itself where a skipped test is a failure.
+      - run: env -u CI .ci/run
