@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
 import os
 import platform
 import subprocess
@@ -12,7 +11,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from benchmarks.cluster import cluster_rows
-from benchmarks.clusterlab import clusterlab_rows
+from benchmarks.clusterlab import cluster_sim_rows, clusterlab_rows
 from benchmarks.eviction import eviction_rows
 from benchmarks.grading import grading_rows
 from benchmarks.lessons import lesson_rows
@@ -21,10 +20,11 @@ from benchmarks.persistence import persistence_rows
 from benchmarks.proxy import proxy_rows
 from benchmarks.rdb import rdb_rows
 from benchmarks.replication import replication_rows
+from benchmarks.report import describe_run, write_report
 from benchmarks.ring import ring_rows
 from benchmarks.rows import ROWS as SERVER_ROWS
 from benchmarks.rows import Plan, Row
-from benchmarks.sentinel import sentinel_rows
+from benchmarks.sentinel import sentinel_rows, sentinel_sim_rows
 from benchmarks.servers import MissingError
 
 ROWS = {
@@ -33,8 +33,10 @@ ROWS = {
     "rdb": rdb_rows,
     "persistence": persistence_rows,
     "replication": replication_rows,
+    "sentinel-sim": sentinel_sim_rows,
     "sentinel": sentinel_rows,
     "cluster": cluster_rows,
+    "cluster-sim": cluster_sim_rows,
     "clusterlab": clusterlab_rows,
     "ring": ring_rows,
     "proxy": proxy_rows,
@@ -65,18 +67,19 @@ def main() -> int:
         f"{os.cpu_count()} cores, medians of {plan.rounds}, interleaved"
     )
     print(f"{'benchmark':<44} {'measured':>12} {'target':>12}  reached")
-    rows = []
+    run = describe_run("benchmarks")
+    rows, not_measured = [], {}
     for name in options.what or ROWS:
         try:
             for row in ROWS[name](plan):
-                rows.append(row)
+                rows.append({"group": name, **asdict(row), "reached": row.reached})
                 print_row(row)
         except (MissingError, subprocess.SubprocessError, OSError) as error:
             print(f"{name:<44} not measured: {error}", file=sys.stderr)
+            not_measured[name] = str(error) if isinstance(error, MissingError) else "it failed"
     if options.json:
-        data = [asdict(row) | {"reached": row.reached} for row in rows]
-        options.json.write_text(json.dumps(data, indent=1) + "\n")
-    missed = [row for row in rows if not row.reached]
+        write_report(options.json, run | {"rows": rows, "not_measured": not_measured})
+    missed = [row for row in rows if not row["reached"]]
     print(f"\n{len(rows) - len(missed)} of {len(rows)} reached")
     return 0
 

@@ -61,8 +61,8 @@ with ClusterLab(seed={{seed}}, masters=15) as lab:
 """
 
 
-def clusterlab_rows(plan: Plan) -> Iterator[Row]:
-    """Measure cluster labs in `sim`, and failover downtime against real nodes."""
+def cluster_sim_rows(plan: Plan) -> Iterator[Row]:
+    """Measure the start, a failover and the idle speed of cluster labs in `sim`."""
     seeds = range(plan.rounds)
     startup = median(_run_script(SIM_LAB, seed) for seed in seeds)
     yield Row("6 nodes in sim, start to convergence", startup, 0.5, "at most", "s cpu")
@@ -70,8 +70,6 @@ def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     yield Row("failover in sim, 15 s node timeout", failover, 0.3, "at most", "s cpu")
     idle_speed = _run_script(SIM_IDLE, 0)
     yield Row("30 idle nodes in sim", idle_speed, 10.0, "at least", "s/s cpu")
-    # Last, so that the other rows are measured even if redis-server is missing.
-    yield from failover_rows(plan)
 
 
 @dataclass
@@ -113,7 +111,7 @@ class _FailoverTestbed:
         ]
 
 
-def failover_rows(plan: Plan) -> Iterator[Row]:
+def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     """Measure the time from killing a master to the next acknowledged write, against real nodes."""
     find_program("redis-server")
     rounds = max(ROUNDS, plan.rounds)

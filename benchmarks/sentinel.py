@@ -51,13 +51,11 @@ with SentinelLab(world="sim", replicas=2, sentinels=3) as lab:
 """
 
 
-def sentinel_rows(plan: Plan) -> Iterator[Row]:
-    """Measure a failover, fault schedules and an idle hour in `sim`, then real failovers."""
+def sentinel_sim_rows(plan: Plan) -> Iterator[Row]:
+    """Measure a failover, fault schedules and an idle hour in `sim`."""
     yield sim_failover_row(plan)
     yield chaos_row(plan)
     yield idle_row(plan)
-    # Last, so that the other rows are measured even if the real programs are missing.
-    yield from failover_rows(plan)
 
 
 @dataclass
@@ -107,7 +105,7 @@ class _FailoverTestbed:
         lab.restart(old)
 
 
-def failover_rows(plan: Plan) -> Iterator[Row]:
+def sentinel_rows(plan: Plan) -> Iterator[Row]:
     """Measure the median and worst time from a kill to +switch-master and to the next write.
 
     The default of five rounds becomes 20 here; any other number is used as given.
