@@ -1,0 +1,171 @@
+"""Rewrite the measured figures in book/figures.md and README.md from benchmarks/results/*.json.
+
+`python -m benchmarks --json` and `python -m benchmarks.suites --json` write those files. A
+generated block lies between the lines `<!-- figures: NAME -->` and `<!-- end -->`.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import re
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any
+
+from benchmarks.report import ROOT
+
+Report = dict[str, Any]
+
+RESULTS = ROOT / "benchmarks" / "results"
+PAGES = ("book/figures.md", "README.md")
+BLOCK = re.compile(r"(?ms)^<!-- figures: (\S+) -->\n(.*?)^<!-- end -->$")
+NOT_MEASURED = "Not measured yet."
+
+# The groups of `python -m benchmarks` that each block shows.
+BLOCK_GROUPS = {
+    "server": ("server", "pipeline", "memory"),
+    "proxy": ("proxy",),
+    "generator": ("generator",),
+    "simulation": ("sim", "start", "sentinel-sim", "cluster-sim"),
+    "browser": ("page",),
+}
+# The rows that README repeats, each with its description there.
+HEADLINES = {
+    "server, get": "Server throughput relative to Redis, `GET` (limited by the client)",
+    "server, get, -P 16": "The same with pipelines of 16",
+    "proxy, get": "Proxy throughput relative to twemproxy, `GET`",
+    "generator, get, -P 1": "Load generator relative to `redis-benchmark`, `GET`",
+    "a failover in sim, 30 s down-after": "Simulating a failover with a 30-second timeout",
+    "page, first visit: click to live frame": "Starting a lab in the browser, without the download",
+}
+COUNTS = ("passed", "known", "failed", "skipped")
+
+
+def main() -> int:
+    argparse.ArgumentParser(prog="python -m benchmarks.figures", description=__doc__).parse_args()
+    reports = load_reports(RESULTS)
+    for name in PAGES:
+        page = ROOT / name
+        page.write_text(render(page.read_text(encoding="utf-8"), reports), encoding="utf-8")
+    print(f"Wrote {' and '.join(PAGES)} from {len(reports)} result files.")
+    return 0
+
+
+def load_reports(folder: Path) -> list[Report]:
+    return [json.loads(file.read_text(encoding="utf-8")) for file in sorted(folder.glob("*.json"))]
+
+
+def render(page: str, reports: Sequence[Report]) -> str:
+    """Return the text of a page with every generated block up to date."""
+
+    def block(found: re.Match[str]) -> str:
+        name = found[1]
+        if name == "headline":
+            text = _headline(reports)
+        elif name == "suites":
+            text = _suites(reports)
+        else:
+            text = _benchmarks(reports, BLOCK_GROUPS[name])
+        return f"<!-- figures: {name} -->\n\n{text or NOT_MEASURED}\n\n<!-- end -->"
+
+    return BLOCK.sub(block, page)
+
+
+def _headline(reports: Sequence[Report]) -> str:
+    rows = {row["what"]: row for report in reports for row in report.get("rows", ())}
+    lines = [(text, _measured(rows[what])) for what, text in HEADLINES.items() if what in rows]
+    if rows:
+        reached = sum(bool(row["reached"]) for row in rows.values())
+        lines.append(("Benchmarks that meet our own target", f"{reached} of {len(rows)}"))
+    if suites := [each for report in reports for each in report.get("suites", {}).values()]:
+        results = [result for each in suites for result in each["results"]]
+        passed, known, failed, skipped = _totals(results)
+        files = f"{_files(_finished(results))} of {sum(each['files'] for each in suites)} files"
+        counts = f"{passed:,} passed, {known + failed:,} failed, {skipped:,} skipped"
+        lines.append((f"Redis's own tests, {files}", counts))
+    if not lines:
+        return ""
+    hardware = "; ".join(dict.fromkeys(report["hardware"] for report in reports))
+    return f"{_table(('what', 'measured'), lines)}\n\nMeasured on {hardware}."
+
+
+def _benchmarks(reports: Sequence[Report], groups: Sequence[str]) -> str:
+    parts = []
+    for report in reports:
+        lines = [
+            (row["what"], _measured(row), _target(row), row["detail"])
+            for row in report.get("rows", ())
+            if row["group"] in groups
+        ]
+        if lines:
+            parts += [_table(("benchmark", "measured", "target", "detail"), lines), _origin(report)]
+        parts += [
+            f"`{group}` was not measured: {reason}."
+            for group, reason in report.get("not_measured", {}).items()
+            if group in groups
+        ]
+    return "\n\n".join(parts)
+
+
+def _suites(reports: Sequence[Report]) -> str:
+    reports = [report for report in reports if "suites" in report]
+    lines, failures, not_run = [], [], []
+    for name, each in (item for report in reports for item in report["suites"].items()):
+        results, finished = each["results"], _finished(each["results"])
+        files = f"{_files(finished)} / {_files(results)} / {each['files']}"
+        lines.append((name, files, *(f"{total:,}" for total in _totals(results))))
+        failures += [f"- `{one['name']}`: {test}" for one in finished for test in one["failed"]]
+        not_run += [f"`{one['name']}`" for one in results if one not in finished]
+    if not lines:
+        return ""
+    header = ("suite", "files", "passed", "known failures", "other failures", "skipped")
+    parts = [_table(header, lines)]
+    if failures:
+        parts += ["The other failures:", "\n".join(failures)]
+    if not_run:
+        parts.append(f"Not run within the time limit: {', '.join(not_run)}.")
+    return "\n\n".join([*parts, *map(_origin, reports)])
+
+
+def _finished(results: Iterable[Report]) -> list[Report]:
+    return [result for result in results if "passed" in result]
+
+
+def _files(results: Iterable[Report]) -> int:
+    return sum(result["files"] for result in results)
+
+
+def _totals(results: Iterable[Report]) -> list[int]:
+    counted = [result | {"failed": len(result["failed"])} for result in _finished(results)]
+    return [sum(result[key] for result in counted) for key in COUNTS]
+
+
+def _measured(row: Report) -> str:
+    return _quantity(f"{row['measured']:,.{0 if row['measured'] >= 100 else 2}f}", row["unit"])
+
+
+def _target(row: Report) -> str:
+    target = f"{row['sense']} {_quantity(format(row['bound'], ',g'), row['unit'])}"
+    return target if row["reached"] else f"{target}: **missed**"
+
+
+def _quantity(number: str, unit: str) -> str:
+    return f"{number}\N{MULTIPLICATION SIGN}" if unit == "x" else f"{number} {unit}"
+
+
+def _origin(report: Report) -> str:
+    versions = ", ".join(f"{name} {version}" for name, version in report["versions"].items())
+    return (
+        f"From `{report['command']}`, on {report['date']} at commit {report['commit']}."
+        f" Hardware: {report['hardware']}. Software: {versions}."
+    )
+
+
+def _table(header: Sequence[str], lines: Iterable[Sequence[str]]) -> str:
+    rows = [header, ["---"] * len(header), *lines]
+    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

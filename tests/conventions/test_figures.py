@@ -1,0 +1,80 @@
+"""README and the page of measured figures show exactly what is in benchmarks/results."""
+
+import time
+
+import pytest
+
+from benchmarks import figures, suites
+from tests.conventions.tree import ROOT
+from tests.tcl.suite import Outcome
+
+RUN = {
+    "command": "python -m benchmarks server",
+    "date": "2026-01-02",
+    "commit": "abc1234",
+    "hardware": "a test machine",
+    "versions": {"CPython": "3.11"},
+}
+ROW = {
+    "group": "server",
+    "what": "server, get",
+    "measured": 0.4321,
+    "bound": 0.9,
+    "sense": "at least",
+    "unit": "x",
+    "detail": "4321 / 10000",
+    "reached": False,
+}
+
+
+def text_of(page):
+    return (ROOT / page).read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("page", figures.PAGES)
+def test_page_matches_the_stored_results(page):
+    assert figures.BLOCK.search(text_of(page))
+    current = figures.render(text_of(page), figures.load_reports(figures.RESULTS))
+    assert text_of(page) == current, "run python -m benchmarks.figures"
+
+
+def test_stored_results_have_every_headline_or_none():
+    reports = figures.load_reports(figures.RESULTS)
+    measured = {row["what"] for report in reports for row in report.get("rows", ())}
+    assert not measured or measured >= set(figures.HEADLINES)
+
+
+def test_both_pages_show_a_missed_target_and_the_hardware():
+    report = RUN | {"rows": [ROW], "not_measured": {"proxy": "nutcracker is not installed"}}
+    page, readme = (figures.render(text_of(name), [report]) for name in figures.PAGES)
+    for text in (page, readme):
+        assert "| 0.43\N{MULTIPLICATION SIGN} |" in text
+        assert "a test machine" in text
+    assert "**missed**" in page
+    assert "`python -m benchmarks server`" in page
+    assert "nutcracker is not installed" in page
+    assert "| 0 of 1 |" in readme
+
+
+def test_both_pages_count_suite_failures_and_files_that_did_not_run():
+    ours = Outcome(
+        passed=("(init) Restart", "a", "b"),
+        failed=("broken", "broken in Redis too"),
+        finished=True,
+        output="[ignore]: slow\n[skip]: x\n[ignore]: y\n[ok]: a\n",
+    )
+    real_passed = ("a", "b", "broken", "never reached", "trim on SET with big value")
+    real = Outcome(real_passed, ("broken in Redis too",), finished=True, output="")
+    job = suites.Job("unit", "unit/type/string", lambda _timeout: (ours, real))
+    results = [suites.run_job(job, time.monotonic() + seconds) for seconds in (1000, -1)]
+    report = RUN | {"suites": {"unit": {"files": 9, "results": results}}}
+    page, readme = (figures.render(text_of(name), [report]) for name in figures.PAGES)
+    assert "| unit | 1 / 2 / 9 | 2 | 2 | 2 | 3 |" in page
+    assert "`unit/type/string`: never reached" in page
+    assert "Not run within the time limit: `unit/type/string`" in page
+    assert "1 of 9 files | 2 passed, 4 failed, 3 skipped |" in readme
+
+
+def test_a_suite_file_that_hangs_counts_as_a_failure():
+    hung = Outcome(("a",), (), finished=False, output="")
+    assert suites.count("unit/quit", hung, None)["failed"] == ["the file did not finish"]
