@@ -1,0 +1,97 @@
+"""The paths, Python names and make targets that the Markdown documents quote exist."""
+
+import pkgutil
+import re
+from functools import cache
+
+import pytest
+
+from redislab import compat
+from tests.conventions.tree import ROOT, project_files, relative_name
+
+DOCUMENTS = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "book").glob("*.md"))]
+SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf")
+PATH = re.compile(
+    r"(?:[\w.-]+/)*[\w-]+\.(?:py|mjs|md|toml|cff|ipynb)|(?:[\w-]+/)+"
+    r"|(?:redislab|book|tests|benchmarks|notebooks|lint|\.ci|\.github)/[\w./-]+"
+)
+# Names with an underscore or several capitalized words, and anything that is called.
+NAME = re.compile(r"\b(?:[a-z]+(?:_[a-z0-9]+)+|(?:[A-Z][a-z]+){2,})\b|\b[a-z]+(?=\()")
+FOREIGN = {
+    "appendix-errata.md": {"SpringBootApplication"},
+    "appendix-spring-boot.md": {"RunWith", "SpringRunner"},
+    "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
+    "instructors.md": {"sheet-3-4711.ipynb", "submitted/4711/sheet-3/sentinel.ipynb"},
+}
+"""Quoted names and paths that belong to other software or to the reader, by document."""
+
+
+@cache
+def project_paths():
+    files = project_files(*SOURCE_SUFFIXES, ".md", ".cff", ".json", ".txt", "")
+    return [f"/{relative_name(path)}/" for path in files]
+
+
+@cache
+def source_words():
+    files = [
+        path
+        for folder in ("redislab", "book", "notebooks", "benchmarks", "tests")
+        for path in project_files(*SOURCE_SUFFIXES, under=folder)
+        if not path.samefile(__file__)
+    ]
+    return {word for path in files for word in re.findall(r"\w+", path.read_text(encoding="utf-8"))}
+
+
+@cache
+def lab_attributes():
+    """Return the methods and attributes that any lab class defines."""
+    files = project_files(".py", under="redislab/labs")
+    files += project_files(".py", under="redislab/attached")
+    defined = re.compile(r"(?m)(?:^    (?:async )?def |self\.|^    (?=\w+(?::| =)))(\w+)")
+    return {name for path in files for name in defined.findall(path.read_text(encoding="utf-8"))}
+
+
+def is_current_name(dotted):
+    old = []
+    compat.listeners.append(lambda *names: old.append(names))
+    try:
+        pkgutil.resolve_name(dotted)
+    except (ImportError, AttributeError):
+        return False
+    finally:
+        compat.listeners.pop()
+    return not old
+
+
+def missing_references(text):
+    """Yield everything in the inline code of a Markdown text that the project doesn't have."""
+    targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
+    for code in re.findall(r"`([^`]+)`", re.sub(r"(?ms)^```.*?^```", "", text)):
+        if PATH.fullmatch(code):
+            if not any(f"/{code.rstrip('/')}/" in path for path in project_paths()):
+                yield code
+            continue
+        for dotted in re.findall(r"(?<![\w/.])(?:redislab|book|tests|benchmarks)(?:\.\w+)+", code):
+            if not is_current_name(dotted):
+                yield dotted
+        yield from (name for name in NAME.findall(code) if name not in source_words())
+        for name in re.findall(r"\blab\.(\w+)", code):
+            if name not in lab_attributes():
+                yield f"lab.{name}"
+        for target in re.findall(r"^make ([a-z-]+)", code):
+            if target not in targets:
+                yield f"make {target}"
+
+
+def test_each_kind_of_stale_reference_is_detected():
+    stale = ["labs/plug.py", "redislab.nothing", "NoSuchLab", "lab.reigns", "make nothing"]
+    current = ["labs/single.py", "redislab.ring.Ring", "SingleLab", "lab.kill", "make test"]
+    text = " ".join(f"`{code}`" for code in stale + current)
+    assert list(missing_references(text)) == stale
+
+
+@pytest.mark.parametrize("path", DOCUMENTS, ids=relative_name)
+def test_quoted_paths_and_names_exist(path):
+    missing = set(missing_references(path.read_text(encoding="utf-8")))
+    assert missing == FOREIGN.get(path.name, set())
