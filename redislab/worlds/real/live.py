@@ -31,7 +31,8 @@ from redislab.worlds.nodes import (
     start,
 )
 from redislab.worlds.real.loop_thread import Owner
-from redislab.worlds.real.world import RealNode, RealWorld
+from redislab.worlds.real.node import RealNode
+from redislab.worlds.real.world import RealWorld
 
 if TYPE_CHECKING:
     from redislab.ring.proxy import ProxyConfig

@@ -33,8 +33,9 @@ from redislab.worlds.base import (
 from redislab.worlds.nodes import Directives, config_name, node_factory
 from redislab.worlds.programs import Server, real_proxy, real_server
 from redislab.worlds.real.logs import parse_log_time
+from redislab.worlds.real.node import RealNode
 from redislab.worlds.real.ports import LOCALHOST
-from redislab.worlds.real.world import RealNode, RealWorld
+from redislab.worlds.real.world import RealWorld
 
 if TYPE_CHECKING:
     from redislab.worlds.real.routes import NodeSite
