@@ -1,9 +1,8 @@
 """The base class of the real worlds, which run in real time on real sockets.
 
 `RealWorld` owns what they share: addresses and routing (`routes.py`), one background thread
-(`loop_thread.py`), a directory for files (`workspace.py`), clients and events. Nodes are started
-and stopped by `live.py` (redislab nodes on that thread) and `processes.py` (processes). The `live`
-and `redis` worlds differ only in the default kind of node.
+(`loop_thread.py`), a directory for files (`workspace.py`), clients and events. Each subclass
+chooses a default kind of node (`factory.py`).
 """
 
 from __future__ import annotations

@@ -1,0 +1,171 @@
+"""A redislab node that runs in this process, on the world's background thread.
+
+A node is not a process here. Killing it drops its connections, timers and tasks. Pausing it stops
+its timers and reads, while the kernel keeps accepting connections and data for it; a coroutine in
+progress continues until its next await.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Sequence
+from random import Random
+from typing import TYPE_CHECKING, cast
+
+from redislab.wire.rdb import lzf
+from redislab.worlds.base import LogLine, NodeHandle, NodeSpec
+from redislab.worlds.nodes import (
+    Directives,
+    LogLines,
+    NodeFactory,
+    Reloadable,
+    Runnable,
+    pool_config,
+    start,
+)
+from redislab.worlds.real.loop_thread import Owner
+from redislab.worlds.real.node import RealNode
+from redislab.worlds.real.world import RealWorld
+
+if TYPE_CHECKING:
+    from redislab.ring.proxy import ProxyConfig
+    from redislab.server import Environment
+    from redislab.server.environment import ChildProcess
+    from redislab.server.files import FileSystem
+    from redislab.worlds.real.routes import NodeSite
+
+
+class InProcessNode(RealNode):
+    """A redislab node that runs on the background thread."""
+
+    def __init__(
+        self,
+        world: RealWorld,
+        spec: NodeSpec,
+        handle: NodeHandle,
+        site: NodeSite,
+        make_node: NodeFactory,
+    ) -> None:
+        super().__init__(world, spec, handle, site)
+        self.owner = Owner(handle.name)
+        self._make_node = make_node
+        self._instance: Runnable | None = None
+        self._files: FileSystem | None = None
+        self._log = LogLines()
+
+    def launch(self) -> None:
+        """Start the node on the loop, with a new `Owner`."""
+        self.owner = Owner(self.handle.name)
+        background = self.world.background()
+        try:
+            background.call(self._run(self.owner), self.owner)
+        except BaseException:
+            background.run_callback(self.owner.kill)
+            raise
+
+    def kill(self) -> None:
+        """Drop the node's connections, timers and tasks immediately."""
+        self.world.background().call(self._kill())
+
+    def pause(self) -> None:
+        """Stop the node's timers and reads."""
+        self.world.background().run_callback(self.owner.pause)
+
+    def resume(self) -> None:
+        """Resume the node's timers and reads."""
+        self.world.background().run_callback(self.owner.resume)
+
+    def reload(self) -> bool:
+        """Reload the proxy's configuration immediately, or on resume if it is paused."""
+        proxy, owner = cast("Reloadable", self._instance), self.owner
+        background = self.world.background()
+
+        def config() -> ProxyConfig:
+            return pool_config(self.spec, self.site.private_address, self.handle.port)
+
+        if self.state == "running":
+            return background.call(proxy.reload(config()), owner)
+
+        def later() -> None:
+            # Use the configuration current at resume time, since pending signals coalesce.
+            owner.tasks.add(asyncio.get_running_loop().create_task(proxy.reload(config())))
+
+        background.run_callback(lambda: owner.context().run(owner.fire, later))
+        return True
+
+    def log(self) -> str:
+        """Return the log text across all restarts."""
+        return self._log.text()
+
+    def log_lines(self) -> list[LogLine]:
+        """Return the log lines across all restarts."""
+        return self._log.lines(0)
+
+    def directives(self) -> Directives:
+        """Return the directives without `bind-source-addr`, which the loop handles instead."""
+        config = super().directives()
+        config.pop("bind-source-addr", None)
+        return config
+
+    async def _run(self, owner: Owner) -> None:
+        running = self._make_node(str(self.configure()), self._environment(owner))
+        await start(running, self.handle.name, self._log)
+        self._instance = running
+        stopped = getattr(running, "stopped", None)
+        if stopped is not None:
+            watch = asyncio.get_running_loop().create_task(self._watch(owner, stopped))
+            owner.tasks.add(watch)
+
+    async def _watch(self, owner: Owner, stopped: asyncio.Event) -> None:
+        """Detect when the node stops on its own, as after SHUTDOWN."""
+        await stopped.wait()
+        if self.owner is owner and not owner.is_dead:
+            self._instance = None
+            self.mark_stopped()
+
+    async def _kill(self) -> None:
+        if self._files is not None:
+            self._files.detach()
+        running, self._instance = self._instance, None
+        if running is not None:
+            self.owner.context().run(running.abort)
+        self.owner.kill()
+        # Closing sockets takes one loop iteration, and a restart needs the port to be free.
+        await asyncio.sleep(0)
+
+    def _environment(self, owner: Owner) -> Environment:
+        from redislab.server import Environment
+        from redislab.server.files import file_system
+        from redislab.server.main import start_program
+        from redislab.server.system import cpu_time, rss
+        from redislab.server.tls import make_contexts
+
+        world, name = self.world, self.handle.name
+        self._files = file_system(lambda: world.workspace.ensure_directory(name))
+
+        def log(line: str) -> None:
+            if not owner.is_dead:
+                self._log.append(world.now, line)
+
+        def start_any(path: str, arguments: Sequence[str], directory: str) -> ChildProcess:
+            known = path in world.provided.calls
+            return (world.provided.start if known else start_program)(path, arguments, directory)
+
+        return Environment(
+            name=name,
+            random=Random(f"{name}/{self.runs}/{world.seed}"),
+            unix_time=time.time,
+            clock=time.perf_counter,
+            log=log,
+            process_id=os.getpid(),
+            cpu_time=cpu_time,
+            rss=rss,
+            disk=self._files,
+            directory=str(world.workspace.path / name),
+            start_program=start_any,
+            programs=world.provided.calls,
+            compress=lzf.compress,
+            make_tls=make_contexts,
+        )
