@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from ipaddress import ip_address
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from redislab.cluster import (
     claims,
@@ -39,10 +39,7 @@ _PORT_MAX = 65535
 
 def node_of(c: Client) -> ClusterNode:
     """Return the client's node as a `ClusterNode`."""
-    from redislab.cluster.node import ClusterNode
-
-    assert isinstance(c.node, ClusterNode), "these commands require cluster mode"
-    return c.node
+    return cast("ClusterNode", c.node)  # no other node has these commands in its table
 
 
 def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node {}") -> Member:
