@@ -35,19 +35,6 @@ _MODE = 0o644
 _CAN_OPEN_DIRECTORIES = os.name != "nt"
 
 
-def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
-    """Return the file system implementation for this platform.
-
-    Args:
-        prepare: Called before the first write, to create the node's directory.
-    """
-    if os.name == "nt":
-        from redislab.server.windows_files import WindowsFileSystem
-
-        return WindowsFileSystem(prepare)
-    return FileSystem(prepare)
-
-
 def open_file(path: str, mode: OpenMode) -> int:
     """Open a file and return its descriptor."""
     return os.open(path, FLAGS[mode], _MODE)

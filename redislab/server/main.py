@@ -21,7 +21,7 @@ from redislab.server import gc_tuning
 from redislab.server.configuration.config import Config, StartupExit
 from redislab.server.environment import Environment
 from redislab.server.exits import ExitError
-from redislab.server.files import file_system, open_text
+from redislab.server.files import FileSystem, open_text
 from redislab.server.log import Log
 from redislab.server.names import VERSION
 from redislab.server.node import Node
@@ -214,6 +214,19 @@ def environment(log: Callable[[str], None], name: str) -> Environment:
         compress=lzf.compress,
         make_tls=make_contexts,
     )
+
+
+def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
+    """Return the file system implementation for this platform.
+
+    Args:
+        prepare: Called before the first write, to create the node's directory.
+    """
+    if os.name == "nt":
+        from redislab.server.windows_files import WindowsFileSystem
+
+        return WindowsFileSystem(prepare)
+    return FileSystem(prepare)
 
 
 def start_program(path: str, arguments: Sequence[str], directory: str) -> subprocess.Popen[bytes]:

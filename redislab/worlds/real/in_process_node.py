@@ -137,8 +137,7 @@ class InProcessNode(RealNode):
 
     def _environment(self, owner: Owner) -> Environment:
         from redislab.server import Environment
-        from redislab.server.files import file_system
-        from redislab.server.main import start_program
+        from redislab.server.main import file_system, start_program
         from redislab.server.system import cpu_time, rss
         from redislab.server.tls import make_contexts
 
