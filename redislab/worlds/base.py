@@ -35,6 +35,8 @@ OBSERVER = "observer"
 # outside the connection, a client blocks for a minute on a paused node and for ten minutes on a cut
 # link.
 CLIENT_RETRIES = 1
+# The offset of a node's cluster bus port from its client port.
+BUS_PORT_OFFSET = 10_000
 
 State = Literal["running", "paused", "killed", "crashed", "stopped"]
 

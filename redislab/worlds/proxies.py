@@ -21,8 +21,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from redislab.worlds.base import Address, NodeSpec, WorldError
-from redislab.worlds.real.ports import BUS_PORT_OFFSET
+from redislab.worlds.base import BUS_PORT_OFFSET, Address, NodeSpec, WorldError
 
 PROXY = "proxy"
 POOL = "alpha"

@@ -10,7 +10,7 @@ from redislab.experiments.durability import counter_in_files
 from redislab.experiments.replica_outage import outage, sent_to_replicas
 from redislab.worlds import programs
 from redislab.worlds.base import WorldError
-from redislab.worlds.real import processes as worlds
+from redislab.worlds.real import process_node
 from tests.versions.packages import DEFAULT_SERVERS, server_path
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(DEFAULT_SERVERS)).split()
@@ -88,7 +88,7 @@ def test_aof_files_are_readable_and_restart_waits_for_loading(server, monkeypatc
         client.config_set("key-load-delay", 1000)
         if server.version >= (7, 0):
             client.config_set("loading-process-events-interval-bytes", 1024)
-            monkeypatch.setattr(worlds, "READY_SECONDS_MAX", 2.0)
+            monkeypatch.setattr(process_node, "READY_SECONDS_MAX", 2.0)
         client.config_rewrite()
         client.mset({f"key:{number}": number for number in range(3000)})
         client.bgrewriteaof()

@@ -19,9 +19,9 @@ import socket
 from collections.abc import Iterator
 from threading import Lock
 
+from redislab.worlds.base import BUS_PORT_OFFSET as BUS_PORT_OFFSET  # noqa: PLC0414
+
 LOCALHOST = "127.0.0.1"
-# The offset of a node's cluster bus port from its client port.
-BUS_PORT_OFFSET = 10_000
 # 99 blocks, from 10100 to 19999, with bus ports up to 29999. Starting at 10100 leaves 20000 and
 # 30000 free for running `runtest-sentinel` by hand.
 FIRST_PORT = 10_100

@@ -43,9 +43,9 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
-from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, WorldError
+from redislab.worlds.base import BUS_PORT_OFFSET, CLIENT, OBSERVER, Address, NodeHandle, WorldError
 from redislab.worlds.floating_ip import FloatingAddress
-from redislab.worlds.real.ports import BUS_PORT_OFFSET, LOCALHOST, free_port, source_port
+from redislab.worlds.real.ports import LOCALHOST, free_port, source_port
 from redislab.worlds.real.relay import Link, Relay, RelayPath
 from redislab.worlds.real.socket_owner import OwnerFinder
 

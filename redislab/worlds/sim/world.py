@@ -16,6 +16,7 @@ import redis
 import redis.asyncio
 
 from redislab.worlds.base import (
+    BUS_PORT_OFFSET,
     CLIENT,
     OBSERVER,
     Address,
@@ -53,7 +54,6 @@ from redislab.worlds.nodes import (
 )
 from redislab.worlds.provided import ScriptFunction, ScriptRegistry
 from redislab.worlds.proxies import is_proxy, stats_port
-from redislab.worlds.real.ports import BUS_PORT_OFFSET
 from redislab.worlds.sim.client import Driver, asyncio_connections, blocking_connections
 from redislab.worlds.sim.disk import SimDisk
 from redislab.worlds.sim.faults import Faults
