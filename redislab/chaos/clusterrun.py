@@ -69,6 +69,9 @@ class ClusterRun(Run):
         world.log_watchers.append(self.checks.on_log_line)
         return ClusterMonitor(self.lab, self.failures)
 
+    def _start_clients(self) -> None:
+        self._start_writers_and_readers(self._make_read_client)
+
     def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client = self.lab.slot_client(at=host, decode_responses=True)
 

@@ -66,7 +66,7 @@ clocks) are skipped in the other worlds. The exit code is 1 if a schedule has fa
 """
 
 _FAILURES_SHOWN = 12
-RUNS: dict[str, type[Run | StackRun]] = {
+RUNS: dict[str, type[Run]] = {
     "sentinel": SentinelRun,
     "stack": StackRun,
     "cluster": ClusterRun,
@@ -182,7 +182,7 @@ def run_schedule(schedule: Schedule, world: str = "sim", journal: Path | None = 
         ProgramMissingError: A program that the world needs is not installed.
         OSError: The journal cannot be written.
     """
-    run: Run | StackRun | None = None
+    run: Run | None = None
     began = time.perf_counter()
     try:
         run = RUNS[schedule.setup.lab](schedule, world, keep_journal=journal is not None)
@@ -208,7 +208,7 @@ def _crash_report(schedule: Schedule, world: str, text: str, wall_s: float) -> R
     )
 
 
-def _write_artifacts(directory: Path, report: Report, run: Run | StackRun | None) -> None:
+def _write_artifacts(directory: Path, report: Report, run: Run | None) -> None:
     """Write a run's schedule, report, events, journal and diagram to a directory."""
     import json
 

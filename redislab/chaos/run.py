@@ -3,7 +3,7 @@
 After the last fault, everything is repaired (links healed, nodes started, clocks corrected), and
 the lab must recover within the setup's `settle_seconds`. Finally, each lost acknowledged write is
 reported with its cause; a loss without a known cause is a failure (`losses.py`). The specifics for
-Sentinel and for a cluster are in `sentinelrun.py` and `clusterrun.py`.
+each lab are in `sentinelrun.py`, `clusterrun.py` and `stackrun.py`.
 """
 
 from __future__ import annotations
@@ -121,6 +121,8 @@ class Run(ABC):
     """
 
     lab: Any
+    _step_seconds_real = STEP_SECONDS_REAL
+    _journal_bytes_max: int | None = None
 
     def __init__(
         self, schedule: Schedule, world: str = "sim", *, keep_journal: bool = False, **options: Any
@@ -133,19 +135,17 @@ class Run(ABC):
         setup = schedule.setup
         if world == "sim":
             options.setdefault("messages_max", None if keep_journal else _MESSAGES_KEPT)
-            options.setdefault("bytes_max", None)
+            options.setdefault("bytes_max", self._journal_bytes_max)
         self._make_lab(options)
         self._monitor = self._make_monitor() if world == "sim" else None
         self._due: deque[Action] = deque()
         self._begun = 0.0
         self._on_action: Callable[[Action], object] = lambda _action: None
         self._drifted: dict[str, None] = {}
-        self._step = STEP_SECONDS.get(world, STEP_SECONDS_REAL)
-        self.writers = [self.lab.writer(rate=setup.write_rate, at=host) for host in setup.clients]
-        self.readers = [
-            Reader(self.lab, *self._make_read_client(host), writer, rate=setup.read_rate, at=host)
-            for writer, host in zip(self.writers, setup.clients, strict=True)
-        ]
+        self._step = STEP_SECONDS.get(world, self._step_seconds_real)
+        self.writers: list[Any] = []
+        self.readers: list[Reader] = []
+        self._start_clients()
         self._probes = start_probes(self._monitor, setup)
 
     # -- lab-specific hooks ----------------------------------------------------------------------
@@ -159,8 +159,17 @@ class Run(ABC):
         return Monitor(self.lab, self.failures)
 
     @abstractmethod
-    def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
-        """Return an asyncio client on a host, and the function that reads a key with it."""
+    def _start_clients(self) -> None:
+        """Start the clients, and add them to `writers` and `readers`."""
+
+    def _acknowledgments(self) -> list[bool]:
+        """Return, for each write that was sent, whether it was acknowledged."""
+        return [write.acknowledged for writer in self.writers for write in writer.writes]
+
+    @property
+    def _settle_seconds(self) -> float:
+        """The time limit for recovery after the last fault."""
+        return self.schedule.setup.settle_seconds
 
     @abstractmethod
     def _check_nodes(self) -> None:
@@ -215,23 +224,39 @@ class Run(ABC):
         for reader in self.readers:
             for key, value in reader.wrong:
                 self._fail(f"{key} was read as {value}")
-        writes = [write for writer in self.writers for write in writer.writes]
+        acknowledgments = self._acknowledgments()
         return Report(
             self.schedule,
             self._world,
             tuple(self.failures),
             tuple(self.notes),
             tuple(lost),
-            len(writes),
-            sum(write.acknowledged for write in writes),
+            len(acknowledgments),
+            sum(acknowledgments),
             sum(reader.reads for reader in self.readers),
             self._failovers,
             self._master_history(),
             settled,
-            self.schedule.setup.settle_seconds,
+            self._settle_seconds,
             self.lab.now - begun,
             time.perf_counter() - self._began,
         )
+
+    def _start_writers_and_readers(
+        self, make_read_client: Callable[[str], tuple[Any, Callable[[str], Awaitable[Any]]]]
+    ) -> None:
+        """Start a writer on each client host, and a reader of its keys.
+
+        Args:
+            make_read_client: Returns an asyncio client on a host, and the function that reads a
+                key with it.
+        """
+        setup = self.schedule.setup
+        self.writers = [self.lab.writer(rate=setup.write_rate, at=host) for host in setup.clients]
+        self.readers = [
+            Reader(self.lab, *make_read_client(host), writer, rate=setup.read_rate, at=host)
+            for writer, host in zip(self.writers, setup.clients, strict=True)
+        ]
 
     def _run_until(self, moment: float) -> None:
         lab = self.lab
@@ -272,7 +297,7 @@ class Run(ABC):
                 lab.resume(name)
             elif state != "running":
                 self._act(Action(0.0, "restart", name))
-        began, longest = lab.now, self.schedule.setup.settle_seconds
+        began, longest = lab.now, self._settle_seconds
         problem = ""
         while lab.now - began <= longest:
             self._run_until(lab.now + SETTLE_STEP_SECONDS)

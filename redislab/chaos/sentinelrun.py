@@ -53,6 +53,9 @@ class SentinelRun(Run):
             checks = {self.lab.service: self.checks}
             self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
 
+    def _start_clients(self) -> None:
+        self._start_writers_and_readers(self._make_read_client)
+
     def _make_read_client(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client: Any = self.lab.async_client(at=host, decode_responses=True)
         return client, client.get

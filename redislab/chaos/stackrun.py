@@ -12,27 +12,23 @@ proxy sent it to was replaced.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator
 from typing import Any, cast
 
 import redis
 
-from redislab.chaos.checks import Failure, SentinelChecks
+from redislab.chaos.checks import SentinelChecks
 from redislab.chaos.monitor import Monitor
-from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, start_probes
-from redislab.chaos.schedule import Action, Schedule, Setup
+from redislab.chaos.run import CONFIG, Run
+from redislab.chaos.schedule import Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
 from redislab.labs.core.writer import Write
-from redislab.labs.proxy.load import Request
+from redislab.labs.proxy.load import Load, Request
 from redislab.labs.stack.lab import StackLab
-from redislab.worlds.base import WorldError
 from redislab.worlds.floating_ip import ARP_TIMEOUT_SECONDS
+from redislab.worlds.sim.journal import BYTES_MAX
 
-_STEP_SECONDS = 0.5
-_SETTLE_STEP_SECONDS = 1.0
 # Allows for delayed VRRP advertisements and for one that is lost.
 _CLAIMED_SECONDS_MAX = 8.0
 # A Sentinel retries its script after 30 s, then after 60 and 120 more.
@@ -44,33 +40,25 @@ def stack_settle_seconds(setup: Setup) -> float:
     return setup.settle_seconds + _SCRIPT_SECONDS + ARP_TIMEOUT_SECONDS
 
 
-class StackRun:
-    """The execution of one schedule on a `StackLab`; see `redislab.chaos.run.Run`.
+class StackRun(Run):
+    """The execution of one schedule on a `StackLab`. Its writers are loads; it has no readers."""
 
-    Args:
-        schedule: The schedule to run.
-        world: The world to run it in.
-        keep_journal: Whether to keep all messages for later inspection (`sim`).
-        options: Further arguments for the lab.
+    lab: StackLab
+    writers: list[Load]
+    _step_seconds_real = 0.5
+    _journal_bytes_max = BYTES_MAX
 
-    Attributes:
-        lab: The lab, which runs until `close`.
-    """
+    @property
+    def loads(self) -> list[Load]:
+        """The clients, which are also the `writers`."""
+        return self.writers
 
-    def __init__(
-        self, schedule: Schedule, world: str = "sim", *, keep_journal: bool = False, **options: Any
-    ) -> None:
-        self.schedule = schedule.for_world(world)
-        self.failures: list[Failure] = []
-        self.notes: list[Failure] = []
-        self._world = world
-        self._began = time.perf_counter()
-        self._claimed_since: float | None = None
-        setup = schedule.setup
+    def _make_lab(self, options: dict[str, Any]) -> None:
+        setup = self.schedule.setup
         assert isinstance(setup, Setup), "the schedule is for a stack"
-        self._settle_seconds = stack_settle_seconds(setup)
-        if world == "sim":
-            options.setdefault("messages_max", None if keep_journal else 10_000)
+        self._setup = setup
+        self._claimed_since: float | None = None
+        self._sentinel_monitor: SentinelMonitor | None = None
         self.lab = StackLab(
             proxies=setup.proxies,
             shards=setup.shards,
@@ -80,78 +68,45 @@ class StackRun:
             down_after_ms=setup.down_after_ms,
             failover_timeout_ms=setup.failover_timeout_ms,
             garp_refresh_s=10,
-            world=cast("WorldName", world),
-            seed=schedule.seed,
+            world=cast("WorldName", self._world),
+            seed=self.schedule.seed,
             config=CONFIG,
             **options,
         )
-        self._monitor: Monitor | None = None
-        self._sentinel_monitor: SentinelMonitor | None = None
-        if world == "sim":
-            self._monitor = Monitor(self.lab, self.failures)
-            checks = {shard: SentinelChecks(self.failures, self.notes) for shard in self.lab.shards}
-            self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
-        self.loads = [self.lab.load("set", rate=setup.write_rate, at=at) for at in setup.clients]
-        self._probes = start_probes(self._monitor, setup)
 
-    def close(self) -> None:
-        """Close the lab."""
-        self.lab.close()
+    def _make_monitor(self) -> Monitor:
+        monitor = super()._make_monitor()
+        checks = {shard: SentinelChecks(self.failures, self.notes) for shard in self.lab.shards}
+        self._sentinel_monitor = SentinelMonitor(self.lab, self._setup, checks, self.failures)
+        return monitor
 
-    def run(self, on_action: Callable[[Action], object] = lambda _action: None) -> Report:
-        """Run the schedule and return the report, calling `on_action` before each action."""
-        lab, begun = self.lab, self.lab.now
-        for action in self.schedule.actions:
-            self._run_until(begun + action.at)
-            on_action(action)
-            if action.do == "power_off" and self._monitor is not None:
-                self._monitor.key_checker.power_off(action.a)
-            if action.do in {"kill", "power_off", "restart"} and self._sentinel_monitor is not None:
-                self._sentinel_monitor.on_exit(action.a)
-            try:
-                action.apply(lab)
-            except WorldError as failure:
-                self._fail(f"{action.code()}: {failure}")
-            self._check_nodes()
-        self._run_until(begun + self.schedule.seconds)
-        settled = self._settle()
-        for load in self.loads:
-            load.stop()
-        for probe in self._probes:
-            probe.stop()
-        terms = {shard: lab.master_history(shard) for shard in lab.shards}
-        lost = list(self._lost(terms)) if settled is not None else []
-        requests = [request for load in self.loads for request in load.requests]
-        return Report(
-            self.schedule,
-            self._world,
-            tuple(self.failures),
-            tuple(self.notes),
-            tuple(lost),
-            len(requests),
-            sum(request.ok for request in requests),
-            0,
-            sum(event.kind == "+elected-leader" for event in lab.events),
-            tuple(term for each in terms.values() for term in each),
-            settled,
-            self._settle_seconds,
-            lab.now - begun,
-            time.perf_counter() - self._began,
-        )
+    def _start_clients(self) -> None:
+        setup = self._setup
+        self.writers = [self.lab.load("set", rate=setup.write_rate, at=at) for at in setup.clients]
 
-    # -- internals -------------------------------------------------------------------------------
+    def _acknowledgments(self) -> list[bool]:
+        return [request.ok for load in self.loads for request in load.requests]
 
-    def _run_until(self, moment: float) -> None:
-        step = STEP_SECONDS.get(self._world, _STEP_SECONDS)
-        while self.lab.now < moment:
-            self.lab.run_for(min(step, moment - self.lab.now))
-            self._check_address()
-            self._check_nodes()
+    @property
+    def _settle_seconds(self) -> float:
+        return stack_settle_seconds(self._setup)
+
+    @property
+    def _failovers(self) -> int:
+        return sum(event.kind == "+elected-leader" for event in self.lab.events)
+
+    def _master_history(self) -> tuple[MasterTerm, ...]:
+        return tuple(term for shard in self.lab.shards for term in self.lab.master_history(shard))
+
+    def _act(self, action: Action) -> None:
+        if action.do in {"kill", "power_off", "restart"} and self._sentinel_monitor is not None:
+            self._sentinel_monitor.on_exit(action.a)
+        super()._act(action)
 
     def _check_nodes(self) -> None:
-        for monitor in (self._sentinel_monitor, self._monitor):
-            if monitor is not None:
-                monitor.check_nodes()
+        self._check_address()
+        if self._sentinel_monitor is not None:
+            self._sentinel_monitor.check_nodes()
 
     def _check_address(self) -> None:
         """Check that two proxies that can reach each other do not both hold the IP for long."""
@@ -168,35 +123,23 @@ class StackRun:
             self._fail(f"{' and '.join(holders)} hear each other, and both have the address")
             self._claimed_since = float("inf")
 
-    def _settle(self) -> float | None:
-        """Repair all faults and wait for recovery; return the seconds taken, or None on timeout."""
-        lab = self.lab
-        lab.heal()
-        for name in lab.nodes:
-            state = lab.backend.state(name)
-            if state == "paused":
-                lab.resume(name)
-            elif state != "running":
-                lab.restart(name)
-                self._check_nodes()
-        began, longest = lab.now, self._settle_seconds
-        while lab.now - began <= longest:
-            self._run_until(lab.now + _SETTLE_STEP_SECONDS)
-            now = lab.snapshot()
-            if now.settled and all(
-                any(each.ok and each.sent > began for each in load.requests[-5:])
-                for load in self.loads
-            ):
-                return lab.now - began
-        unsettled = [each.name for each in now.shards if not each.settled]
-        self._fail(
-            f"{longest:g} s after the last fault not all is well:"
-            f" shards {', '.join(unsettled) or 'ok'}, "
-            f"address at {', '.join(now.holders) or 'nobody'}"
-        )
-        return None
+    # -- final checks ----------------------------------------------------------------------------
 
-    def _lost(self, terms: dict[str, list[MasterTerm]]) -> Iterator[LostWrite]:
+    def _recovery_problem(self, since: float) -> str:
+        now = self.lab.snapshot()
+        if now.settled and all(
+            any(each.ok and each.sent > since for each in load.requests[-5:]) for load in self.loads
+        ):
+            return ""
+        unsettled = [each.name for each in now.shards if not each.settled]
+        return (
+            f"not all is well: shards {', '.join(unsettled) or 'ok'},"
+            f" address at {', '.join(now.holders) or 'nobody'}"
+        )
+
+    def _lost(self) -> list[LostWrite]:
+        terms = {shard: self.lab.master_history(shard) for shard in self.lab.shards}
+        found = []
         for load in self.loads:
             try:
                 gone = load.lost()
@@ -204,12 +147,16 @@ class StackRun:
                 self._fail(f"a shard does not answer in the end: {failure}")
                 continue
             for request in gone:
-                lost = self._explain(request, terms[request.shard])
+                lost = self._explain_request(request, terms[request.shard])
                 if lost.reason == "unexplained":
                     self._fail(str(lost))
-                yield lost
+                found.append(lost)
+        return found
 
-    def _explain(self, request: Request, terms: list[MasterTerm]) -> LostWrite:
+    def _check_replicas(self) -> None:
+        """Do nothing: the Sentinel lab's run compares replicas with their master."""
+
+    def _explain_request(self, request: Request, terms: list[MasterTerm]) -> LostWrite:
         """Explain a lost write from the servers that may have received it."""
         assert request.ended is not None, "the write was acknowledged"
         if self._monitor is not None:
@@ -219,6 +166,3 @@ class StackRun:
             write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node=name)
             found.append(explain_loss(write, terms))
         return next((each for each in found if each.reason != "unexplained"), found[0])
-
-    def _fail(self, message: str) -> None:
-        self.failures.append(Failure(self.lab.now, message))
