@@ -204,7 +204,7 @@ class _Run:
             return _Socket(self, *opened, timeout=connection.socket_timeout)
 
         base = blocking_connections(driver, options)
-        connection = type("LabConnection", (base,), {"_connect": connect})
+        connection = type("LabConnection", (base,), {"open_socket": connect})
         return stock_client(connection, options.pop("host"), options.pop("port"), options)
 
 

@@ -1,17 +1,14 @@
-"""Close the redis-py clients that a world owns: blocking, asyncio and cluster clients.
-
-This uses redis-py's private names, because it has no public way to close a client from outside the
-client's loop.
-"""
+"""Close the redis-py clients that a world owns: blocking, asyncio and cluster clients."""
 
 from __future__ import annotations
 
-import contextlib
 from typing import Any
 
 import redis
 import redis.asyncio
 
+from redislab import redis_adapter
+from redislab.redis_adapter import connections_of as connections_of  # noqa: PLC0414
 from redislab.worlds.base import AnyClient
 
 
@@ -38,23 +35,5 @@ def close_client(client: AnyClient) -> None:
     """Close a client's connections, whichever loop they belong to."""
     if isinstance(client, redis.Redis):
         client.close()
-        return
-    if isinstance(client, redis.asyncio.RedisCluster):
-        client._initialize = True  # as after `aclose`; otherwise it warns when collected
-        manager: Any = client.nodes_manager
-        manager.default_node = None  # the same for redis-py 8.2
-    for connection in connections_of(client):
-        writer = connection._writer
-        if writer is not None and not writer._loop.is_closed():
-            # Its loop may have been closed since the check.
-            with contextlib.suppress(RuntimeError):
-                writer._loop.call_soon_threadsafe(connection._close)
-
-
-def connections_of(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -> list[Any]:
-    """Return all connections that an asyncio client has created."""
-    if isinstance(client, redis.asyncio.RedisCluster):
-        nodes = [*client.get_nodes(), *client.nodes_manager.startup_nodes.values()]
-        return [connection for node in nodes for connection in node._connections]
-    pool: Any = client.connection_pool
-    return [*pool._available_connections, *pool._in_use_connections]
+    else:
+        redis_adapter.close_threadsafe(client)

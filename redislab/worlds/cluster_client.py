@@ -18,16 +18,16 @@ import asyncio
 import time
 from collections.abc import Mapping
 from random import Random
-from types import MethodType, SimpleNamespace
+from types import SimpleNamespace
 from typing import Any
 
 import redis
 import redis.asyncio
-from redis.cluster import ClusterPipeline, ClusterPubSub, PipelineStrategy, RedisCluster
+from redis.cluster import ClusterPubSub, RedisCluster
 from redis.connection import ConnectionPool
 from redis.retry import Retry
 
-from redislab.worlds.rebinding import methods_with_globals, subclass_with_globals, with_globals
+from redislab import redis_adapter
 from redislab.worlds.sim.blocking import time_module
 from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
 
@@ -66,7 +66,7 @@ def cluster_client(
     client: Any = _sim_cluster_class(connection.sim_driver).from_url(
         url, connection_pool_class=Pool, **plain
     )
-    _adapt_manager(
+    redis_adapter.adapt_nodes_manager(
         client.nodes_manager, time_module(connection.sim_driver), connection.sim_driver.random
     )
     backoff = SeededBackoff(connection.sim_driver.random)
@@ -84,12 +84,11 @@ def async_cluster_client(
     """Return an asyncio cluster client, patched because it takes no connection class argument."""
     random = Random(f"cluster client/{seed}")
     client = redis.asyncio.RedisCluster(host, port, **options)
-    for name, method in methods_with_globals(type(client), random=random).items():
-        setattr(client, name, MethodType(method, client))  # callers get the stock class
+    redis_adapter.seed_async_cluster(client, random)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
-    _adapt_manager(client.nodes_manager, _LOOP_CLOCK, random)
+    redis_adapter.adapt_nodes_manager(client.nodes_manager, _LOOP_CLOCK, random)
     return client
 
 
@@ -102,37 +101,17 @@ class _SimPubSub(ClusterPubSub):
             self.reinitialize_shard_subscriptions()  # type: ignore[no-untyped-call]
 
 
-def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None:
-    """Make a client's `NodesManager` time its refreshes by `clock` and pick nodes by `random`."""
-    for part in (manager, manager.read_load_balancer):
-        part.__class__ = subclass_with_globals(type(part), time=clock, random=random)
-    # The blocking client has made its first refresh by the wall clock.
-    if getattr(manager, "_last_refresh_at", None) is not None:
-        manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
-
-
 def _sim_cluster_class(driver: Driver) -> type[RedisCluster]:
     """Return a blocking cluster client class that waits in virtual time."""
-    clock = time_module(driver)
+    base = redis_adapter.cluster_class(time_module(driver), driver.random, _SimPubSub)
 
-    class SimPipeline(ClusterPipeline):
-        """A pipeline that waits in virtual time when it retries failed commands individually."""
-
-        __init__ = with_globals(
-            ClusterPipeline.__init__,
-            PipelineStrategy=subclass_with_globals(PipelineStrategy, time=clock),
-        )
-        _execute_command = with_globals(ClusterPipeline._execute_command, time=clock)
-
-    class SimCluster(subclass_with_globals(RedisCluster, time=clock, random=driver.random)):  # type: ignore[misc]
+    class SimCluster(base):  # type: ignore[misc,valid-type]
         """redis-py's `RedisCluster`, running on the virtual clock."""
 
         sim_driver = driver
-        pipeline = with_globals(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
-        pubsub = with_globals(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
 
         def set_retry(self, retry: Retry) -> None:
             """Set the retry policy, so that transactions back off in virtual time."""
-            self.retry = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
+            self.retry = SimRetry(driver, *redis_adapter.policy_of(retry))
 
     return SimCluster

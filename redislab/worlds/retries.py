@@ -6,6 +6,7 @@ from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import AbstractBackoff
 from redis.retry import Retry
 
+from redislab import redis_adapter
 from redislab.worlds.base import CLIENT_RETRIES
 
 
@@ -17,5 +18,4 @@ def set_async_retry(options: dict[str, Any], backoff: AbstractBackoff) -> None:
     """
     retry = options.setdefault("retry", AsyncRetry(backoff, CLIENT_RETRIES))
     if isinstance(retry, Retry):
-        errors: Any = retry._supported_errors
-        options["retry"] = AsyncRetry(retry._backoff, retry._retries, errors)
+        options["retry"] = AsyncRetry(*redis_adapter.policy_of(retry))

@@ -15,6 +15,7 @@ import zlib
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from redislab import redis_adapter
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import bulks
 
@@ -44,20 +45,15 @@ class TrafficRecorder:
     def attach(self, client: redis.Redis, on_send: TrafficCallback) -> None:
         """Report a client's traffic to a callback. The client must not have connected yet."""
         pool: Any = client.connection_pool
-        recorder = self
 
-        def connect(connection: Any) -> Any:
-            recorder._connection_count += 1
-            connection_id = recorder._connection_count
+        def connect(open_socket: Callable[[], Any]) -> _RecordingSocket:
+            self._connection_count += 1
+            connection_id = self._connection_count
             on_send(connection_id, b"")
-            return _RecordingSocket(
-                base_class._connect(connection), lambda data: on_send(connection_id, data)
-            )
+            return _RecordingSocket(open_socket(), lambda data: on_send(connection_id, data))
 
-        base_class = pool.connection_class
-        pool.connection_class = type(
-            f"Heard{base_class.__name__}", (base_class,), {"_connect": connect}
-        )
+        base = pool.connection_class
+        pool.connection_class = redis_adapter.with_socket(base, f"Heard{base.__name__}", connect)
 
 
 class _RecordingSocket:

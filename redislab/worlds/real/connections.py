@@ -7,26 +7,25 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 
-import redis
-import redis.asyncio
-
+from redislab import redis_adapter
 from redislab.worlds.real.loop_thread import OWNER
 from redislab.worlds.real.routes import Route
 
 Dial = Callable[[str, int], Route | None]
 
 
-class RoutedConnection(redis.Connection):
+class RoutedConnection(redis_adapter.Connection):
     """A redis-py connection that follows its host's route to the node."""
 
     dial: Dial
 
-    def _connect(self) -> socket.socket:
+    def open_socket(self) -> socket.socket:
+        """Return a socket that is connected along the route."""
         route = self.dial(self.host, self.port)
         if route is None:
-            return super()._connect()  # type: ignore[no-untyped-call,no-any-return]
+            return cast("socket.socket", super().open_socket())
         sock = socket.create_connection(route.address, self.socket_connect_timeout, route.local)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         sock.settimeout(self.socket_timeout)
@@ -34,29 +33,32 @@ class RoutedConnection(redis.Connection):
         return sock
 
 
-class RoutedAsyncConnection(redis.asyncio.Connection):
+class RoutedAsyncConnection(redis_adapter.AsyncConnection):
     """A redis-py asyncio connection that follows its host's route to the node."""
 
     dial: Dial
     _route: Route | None = None
 
-    def _connection_arguments(self) -> dict[str, Any]:
+    def stream_arguments(self) -> dict[str, Any]:
+        """Look up the route, and return its addresses."""
         self._route = route = self.dial(self.host, self.port)
         if route is None:
-            return {**super()._connection_arguments()}
+            return super().stream_arguments()
         host, port = route.address
         return {"host": host, "port": port, "local_addr": route.local}
 
-    async def _connect(self) -> None:
+    async def open_stream(self) -> None:
+        """Connect along the route."""
         # On the world's own loop, it would otherwise be routed as a connection of the host
         # "client".
         token = OWNER.set(None)
         try:
-            await super()._connect()  # type: ignore[no-untyped-call]
+            await super().open_stream()
         finally:
             OWNER.reset(token)
-        if self._route is not None and self._writer is not None:
-            self._route.on_connect(self._writer.transport)
+        transport = redis_adapter.transport_of(self)
+        if self._route is not None and transport is not None:
+            self._route.on_connect(transport)
 
 
 def routed(base: type[Any], dial: Dial) -> type[Any]:

@@ -21,8 +21,8 @@ import redis.asyncio.lock
 import redis.client
 import redis.lock
 
+from redislab import redis_adapter
 from redislab.worlds import progress
-from redislab.worlds.rebinding import with_globals
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.threads import THREADS_ADVICE
 from redislab.worlds.sim.waits import user_code_can_run
@@ -102,7 +102,7 @@ def _data_attribute(obj: Any, name: str) -> Any:
 
 
 def _on_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
-    return with_globals(original, time=time_module(driver))(*args, **kwargs)
+    return redis_adapter.with_clock(original, time_module(driver))(*args, **kwargs)
 
 
 class _WatchDelayError(Exception):
@@ -113,7 +113,7 @@ async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwa
     def leave(seconds: float) -> None:
         raise _WatchDelayError(seconds)
 
-    attempt = with_globals(original, time=SimpleNamespace(**vars(time) | {"sleep": leave}))
+    attempt = redis_adapter.with_clock(original, SimpleNamespace(**vars(time) | {"sleep": leave}))
     while True:
         try:
             return await attempt(*args, **kwargs)
@@ -231,7 +231,7 @@ def _acquire(driver: Driver, original: Any, lock: Any, /, *args: Any, **kwargs: 
         driver.sleep(seconds)
 
     clock.sleep = sleep
-    acquire = with_globals(original, mod_time=clock, uuid=_uuid_module(driver))
+    acquire = redis_adapter.lock_acquire(original, clock, _uuid_module(driver))
     with progress.timed("waiting for a lock", driver.loop.time):
         return acquire(lock, *args, **kwargs)
 
@@ -248,7 +248,7 @@ async def _acquire_async(
         await asyncio.sleep(seconds)
 
     checked = SimpleNamespace(**vars(asyncio) | {"sleep": sleep})
-    acquire = with_globals(original, asyncio=checked, uuid=_uuid_module(driver))
+    acquire = redis_adapter.async_lock_acquire(original, checked, _uuid_module(driver))
     wait.task = asyncio.current_task()
     try:
         return await acquire(lock, *args, **kwargs)

@@ -23,11 +23,10 @@ from random import Random
 from typing import Any, TypeVar
 
 import redis.asyncio
-from redis._parsers import _RESP2Parser, _RESP3Parser
 from redis.backoff import AbstractBackoff
-from redis.connection import Connection, PythonRespSerializer
 from redis.retry import Retry
 
+from redislab import redis_adapter
 from redislab.worlds import progress
 from redislab.worlds.base import CLIENT_RETRIES
 from redislab.worlds.forks import ForkGuard
@@ -256,16 +255,10 @@ class BlockingSocket:
         return task.result()[0]
 
 
-class SimConnection(Connection):
+class SimConnection(redis_adapter.PythonConnection):
     """redis-py's connection over a `BlockingSocket`."""
 
     sim_driver: Driver
-
-    def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
-        # The default is RESP2 in redis-py 7, and RESP3 from 8 on.
-        protocol = options.get("protocol") or vars(redis.connection)["DEFAULT_RESP_VERSION"]
-        parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
-        super().__init__(parser_class=parser, **options)  # type: ignore[no-untyped-call]
 
     @property  # type: ignore[override]
     def next_health_check(self) -> float:
@@ -294,18 +287,16 @@ class SimConnection(Connection):
         The pool calls this without a timeout before each command; that check takes no virtual time.
         """
         waits = timeout != _NO_WAIT
-        sock: Any = self._sock
+        sock = redis_adapter.socket_of(self)
         if not waits and sock is not None and not sock.pending:
-            return bool(self._parser._buffer.unread_bytes())
+            return self.has_unread_bytes()
         return bool(super().can_read(timeout if waits else 0))
 
-    def _connect(self) -> BlockingSocket:
+    def open_socket(self) -> BlockingSocket:
+        """Return a new socket of the simulated network."""
         sock = BlockingSocket(self.sim_driver, self.host, self.port, self.socket_connect_timeout)
         sock.settimeout(self.socket_timeout)
         return sock
-
-    def _construct_command_packer(self, packer: Any) -> Any:
-        return packer or PythonRespSerializer(self._buffer_cutoff, self.encoder.encode)
 
 
 class SeededBackoff(AbstractBackoff):
@@ -337,7 +328,7 @@ class SimRetry(Retry):
 
     def __deepcopy__(self, memo: object) -> SimRetry:
         # redis-py deep-copies the policy for each connection, but the driver must stay shared.
-        return SimRetry(self._driver, self._backoff, self._retries, self._supported_errors)
+        return SimRetry(self._driver, *redis_adapter.policy_of(self))
 
     def call_with_retry(
         self,
@@ -347,12 +338,13 @@ class SimRetry(Retry):
         with_failure_count: bool = False,
     ) -> T:
         """Call `do` until it succeeds or the retries are used up."""
-        self._backoff.reset()  # type: ignore[no-untyped-call]
+        backoff, retries, errors = redis_adapter.policy_of(self)
+        backoff.reset()  # type: ignore[no-untyped-call]
         failures = 0
         while True:
             try:
                 return do()
-            except self._supported_errors as failure:
+            except errors as failure:
                 if is_retryable is not None and not is_retryable(failure):
                     raise
                 failures += 1
@@ -360,9 +352,9 @@ class SimRetry(Retry):
                     fail(failure, failures)
                 else:
                     fail(failure)
-                if 0 <= self._retries < failures:
+                if 0 <= retries < failures:
                     raise
-                seconds = self._backoff.compute(failures)
+                seconds = backoff.compute(failures)
                 if seconds > 0:
                     self._driver.wait(lambda: False, seconds)
 
@@ -370,7 +362,7 @@ class SimRetry(Retry):
 def blocking_connections(driver: Driver, options: dict[str, Any]) -> type[SimConnection]:
     """Return a connection class that drives the simulation, and set `options["retry"]`."""
     retry: Retry = options.pop("retry", None) or Retry(SeededBackoff(driver.random), CLIENT_RETRIES)
-    options["retry"] = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
+    options["retry"] = SimRetry(driver, *redis_adapter.policy_of(retry))
     return type("SimConnection", (SimConnection,), {"sim_driver": driver})
 
 
@@ -383,13 +375,13 @@ def asyncio_connections(
     return type("SimAsyncConnection", (base,), {"sim_driver": driver})
 
 
-class _ConfinedConnection(redis.asyncio.Connection):
+class _ConfinedConnection(redis_adapter.AsyncConnection):
     """An asyncio connection that only connects on a `SimLoop`, so it cannot reach real ports."""
 
-    async def _connect(self) -> None:
+    async def open_stream(self) -> None:
         if not isinstance(asyncio.get_running_loop(), SimLoop):
             raise RuntimeError(_OUTSIDE_LOOP_MESSAGE)  # noqa: TRY004 - this is not an argument type error
-        await super()._connect()  # type: ignore[no-untyped-call]
+        await super().open_stream()
 
 
 class _AsyncConnection(_ConfinedConnection):
@@ -397,10 +389,10 @@ class _AsyncConnection(_ConfinedConnection):
 
     sim_driver: Driver
 
-    async def _connect(self) -> None:
+    async def open_stream(self) -> None:
         process = self.sim_driver.context()[CURRENT]
         token = CURRENT.set(process)
         try:
-            await super()._connect()
+            await super().open_stream()
         finally:
             CURRENT.reset(token)
