@@ -111,3 +111,8 @@ def test_every_example_of_the_readme_runs(python):
 def test_clients_behave_the_same(python, name):
     done = python(PROGRAMS[name])
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_the_contract_of_the_adapter_holds(python):
+    done = python("import runpy; runpy.run_module('tests.versions.contract', run_name='__main__')")
+    assert (done.returncode, done.stderr) == (0, "")
