@@ -23,6 +23,12 @@ repos:
         language: system
         types: [python]
         pass_filenames: false
+      - id: import-linter
+        name: import-linter
+        entry: .venv/bin/lint-imports --no-cache
+        language: system
+        files: ^(redislab/.*\.py|\.importlinter)$
+        pass_filenames: false
       - id: javascript
         name: ESLint and tsc
         entry: .venv/bin/python -m book.tools.jslint

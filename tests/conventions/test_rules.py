@@ -1,8 +1,13 @@
-"""Static checks of the project's conventions: determinism, import layers, and file hygiene."""
+"""Static checks of the project's conventions: determinism, imports, and file hygiene."""
 
 import ast
 import re
+import subprocess
+import sys
+from configparser import ConfigParser
+from graphlib import CycleError, TopologicalSorter
 
+import grimp
 import pytest
 
 from tests.conventions.tree import ROOT, project_files, relative_name, syntax_tree
@@ -26,39 +31,6 @@ NONDETERMINISTIC_APIS = {
     "uuid": {"uuid1", "uuid4"},
     "os": {"urandom", "getrandom"},
     "datetime": {"now", "utcnow", "today"},
-}
-
-ALLOWED_IMPORTS = {
-    "wire": set(),
-    "engine": {"wire"},
-    "server": {"engine", "wire"},
-    "sentinel": {"server", "engine", "wire"},
-    "cluster": {"server", "engine", "wire"},
-    "ring": {"server", "engine", "wire"},
-    "benchmark": {"wire"},
-    "worlds": {"ring", "cluster", "sentinel", "server", "engine", "wire"},
-    "labs": {"worlds", "benchmark", "ring", "cluster", "sentinel", "server", "engine", "wire"},
-    "choosing": set(),
-    "chaos": {"labs", "worlds", "ring", "cluster", "sentinel", "server", "engine", "wire"},
-    "views": {
-        *("choosing", "chaos", "labs", "worlds", "benchmark", "ring", "cluster", "sentinel"),
-        *("server", "engine", "wire"),
-    },
-    "sheets": {
-        *("choosing", "views", "labs", "worlds", "ring", "cluster", "sentinel"),
-        *("server", "engine", "wire"),
-    },
-    "attached": {
-        *("views", "labs", "worlds", "benchmark", "ring", "cluster", "sentinel"),
-        *("server", "engine", "wire"),
-    },
-}
-
-ALLOWED_UPWARD_IMPORTS = {
-    # `lab.view()` is where readers expect a lab's view; it imports the view lazily.
-    ("labs", "views"),
-    # The same applies to the diagram of a chaos run.
-    ("chaos", "views"),
 }
 
 LINES_MAX = 600
@@ -94,25 +66,6 @@ def _banned(module: str, attribute: str) -> bool:
     return attribute != "Random" if names is None else attribute in names
 
 
-def imported_subpackages(module: ast.Module, package: str) -> list[tuple[int, str]]:
-    """Return the line and name of each redislab subpackage that a file in `package` imports."""
-    found = []
-    for node in ast.walk(module):
-        names = []
-        if isinstance(node, ast.Import):
-            names = [entry.name for entry in node.names]
-        elif isinstance(node, ast.ImportFrom) and node.level == 0:
-            names = [f"{node.module}.{entry.name}" for entry in node.names]
-        elif isinstance(node, ast.ImportFrom):
-            base = package.split(".")[: -(node.level - 1) or None]
-            names = [".".join([*base, node.module or "", entry.name]) for entry in node.names]
-        for full in names:
-            parts = full.split(".")
-            if parts[0] == "redislab" and len(parts) > 1:
-                found.append((node.lineno, parts[1]))
-    return found
-
-
 def test_determinism_check_detects_clocks_and_global_randomness():
     module = ast.parse(
         "import time, random as r\nfrom time import sleep\nfrom datetime import datetime\n"
@@ -137,45 +90,34 @@ def test_node_code_uses_no_system_clock_or_global_randomness():
     assert violations == []
 
 
-def test_imports_follow_the_package_layers():
-    violations = []
-    for path in project_files(".py", under="redislab"):
-        parts = path.relative_to(ROOT / "redislab").parts
-        subpackage = parts[0]
-        if len(parts) == 1 or subpackage not in ALLOWED_IMPORTS:
-            continue
-        package = ".".join(["redislab", *parts[:-1]])
-        for line, other in imported_subpackages(syntax_tree(path), package):
-            if (
-                other == subpackage
-                or other in ALLOWED_IMPORTS[subpackage]
-                or (subpackage, other) in ALLOWED_UPWARD_IMPORTS
-            ):
-                continue
-            if other in ALLOWED_IMPORTS or (ROOT / "redislab" / f"{other}.py").exists():
-                violations.append(f"{relative_name(path)}:{line} imports redislab.{other}")
-    assert violations == []
+def test_annotations_follow_the_contracts_between_packages(tmp_path):
+    """`lint-imports` can leave out imports for annotations only in all contracts or in none."""
+    config = ConfigParser()
+    config.read(ROOT / ".importlinter", encoding="utf-8")
+    config.remove_option("importlinter", "exclude_type_checking_imports")
+    for within_a_package in ("labs", "views", "worlds", "cycles"):
+        assert config.remove_section(f"importlinter:contract:{within_a_package}")
+    # The return type of `lab.view()`, and the names that `redislab` exports lazily.
+    config["importlinter:contract:packages"]["ignored_imports"] = (
+        "\nredislab.labs.** -> redislab.views.**\nredislab -> redislab.**"
+    )
+    path = tmp_path / "contracts.ini"
+    with path.open("w", encoding="utf-8") as file:
+        config.write(file)
+    lint = "from importlinter.cli import lint_imports_command as lint; lint()"
+    command = [sys.executable, "-c", lint, "--no-cache", "--config", path]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, encoding="utf-8", check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_every_subpackage_has_a_layer():
-    subpackages = {
-        path.name
-        for path in (ROOT / "redislab").iterdir()
-        if path.is_dir() and (path / "__init__.py").exists()
-    }
-    assert subpackages <= set(ALLOWED_IMPORTS)
-
-
-def test_only_the_engine_imports_fakeredis():
-    violations = [
-        f"{relative_name(path)}:{node.lineno}"
-        for path in project_files(".py", under="redislab")
-        for node in ast.walk(syntax_tree(path))
-        if isinstance(node, ast.Import | ast.ImportFrom)
-        and "fakeredis" in f"{getattr(node, 'module', '')} {[e.name for e in node.names]}"
-        and not relative_name(path).startswith("redislab/engine/")
-    ]
-    assert violations == []
+def test_no_modules_import_each_other_at_run_time():
+    """import-linter compares whole subpackages, so it cannot check this for all of `server`."""
+    graph = grimp.build_graph("redislab", exclude_type_checking_imports=True, cache_dir=None)
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    try:
+        TopologicalSorter(imports).prepare()
+    except CycleError as error:
+        pytest.fail(" imports ".join(reversed(error.args[1])))
 
 
 def test_no_file_exceeds_the_line_limit():
