@@ -10,4 +10,8 @@ replicas to orphaned masters. `membership.py` ties the state, the node and its l
 `links.py` has the bus connections, and `announced.py` the address that a node announces. `node.py`
 is the server, `guard.py` checks each command for redirects, and `commands.py` and `slotcommands.py`
 implement CLUSTER. `nodesfile.py` reads and writes `nodes.conf`.
+
+`host.py` is what the cluster logic needs from its server, and `timing.py` has its constants.
+`command_overrides.py` has the server commands that differ in cluster mode, `keyslots.py` finds the
+keys of a slot, and `main.py` is `redislab server`.
 """

@@ -6,14 +6,21 @@ with its spec from `command_specs/`. A handler returns its reply as encoded byte
 to the socket; scripts read the same bytes.
 
 `environment.py` defines what the outside world provides to a node: clock, random source, log and
-disk. `system.py` wraps platform-specific calls with their Windows fallbacks, `tls.py` sets up
-encrypted connections, and `windows_files.py` works around Windows refusing to rename open files.
-`timers.py` has timers that drain pending socket reads before a timeout fires. `host.py` defines
-what Sentinel and Cluster need from their node.
+disk. `host.py` defines what Sentinel and Cluster need from their node. `main.py` runs a node as a
+process, with the real disk of `files.py` or `windows_files.py`, the platform-specific calls of
+`system.py`, and `gc_tuning.py`.
+
+- Life cycle: `listeners.py`, `tls.py`, `cron.py`, `timers.py`, `eviction.py`, `shutdown.py`,
+  `exits.py` and `panic.py`.
+- Commands: `transactions.py`, `blocking.py`, `pubsub.py` with the keyspace notifications of
+  `events.py`, `migrate.py` with `migratesockets.py`, `administration.py`, `debug.py` with
+  `digest.py`, and the stubs of `unsupported.py`. They share `arguments.py` and `names.py`.
+- Introspection: `info.py`, `stats.py`, `log.py`, `slowlog.py`, `latency.py`, `monitor.py`,
+  `commandinfo.py`, `help.py` and `streamhelp.py`.
 
 Four subpackages take part in request handling: `configuration/` (redis.conf and CONFIG), `access/`
 (ACL users), `clients/` and `scripting/`. Two more consume a node's writes, fed by `propagation.py`:
-`replication/` and `persistence/`.
+`replication/` and `persistence/`. `outbox.py` holds replies back until their writes are logged.
 """
 
 from redislab.server.node import Environment, Node

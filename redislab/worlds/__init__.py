@@ -1,19 +1,17 @@
 """The three worlds (backends) that run nodes: `sim`, `live` and `redis`.
 
 Read `base.py` first: it defines the interface that labs depend on. `common.py` has the code that
-all three share, and `sim/` is the simulator. `real/world.py` has the code that the two real worlds
-share: `real/live.py` runs redislab nodes on one background thread, `real/processes.py` starts the
-real programs, and one lab can mix both. `programs.py` finds the real server and detects its
-version.
+all three share. `sim/` is the simulator, and `real/` has the two worlds that use real time and real
+sockets. Neither imports the other at run time.
 
-In the real worlds, `real/ports.py` allocates ports that another program's connections cannot take
-in the meantime, and `real/routes.py` routes connections between hosts. Network faults are injected
-by `real/relay.py`. `proxies.py` and `cluster_client.py` support proxies and cluster clients.
-`provided.py` runs a lab's functions as scripts for its nodes, and `floating_ip.py` models a
-floating IP address.
+`nodes.py` and `proxies.py` turn a node's spec into a configuration file, and `programs.py` finds
+the real programs and detects their versions. `provided.py` runs a lab's functions as scripts for
+its nodes, and `floating_ip.py` models a floating IP address.
 
-`clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py` reports the
-progress of long runs.
+`cluster_client.py`, `retries.py` and `client_cleanup.py` create, configure and close redis-py
+clients. `clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py`
+reports the progress of long runs. `forks.py` keeps forked children away from a lab, and `tasks.py`
+cancels asyncio tasks.
 """
 
 from __future__ import annotations

@@ -139,6 +139,17 @@ def test_every_module_has_a_docstring():
     assert undocumented == []
 
 
+@pytest.mark.parametrize(
+    "package", ["chaos", "cluster", "server", "worlds", "worlds/real", "worlds/sim"]
+)
+def test_package_docstring_names_exactly_its_files(package):
+    folder = ROOT / "redislab" / package
+    docstring = ast.get_docstring(syntax_tree(folder / "__init__.py"))
+    files = {path.name for path in folder.glob("*.py")} - {"__init__.py"}
+    subpackages = {f"{path.parent.name}/" for path in folder.glob("*/__init__.py")}
+    assert set(re.findall(r"`(\w+(?:\.py|/))`", docstring)) == files | subpackages
+
+
 def test_no_todo_markers_remain():
     marker = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
     hits = [

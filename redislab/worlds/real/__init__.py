@@ -1,1 +1,14 @@
-"""The `live` and `redis` worlds, which use real time and real sockets. Start with `world.py`."""
+"""The `live` and `redis` worlds, which use real time and real sockets.
+
+Start with `world.py`, the base class of the worlds in `live.py` and `processes.py`. They differ in
+their default kind of node, and one lab can mix kinds. `factory.py` creates either an
+`in_process_node.py` node, which runs on the thread of `loop_thread.py`, or a `process_node.py`
+node. `node.py` is the base class of both.
+
+`ports.py` allocates ports, and `routes.py` routes connections between hosts, through `relay.py` if
+network faults are to be injected. `connections.py` makes redis-py follow those routes, and
+`socket_owner.py` finds the node that a connection comes from.
+
+`workspace.py` is the world's temporary directory, which `watchdog.py` removes if this process dies.
+`datafiles.py` and `logs.py` read what nodes write there, and `journal.py` records the events.
+"""

@@ -4,7 +4,8 @@ Read in this order: `hosts.py` (which host owns an event), `loop.py` (the clock 
 `network.py`, `faults.py` and `link.py` (the network), `dial.py`, `listeners.py`, `flow.py` and
 `transport.py` (TCP), `errors.py` (socket errors), `work.py` (CPU time), `medium.py` and `disk.py`
 (disks and power failures), `journal.py`, `client.py` (redis-py connections), `blocking.py`
-(redis-py's own waits), `world.py` and `clock.py` (the interface for user code).
+(redis-py's own waits), `world.py` and `clock.py` (the interface for user code). `waits.py` detects
+deadlocks, `threads.py` keeps a simulation to one thread, and `interrupt.py` handles Ctrl-C.
 """
 
 from redislab.worlds.sim.faults import Faults
