@@ -146,10 +146,13 @@ class Result(_Statistics):
         return self.throughput * self.mean_ms / 1000.0
 
     def to_dict(self) -> dict[str, Any]:
-        """Return JSON-compatible data, with the summary and without the password."""
+        """Return JSON-compatible data, with the summary and without passwords."""
+        settings = self.settings.to_dict() | {"password": None}
+        if settings["tls"] is not None:
+            settings["tls"]["key_password"] = None
         return {
             "title": self.title,
-            "settings": self.settings.to_dict() | {"password": None},
+            "settings": settings,
             "requests": self.requests,
             "duration_s": self.duration_s,
             "summary": self.summary(),
