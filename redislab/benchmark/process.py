@@ -29,6 +29,7 @@ from redislab.benchmark.results import Result, Window, merge_results, merge_wind
 from redislab.benchmark.settings import (
     BenchmarkError,
     ConnectError,
+    ConnectionClosedError,
     ReplyError,
     Settings,
     settings_for,
@@ -37,7 +38,10 @@ from redislab.benchmark.settings import (
 
 STOP_TIMEOUT_S = 10.0
 POLL_SECONDS = 0.05  # the polling interval if the event loop has no `add_reader`
-_ERRORS = {error.__name__: error for error in (BenchmarkError, ConnectError, ReplyError)}
+_ERRORS = {
+    error.__name__: error
+    for error in (BenchmarkError, ConnectError, ConnectionClosedError, ReplyError)
+}
 
 
 def run(

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import socket
+from threading import Thread
+
+import pytest
+
 from redislab import benchmark
 from redislab.benchmark.settings import Tls, settings_for
 
@@ -15,3 +20,17 @@ def test_serialized_result_has_no_passwords() -> None:
     assert "secret" not in result.to_json()
     assert benchmark.Result.from_json(result.to_json()).settings.tls == Tls(key="client.key")
     assert settings.to_dict()["tls"]["key_password"] == "key-secret"  # the worker needs it
+
+
+def test_hang_up_during_the_handshake_raises_connect_error() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def hang_up() -> None:
+            with listener.accept()[0] as connection:
+                connection.recv(1024)
+
+        server = Thread(target=hang_up, daemon=True)
+        server.start()
+        with pytest.raises(benchmark.ConnectError, match="Server closed the connection"):
+            benchmark.run("SET", port=listener.getsockname()[1], db=1, clients=1)
+        server.join()
