@@ -4,6 +4,7 @@ A member of a lab without a leading underscore is public and documented. In read
 
 - `core/`: the `Lab` base class (`lab.py`), with time control, network faults and writer clients.
 - `scenarios/`: recording the actions on a lab, and replaying them on a new one.
+- `writer_lab.py`: the base class of labs with `writer()` and no proxies.
 - `single.py`, `caches.py`: one server, and several independent ones.
 - `replication/`: a master and its replicas.
 - `failover.py`: the base class of `sentinel/` and `cluster/`, which fail over automatically.

@@ -214,7 +214,7 @@ class ProxyLab(RecordedLab):
         """
         from redislab.benchmark import settings_for
 
-        name = self._node_or_proxy(node)
+        name = self._node_or_default(node)
         reason = (
             rejection_reason(settings_for(test, **options).workload.request)
             if _is_proxy(name)
@@ -226,11 +226,11 @@ class ProxyLab(RecordedLab):
 
     def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
         """Run `redislab benchmark` and return its output. The default node is the first proxy."""
-        return super().benchmark(*args, node=self._node_or_proxy(node))
+        return super().benchmark(*args, node=self._node_or_default(node))
 
     def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return redis-cli's output. The default node is the first proxy."""
-        return super().cli(command, self._node_or_proxy(node), password=password)
+        return super().cli(command, self._node_or_default(node), password=password)
 
     # -- fault injection -------------------------------------------------------------------------
 
@@ -255,7 +255,7 @@ class ProxyLab(RecordedLab):
             OSError: The proxy does not respond.
             ValueError: The node is not a proxy.
         """
-        handle = self.find(self._node_or_proxy(proxy))
+        handle = self.find(self._node_or_default(proxy))
         if not _is_proxy(handle.name):
             raise ValueError(f"{handle.name} is no proxy, and has no such statistics")
         data: dict[str, Any] = json.loads(
@@ -341,7 +341,7 @@ class ProxyLab(RecordedLab):
         """The name of the node or address that clients connect to by default."""
         return self.proxies[0].name
 
-    def _node_or_proxy(self, node: NodeRef | None) -> str:
+    def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the first proxy if `node` is None."""
         return (self.proxies[0] if node is None else self.find(node)).name
 

@@ -174,7 +174,7 @@ class ReplicationLab(RecordedLab):
         super().__init__(arguments, password=password, **options)
         check_writable(config, replicas)
         self._directives = directives
-        self._writers: dict[str, redis.Redis] = {}
+        self._batch_clients: dict[str, redis.Redis] = {}
         self._written = 0
         with self._starting_up():
             upstream: NodeHandle | None = None
@@ -322,8 +322,8 @@ class ReplicationLab(RecordedLab):
         on_step: Callable[[], object] | None,
     ) -> int:
         master = str(self.master)
-        if master not in self._writers:
-            self._writers[master] = self.client(master)
+        if master not in self._batch_clients:
+            self._batch_clients[master] = self.client(master)
         # Random digits keep the data set from compressing to almost nothing.
         digits = Random(f"values/{self.seed}").getrandbits(4 * value_bytes)
         value = f"{digits:0{value_bytes}x}".encode()
@@ -334,7 +334,7 @@ class ReplicationLab(RecordedLab):
             elapsed = seconds * number / steps
             if began + elapsed > self._horizon:
                 break
-            pipeline = self._writers[master].pipeline(transaction=False)
+            pipeline = self._batch_clients[master].pipeline(transaction=False)
             for _ in range(
                 before + round(bytes_per_second * elapsed / command_bytes) - self._written
             ):

@@ -365,7 +365,7 @@ class StackLab(ProxyLab):
     def _ejection_enabled(self) -> bool:
         return self._auto_eject
 
-    def _node_or_proxy(self, node: NodeRef | None) -> str:
+    def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the virtual IP's holder if `node` is None."""
         holders = self.holders or list(self._pools)
         return holders[-1] if node is None else self.find(node).name

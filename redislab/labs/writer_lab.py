@@ -1,0 +1,63 @@
+"""The base class of labs whose clients write numbered keys directly to the servers."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Mapping
+from typing import Any, Generic, TypeVar
+
+from redislab.labs.core.writer import NumberedWriter
+from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.worlds.base import CLIENT, check_rate, host_name
+
+WriterT = TypeVar("WriterT", bound=NumberedWriter)
+
+
+class WriterLab(RecordedLab, Generic[WriterT]):
+    """A lab that starts writers and keeps a list of them."""
+
+    def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
+        """Initialize the lab with no writers."""
+        super().__init__(arguments, **options)
+        self._writers: list[WriterT] = []
+
+    def writer(self, *, rate: float = 10.0, at: str = CLIENT, **options: Any) -> WriterT:
+        """Start a client that writes numbered keys and records the outcome of each write.
+
+        Args:
+            rate: Writes per second.
+            at: The host that the client runs on.
+            options: Arguments for redis-py.
+
+        Raises:
+            ValueError: The rate is not positive.
+        """
+        check_rate(rate, "writes")
+        at = host_name(at)
+        host = "" if at == CLIENT else at
+        self._hosts_known.add(at)
+        with self._record_before("write", host, rate=rate, options=options):
+            name = f"{self._keys_prefix}write-{len(self._writers) + 1}"
+            writer = self._new_writer(name, rate=rate, at=at, **options)
+        self._writers.append(writer)
+        return writer
+
+    @abstractmethod
+    def _new_writer(self, name: str, **options: Any) -> WriterT:
+        """Create and start a writer for this kind of lab."""
+
+    @property
+    def writers(self) -> tuple[WriterT, ...]:
+        """The clients that `writer` has started, in order."""
+        return tuple(self._writers)
+
+    def writer_of(self, name: str) -> WriterT:
+        """Return a writer by its name. The first one is "write-1".
+
+        Raises:
+            KeyError: There is no such writer.
+        """
+        for writer in self._writers:
+            if writer.name == name:
+                return writer
+        raise KeyError(f"there is no writer {name!r}")
