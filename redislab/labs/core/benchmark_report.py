@@ -29,7 +29,8 @@ def benchmark_report(lab: Lab, node: str, args: Sequence[str], password: str | N
         RuntimeError: The benchmark failed. The message is its error output.
     """
     host, port = lab.backend.direct(node)
-    args = ["-h", host, "-p", str(port), *args]
+    login = [] if password is None else ["-a", password]
+    args = ["-h", host, "-p", str(port), *login, *args]
     if lab.world == "sim":
         return _run_in_virtual_time(lab, node, args, password)
     command = [sys.executable, "-m", "redislab", "benchmark", *args]

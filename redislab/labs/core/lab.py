@@ -438,7 +438,8 @@ class Lab(TimedLab):
         """
         from redislab.labs.core.benchmark_report import benchmark_report
 
-        return benchmark_report(self, self._node_name(node), args, self._password)
+        name = self._node_name(node)
+        return benchmark_report(self, name, args, self._password_of(name))
 
     # -- helpers for subclasses ------------------------------------------------------------------
 
