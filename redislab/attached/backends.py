@@ -72,6 +72,9 @@ class Backend(RecordedLab):
     def _node_name(self, node: NodeRef | None) -> str:
         return self.name_of(node)
 
+    def _node_or_default(self, node: NodeRef | None) -> str:
+        return self.name_of(node)
+
     def observer(self, name: str) -> Any:
         """Return the client for the lab's own commands. It selects no database."""
         if name not in self._observers:

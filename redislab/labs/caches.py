@@ -41,10 +41,12 @@ class CacheLab(Lab):
     The servers are named `cache-1`, `cache-2`, and so on. `redislab.ring` maps keys to them.
 
     Args:
-        caches: The number of servers, 1 to 50.
-        config: redis.conf directives for every server.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
+        caches: The number of servers, 1 to 50.
+        password: The password of the servers. The lab's clients use it automatically, unlike a
+            `requirepass` in `config`.
+        config: redis.conf directives for every server.
         seed: The seed for all random choices.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
@@ -58,17 +60,19 @@ class CacheLab(Lab):
 
     def __init__(
         self,
+        world: WorldName = "sim",
         *,
         caches: int = 4,
+        password: str | None = None,
         config: Mapping[str, Any] | None = None,
-        world: WorldName = "sim",
         seed: int = 0,
         **options: Unpack[WorldOptions],
     ) -> None:
         require_int(caches, "caches", 1, NODES_MAX)
-        directives = config_directives(config)
-        password = directives.get("requirepass") or None
-        super().__init__(world, seed, password=password, **options)
+        directives = config_directives(config, password)
+        self._client_password = password or None
+        required = directives.get("requirepass") or None
+        super().__init__(world, seed, password=required, **options)
         with self._starting_up():
             for number in range(1, caches + 1):
                 self._start(NodeSpec(f"cache-{number}", directives))

@@ -10,15 +10,16 @@ import redis
 from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.snapshot import Snapshot
+from redislab.labs.replication.writer import MasterWriter
 from redislab.labs.scenarios.kinds import SINGLE
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.writer_lab import WriterLab
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec
 
 if TYPE_CHECKING:
     from redislab.views.topologies.server import ServerView
 
 
-class SingleLab(RecordedLab):
+class SingleLab(WriterLab[MasterWriter]):
     """One Redis server, in any world.
 
     The server starts when the lab is created, and stops when the lab is closed.
@@ -30,8 +31,11 @@ class SingleLab(RecordedLab):
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
         seed: The seed for all random choices.
+        password: The password of the server. The lab's clients use it automatically, unlike a
+            `requirepass` in `config`.
         config: redis.conf directives by name, such as {"maxmemory": "10mb"}.
         port: The port that the server listens on. None picks a free one, or 6379 in "sim".
+        ready: Accepted as in every lab. It has no effect, because there is nothing to wait for.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`. With
             `own_process=True`, "live" runs the server in a separate process, so that it does not
             share an interpreter with the notebook.
@@ -50,12 +54,15 @@ class SingleLab(RecordedLab):
         world: WorldName = "sim",
         *,
         seed: int = 0,
+        password: str | None = None,
         config: Mapping[str, Any] | None = None,
         port: int | None = None,
+        ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         arguments = {**locals(), **options}
-        directives = config_directives(config)
+        directives = config_directives(config, password)
+        self._client_password = password or None
         if port is not None:
             directives["port"] = str(port)
         super().__init__(arguments, password=directives.get("requirepass") or None, **options)
@@ -66,6 +73,10 @@ class SingleLab(RecordedLab):
     def node(self) -> NodeHandle:
         """The handle of the server: its name, host and port."""
         return self._handle
+
+    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+        """Return the server that takes the writes for a key, which here is always `node`."""
+        return self.node
 
     def client(
         self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
@@ -87,3 +98,6 @@ class SingleLab(RecordedLab):
         """Return the current state of the server. `up` is false if it does not respond."""
         node = self._snapshot_of(self.node)
         return Snapshot(self.now, node)
+
+    def _new_writer(self, name: str, **options: Any) -> MasterWriter:
+        return MasterWriter(self, self.node, name=name, **options)

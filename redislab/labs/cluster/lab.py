@@ -52,10 +52,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             print(client.get("greeting"), lab.owner("greeting").name)
 
     Args:
-        masters: The number of masters, 1 to 50. With fewer than three, no replica can be elected.
-        replicas: The number of replicas per master. A cluster has at most 120 nodes.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
+        masters: The number of masters, 1 to 50. With fewer than three, no replica can be elected.
+        replicas: The number of replicas per master. A cluster has at most 120 nodes.
         seed: The seed for all random choices.
         node_timeout_ms: `cluster-node-timeout`: milliseconds without a reply after which a node
             considers another one down.
@@ -76,10 +76,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     def __init__(
         self,
+        world: WorldName = "sim",
         *,
         masters: int = 3,
         replicas: int = 1,
-        world: WorldName = "sim",
         seed: int = 0,
         node_timeout_ms: int = 15_000,
         password: str | None = None,
@@ -487,6 +487,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return super().wait_until(condition, timeout, every=every)
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _node_or_default(self, node: NodeRef | None) -> str:
+        return self._node_name(self._seed_node(None) if node is None else node)
 
     def _new_writer(self, name: str, **options: Any) -> ClusterWriter:
         return ClusterWriter(self, name, **options)

@@ -162,15 +162,24 @@ def check_files(files: object) -> None:
             raise ValueError(f"a path must stay inside the node's dir, not {path!r}")
 
 
-def config_directives(config: Mapping[str, Any] | None) -> dict[str, str]:
+def config_directives(
+    config: Mapping[str, Any] | None, password: str | None = None
+) -> dict[str, str]:
     """Validate redis.conf directives and convert them to strings for a `NodeSpec`.
+
+    Args:
+        config: The directives by name.
+        password: The value of `requirepass`, if the lab was given one.
 
     Raises:
         TypeError: The config is not a mapping.
-        ValueError: A directive exceeds a lab limit.
+        ValueError: A directive exceeds a lab limit, or `requirepass` contradicts the password.
     """
     directives: Any = {} if config is None else config
     if not isinstance(directives, Mapping):
         raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {directives!r}")
     check_config(directives)
-    return {str(name): str(value) for name, value in directives.items()}
+    texts = {str(name): str(value) for name, value in directives.items()}
+    if password is not None and texts.setdefault("requirepass", password) != password:
+        raise ValueError("password= and requirepass in config differ: pass only one of them")
+    return texts

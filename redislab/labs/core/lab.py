@@ -78,6 +78,8 @@ class Lab(TimedLab):
 
     _relayed: bool = True  # whether faults can be injected between nodes
     _info_sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
+    # What `client` logs in with. A password that is set only in `config` is left to the caller.
+    _client_password: str | None = None
     _keys_prefix: str = ""  # of the keys that the lab's writers create
     _keys_expire_s: int | None = None  # the TTL of those keys
     _make_world: Callable[..., World] = staticmethod(make_world)
@@ -348,7 +350,7 @@ class Lab(TimedLab):
             at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
-        return self._world.client(self._node_name(node), at, **options)
+        return self._world.client(self._node_or_default(node), at, **self._with_login(options))
 
     def async_client(
         self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
@@ -362,19 +364,23 @@ class Lab(TimedLab):
             at: The host that the client runs on.
             options: Arguments for `redis.asyncio.Redis`.
         """
-        return self._world.async_client(self._node_name(node), at, **options)
+        return self._world.async_client(
+            self._node_or_default(node), at, **self._with_login(options)
+        )
 
     def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return the reply as redis-cli would print it.
 
         Args:
             command: The command line, such as "INFO memory".
-            node: The node to send it to.
-            password: The password, like `redis-cli -a`.
+            node: The node to send it to. None means the master, or the proxy that `client` uses. In
+                a cluster it means the first running node, and redirects are not followed.
+            password: The password, like `redis-cli -a`. Without it, the command is sent without
+                logging in, even if the lab has a password.
         """
         if not isinstance(command, str):
             raise TypeError(f"a command is text, such as 'SET a 1', not {command!r}")
-        return self.run(run_cli_command(self.find(self._node_name(node)), password, command))
+        return self.run(run_cli_command(self.find(self._node_or_default(node)), password, command))
 
     def exchange(
         self,
@@ -479,6 +485,16 @@ class Lab(TimedLab):
         if node is None and len(self.nodes) != 1:
             raise KeyError(f"which node? There are {', '.join(self.nodes) or 'none'}")
         return self.find(node).name
+
+    def _node_or_default(self, node: NodeRef | None) -> str:
+        """Resolve the node argument of a client or of `cli`. None means the lab's default."""
+        return self._node_name(node)
+
+    def _with_login(self, options: dict[str, Any]) -> dict[str, Any]:
+        """Add the lab's password to a client's options, unless they bring credentials."""
+        if self._client_password is None or options.get("credential_provider"):
+            return options
+        return {"password": self._client_password, **options}
 
     def _fetch_info(self, name: str) -> Mapping[str, Any] | None:
         """Return a node's INFO fields, or None if it does not respond."""

@@ -182,6 +182,11 @@ class ProxyLab(RecordedLab):
         """The clients that `load` and `writer` have started."""
         return list(self._loads)
 
+    @property
+    def writers(self) -> tuple[Load, ...]:
+        """The clients that only write: those from `writer` and from `load("set")`, in order."""
+        return tuple(load for load in self._loads if load.kind == "set")
+
     def writer_of(self, name: str) -> Load:
         """Return a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         loads = {load.name: load for load in self._loads}
@@ -227,10 +232,6 @@ class ProxyLab(RecordedLab):
     def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
         """Run `redislab benchmark` and return its output. The default node is the first proxy."""
         return super().benchmark(*args, node=self._node_or_default(node))
-
-    def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
-        """Run a command and return redis-cli's output. The default node is the first proxy."""
-        return super().cli(command, self._node_or_default(node), password=password)
 
     # -- fault injection -------------------------------------------------------------------------
 

@@ -47,6 +47,8 @@ class RingLab(ProxyLab):
             print(lab.owner("user:7"))
 
     Args:
+        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
+            runs the real programs.
         shards: The number of shards, 1 to 50.
         proxies: The number of proxies, 1 to 50. All have the same configuration.
         distribution: How a hash is mapped to a shard: "ketama", "modula" or "random".
@@ -64,8 +66,6 @@ class RingLab(ProxyLab):
             `redislab.worlds.proxies.OPTIONS`.
         named: Give the shards names in the proxy configuration. With False, the proxies hash
             addresses, as is common, so a key's shard depends on the addresses.
-        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
-            runs the real programs.
         seed: The seed for all random choices.
         real_servers: Which shards run a real server: True for all, False for none, or their
             indexes, such as [0, 2]. None uses the world's default.
@@ -73,6 +73,7 @@ class RingLab(ProxyLab):
         relayed: Allow fault injection between nodes. In "live" and "redis", their traffic then goes
             through a relay, which adds latency; use False for benchmarks. `kill`, `pause` and
             `restart` work without a relay, and so do faults between a client and a node.
+        ready: Accepted as in every lab. It has no effect, because there is nothing to wait for.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
     Raises:
@@ -85,6 +86,7 @@ class RingLab(ProxyLab):
 
     def __init__(
         self,
+        world: WorldName = "sim",
         *,
         shards: int = 3,
         proxies: int = 1,
@@ -100,11 +102,11 @@ class RingLab(ProxyLab):
         config: Mapping[str, Any] | None = None,
         proxy_config: Mapping[str, Any] | None = None,
         named: bool = True,
-        world: WorldName = "sim",
         seed: int = 0,
         real_servers: RealNodes = None,
         real_proxies: RealNodes = None,
         relayed: bool = True,
+        ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         self._relayed = relayed

@@ -19,10 +19,11 @@ from redislab.labs.core.network import RealNodes, check_can_replicate, is_real
 from redislab.labs.core.refusals import refusal
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.replication.router import Router
+from redislab.labs.replication.writer import MasterWriter
 from redislab.labs.scenarios.history import suppress_recording
 from redislab.labs.scenarios.kinds import NODES_MAX, REPLICATION, non_default_arguments
-from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.validation import require_int
+from redislab.labs.writer_lab import WriterLab
 from redislab.wire.resp import bulks
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_seconds
 
@@ -124,7 +125,7 @@ class ReplicationSnapshot:
         return asdict(self)
 
 
-class ReplicationLab(RecordedLab):
+class ReplicationLab(WriterLab[MasterWriter]):
     """A master and its replicas, in any world.
 
     Each server is named after its port, such as `redis-6379`; the first one is the master. When the
@@ -135,11 +136,13 @@ class ReplicationLab(RecordedLab):
             runs the real programs.
         seed: The seed for all random choices.
         replicas: The number of replicas, 0 to 50.
+        password: The password of the servers. The lab's clients use it automatically, unlike a
+            `requirepass` in `config`.
         config: redis.conf directives for every server, such as {"repl-backlog-size": "16kb"}.
         chain: Make each replica replicate from the previous one instead of the master.
         real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
-        sync: Wait for the initial sync. False returns immediately.
+        ready: Wait for the initial sync. False returns immediately.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
     Raises:
@@ -156,22 +159,24 @@ class ReplicationLab(RecordedLab):
         *,
         replicas: int = 2,
         seed: int = 0,
+        password: str | None = None,
         config: Mapping[str, Any] | None = None,
         chain: bool = False,
         real_servers: RealNodes = None,
-        sync: bool = True,
+        ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         arguments = {**locals(), **options}
         require_int(replicas, "replicas", 0, NODES_MAX)
         is_real(real_servers, 0)  # raises TypeError for an invalid selection
-        directives = config_directives(config)
+        directives = config_directives(config, password)
+        self._client_password = password or None
         # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives.setdefault("repl-diskless-sync-delay", "0")
-        password = directives.get("requirepass") or None
-        if password is not None:
-            directives.setdefault("masterauth", password)
-        super().__init__(arguments, password=password, **options)
+        required = directives.get("requirepass") or None
+        if required is not None:
+            directives.setdefault("masterauth", required)
+        super().__init__(arguments, password=required, **options)
         check_writable(config, replicas)
         self._directives = directives
         self._batch_clients: dict[str, redis.Redis] = {}
@@ -188,7 +193,7 @@ class ReplicationLab(RecordedLab):
                     check_can_replicate(self, handle, upstream)
                 if upstream is None or chain:
                     upstream = handle
-            if sync:
+            if ready:
                 self.wait_until(lambda now: now.linked, timeout=_SYNC_SECONDS)
 
     # -- nodes and roles -------------------------------------------------------------------------
@@ -212,6 +217,10 @@ class ReplicationLab(RecordedLab):
         """All servers except the master, including unresponsive ones."""
         master = self.snapshot().master
         return [handle for name, handle in self.nodes.items() if name != master]
+
+    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+        """Return the server that takes the writes for a key, which here is always `master`."""
+        return self.master
 
     def add_replica(self, of: NodeRef | None = None) -> NodeHandle:
         """Start another replica and return its handle.
@@ -424,6 +433,14 @@ class ReplicationLab(RecordedLab):
             self.cuts,
             self.delays,
         )
+
+    # -- internals -------------------------------------------------------------------------------
+
+    def _node_or_default(self, node: NodeRef | None) -> str:
+        return self._node_name(self.master if node is None else node)
+
+    def _new_writer(self, name: str, **options: Any) -> MasterWriter:
+        return MasterWriter(self, self.master, name=name, **options)
 
 
 def replica_status(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from typing import Any
 
 import redis
 import redis.asyncio
@@ -28,6 +29,7 @@ class FixedWriter(NumberedWriter):
         node: The server to write to.
         name: The writer's name, used as the key prefix.
         rate: Writes per second. The writer does not catch up after an outage.
+        options: Arguments for the lab's `async_client`, such as `at`.
 
     Attributes:
         address: The name of the server that it currently writes to.
@@ -35,10 +37,13 @@ class FixedWriter(NumberedWriter):
 
     is_listed = False
 
-    def __init__(self, lab: Lab, node: NodeRef, *, name: str = "order", rate: float = 25.0) -> None:
+    def __init__(
+        self, lab: Lab, node: NodeRef, *, name: str = "order", rate: float = 25.0, **options: Any
+    ) -> None:
         self.address = lab.find(node).name
         check_rate(rate, "writes")
-        super().__init__(lab, fail_fast_client(lab, self.address), name=name, rate=rate)
+        self._options = options
+        super().__init__(lab, fail_fast_client(lab, self.address, **options), name=name, rate=rate)
 
     @property
     def failures(self) -> Counter[str]:
@@ -65,7 +70,7 @@ class FixedWriter(NumberedWriter):
             return find_missing_writes(client, expected)
 
     async def _point_at(self, node: str) -> None:
-        before, self._client = self._client, fail_fast_client(self._lab, node)
+        before, self._client = self._client, fail_fast_client(self._lab, node, **self._options)
         self.address = node
         await before.aclose()
 
@@ -79,14 +84,32 @@ class FixedWriter(NumberedWriter):
         return classify_error(failure)
 
 
-def fail_fast_client(lab: Lab, node: str) -> redis.asyncio.Redis:
+class MasterWriter(FixedWriter):
+    """The `writer()` of a lab without automatic failover. It stays with the master of its start.
+
+    The lab's scenario records its start and its stop, but not `point_at`.
+    """
+
+    is_listed = True
+
+    def lost(self) -> list[Write]:
+        """Return the acknowledged writes that the current master does not have.
+
+        Raises:
+            LookupError: There is no master.
+            redis.RedisError: The master does not respond.
+        """
+        return self.missing(self._lab.owner(self.name))
+
+
+def fail_fast_client(lab: Lab, node: str, **options: Any) -> redis.asyncio.Redis:
     """Return an asyncio client for one server, with short timeouts and no retries."""
-    return lab.async_client(
-        node,
-        socket_timeout=TIMEOUT_SECONDS,
-        socket_connect_timeout=TIMEOUT_SECONDS,
-        retry=Retry(NoBackoff(), 0),
-    )
+    defaults: dict[str, Any] = {
+        "socket_timeout": TIMEOUT_SECONDS,
+        "socket_connect_timeout": TIMEOUT_SECONDS,
+        "retry": Retry(NoBackoff(), 0),
+    }
+    return lab.async_client(node, **(defaults | options))
 
 
 _ERROR_CODES: dict[type[Exception], str] = {

@@ -146,7 +146,7 @@ SINGLE = LabKind(
     "redislab.labs.single",
     "SingleLab",
     lambda arguments: _port_names(arguments, 1),
-    extra_actions=("say",),
+    extra_actions=("say", "write", "stop"),
     bounds={"port": (0, 65_535)},
     named_by_port=True,
 )
@@ -155,7 +155,7 @@ REPLICATION = LabKind(
     "redislab.labs.replication.lab",
     "ReplicationLab",
     lambda arguments: _port_names(arguments, arguments["replicas"] + 1),
-    extra_actions=("say", "write_for", "promote", "follow", "add_replica"),
+    extra_actions=("say", "write_for", "promote", "follow", "add_replica", "write", "stop"),
     bounds={"replicas": (0, NODES_MAX)},
     named_by_port=True,
 )

@@ -279,8 +279,9 @@ class RecordedLab(NetworkLab):
 
     def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         options = {"command": command} | ({} if password is None else {"password": password})
-        with self._record_after("cli", self._node_name(node), **options):
-            return super().cli(command, node, password=password)
+        name = self._node_or_default(node)
+        with self._record_after("cli", name, **options):
+            return super().cli(command, name, password=password)
 
     def _record_traffic(self, client: redis.Redis, node: NodeRef, at: str) -> redis.Redis:
         """Record everything that a cell's client sends, and return the client."""

@@ -71,6 +71,7 @@ _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 # The keys of "setup" in a file that differ from the name of the lab's argument.
 _FILE_KEYS = {"max_wait_s": "patience_seconds"}
+_FILE_KEYS_BY_LAB = {REPLICATION.name: _FILE_KEYS | {"ready": "sync"}}
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,12 +246,13 @@ class Scenario:
         """Serialize the scenario as JSON, with one action per line."""
         new_actions = any(each.do in _VERSION_2_ACTIONS for each in self.actions)
         is_new = new_actions or self.lab in _VERSION_2_LABS
+        keys = _FILE_KEYS_BY_LAB.get(self.lab, _FILE_KEYS)
         head = {
             "version": 2 if is_new else 1,
             "lab": self.lab,
             "seed": self.seed,
             "seconds": self.seconds,
-            "setup": {_FILE_KEYS.get(name, name): value for name, value in self.setup.items()},
+            "setup": {keys.get(name, name): value for name, value in self.setup.items()},
         }
         return actions_json(head, self.actions)
 
@@ -276,7 +278,7 @@ class Scenario:
         kind = KINDS[lab]
         seed = document.get("seed", 0)
         kind.check({"seed": seed})
-        setup = kind.validate_setup(_from_file_keys(document.get("setup", {})))
+        setup = kind.validate_setup(_from_file_keys(document.get("setup", {}), lab))
         nodes = kind.nodes(kind.default_arguments() | setup)
         check_size(nodes, is_cluster=kind is CLUSTER)
         programs = Counter(name.partition("-")[0] for name in nodes)
@@ -292,10 +294,11 @@ class Scenario:
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
 
 
-def _from_file_keys(setup: object) -> object:
+def _from_file_keys(setup: object, lab: str) -> object:
     if not isinstance(setup, dict):
         return setup  # the validation rejects it
-    arguments = {key: argument for argument, key in _FILE_KEYS.items()}
+    keys = _FILE_KEYS_BY_LAB.get(lab, _FILE_KEYS)
+    arguments = {key: argument for argument, key in keys.items()}
     return {arguments.get(key, key): value for key, value in setup.items()}
 
 

@@ -66,11 +66,11 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             print(lab.master.name)
 
     Args:
+        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
+            runs the real programs.
         replicas: The number of replicas, 0 to 50.
         sentinels: The number of Sentinels, 1 to 50.
         quorum: The number of Sentinels that have to agree that the master is down.
-        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
-            runs the real programs.
         seed: The seed for all random choices.
         down_after_ms: Milliseconds without a valid reply after which a Sentinel considers a node
             down.
@@ -102,11 +102,11 @@ class SentinelLab(FailoverLab[SentinelWriter]):
 
     def __init__(
         self,
+        world: WorldName = "sim",
         *,
         replicas: int = 2,
         sentinels: int = 3,
         quorum: int = 2,
-        world: WorldName = "sim",
         seed: int = 0,
         down_after_ms: int = 30_000,
         failover_timeout_ms: int = 180_000,
@@ -220,6 +220,10 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         """All servers except the master that the Sentinels report."""
         master_name = self.topology().master_name
         return [handle for handle in self.servers if handle.name != master_name]
+
+    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+        """Return the server that takes the writes for a key, which here is always `master`."""
+        return self.master
 
     def failover(self, sentinel: NodeRef | None = None) -> None:
         """Force a failover with `SENTINEL FAILOVER`, which needs no election.
@@ -343,6 +347,9 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             return SentinelSnapshot(self.now, (), (), self._sentinel_statuses())
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _node_or_default(self, node: NodeRef | None) -> str:
+        return self._node_name(self.master if node is None else node)
 
     def _new_writer(self, name: str, **options: Any) -> SentinelWriter:
         return SentinelWriter(self, name, **options)

@@ -71,6 +71,8 @@ class StackLab(ProxyLab):
             print(writer.errors, lab.master("shard-1"))
 
     Args:
+        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
+            runs the real programs.
         proxies: The number of proxies, 1 to 50.
         shards: The number of shards, 1 to 50.
         replicas: The number of replicas per master, 0 to 50. A lab has at most 500 nodes.
@@ -97,9 +99,8 @@ class StackLab(ProxyLab):
             disables the refresh, as in keepalived.
         named: Give the shards names in the proxy configuration. With False, the proxies hash
             addresses, so a failover also remaps keys to other shards.
-        world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
-            runs the real programs.
         seed: The seed for all random choices.
+        ready: Wait until all nodes have discovered each other. False returns immediately.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
 
     Raises:
@@ -113,6 +114,7 @@ class StackLab(ProxyLab):
 
     def __init__(
         self,
+        world: WorldName = "sim",
         *,
         proxies: int = 2,
         shards: int = 3,
@@ -136,8 +138,8 @@ class StackLab(ProxyLab):
         preempt: bool = True,
         garp_refresh_s: int = 0,
         named: bool = True,
-        world: WorldName = "sim",
         seed: int = 0,
+        ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         super().__init__(
@@ -164,6 +166,8 @@ class StackLab(ProxyLab):
             check_nodes(servers + proxies + sentinels)
             check_sentinels(servers, sentinels)
             self._start_servers(shards, replicas, config_directives(config))
+            if ready:  # a Sentinel polls the master for its replicas only every ten seconds
+                self._wait_for_links(replicas)
             pool = PoolConfig(
                 {name: self._pool_entry(name, each[0]) for name, each in self._members.items()},
                 distribution,
@@ -197,12 +201,13 @@ class StackLab(ProxyLab):
                 failover_timeout=failover_timeout_ms,
                 parallel_syncs=1,
             )
-            # The virtual IP comes up last, and checking it needs no network traffic.
-            while not self.holders and self.now < _READY_SECONDS:
-                self._run_without_polling(_READY_POLL_SECONDS)
-            self.wait_until(
-                lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
-            )
+            if ready:
+                # The virtual IP comes up last, and checking it needs no network traffic.
+                while not self.holders and self.now < _READY_SECONDS:
+                    self._run_without_polling(_READY_POLL_SECONDS)
+                self.wait_until(
+                    lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+                )
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -246,6 +251,14 @@ class StackLab(ProxyLab):
         if not master_name:
             raise LookupError("no Sentinel answers, and only they name the master")
         return next(each for each in servers if each.name == master_name)
+
+    def owner(self, key: str | bytes) -> NodeHandle:
+        """Return the current master of the shard that owns a key while no shard is ejected.
+
+        Raises:
+            LookupError: No Sentinel responds.
+        """
+        return self.master(self.shard_of(key))
 
     @property
     def address(self) -> NodeHandle:
@@ -384,8 +397,6 @@ class StackLab(ProxyLab):
                 first = members[0] if members else None
                 replicaof = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
                 members.append(self._start(NodeSpec(f"redis-{number}", directives | replicaof)))
-        # A Sentinel polls the master for its replicas only every ten seconds.
-        self._wait_for_links(replicas)
 
     def _wait_for_links(self, replicas: int) -> None:
         deadline = self.now + _READY_SECONDS
