@@ -12,7 +12,7 @@ import warnings
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from html import escape
-from typing import TYPE_CHECKING, Any, NoReturn, Self, cast
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Self, cast
 
 import redis
 from redis.backoff import NoBackoff
@@ -74,7 +74,10 @@ class AttachedLab(metaclass=HidesOldNames):
         drills: Whether disruptive operations, which users may notice, are allowed.
         keys_prefix: The prefix of all keys that the lab writes.
         keys_expire_s: The TTL of those keys, in seconds.
+        seed: The seed for the lab's own random choices.
     """
+
+    _backend_class: ClassVar[type[Backend]] = Backend
 
     def __init__(self, backend: Backend, *, drills: bool) -> None:
         self.drills = drills

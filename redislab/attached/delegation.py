@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from inspect import getdoc
 from typing import Any, Generic, TypeVar, cast
 
 T = TypeVar("T")
@@ -10,6 +11,8 @@ T = TypeVar("T")
 
 class Delegated(Generic[T]):
     """A descriptor that forwards to an attribute of `_backend`.
+
+    It takes its docstring from that attribute of the owner's `_backend_class`.
 
     Args:
         name: The name of that attribute, if it differs.
@@ -22,6 +25,8 @@ class Delegated(Generic[T]):
 
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = self._name or name
+        source = getattr(getattr(owner, "_backend_class", None), self._name, None)
+        self.__doc__ = getdoc(source) if isinstance(source, property) or callable(source) else ""
 
     def __get__(self, instance: Any, owner: type | None = None) -> T:
         return cast("T", self if instance is None else getattr(instance._backend, self._name))

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Coroutine, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 import redis
 
 from redislab.attached import rules
 from redislab.attached.addresses import Access, parse_addresses
 from redislab.attached.backends import (
+    Backend,
     ClusterBackend,
     ReplicasBackend,
     SentinelsBackend,
@@ -54,6 +55,8 @@ __all__ = [
 class AttachedServer(AttachedLab):
     """A lab attached to a single existing server."""
 
+    _backend_class = ServerBackend
+
     snapshot = DelegatedMethod[Snapshot]()
     node = Delegated[NodeHandle]()
 
@@ -71,6 +74,8 @@ class AttachedServer(AttachedLab):
 
 class AttachedReplicas(AttachedLab):
     """A lab attached to an existing master and its replicas."""
+
+    _backend_class = ReplicasBackend
 
     master = Delegated[NodeHandle]()
     replicas = Delegated[list[NodeHandle]]()
@@ -104,6 +109,8 @@ class AttachedReplicas(AttachedLab):
 class _AttachedFailover(AttachedLab):
     """The base class of Sentinel and cluster labs, whose writers follow a failover."""
 
+    _backend_class: ClassVar[type[Backend]] = SentinelsBackend
+
     topology = DelegatedMethod[Any]()
     log_events = DelegatedMethod[list[Event]]()
     log_lines = DelegatedMethod[list[LogLine]]()
@@ -125,8 +132,13 @@ class _AttachedFailover(AttachedLab):
 
 
 class AttachedSentinels(_AttachedFailover):
-    """A lab attached to an existing master with its replicas and Sentinels."""
+    """A lab attached to an existing master with its replicas and Sentinels.
 
+    Attributes:
+        service: The master name in the Sentinel configuration.
+    """
+
+    _backend_class = SentinelsBackend
     _backend: SentinelsBackend
 
     snapshot = DelegatedMethod[SentinelSnapshot]()
@@ -154,9 +166,13 @@ class AttachedSentinels(_AttachedFailover):
 class AttachedCluster(_AttachedFailover):
     """A lab attached to an existing cluster."""
 
+    _backend_class = ClusterBackend
     _backend: ClusterBackend
 
     snapshot = DelegatedMethod[ClusterSnapshot]()
+    topology = DelegatedMethod[ClusterSnapshot]()
+    master_history = DelegatedMethod[list[Any]]()
+    log_events = DelegatedMethod[list[Event]]()
     masters = Delegated[list[NodeHandle]]()
     owner = DelegatedMethod[NodeHandle]()
     replicas_of = DelegatedMethod[list[NodeHandle]]()

@@ -24,8 +24,16 @@ class SingleLab(WriterLab[MasterWriter]):
 
     The server starts when the lab is created, and stops when the lab is closed.
 
+    Example:
+        ```python
+        from redislab import SingleLab
+
         with SingleLab() as lab:
-            lab.client().set("greeting", "hello")
+            client = lab.client(decode_responses=True)
+            client.set("code", "1234", ex=60)
+            lab.run_for(61)  # virtual seconds, so this returns at once
+            print(lab.cli("GET code"))
+        ```
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"

@@ -44,12 +44,18 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     The nodes are named `redis-1`, `redis-2`, and so on: first the masters, then their replicas.
     When the constructor returns, all nodes agree on the slot assignment.
 
+    Example:
+        ```python
+        from redislab import ClusterLab
+
         with ClusterLab(node_timeout_ms=2000) as lab:
             client = lab.client()  # a stock redis-py RedisCluster
             client.set("greeting", "hello")
+            lab.run_for(1)  # seconds, for the write to reach the replica
             lab.kill(lab.owner("greeting"))
-            lab.run_for(10)  # seconds
-            print(client.get("greeting"), lab.owner("greeting").name)
+            lab.run_for(10)
+            print(lab.cli("GET greeting", lab.owner("greeting")))
+        ```
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
@@ -65,6 +71,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
         ready: Form the cluster and wait until it is up. False starts unconnected nodes.
         options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+
+    Attributes:
+        node_timeout: `cluster-node-timeout`, in seconds.
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.

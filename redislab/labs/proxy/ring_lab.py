@@ -42,9 +42,15 @@ class RingLab(ProxyLab):
     The shards are named `redis-1`, `redis-2`, and so on, and the proxies `proxy-1`, `proxy-2`, and
     so on. The proxies hash the shard names, so a key maps to the same shard in every world.
 
+    Example:
+        ```python
+        from redislab import RingLab
+
         with RingLab(shards=3) as lab:
-            lab.client().set("user:7", "x")  # through the first proxy
-            print(lab.owner("user:7"))
+            lab.client().set("user:7", "Ada")  # through the first proxy
+            shard = lab.owner("user:7")
+            print(shard.name, lab.cli("GET user:7", shard))
+        ```
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"

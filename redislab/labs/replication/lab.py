@@ -131,6 +131,17 @@ class ReplicationLab(WriterLab[MasterWriter]):
     Each server is named after its port, such as `redis-6379`; the first one is the master. When the
     constructor returns, the replicas have completed their initial sync.
 
+    Example:
+        ```python
+        from redislab import ReplicationLab
+
+        with ReplicationLab(replicas=1) as lab:
+            replica = lab.replicas[0]
+            lab.client().set("greeting", "hello")
+            lab.wait_until(lambda now: now.in_sync, timeout=10)
+            print(lab.cli("GET greeting", replica))
+        ```
+
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.

@@ -60,10 +60,15 @@ class SentinelLab(FailoverLab[SentinelWriter]):
     named `sentinel-1`, `sentinel-2`, and so on. When the constructor returns, all nodes have
     discovered each other.
 
+    Example:
+        ```python
+        from redislab import SentinelLab
+
         with SentinelLab(down_after_ms=1000) as lab:
             lab.kill(lab.master)
-            lab.run_for(30)  # seconds
-            print(lab.master.name)
+            lab.run_for(10)  # seconds
+            print("the new master is", lab.master.name)
+        ```
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"

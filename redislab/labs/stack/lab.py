@@ -64,11 +64,17 @@ class StackLab(ProxyLab):
     replicas `redis-4` to `redis-6`. The shards are named `shard-1` and so on, the proxies `proxy-1`
     and so on, and the Sentinels `sentinel-1` and so on. The proxies share a virtual IP.
 
-        with StackLab(down_after_ms=1000) as lab:
-            writer = lab.writer()
+    Example:
+        ```python
+        from redislab import StackLab
+
+        with StackLab(shards=2, down_after_ms=1000) as lab:
+            writer = lab.writer(rate=10)
             lab.kill(lab.master("shard-1"))
-            lab.run_for(30)  # seconds
-            print(writer.errors, lab.master("shard-1"))
+            lab.run_for(10)  # seconds
+            print(len(writer.failed), "writes failed")
+            print("the new master is", lab.master("shard-1").name)
+        ```
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
