@@ -77,7 +77,7 @@ class AttachedLab(metaclass=HidesOldNames):
         seed: The seed for the lab's own random choices.
     """
 
-    _backend_class: ClassVar[type[Backend]] = Backend
+    _backend_class: ClassVar[type] = Backend  # supplies the docstrings of delegated members
 
     def __init__(self, backend: Backend, *, drills: bool) -> None:
         self.drills = drills

@@ -11,7 +11,6 @@ import redis
 from redislab.attached import rules
 from redislab.attached.addresses import Access, parse_addresses
 from redislab.attached.backends import (
-    Backend,
     ClusterBackend,
     ReplicasBackend,
     SentinelsBackend,
@@ -109,7 +108,7 @@ class AttachedReplicas(AttachedLab):
 class _AttachedFailover(AttachedLab):
     """The base class of Sentinel and cluster labs, whose writers follow a failover."""
 
-    _backend_class: ClassVar[type[Backend]] = SentinelsBackend
+    _backend_class: ClassVar[type] = SentinelsBackend
 
     topology = DelegatedMethod[Any]()
     log_events = DelegatedMethod[list[Event]]()

@@ -82,7 +82,7 @@ class SingleLab(WriterLab[MasterWriter]):
         """The handle of the server: its name, host and port."""
         return self._handle
 
-    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+    def owner(self, key: str | bytes) -> NodeHandle:
         """Return the server that takes the writes for a key, which here is always `node`."""
         return self.node
 

@@ -229,7 +229,7 @@ class ReplicationLab(WriterLab[MasterWriter]):
         master = self.snapshot().master
         return [handle for name, handle in self.nodes.items() if name != master]
 
-    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+    def owner(self, key: str | bytes) -> NodeHandle:
         """Return the server that takes the writes for a key, which here is always `master`."""
         return self.master
 

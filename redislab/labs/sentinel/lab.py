@@ -226,7 +226,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         master_name = self.topology().master_name
         return [handle for handle in self.servers if handle.name != master_name]
 
-    def owner(self, key: str | bytes) -> NodeHandle:  # noqa: ARG002 - one server has all keys
+    def owner(self, key: str | bytes) -> NodeHandle:
         """Return the server that takes the writes for a key, which here is always `master`."""
         return self.master
 
