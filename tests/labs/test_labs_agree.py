@@ -76,7 +76,7 @@ def test_password(lab_class, world):
         assert (result.requests, result.errors) == (20, {})
         report = lab.benchmark("-n", "20", "-c", "1", "-q", "GET", "city", node=owner)
         assert "requests per second" in report
-        assert "'connected_clients'" in repr(lab.snapshot().to_dict())
+        assert set(re.findall(r"'up': (\w+)", repr(lab.snapshot().to_dict()))) == {"True"}
         if lab_class not in {SingleLab, RingLab}:
             lab.wait_until(lambda _: lab.client(owner).info()["connected_slaves"] == 1, 10)
         writer = lab.writer(rate=100)

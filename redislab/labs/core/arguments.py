@@ -6,6 +6,7 @@ name. A test compares them with the actual worlds, hash functions and distributi
 
 from __future__ import annotations
 
+import sys
 import warnings
 from collections.abc import Collection, Mapping
 from difflib import get_close_matches
@@ -122,6 +123,9 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
 
 def warn(message: str, level: int = 3) -> None:
     """Warn the lab's creator that its settings conflict."""
+    # The wrapper that accepts old keywords stands between a constructor and its caller.
+    if sys._getframe(level - 1).f_globals.get("__package__") == "redislab.compat":
+        level += 1
     warnings.warn(message, UserWarning, stacklevel=level)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
@@ -161,7 +160,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
                 check_can_replicate(self, server, first)
             for server in self.servers[1:]:
                 if reason := replication_incompatibility(self, first, server):
-                    warnings.warn(f"after a failover, {reason}", stacklevel=2)
+                    warn(f"after a failover, {reason}")
             if ready:
                 # A Sentinel polls the master for its replicas only every ten seconds.
                 self.wait_until(

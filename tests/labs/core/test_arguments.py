@@ -85,7 +85,10 @@ def test_all_lab_arguments_have_precise_types(lab: type[Any]) -> None:
         (lambda: ReplicationLab(replica=2), "did you mean 'replicas'?"),
         (lambda: RingLab(timeout=2), "did you mean 'timeout_ms'?"),
         (lambda: CacheLab(cache=2), "did you mean 'caches'?"),
-        (lambda: SingleLab(nonsense=2), "no argument 'nonsense'; it takes world, seed, config"),
+        (
+            lambda: SingleLab(nonsense=2),
+            "no argument 'nonsense'; it takes world, seed, password, config",
+        ),
         (lambda: SingleLab("live", faults=None), "faults is an option of 'sim', and this lab"),
         (lambda: SentinelLab(world="simulated"), "no world 'simulated'.*did you mean 'sim'?"),
         (lambda: SingleLab("Live"), "did you mean 'live'?"),

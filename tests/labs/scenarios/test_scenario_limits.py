@@ -88,7 +88,7 @@ def one_action(lab, do, **fields):
 def test_every_action_reports_an_unknown_option(lab):
     for do in KINDS[lab].supported_actions:
         options = {"bogus": 1} | ({"command": "PING"} if do == "cli" else {})
-        has_method = do != "ask" or hasattr(KINDS[lab].lab_class, do)
+        has_method = do != "ask" or hasattr(KINDS[lab].lab_class, "topology")
         message = f"^{do} has no option 'bogus'" if has_method else "cannot ask"
         # The tests' configuration turns warnings into errors.
         with pytest.raises((ValueError, UserWarning), match=message):

@@ -146,7 +146,7 @@ def scenario_with(*actions, **more):
         ('{"version": 1, "seed": "x"}', "seed is a whole number"),
         ('{"version": 1, "seconds": NaN}', "seconds is a number, 0 or more"),
         ('{"version": 1, "sides": 2}', "sides: a scenario has"),
-        ('{"version": 1, "setup": {"nodes": 3}}', "nodes: SentinelLab takes replicas"),
+        ('{"version": 1, "setup": {"nodes": 3}}', "nodes: SentinelLab takes world, replicas"),
         ('{"version": 1, "setup": {"replicas": 1000}}', "replicas is a whole number from 0 to 50"),
         ('{"version": 1, "setup": {"world": "moon"}}', "no world 'moon'"),
         ('{"version": 1, "setup": {"faults": {"rain": 1}}}', "faults: "),
