@@ -144,7 +144,7 @@ def test_handwritten_scenario_plays_in_every_world(where):
     ("text", "message"),
     [
         ('{"version": 1}', "of a lab 'sentinel', not 'ring'"),
-        (scenario_json(setup={"replicas": 2}), "replicas: RingLab takes shards, proxies"),
+        (scenario_json(setup={"replicas": 2}), "replicas: RingLab takes world, shards, proxies"),
         (scenario_json(setup={"shards": 0}), "shards is a whole number from 1 to 50, not 0"),
         (scenario_json(setup={"weights": [1, "2", 3]}), "weights of RingLab cannot be"),
         (scenario_json(setup={"hash": None}), "hash of RingLab cannot be None"),
