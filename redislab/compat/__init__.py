@@ -10,6 +10,11 @@
 `importer.py` serves the table through an import hook, which `redislab/__init__.py` installs. It
 applies the aliases of `aliases.py` to a module as soon as that module has been executed. Old names
 work without a warning, and `dir()` leaves them out, so they stay out of tab completion.
+`dir()` of a class does so only if its metaclass is `HidesOldNames`, as for labs and views.
+
+Reading, assigning, overriding and patching an old name all reach the current one, with two limits.
+Replacing an old attribute on an existing class, rather than on an instance or in a subclass,
+affects only code that uses the old name. And the package passes current keywords to an override.
 
 To rename something that was released, add a row to the table.
 """

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from abc import ABCMeta
 from collections.abc import Callable, Iterable, Mapping
 from functools import wraps
@@ -46,39 +45,79 @@ def apply_aliases(module: ModuleType, aliases: Mapping[str, str]) -> None:
 
 
 class HidesOldNames(ABCMeta):
-    """A metaclass that hides old names from `dir()` of the class; instances hide them anyway."""
+    """A metaclass that hides old names from `dir()` of the class, which rlcompleter also reads."""
 
     def __dir__(cls) -> list[str]:
         return _without_aliases(cls, super().__dir__())
 
 
 def _alias_globals(module: ModuleType, renamed: Mapping[str, str]) -> None:
+    # Unlike a module's `__getattr__`, descriptors on its class see assignments too.
     namespace = vars(module)
-    own_getattr, own_dir = namespace.get("__getattr__"), namespace.get("__dir__", namespace.keys)
-    # `import *` must still bind the old names, but never bound submodules.
-    starred = [old for old, current in renamed.items() if not current.endswith(":")]
-
-    def module_getattr(name: str) -> Any:
-        if own_getattr is not None and name in namespace.get("__all__", ()) and name not in starred:
-            return own_getattr(name)
-        if name in renamed:
-            report_use(f"{module.__name__}.{name}", renamed[name])
-            path, _, current = renamed[name].rpartition(":")
-            home = import_module(path) if path else module
-            return getattr(home, current) if current else home
-        if name == "__all__" and starred:
-            return [each for each in namespace if not each.startswith("_")] + starred
-        if own_getattr is not None:
-            return own_getattr(name)
-        raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
-
-    def module_dir() -> list[str]:
-        declared = set(namespace.get("__all__", ())).difference(starred)
-        return [name for name in own_dir() if name in declared or name not in renamed]
-
+    # cloudpickle recognizes a module by its exact type, so the subclass must pickle itself.
+    members: dict[str, Any] = {"__reduce__": lambda self: (import_module, (self.__name__,))}
+    starred = []
+    for old, current in renamed.items():
+        if not current.endswith(":"):
+            members[old] = _GlobalAlias(old, current)
+            starred.append(old)
+        elif old not in namespace.get("__all__", ()):
+            members[old] = _SubmoduleAlias(old, current)
     if "__all__" in namespace:
-        namespace["__all__"] = [*namespace["__all__"], *starred]
-    namespace.update(__getattr__=module_getattr, __dir__=module_dir)
+        namespace["__all__"] = _StarNames(namespace["__all__"], starred)
+    elif starred:
+        members["__all__"] = property(
+            lambda _: _StarNames([name for name in namespace if name[0] != "_"], starred)
+        )
+    subclass: Any = HidesOldNames("module", (type(module),), members)
+    module.__class__ = subclass
+
+
+class _GlobalAlias:
+    """A descriptor that forwards an old global of a module to the current one."""
+
+    def __init__(self, old: str, current: str) -> None:
+        self._old, self._current = old, current
+        self._path, _, self._name = current.rpartition(":")
+
+    def __get__(self, module: ModuleType | None, owner: type) -> Any:
+        return self if module is None else getattr(self._home(module), self._name)
+
+    def __set__(self, module: ModuleType, value: object) -> None:
+        setattr(self._home(module), self._name, value)
+
+    def __delete__(self, module: ModuleType) -> None:
+        delattr(self._home(module), self._name)
+
+    def _home(self, module: ModuleType) -> ModuleType:
+        report_use(f"{module.__name__}.{self._old}", self._current)
+        return import_module(self._path) if self._path else module
+
+
+class _SubmoduleAlias(_GlobalAlias):
+    """A descriptor that makes a moved module an attribute of its old package."""
+
+    def __get__(self, module: ModuleType | None, owner: type) -> Any:
+        return self if module is None else self._home(module)
+
+    def __set__(self, module: ModuleType, value: object) -> None:
+        """Ignore the assignment that follows an import, which would add the name to `dir()`."""
+
+
+class _StarNames(list[str]):
+    """An `__all__` that lists the current names, while `import *` also binds the old ones.
+
+    `import *` reads by index until IndexError. Completers and documentation tools iterate.
+    """
+
+    def __init__(self, current: Iterable[str], old: list[str]) -> None:
+        super().__init__(current)
+        self._old = old
+
+    def __getitem__(self, index: Any) -> Any:
+        if isinstance(index, int) and index >= len(self):
+            return self._old[index - len(self)]
+        return super().__getitem__(index)
 
 
 class _Alias:
@@ -92,49 +131,72 @@ class _Alias:
         target = owner if instance is None else instance
         # A subclass that overrides the old name gets here only through `super()`, and its override
         # also stands under the current name. Skip it, or it would call itself.
-        overriding = [cls for cls in owner.__mro__ if _overrides(cls, self.old, self.current)]
-        return getattr(super(overriding[-1], target) if overriding else target, self.current)
+        for cls in reversed(owner.__mro__):
+            if self.current in vars(cls) and vars(cls)[self.current] is _lookup(cls, self.old):
+                return getattr(super(cls, target), self.current)
+        return getattr(target, self.current)
 
     def __set__(self, instance: object, value: object) -> None:
         self._report()
         setattr(instance, self.current, value)
 
+    def __delete__(self, instance: object) -> None:
+        self._report()
+        delattr(instance, self.current)
+
     def _report(self) -> None:
         report_use(f"{self.owner.__name__}.{self.old}", self.current)
 
 
-def _overrides(cls: type, old: str, current: str) -> bool:
-    return old in vars(cls) and vars(cls)[old] is vars(cls).get(current)
-
-
 def _alias_attributes(cls: Any, renamed: Mapping[str, str]) -> None:
+    own_hook = vars(cls).get("__init_subclass__")
+
     def init_subclass(subclass: type, /, **options: Any) -> None:
-        super(cls, subclass).__init_subclass__(**options)
+        if own_hook is None:
+            super(cls, subclass).__init_subclass__(**options)
+        else:
+            own_hook.__get__(None, subclass)(**options)
         # The package calls the current name, so an override of the old one must stand there too.
         for old, current in renamed.items():
-            if old in vars(subclass) and current not in vars(subclass):
+            nearest = next(vars(c) for c in subclass.__mro__ if vars(c).keys() & {old, current})
+            if current not in nearest and not _is_alias(nearest[old]):
                 report_use(f"{cls.__name__}.{old}", current)
-                setattr(subclass, current, vars(subclass)[old])
+                setattr(subclass, current, nearest[old])
 
     for old, current in renamed.items():
         setattr(cls, old, _Alias(cls, old, current))
-    if "__init_subclass__" not in vars(cls):
-        cls.__init_subclass__ = classmethod(init_subclass)
-    if cls.__dir__ is object.__dir__:
-        cls.__dir__ = _instance_dir
+    cls.__init_subclass__ = classmethod(init_subclass)
+    own_dir = cls.__dir__
+    cls.__dir__ = lambda self: _without_aliases(type(self), own_dir(self))
+    # Pickle restores slots by position or with `setattr`, but fills a `__dict__` directly.
+    has_dict = hasattr(cls, "__dataclass_fields__") and "__slots__" not in vars(cls)
+    if has_dict and not hasattr(cls, "__setstate__"):
+        cls.__setstate__ = _restore_fields
 
 
-def _instance_dir(self: object) -> list[str]:
-    return _without_aliases(type(self), object.__dir__(self))
+def _restore_fields(self: object, state: Any) -> None:
+    for fields in state if isinstance(state, tuple) else [state]:
+        for name, value in (fields or {}).items():
+            alias = _lookup(type(self), name)
+            object.__setattr__(self, alias.current if _is_alias(alias) else name, value)
 
 
 def _without_aliases(cls: type, names: Iterable[str]) -> list[str]:
-    return [
-        name for name in names if not isinstance(inspect.getattr_static(cls, name, None), _Alias)
-    ]
+    return [name for name in names if not _is_alias(_lookup(cls, name))]
+
+
+def _is_alias(member: object) -> bool:
+    return isinstance(member, _Alias | _GlobalAlias)
+
+
+def _lookup(cls: type, name: str) -> Any:
+    """Return a class attribute without invoking its descriptor, or `...` if there is none."""
+    return next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), ...)
 
 
 def _accept_old_keywords(function: Any, renamed: Mapping[str, str]) -> Any:
+    import inspect  # takes longer than the rest of `import redislab`
+
     if isinstance(function, staticmethod | classmethod):
         return type(function)(_accept_old_keywords(function.__func__, renamed))
 

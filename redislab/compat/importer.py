@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import json
-import pkgutil
+import os
 import sys
 from collections.abc import Sequence
 from functools import cache
 from importlib import import_module
 from importlib.machinery import ModuleSpec
-from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Any, NamedTuple
 
@@ -26,8 +25,11 @@ class Table(NamedTuple):
 @cache
 def table() -> Table:
     """Return the table of old names."""
-    # In a browser the package is a ZIP file, so read through its loader.
-    return Table(**json.loads(pkgutil.get_data("redislab.compat", "old_names.json") or b""))
+    # In a browser the package is a ZIP file, so read through its loader. Importing pkgutil or
+    # pathlib for this would take longer than the rest of the hook.
+    loader: Any = __spec__.loader
+    path = os.path.join(os.path.dirname(__file__), "old_names.json")  # noqa: PTH118, PTH120
+    return Table(**json.loads(loader.get_data(path)))
 
 
 def install() -> None:
@@ -53,11 +55,15 @@ class _Finder:
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         if name in self._moved:
-            return ModuleSpec(name, _Redirect(self._moved[name]))  # type: ignore[arg-type]
+            from importlib.util import find_spec
+
+            current: Any = find_spec(self._moved[name])
+            # `python -m` takes `sys.argv[0]` and `__file__` from the origin.
+            return ModuleSpec(name, _Redirect(current), origin=current.origin)  # type: ignore[arg-type]
         if name not in self._aliases:
             return None
         for finder in sys.meta_path[sys.meta_path.index(self) + 1 :]:
-            spec = finder.find_spec(name, path, target)
+            spec = finder.find_spec(name, path, target) if hasattr(finder, "find_spec") else None
             if spec is not None:
                 spec.loader = _AliasingLoader(spec.loader, self._aliases[name])  # type: ignore[assignment]
                 return spec
@@ -67,20 +73,19 @@ class _Finder:
 class _Redirect:
     """Load an old path as the current module itself, so that both share their globals."""
 
-    def __init__(self, current: str) -> None:
+    def __init__(self, current: Any) -> None:
         self._current = current
 
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
     def exec_module(self, module: ModuleType) -> None:
-        report_use(module.__name__, self._current)
-        sys.modules[module.__name__] = import_module(self._current)
+        report_use(module.__name__, self._current.name)
+        sys.modules[module.__name__] = import_module(self._current.name)
 
     def get_code(self, name: str) -> CodeType:
         """Return the current module's code, for `python -m` with the old path."""
-        spec: Any = find_spec(self._current)
-        code: CodeType = spec.loader.get_code(self._current)
+        code: CodeType = self._current.loader.get_code(self._current.name)
         return code
 
 
