@@ -1,0 +1,186 @@
+"""Old names work in the ways that programs use names: imports, subclasses, patches and pickles."""
+
+import asyncio
+import dataclasses
+import inspect
+import pickle
+import subprocess
+import sys
+from unittest import mock
+
+import pytest
+
+import redislab
+from redislab import SentinelLab, SingleLab, compat
+from redislab.compat import importer
+from redislab.labs.scenarios import kinds
+from redislab.worlds.sim.loop import DeadlockError
+from tests.conventions.tree import ROOT
+
+pytestmark = pytest.mark.old_names
+
+
+def python(*args):
+    """Run a new interpreter, in which nothing has been imported yet, and return its output."""
+    command = [sys.executable, "-W", "error", *args]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout.strip()
+
+
+def test_old_path_is_an_attribute_of_its_package_before_any_import():
+    code = "import redislab.labs; print(redislab.labs.base.Lab.__module__)"
+    assert python("-c", code) == "redislab.labs.core.lab"
+
+
+def test_old_path_below_a_moved_package_loads_the_module_once():
+    code = """
+import redislab.server.facts.tables.geo
+import redislab.server.command_specs.tables.geo as current
+print(redislab.server.facts.tables.geo is current, current.__name__)"""
+    assert python("-c", code) == "True redislab.server.command_specs.tables.geo"
+
+
+def test_old_path_runs_as_a_program():
+    # Without its argument the program fails at once. With any, even --help, it starts to measure.
+    old, current = (
+        subprocess.run([sys.executable, "-m", path], cwd=ROOT, capture_output=True, check=False)
+        for path in ("redislab.labs.clustermoves", "redislab.experiments.slot_migration")
+    )
+    assert b"slot_migration.py" in old.stderr
+    assert (old.returncode, old.stderr) == (current.returncode, current.stderr)
+
+
+def test_unknown_names_still_fail():
+    with pytest.raises(ModuleNotFoundError, match=r"redislab\.labs\.gone"):
+        exec("import redislab.labs.gone")
+    with pytest.raises(ImportError, match="gone"):
+        exec("from redislab.labs.base import gone")
+    with SingleLab() as lab, pytest.raises(TypeError, match="gone"):
+        lab.power_off(lab.node, gone=1)
+
+
+@pytest.mark.parametrize("first", ["from redislab.views import failover", "pass"])
+def test_failover_is_both_a_function_and_an_old_module(first):
+    code = f"""
+{first}
+import redislab.views.failover
+from redislab.views.failover import FailoverView
+from redislab.views import failover
+print(failover.__module__, redislab.views.failover.FailoverView is FailoverView)"""
+    assert python("-c", code) == "redislab.views.diagrams.state_machines True"
+
+
+def test_reload_keeps_old_names_and_points_them_to_the_new_objects():
+    code = """
+from importlib import reload
+import redislab.labs.base as module, redislab.views as views
+before, names = module.Lab, list(views.__all__)
+assert reload(module) is module and module.Lab is not before
+assert module.Named is module.NodeRef and "place" in vars(module.Lab)
+assert reload(views).HandView is views.ManualFailoverView and views.__all__ == names
+assert reload(__import__("redislab")).SingleLab"""
+    python("-c", code)
+
+
+def test_hook_is_installed_once():
+    compat.install()
+    assert sum(type(finder).__module__ == importer.__name__ for finder in sys.meta_path) == 1
+
+
+def test_importing_the_package_loads_nothing_slow():
+    code = """
+import sys, typing
+before = set(sys.modules)
+import redislab
+print(*set(sys.modules) - before)"""
+    loaded = {name for name in python("-c", code).split() if "redislab.compat" not in name}
+    packages = {name if "redislab" in name else name.partition(".")[0] for name in loaded}
+    assert packages <= {"redislab", "__future__", "collections", "importlib", "json", "_json"}
+
+
+def test_module_with_old_names_keeps_its_source_and_can_be_pickled():
+    assert "class LabKind" in inspect.getsource(kinds)
+    assert pickle.loads(pickle.dumps(kinds)) is kinds
+
+
+@pytest.mark.parametrize("name", [name for name in redislab.__all__ if name.endswith("Lab")])
+def test_old_keyword_travels_through_options(name):
+    lab = getattr(redislab, name)(world="sim", patience_seconds=37)
+    with lab, pytest.raises(DeadlockError, match=r"\b37\b"):
+        lab.run(asyncio.sleep(38))
+
+
+def test_replace_accepts_old_and_current_field_names():
+    kind = kinds.KINDS["single"]
+    assert dataclasses.replace(kind, own=("x",)).extra_actions == ("x",)
+    assert dataclasses.replace(kind, extra_actions=("x",)).own == ("x",)
+
+
+class OldOverride:
+    def glance(self):
+        return ["old", super().glance()]
+
+
+class OldSubclass(SingleLab):
+    def glance(self):
+        return ["old", super().glance()]
+
+
+class OldMixin(OldOverride, SingleLab):
+    pass
+
+
+class OldTwice(OldSubclass):
+    def glance(self):
+        return ["old", super().glance()]
+
+
+class InheritsOld(OldSubclass):
+    pass
+
+
+@pytest.mark.parametrize(
+    ("cls", "depth"), [(OldSubclass, 1), (OldMixin, 1), (OldTwice, 2), (InheritsOld, 1)]
+)
+def test_override_of_an_old_method_runs_under_both_names(cls, depth):
+    current = compat.table().names["redislab.labs.scenarios.recorded"]["RecordedLab.glance"]
+    expected = "base"
+    for _ in range(depth):
+        expected = ["old", expected]
+    with cls() as lab, mock.patch.object(SingleLab, current, return_value="base"):
+        assert lab.glance() == getattr(lab, current)() == expected
+
+
+def test_patching_an_old_method_of_an_instance_patches_the_current_one():
+    with SentinelLab() as lab:
+        with mock.patch.object(lab, "told", return_value="patched"):
+            assert lab.log_events() == "patched"
+        assert lab.told == lab.log_events
+        assert "log_events" not in vars(lab)
+
+
+def test_patching_an_old_method_of_a_class_serves_its_callers_and_is_undone():
+    with SentinelLab() as lab:
+        with mock.patch("redislab.labs.sentinel.SentinelLab.told", return_value="patched"):
+            assert lab.told() == "patched"
+        assert lab.told == lab.log_events
+
+
+def test_patching_an_old_global_by_its_old_path_patches_the_current_one():
+    module = redislab.labs.core.lab
+    before = module.POLL_SECONDS
+    with mock.patch("redislab.labs.base.LOOK_SECONDS", 99):
+        assert vars(module)["POLL_SECONDS"] == 99
+    assert vars(module)["POLL_SECONDS"] == before
+
+
+def test_listeners_hear_of_every_kind_of_old_name(monkeypatch):
+    used = []
+    monkeypatch.delitem(sys.modules, "redislab.labs.base", raising=False)
+    with SingleLab() as lab:
+        monkeypatch.setattr(compat.aliases, "listeners", [lambda old, _: used.append(old)])
+        exec("from redislab.labs.base import Named; lab.place", {"lab": lab})
+        lab.power_off(lab.node, kept=0)
+    assert {"redislab.labs.base", "redislab.labs.core.lab.Named", "Lab.place"} <= set(used)
+    assert used[-1].endswith("power_off(kept=)")
