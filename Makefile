@@ -102,11 +102,12 @@ coverage: venv-test ## run the tests, and report the package's line coverage
 		$(if $(TURN),--turn $(TURN)) --ignore=tests/website $(TESTS); status=$$?; \
 	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet && $(BIN)/coverage report && exit $$status
 
-lint: venv-test ## ruff and mypy for Python, ESLint and tsc for JavaScript
+lint: venv-test ## ruff, mypy and import-linter for Python, ESLint and tsc for JavaScript
 	@echo "Checking the code"
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --quiet --check .
 	@$(BIN)/mypy --no-error-summary
+	@$(BIN)/lint-imports
 	@$(PY) -m book.tools.jslint
 
 format: venv-test ## format the code with ruff
