@@ -105,7 +105,7 @@ def load_rows(plan: Plan) -> Iterator[Row]:
                 f" {of_cluster:.2f} of a real cluster, {of_one:.2f} of a real server"
                 f" ({threaded:.2f} with {MASTERS} threads)"
             )
-            label = f"{test} over three masters, against one"
+            label = f"{test} over three masters, vs. one server"
             yield Row(label, median(ratios), 0.9, "at least", detail=detail)
 
 

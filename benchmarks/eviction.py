@@ -94,13 +94,13 @@ def hit_rate_rows(trace: Sequence[int]) -> Iterator[Row]:
             f"Redis {theirs.hit_percent:.1f}% with {theirs.resident:.0f}"
         )
         gap = abs(ours.hit_percent - theirs.hit_percent)
-        yield Row(f"hit rate with {policy}, off by", gap, 1, "at most", "points", detail)
+        yield Row(f"hit rate with {policy}, deviation", gap, 1, "at most", "points", detail)
 
 
 def fill_row(plan: Plan) -> Row:
     """Our CPU time for pipelined SETs of new keys, with a far-off `maxmemory` and without."""
     ratios = [_fill_seconds("4gb") / _fill_seconds("0") for _ in range(plan.rounds)]
-    return Row("filling with a far-off maxmemory, against none", median(ratios), 1.2, "at most")
+    return Row("filling with a high maxmemory vs. no limit", median(ratios), 1.2, "at most")
 
 
 def _run_real(batches: list[list[bytes]]) -> tuple[dict[str, Cache], list[float]]:

@@ -180,7 +180,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.grading", description=__doc__)
     parser.add_argument("--students", type=int, default=STUDENTS, help="default %(default)s")
     parser.add_argument("--sheet", default=SHEET, help="default %(default)s")
-    parser.add_argument("--keep", type=Path, metavar="DIR", help="leave all files there")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="keep all files in DIR")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="redislab-class-") as scratch:
         folder = options.keep or Path(scratch)

@@ -71,18 +71,18 @@ def page_rows(plan: Plan) -> Iterator[Row]:
         return median(each[name] for each in found)
 
     yield Row("page, first visit: click to live frame", median_of("first"), 4, "at most", "s", loop)
-    yield Row("page, the worker's processor time", median_of("cpu"), 2, "at most", "s", loop)
+    yield Row("page, the worker's CPU time", median_of("cpu"), 2, "at most", "s", loop)
     yield Row(
         "page, second visit: click to live frame", median_of("second"), 2.5, "at most", "s", loop
     )
-    yield Row("page, click on kill to the drawing", median_of("kill"), 150, "at most", "ms", loop)
+    yield Row("page, kill click to redraw", median_of("kill"), 150, "at most", "ms", loop)
     yield Row("page, virtual seconds per second", median_of("speed"), 5, "at least", "s", loop)
 
     def size(*names: str) -> float:
         return sum(manifest["sizes"][manifest["files"][name]] for name in names) / MB
 
     common = ("loader", "script", "wasm")
-    yield Row("page, loaded for the first lab", size(*common, "memory"), 16, "at most", "MB")
+    yield Row("page, download for the first lab", size(*common, "memory"), 16, "at most", "MB")
     small = size(*common, "first-library", "first-redislab")
     yield Row("page, the same on slow connections", small, 9, "at most", "MB")
     extra = [SITE / "_static/alive.js", SITE / "_static/alive.css", SITE / "alive/alive.json"]

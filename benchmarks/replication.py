@@ -95,7 +95,7 @@ def replica_overhead_row(plan: Plan) -> Row:
         rates = f"{median(attached.rates):.0f} / {median(alone.rates):.0f}"
         costs = f"{median(attached.costs):.1f} / {median(alone.costs):.1f} us of CPU"
         details.append(f"{name} {ratios[-1]:.2f} ({rates}, {costs})")
-    label = "SET with a replica against without"
+    label = "SET with vs. without a replica"
     return Row(label, abs(ratios[1] - ratios[0]), 0.15, "at most", "apart", ", ".join(details))
 
 
@@ -181,5 +181,5 @@ def _resynchronize(replica: int, master: int, keys: int) -> float:
         _attach_replica(replica, master)
         seconds = time.perf_counter() - began
         if client.dbsize() != keys:
-            raise ValueError(f"the replica has {client.dbsize()} keys of {keys}")
+            raise ValueError(f"the replica has {client.dbsize()} of {keys} keys")
         return seconds

@@ -54,7 +54,7 @@ def uhashring_rows(plan: Plan) -> Iterator[Row]:
     ours = Ring(NODES)
     zipf, known, fresh = _zipf_keys(), [f"key:{n}" for n in range(1000)] * 100, _fresh_keys()
     yield _ratio_row(
-        "owner(key), keys by Zipf's law",
+        "owner(key), Zipf-distributed keys",
         plan,
         lambda: _rate(Ring(NODES).owner, zipf),
         lambda: _best_rate(theirs, zipf),

@@ -63,7 +63,7 @@ def main(argv: list[str] | None = None) -> int:
         suggestion = "".join(
             f" Did you mean '{each}'?" for each in get_close_matches(name, COMMANDS, 1)
         )
-        message = f"redislab: there is no command '{name}'.{suggestion}"
+        message = f"redislab: unknown command '{name}'.{suggestion}"
         print(f"{message}\n\n{_usage()}", end="", file=sys.stderr)
         return 2
     for hint in typographic_hints(args[1:]):
@@ -88,11 +88,11 @@ def typographic_hints(args: list[str]) -> Iterator[str]:
             hyphens = "-" if len(plain) == 1 else "--"
             yield (
                 f"{word} begins with {with_code_point(word[0])}, "
-                f"which is no hyphen: write {hyphens}{plain}"
+                f"which is not a hyphen: write {hyphens}{plain}"
             )
         quotes = find_smart_quotes(word.encode("utf-8", "surrogateescape"))
         if quotes is not None:
-            yield f"{quotes.reason}, and is taken as it is: write '{quotes.value}'"
+            yield f"{quotes.reason} and is taken literally: write '{quotes.value}'"
 
 
 def option_syntax_hints(args: list[str]) -> Iterator[str]:
@@ -102,15 +102,15 @@ def option_syntax_hints(args: list[str]) -> Iterator[str]:
         if before.startswith("--"):
             continue  # the value of the previous option
         if word == "-p":
-            yield f"the port is --port {after or 6380}"
+            yield f"to set the port, use --port {after or 6380}"
         elif word.isdecimal() and not before:
-            yield f"the port is --port {word}"
+            yield f"to set the port, use --port {word}"
         elif word == "--user" and " " in after:
-            yield f"name and rules are words of their own: --user {after}"
+            yield f"pass the name and each rule as separate arguments: --user {after}"
         elif word == "--sentinel" and not before and after and not after.startswith("-"):
             yield f"the file comes first: redislab server {after} --sentinel"
         elif equals and name.startswith("--"):
-            yield f"a value stands behind a space: {name} {value}"
+            yield f"use a space instead of '=': {name} {value}"
 
 
 def _import_command(name: str) -> Any:

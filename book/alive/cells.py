@@ -38,7 +38,7 @@ SendMessage = Callable[..., None]
 RegisterView = Callable[[str, "View"], dict[str, Any]]
 Outcome = Literal["ok", "failed", "needs-machine"]
 
-SIM_WORLD_NOTE = 'Your browser has no ports or programs of its own, so here the world is "sim".'
+SIM_WORLD_NOTE = 'A browser cannot open ports or start processes, so the world here is "sim".'
 _TOP_LEVEL_AWAIT = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 
 

@@ -48,7 +48,7 @@ def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path
         generate = _GENERATORS.get(found[1])
         if generate is None:
             known = ", ".join(_GENERATORS)
-            raise LessonError(f"{page}.md asks for the insert {found[1]!r}; there are {known}")
+            raise LessonError(f"{page}.md uses unknown insert {found[1]!r}; available: {known}")
         return generate(lessons, folder)
 
     return _INSERT.sub(insert, text)

@@ -46,7 +46,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     project = tomllib.loads(Path("pyproject.toml").read_text(encoding="utf-8"))["project"]
     declared = project["optional-dependencies"]
     if unknown := [extra for extra in extras if extra not in declared]:
-        parser.error(f"there is no extra {unknown[0]!r}, only {', '.join(declared)}")
+        parser.error(f"unknown extra {unknown[0]!r}; available: {', '.join(declared)}")
     if sys.prefix == sys.base_prefix:
         parser.error("run this with the Python of a virtual environment, such as .venv/bin/python")
 

@@ -13,10 +13,10 @@ from nbformat.v4 import new_markdown_cell, new_output
 ERROR_ANCHOR = "lab-failed"
 
 FAILED_NOTICE = """\
-:::{{admonition}} This lesson did not run to its end on this machine
+:::{{admonition}} This lesson did not finish on this machine
 :class: error
-<a href="#{anchor}">One of its cells</a> ended with `{error}`. The outputs before that cell are
-good. The cells after it did not run.
+<a href="#{anchor}">One of its cells</a> failed with `{error}`. The outputs before that cell are
+valid. The cells after it did not run.
 
 To run the lesson again, start `make book` again (without make: `python -m book.tools.build`). It
 runs only what failed or has changed. To find the cause, open the lesson with `make lab` and run its
@@ -27,7 +27,7 @@ cells one by one.
 NOT_RUN_NOTICE = """\
 :::{admonition} This lesson has not run on this machine yet
 :class: note lab-waiting
-You can read its text and its code. What the cells show comes when they have run: start `make book`
+You can read its text and its code. To see the cells' output, run `make book`
 (without make: `python -m book.tools.build`).
 :::
 """

@@ -18,7 +18,7 @@ LISTED_PACKAGES = (
     ("hiredis", "parses the protocol where it is installed"),
     ("uvloop", "a faster event loop where it is installed"),
     ("lupa", "runs scripts where it is installed"),
-    ("greenlet", "lets a node serve others while a script runs"),
+    ("greenlet", "lets a node serve other clients while a script runs"),
     ("plotly", "charts"),
     ("anywidget", "live views"),
     ("ipywidgets", "controls"),
@@ -37,7 +37,7 @@ This page lists the runs that made the figures and tables of the lessons. A less
 its code changes, or something that it uses: the package, a library, or the real server."""
 
 RUNS_NOTE = """\
-A dash stands for a world in which the lesson did not run for this build. `make notebooks` runs
+A dash means that the lesson did not run in that world for this build. `make notebooks` runs
 every lesson in every world that it allows."""
 
 QUICK_BUILD_WARNING = """\
@@ -45,7 +45,7 @@ QUICK_BUILD_WARNING = """\
 ran, so do not trust their figures. `make book` measures again."""
 
 MACHINE_NOTE = """\
-The figures in the lessons come from this machine. Yours will give others."""
+The figures in the lessons come from this machine. Yours will differ."""
 
 
 def status_page(lessons: Iterable[Lesson], runs: Sequence[Run]) -> str:

@@ -108,7 +108,7 @@ def parse_addresses(
     for name in tls:
         if name not in TLS_OPTIONS:
             known = ", ".join(TLS_OPTIONS)
-            raise TypeError(f"attach takes no argument {name!r}; of TLS it takes {known}")
+            raise TypeError(f"unknown argument {name!r} for attach; TLS options: {known}")
     found: dict[Address, None] = {}
     accesses = []
     for text in texts:
@@ -117,17 +117,17 @@ def parse_addresses(
         options |= {name: value for name, value in credentials.items() if value}
         secured = {name: options[name] for name in TLS_OPTIONS if name in options} | dict(tls)
         if secured and not is_secure:
-            raise AddressError("TLS needs an address that begins with rediss://")
+            raise AddressError("TLS options require a rediss:// address")
         if not _NUMBER.fullmatch(db := options.get("db", "0")):
             raise _parse_error("the database is not a number")
         access = Access(tls=_parse_tls(secured) if is_secure else None, db=int(db))
         accesses.append(access.with_login(options.get("username"), options.get("password")))
     if not found:
-        raise AddressError("attach to what? Give an address, such as redis://127.0.0.1:6379")
+        raise AddressError("attach requires an address, such as redis://127.0.0.1:6379")
     if any(each != accesses[0] for each in accesses):
         raise AddressError(
-            "all addresses must have the same user, password, database and scheme: they are"
-            " servers of one installation"
+            "all addresses must have the same user, password, database and scheme, because"
+            " they belong to one deployment"
         )
     return list(found), accesses[0]
 
@@ -135,12 +135,12 @@ def parse_addresses(
 def _parse(text: object) -> tuple[bool, list[Address], dict[str, str]]:
     """Split one URL into: whether it asks for TLS, its hosts, and its options."""
     if not isinstance(text, str):
-        raise TypeError("an address is text, such as 'redis://127.0.0.1:6379'")
+        raise TypeError("an address must be a string, such as 'redis://127.0.0.1:6379'")
     scheme, has_scheme, rest = text.strip().partition("://")
     scheme, rest = (scheme.lower(), rest) if has_scheme else ("redis", scheme)
     if scheme not in {"redis", "rediss"}:
         instead = f", not with {scheme}://" if scheme in _OTHER_SCHEMES else ""
-        raise AddressError(f"an address begins with redis:// or rediss://{instead}")
+        raise AddressError(f"an address must begin with redis:// or rediss://{instead}")
     rest, _, query = rest.partition("?")
     options = _parse_query(query)
     login, has_login, location = rest.rpartition("@")
@@ -174,7 +174,7 @@ def _parse_query(text: str) -> dict[str, str]:
     for pair in filter(None, text.split("&")):
         name, has_value, value = pair.partition("=")
         if not has_value or name not in _OPTIONS:
-            raise _parse_error("what follows the ? is not a known option")
+            raise _parse_error("unknown option in the query string")
         if value:
             options.setdefault(name, unquote_plus(value))
     return options
@@ -200,7 +200,7 @@ def _is_ipv6(text: str) -> bool:
 
 def _parse_error(reason: str) -> AddressError:
     return AddressError(
-        f"cannot read the address: {reason}. The form is redis://user:password@host:6379/0, or"
+        f"invalid address: {reason}. Expected redis://user:password@host:6379/0, or"
         f" rediss://... for TLS. {_ESCAPE}"
     )
 
@@ -210,7 +210,7 @@ def _validate_credential(value: object) -> str | None:
     if isinstance(value, bytes):
         value = value.decode(errors="surrogateescape")
     if not isinstance(value, str | None):
-        raise TypeError("a user name or password is text")
+        raise TypeError("the user name and password must be strings")
     if value and re.search("[\ud800-\udfff]", value):
         raise AddressError("a user name or password is not valid UTF-8")
     return value or None
@@ -223,11 +223,11 @@ def _parse_tls(options: Mapping[str, Any]) -> Tls:
         cert_reqs = ssl.VerifyMode(cert_reqs).name
     verifies = _VERIFY.get(str(cert_reqs).lower().removeprefix("cert_"))
     if verifies is None:
-        raise AddressError("ssl_cert_reqs is 'required', 'optional' or 'none'")
+        raise AddressError("ssl_cert_reqs must be 'required', 'optional' or 'none'")
     versions = {key: int(each) for each in ssl.TLSVersion for key in (each.name, str(int(each)))}
     version = options.get("ssl_min_version")
     if version is not None and str(version) not in versions:
-        raise AddressError("ssl_min_version is an ssl.TLSVersion, such as TLSv1_3")
+        raise AddressError("ssl_min_version must be an ssl.TLSVersion, such as TLSv1_3")
     password = options.get("ssl_password")
     texts: dict[str, Any] = {
         field_name: str(options[name])

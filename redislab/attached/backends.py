@@ -153,7 +153,7 @@ class ReplicasBackend(Backend, ReplicationLab):
         name = self.snapshot().master
         if not name:
             reasons = [
-                "no server of this lab is a master",
+                "this lab has no master",
                 *self.watcher.finder.unreachable.values(),
             ]
             raise refusal(LookupError("; ".join(reasons)), "No master can be reached.")

@@ -205,7 +205,7 @@ class AttachedLab(metaclass=HidesOldNames):
         self.run_for(seconds)
         after = {node.name: self._statistics(node) for node in nodes}
         if silent := [str(n.endpoint) for n in nodes if not (before[n.name] and after[n.name])]:
-            warnings.warn(f"the numbers leave out {', '.join(silent)}: no answer", stacklevel=2)
+            warnings.warn(f"results omit {', '.join(silent)}: no response", stacklevel=2)
         return measure_usage(before, after, self.now - began)
 
     def _statistics(self, node: Node) -> Mapping[str, Any]:
@@ -244,7 +244,7 @@ class AttachedLab(metaclass=HidesOldNames):
 
         for name in rules.CONNECTION_OPTIONS:
             if name in options:
-                raise TypeError(f"measure takes no {name}=: it connects to a node of the lab")
+                raise TypeError(f"measure does not accept {name}=: it connects to a lab node")
         # The load generator cannot verify a new connection, which may lead to another server.
         options = {"clients": 1, "duration_s": 1.0, "reconnect": False, **options}
         if heavy := rules.heavy_option(options):
@@ -299,13 +299,13 @@ class AttachedLab(metaclass=HidesOldNames):
         if not isinstance(test, str):
             words = list(test)
             if not words:
-                raise ValueError("a command has at least one word")
+                raise ValueError("a command must not be empty")
             if not rules.is_plain_read(command := rules.command_word(words[0])):
                 self._require_drills(f"a load of {command}")
             return words
         word = test.upper()
         if word not in _TESTS:
-            raise ValueError(f"there are {', '.join(_TESTS)}, or a command as a list of words")
+            raise ValueError(f"test must be one of {', '.join(_TESTS)}, or a command as a list")
         if word == "PING":
             return [word]
         more = ["x" * payload, "EX", str(self.keys_expire_s)] if word == "SET" else []
@@ -401,7 +401,9 @@ class AttachedLab(metaclass=HidesOldNames):
             ValueError: If the duration is out of range.
         """
         if not 0 < seconds <= rules.PAUSE_SECONDS_MAX:
-            raise ValueError(f"writes wait for {rules.PAUSE_SECONDS_MAX:g} seconds at most")
+            raise ValueError(
+                f"writes can be paused for at most {rules.PAUSE_SECONDS_MAX:g} seconds"
+            )
         name = self._backend.name_of(node)
         self._require_drills(f"CLIENT PAUSE at {name}")
         milliseconds = round(seconds * 1000)
@@ -418,8 +420,7 @@ class AttachedLab(metaclass=HidesOldNames):
     def _require_drills(self, action: str) -> None:
         if not self.drills:
             raise DrillsOffError(
-                f"{action} is something that users may notice. If you mean it, attach with"
-                " drills=True"
+                f"{action} may disrupt other clients. To allow it, attach with drills=True"
             )
 
     # -- unsupported operations, which raise an explanatory error ---------------------------------
@@ -437,7 +438,7 @@ class AttachedLab(metaclass=HidesOldNames):
 
     def scenario(self) -> NoReturn:
         """Raise ValueError: what happened to these servers cannot be replayed."""
-        raise ValueError("servers that run elsewhere have no scenario")
+        raise ValueError("scenarios are not available for attached servers")
 
     def benchmark(self, *_words: str, **_options: Any) -> NoReturn:
         """Raise WorldError: it would write keys that are not the lab's own. Use `measure`."""

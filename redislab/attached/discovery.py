@@ -30,7 +30,7 @@ RETRY_SECONDS = 2.0
 RETRY_DENIED_SECONDS = 30.0
 """The interval between attempts if a different server answers, or the login is refused."""
 
-NOT_FOLLOWED = "was announced, and the lab was attached with follow=False"
+NOT_FOLLOWED = "was announced, but the lab was attached with follow=False"
 
 ProbeResult = Identity | ProbeFailure
 
@@ -123,9 +123,7 @@ class Finder(ABC):
         if not self._follow and endpoint not in self._given:
             return ProbeFailure(f"{endpoint} {NOT_FOLLOWED}")
         if not expected:
-            return ProbeFailure(
-                f"{endpoint} was announced without an ID to recognize the server by"
-            )
+            return ProbeFailure(f"{endpoint} was announced without an ID, so it cannot be verified")
         if failure := self._recent_failure(endpoint, expected):
             return failure
         world = self._world
@@ -282,7 +280,7 @@ class ReplicationFinder(Finder):
         for each in others:
             if not (_are_related(first, each) or self.is_sharded):
                 raise LookupError(
-                    f"{each.endpoint} follows none of the others: attach it by itself"
+                    f"{each.endpoint} is unrelated to the other servers: attach it separately"
                 )
         answers: dict[Node, Identity] = {}
         for each in self._answering:
@@ -411,9 +409,9 @@ class SentinelFinder(Finder):
         if self.service not in names:
             which = f"no master {self.service!r}" if self.service else "several masters"
             if not names:
-                raise LookupError("the Sentinels watch no master")
+                raise LookupError("the Sentinels do not monitor any master")
             raise LookupError(
-                f"the Sentinels watch {which}: pass service=..., there are {', '.join(names)}"
+                f"the Sentinels monitor {which}: pass service=...; available: {', '.join(names)}"
             )
         return watched[names.index(self.service)]
 
@@ -471,7 +469,7 @@ def _parse_announced(field: str) -> list[Address]:
 
 
 def _no_answer_message(nodes: Sequence[Node]) -> str:
-    return f"no server answers at {', '.join(str(node.endpoint) for node in nodes)}"
+    return f"no response from {', '.join(str(node.endpoint) for node in nodes)}"
 
 
 def _upstream(server: Identity) -> Address | None:

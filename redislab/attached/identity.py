@@ -109,7 +109,7 @@ def own_id(cluster_nodes: str) -> str:
 
 def unrelated_reason(endpoint: Endpoint) -> str:
     """Return the reason for not using an endpoint where another server answers."""
-    return f"{endpoint} leads to an unrelated server from here"
+    return f"{endpoint} reaches an unrelated server from this machine"
 
 
 def as_text(info: Mapping[str, Any]) -> dict[str, str]:

@@ -211,7 +211,7 @@ class AttachedCluster(_AttachedFailover):
         for key in keys:
             if slots >> key_slot(key.encode()) & 1:
                 return key
-        raise ValueError(f"{node} serves no key that begins with {self.keys_prefix}")
+        raise ValueError(f"{node} serves no keys with the prefix {self.keys_prefix}")
 
     reshard = rebalance = add_master = add_replica = remove = refuse
 
@@ -262,7 +262,7 @@ def attach(
     """
     for name, value in (("drills", drills), ("follow", follow)):
         if isinstance(cast("object", value), str):  # "false" from the environment would be true
-            raise TypeError(f"{name} is True or False, not text")
+            raise TypeError(f"{name} must be True or False, not a string")
     parsed, access = parse_addresses(addresses, tls, username=username, password=password)
     sentinel_access = Access(tls=access.tls).with_login(
         sentinel_username or access.username, sentinel_password or access.password

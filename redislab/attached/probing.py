@@ -176,7 +176,7 @@ def _explain(failure: Exception, access: Access) -> str:
     text = str(failure)
     if isinstance(failure, redis.AuthenticationError) or text.startswith("NOAUTH"):
         if access.password is None:
-            return "asks for a password: give one in the address, redis://user:password@host:port"
+            return "requires a password: put it in the address, redis://user:password@host:port"
         return "does not accept this user name and password"
     if isinstance(failure, NoPermissionError):
         return f"denies access to this user ({text}): it needs +ping and +info"
@@ -187,7 +187,7 @@ def _explain(failure: Exception, access: Access) -> str:
     if "CERTIFICATE_VERIFY_FAILED" in text:
         return f"has a certificate that is not trusted here ({text}): give ssl_ca_certs='ca.crt'"
     if access.tls is not None and "WRONG_VERSION" in text:
-        return "does not speak TLS there: begin the address with redis://"
+        return "does not use TLS on this port: use a redis:// address"
     if access.tls is None and ("closed" in text or "reset" in text):
-        return "hangs up on a plain connection: does it want TLS? Then use rediss://"
+        return "closed the plaintext connection: if it requires TLS, use rediss://"
     return f"does not answer: {text or type(failure).__name__}"

@@ -167,7 +167,7 @@ def replicas_view(lab: AttachedReplicas, kind: str) -> LabView:
     """Return a view of a master and its replicas; raise ValueError for an unknown kind."""
     kinds = {"topology": AttachedTopologyView, "backlog": AttachedBacklogView}
     if kind not in kinds:
-        raise ValueError(f"there are the views {', '.join(kinds)}, not {kind!r}")
+        raise ValueError(f"unknown view {kind!r}; available: {', '.join(kinds)}")
     return kinds[kind].of(lab)
 
 

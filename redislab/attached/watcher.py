@@ -117,8 +117,8 @@ class Watcher:
             found = await self._prober.identify(master.endpoint, self.world.access)
             if isinstance(found, ProbeFailure) and found.is_denied:
                 raise ConnectionError(
-                    f"the Sentinels answer, but {found.reason}; the Sentinels' own password"
-                    " goes into sentinel_password="
+                    f"the Sentinels respond, but {found.reason}; pass the Sentinels' own password"
+                    " as sentinel_password="
                 )
 
     async def _check_database(self, topology: Topology) -> None:
@@ -196,7 +196,7 @@ class Watcher:
 
     async def _listen(self, node: Node) -> None:
         finder = self.finder
-        assert isinstance(finder, SentinelFinder), "only these have Sentinels"
+        assert isinstance(finder, SentinelFinder), "only a SentinelFinder has Sentinels"
         client = self._prober.client(node, self.world.sentinel_access)
         is_electing = False
         async with client.pubsub(ignore_subscribe_messages=True) as listener:

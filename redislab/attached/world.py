@@ -28,8 +28,8 @@ from redislab.worlds.tasks import cancel_tasks
 def refuse(*_: Any, **__: Any) -> NoReturn:
     """Raise WorldError, in place of a method that would control or modify a server."""
     raise WorldError(
-        "these servers run elsewhere, and an attached lab does not start, end, cut off or change"
-        " them; do it in a lab of your own, such as SentinelLab(world='redis')"
+        "an attached lab cannot start, stop, partition or reconfigure external"
+        " servers; use a local lab instead, such as SentinelLab(world='redis')"
     )
 
 
@@ -171,7 +171,7 @@ def _add_defaults(options: dict[str, Any], access: Access) -> dict[str, Any]:
     """Add the defaults of a client to its options."""
     is_secure = access.tls is not None
     if options.pop("ssl", is_secure) != is_secure or any(n.startswith("ssl_") for n in options):
-        raise TypeError("all connections of a lab share one TLS setup: give it to attach()")
+        raise TypeError("all connections of a lab share one TLS setup: pass it to attach()")
     options.setdefault("protocol", 2)  # RESP3 needs HELLO, which may be renamed or missing
     if access.db:  # a cluster client refuses even 0
         options.setdefault("db", access.db)

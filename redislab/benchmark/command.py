@@ -90,7 +90,7 @@ def run_virtual(
     }
     for name, is_set in refused.items():
         if is_set:
-            raise UsageError(f"{name}: not in simulated time, where there are no processes")
+            raise UsageError(f"{name} is not supported in a simulation, which has no processes")
     printed = [f"WARNING: {options.unknown_tests_warning}"] if options.unknown_tests_warning else []
     _Command(options, printed.append, runner).run_tests(ReportContext((config,)))
     return "\n".join([*printed, ""])

@@ -147,7 +147,7 @@ def _is_auth_error(reply: Reply) -> bool:
 
 def _unix_socket() -> socket.socket:
     if not hasattr(socket, "AF_UNIX"):
-        raise OSError(errno.EAFNOSUPPORT, "there are no Unix sockets on this system")
+        raise OSError(errno.EAFNOSUPPORT, "Unix sockets are not supported on this system")
     return socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
 
 

@@ -175,7 +175,7 @@ def _integer(low: int, high: int | None = None) -> Callable[[str], int]:
         try:
             value = int(text)
         except ValueError:
-            raise UsageError(f"needs a whole number, not {text!r}") from None
+            raise UsageError(f"needs an integer, not {text!r}") from None
         if value < low or (high is not None and value > high):
             limits = f"at least {low}" if high is None else f"{low} to {high}"
             raise UsageError(f"must be {limits}, not {value}")
@@ -220,7 +220,7 @@ def _uri(options: Options, text: str) -> None:
     address, _, db = location.partition("/")
     found = _ADDRESS.fullmatch(address)
     if found is None:
-        raise UsageError(f"has no address of the form host:port in {address!r}")
+        raise UsageError(f"needs an address of the form host:port, not {address!r}")
     options.host = found["ipv6"] or found["host"] or options.host
     if found["port"]:
         options.port = _port(found["port"])
@@ -238,7 +238,7 @@ def _tests(options: Options, text: str) -> None:
     if unknown:
         quoted = ", ".join(repr(name) for name in unknown)
         options.unknown_tests_warning = (
-            f"Option -t: no test is called {quoted}; there are {', '.join(TESTS)}."
+            f"Option -t: unknown test {quoted}; available: {', '.join(TESTS)}."
         )
     options.tests = tuple(names)
 
@@ -345,7 +345,7 @@ def parse(argv: list[str]) -> Options:
         elif name not in _WITH_ARGUMENT:
             raise UsageError(f'Invalid option "{name}"{_suggestion(name)}')
         elif not words:
-            raise UsageError(f"Option {name} needs a value after it")
+            raise UsageError(f"Option {name} requires a value")
         else:
             try:
                 text = words.pop(0)
@@ -372,16 +372,16 @@ def _suggestion(name: str) -> str:
 def _check(options: Options) -> None:
     """Reject incompatible options, and add warnings for ineffective ones."""
     if options.rate is not None and not options.keepalive:
-        raise UsageError("Option --rate needs connections that are kept alive: leave out -k 0")
+        raise UsageError("Option --rate requires keepalive: remove -k 0")
     if options.cluster and options.unix_socket:
-        raise UsageError("Option --cluster needs -h and -p: a cluster is not behind one socket")
+        raise UsageError("Option --cluster requires -h and -p, not a Unix socket")
     if options.stdin and not options.command:
-        raise UsageError("Option -x needs a command whose last argument it reads")
+        raise UsageError("Option -x requires a command")
     if options.command and options.tests is not None:
         options.warnings.append("Option -t is ignored.")
         options.unknown_tests_warning = ""
     if options.username is not None and options.password is None:
-        options.warnings.append("Option --user has no effect without -a, its password.")
+        options.warnings.append("Option --user has no effect without a password (-a).")
     if not options.keepalive and sys.platform == "linux":
         options.warnings.append(
             "Keepalive disabled. Closed connections hold their ports for a minute: for many "

@@ -142,7 +142,7 @@ class Benchmark:
             BenchmarkError: If the stream has not ended yet.
         """
         if self._result is None:
-            raise BenchmarkError("the benchmark has not ended")
+            raise BenchmarkError("the benchmark has not finished")
         return self._result
 
     def stream(self) -> Iterator[Window]:
@@ -243,7 +243,7 @@ class Benchmark:
         self._raise_error()
         results = [worker.result for worker in self._workers if worker.result is not None]
         if len(results) < len(self._workers):
-            raise BenchmarkError("Error: the generator's process ended before its run did")
+            raise BenchmarkError("Error: the load generator exited before the run finished")
         self._result = merge_results(self.settings, results)
 
 

@@ -126,7 +126,7 @@ class ReplyMatcher:
             return False
         del self.partial[connection]
         if state.replies > self.size:
-            raise BenchmarkError("Error: the server sent more replies than it was asked for")
+            raise BenchmarkError("Error: the server sent more replies than there were requests")
         for error in state.errors:
             self.on_error(error)
         if not state.errors:

@@ -245,7 +245,7 @@ def _extras(result: Result) -> list[str]:
     lines = []
     if result.settings.rate is not None:
         lines.append(f"  arrival rate: {result.settings.rate:.2f} requests per second")
-        lines.append("  latency is counted from the moment at which a request was due")
+        lines.append("  latency is measured from each request's scheduled send time")
     if result.unanswered:
         lines.append(f"  never answered: {result.unanswered} requests")
     lines += [f"  errors: {count} {kind}" for kind, count in sorted(result.errors.items())]

@@ -135,7 +135,7 @@ class Settings:
         if self.rate is not None and self.rate <= 0:
             raise ValueError(f"rate must be positive, not {self.rate}")
         if self.rate is not None and not self.keepalive:
-            raise ValueError("a fixed rate needs connections that are kept alive")
+            raise ValueError("a fixed rate requires keepalive")
         if self.arrivals not in {"poisson", "uniform"}:
             raise ValueError(f'arrivals must be "poisson" or "uniform", not {self.arrivals!r}')
         if self.window_s <= 0:
@@ -187,7 +187,7 @@ def settings_for(
     # "lrange_100" also selects the LPUSH that fills the list, so take the last workload.
     workload = next(reversed(list(found)), None)
     if workload is None:
-        message = f"no test is called {test!r}; give a command as a list of words, or one of "
+        message = f"unknown test {test!r}; pass a command as a list, or one of "
         raise ValueError(message + ", ".join(TESTS))
     return Settings(workload=workload, **options)
 

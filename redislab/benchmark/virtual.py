@@ -55,7 +55,7 @@ async def run_async(
     """
     settings = test if isinstance(test, Settings) else settings_for(test, **options)
     if settings.tls or settings.unix_socket or settings.nodes or not settings.keepalive:
-        raise ValueError("TLS, Unix sockets, clusters and keepalive=False need the generator")
+        raise ValueError("TLS, Unix sockets, clusters and keepalive=False need a load process")
     return await _Load(settings, on_window, stop).run()
 
 

@@ -45,7 +45,7 @@ class Workload:
         """
         raw = [w if isinstance(w, bytes) else w.encode("utf-8", "surrogateescape") for w in words]
         if not raw:
-            raise ValueError("a command needs at least one word")
+            raise ValueError("a command must not be empty")
         title = b" ".join(raw).decode("utf-8", "replace")
         request = encode(raw if last is None else [*raw, last])
         return cls(title, request, len(request))

@@ -122,7 +122,7 @@ class SentinelChecks:
         before = self.leaders.setdefault(epoch, leader)
         if before == leader:
             return
-        message = f"{leader} is elected in epoch {epoch}, in which {before} was"
+        message = f"{leader} is elected in epoch {epoch}, which {before} already won"
         if (later := self._current_epochs.get(leader, 0)) > epoch:
             self.notes.append(Failure(time, f"{message}, with the votes of epoch {later}"))
             self._shared.add(epoch)
@@ -161,11 +161,9 @@ class SentinelChecks:
                 self._strays[stray] = None
                 message = (
                     f"{observation.name}, overtaken in its "
-                    f"failover, names {observation.master} in epoch"
+                    f"failover, reports {observation.master} as master in epoch"
                 )
-                self.notes.append(
-                    Failure(time, f"{message} {epoch}, the master of which is {first[0]}")
-                )
+                self.notes.append(Failure(time, f"{message} {epoch}, whose master is {first[0]}"))
         elif stray not in self._strays:
             first = self._masters.setdefault(epoch, (observation.master, observation.name))
             if first[0] != observation.master:
@@ -185,7 +183,7 @@ class SentinelChecks:
                 continue
             message = f"the {field_name} of {after.name} goes back from {earlier} to {later}"
             if ended and field_name == "config_epoch" and after.master == before.master:
-                self.notes.append(Failure(time, f"{message} as it ends: it was not in its file"))
+                self.notes.append(Failure(time, f"{message} on exit: it was not saved to disk"))
             else:
                 self._fail(time, message)
         epoch = after.config_epoch
@@ -233,11 +231,11 @@ def ineligibility_reason(master: Master, replica: Replica, now: int) -> str:
         info_age_max, link_down_max = _ANSWER_MS_MAX, link_down_max + now - master.s_down_since
     reasons = {
         "which is down": replica.s_down,
-        "to which it has no connection": not replica.link.has_commands,
+        "which is disconnected": not replica.link.has_commands,
         "which did not answer for 5 s": now - replica.link.last_available > _ANSWER_MS_MAX,
-        "which is never to be promoted": replica.priority == 0,
-        f"of which it has not heard for {info_age_max} ms": now - replica.info_time > info_age_max,
-        f"which was without its master for {link_down_max} ms": replica.master_link_down
+        "which has priority 0": replica.priority == 0,
+        f"whose INFO is older than {info_age_max} ms": now - replica.info_time > info_age_max,
+        f"whose master link was down for {link_down_max} ms": replica.master_link_down
         > link_down_max,
     }
     return next((message for message, is_so in reasons.items() if is_so), "")

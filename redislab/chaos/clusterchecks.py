@@ -93,7 +93,7 @@ class ClusterChecks:
         if won := _WON.search(line.text):
             self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
-            description = f"{name} is elected in epoch {won[1]}, in which {first} was"
+            description = f"{name} is elected in epoch {won[1]}, which {first} already won"
             if first != name and int(won[1]) in self._shared:
                 known = (
                     f"as Redis 7.0 allows in different shards, "

@@ -207,7 +207,7 @@ class ClusterMonitor(Monitor):
             return
         ahead = sum(each is not cluster.myself and each.offset > offset for each in master.replicas)
         if delay_ms < _DELAY_MS + ahead * _RANK_MS:
-            message = f"stands for election after {delay_ms} ms, with {ahead} better replicas"
+            message = f"starts an election after {delay_ms} ms, with {ahead} better replicas"
             self.fail(name, "rank", message)
 
     def _check_candidate(self, name: str, node: ClusterNode, epoch: int) -> None:
@@ -218,10 +218,10 @@ class ClusterMonitor(Monitor):
         if cluster.manual_failover.deadline:
             return
         if not master.has_failed:
-            self.fail(name, "stands", f"stands in epoch {epoch}, though its master has not failed")
+            self.fail(name, "stands", f"runs in epoch {epoch}, but its master has not failed")
         factor, silence = config.cluster_replica_validity_factor, node.master_silence_ms() / 1000
         if factor and silence > config.repl_ping_replica_period + (factor + 1) * _timeout(node):
-            self.fail(name, "stands", f"stands in epoch {epoch} with data that are too old")
+            self.fail(name, "stands", f"runs for election in epoch {epoch} with stale data")
 
     def _check_vote(self, name: str, node: ClusterNode, candidate: str, epoch: int) -> None:
         cluster = node.cluster
@@ -229,9 +229,9 @@ class ClusterMonitor(Monitor):
         member = cluster.members[candidate]
         votes = f"votes for {self._names[member.port]} in epoch {epoch}"
         if cluster.myself not in _voters(cluster):
-            self.fail(name, "voter", f"{votes}, but is no master with slots")
+            self.fail(name, "voter", f"{votes}, but is not a master with slots")
         if epoch not in self._attempts.get(candidate, ()):
-            self.fail(name, "epoch", f"{votes}, in which that node does not stand")
+            self.fail(name, "epoch", f"{votes}, in which that node is not a candidate")
         slots, config_epoch = self._requests.get((candidate, epoch), (0, 0))
         claimed = slots & ~cluster.unclaimed
         if any(

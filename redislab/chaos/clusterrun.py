@@ -130,7 +130,7 @@ class ClusterRun(Run):
         gone = self._marked_unclaimed.get(observation.name, 0) & ~observation.slots
         if gone and observation.is_master:
             self._given_up |= gone
-            message = f"{observation.name} yields slot {lowest(gone)}, which it took for unclaimed"
+            message = f"{observation.name} gives up slot {lowest(gone)}, which it marked unclaimed"
             self.notes.append(Failure(now, message))
         # A replica counts too: it can win and yield the slot between two checks.
         self._marked_unclaimed[observation.name] = cluster.unclaimed & cluster.my_master.slots
@@ -193,10 +193,10 @@ class ClusterRun(Run):
             try:
                 cluster_fix(self.lab, now, orphans)
             except redis.RedisError as failure:
-                return f"slots are on their way, and cannot be brought back: {failure}"
-            return f"slots are on their way, or were given up: {now.migrations() or orphans}"
+                return f"slot migrations are still open and cannot be fixed: {failure}"
+            return f"slots are still migrating or have no owner: {now.migrations() or orphans}"
         if not now.settled or now.migrations() or not _is_fully_connected(now):
-            return f"not all is well: {_summary(now)}"
+            return f"the cluster has not recovered: {_summary(now)}"
         # A link to a master that has restarted looks up until the replica notices.
         histories = {each.node.name: each.node.info.get("master_replid") for each in now.members}
         for each in now.members:
@@ -221,7 +221,7 @@ class ClusterRun(Run):
                 else:
                     found += writer.lost() if missing else []
         except redis.RedisError as failure:
-            self._fail(f"a slot is not served in the end: {failure}")
+            self._fail(f"a slot is not served after recovery: {failure}")
         for each in found:
             # Only the simulation knows where a slot was at each moment.
             if each.reason == "unexplained" and self._world == "sim":

@@ -164,9 +164,11 @@ def parse_seeds(text: str) -> list[int]:
         try:
             found += range(int(first), int(last if dots else first) + 1)
         except ValueError:
-            raise ValueError(f"--seeds: {text!r} is not like 7, 1..1000 or 3,5,8") from None
+            raise ValueError(
+                f"--seeds: expected a form like 7, 1..1000 or 3,5,8, not {text!r}"
+            ) from None
     if not found:
-        raise ValueError(f"--seeds: there are none in {text!r}")
+        raise ValueError(f"--seeds: {text!r} contains no seeds")
     return found
 
 
@@ -201,7 +203,7 @@ def run_schedule(schedule: Schedule, world: str = "sim", journal: Path | None = 
 
 
 def _crash_report(schedule: Schedule, world: str, text: str, wall_s: float) -> Report:
-    failure = Failure(0.0, f"the run itself broke off:\n{text}")
+    failure = Failure(0.0, f"the run crashed:\n{text}")
     longest = schedule.setup.settle_seconds
     return Report(
         schedule, world, (failure,), (), (), 0, 0, 0, 0, (), None, longest, schedule.seconds, wall_s
@@ -280,7 +282,7 @@ class _Runner:
                 self._print(line)
             left = len(schedule.actions) - len(same.actions)
             if left:
-                self._print(f"    {left} actions left out that not both worlds can do")
+                self._print(f"    skipped {left} actions that only one of the worlds supports")
         self._print(f"\n{summary(self.comparisons)}")
 
     def _reports(self, schedules: Sequence[Schedule]) -> Iterator[Report]:
@@ -348,8 +350,8 @@ class _Runner:
         if settled:
             longest = max(each.settle_max_s for each in reports)
             self._print(
-                f"all well after {median(settled):.1f} s in the median, {settled[-1]:.1f} s at"
-                f" most; {longest:g} s would have been allowed"
+                f"recovery time: median {median(settled):.1f} s, maximum {settled[-1]:.1f} s"
+                f" (limit {longest:g} s)"
             )
         self._print(f"{len(reports) / wall_s * 60:.1f} schedules a minute")
         if bad:

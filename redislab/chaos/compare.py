@@ -90,9 +90,7 @@ def summary(comparisons: list[Comparison]) -> str:
         )
     ]
     alike = sum(not each.differences for each in comparisons)
-    return (
-        f"{len(comparisons)} schedules in two worlds: {alike} came out alike; {', '.join(failed)}"
-    )
+    return f"{len(comparisons)} schedules in two worlds: {alike} matched; {', '.join(failed)}"
 
 
 def _verdict(outcome: Outcome) -> str:

@@ -311,7 +311,7 @@ class Run(ABC):
         """Describe a client that has not resumed writing after `since`; "" if all have."""
         for writer in self.writers:
             if not any(each.acknowledged and each.sent > since for each in writer.writes[-5:]):
-                return f"{writer.name} does not write again: {writer.writes[-1].error}"
+                return f"{writer.name} has not resumed writing: {writer.writes[-1].error}"
         return ""
 
     def _explain(self, write: Write) -> LostWrite:

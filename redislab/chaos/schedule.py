@@ -283,7 +283,7 @@ class Schedule:
         """
         data = read_json(text)
         if not isinstance(data, dict) or not {"seed", "seconds"} <= data.keys():
-            raise ValueError("a schedule is an object with seed, seconds, setup and actions")
+            raise ValueError("a schedule must be an object with seed, seconds, setup and actions")
         setup_data = data.get("setup", {})
         is_cluster = isinstance(setup_data, dict) and setup_data.get("lab") == ClusterSetup().lab
         setup: Setup | ClusterSetup = dataclass_from_json(
@@ -301,7 +301,7 @@ class Schedule:
 def _check_setup(setup: Setup | ClusterSetup) -> None:
     """Raise ValueError unless each value of a setup from JSON has the right type and range."""
     is_known = isinstance(setup.lab, str) and setup.lab in LABS
-    require(is_known, f"there is no lab {setup.lab!r}, only {', '.join(LABS)}")
+    require(is_known, f"unknown lab {setup.lab!r}; available: {', '.join(LABS)}")
     is_cluster = isinstance(setup, ClusterSetup)
     bounds = KINDS["cluster" if is_cluster else "stack"].bounds
     for name, value in asdict(setup).items():

@@ -109,7 +109,7 @@ class SentinelMonitor:
         agree = 1 + sum(peer.master_down for peer in master.peers.values())
         agree = min(agree, len(self._seen_down.get(service, ())))
         if agree < self._setup.quorum:
-            message = f"{name} takes {master.address} for objectively down, with {agree} Sentinels"
+            message = f"{name} marks {master.address} objectively down with {agree} Sentinels"
             self._fail(f"{message} and a quorum of {self._setup.quorum}")
 
     def _fail(self, message: str) -> None:

@@ -91,7 +91,7 @@ class SentinelRun(Run):
     def _recovery_problem(self, since: float) -> str:
         now = self.lab.snapshot()
         if not now.settled:
-            return f"not all is well: {_summary(now)}"
+            return f"the lab has not recovered: {_summary(now)}"
         # A link to a master that has restarted looks up until the replica notices.
         if len({each.info.get("master_replid") for each in now.nodes}) > 1:
             return "a replica is not in its master's replication history"
@@ -107,7 +107,7 @@ class SentinelRun(Run):
                     for write in writer.missing()
                 ]
         except redis.RedisError as failure:
-            self._fail(f"the master does not answer in the end: {failure}")
+            self._fail(f"the master does not respond after recovery: {failure}")
         for each in found:
             if each.reason == "unexplained":
                 self._fail(str(each))
@@ -135,7 +135,7 @@ class SentinelRun(Run):
         for name, values in values_by_node.items():
             mismatches = sum(a != b for a, b in zip(values, values_by_node[master], strict=True))
             if mismatches:
-                self._fail(f"{name} follows {master}, and has other values of {mismatches} keys")
+                self._fail(f"{name} differs from its master {master} in {mismatches} keys")
 
 
 def _is_in_sync(now: SentinelSnapshot) -> bool:

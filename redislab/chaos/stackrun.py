@@ -120,7 +120,7 @@ class StackRun(Run):
         elif self._claimed_since is None:
             self._claimed_since = lab.now
         elif lab.now - self._claimed_since > _CLAIMED_SECONDS_MAX:
-            self._fail(f"{' and '.join(holders)} hear each other, and both have the address")
+            self._fail(f"{' and '.join(holders)} are connected, but both hold the address")
             self._claimed_since = float("inf")
 
     # -- final checks ----------------------------------------------------------------------------

@@ -53,7 +53,7 @@ _OPERATORS: dict[type[ast.AST], str] = {
     ast.Lt: "<",
 }
 _ARITY = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # the minimum; exact for ceil and floor
-_HELP = "it may have numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
+_HELP = "use only numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
 
 
 def parse_formula(formula: str | float) -> Tree:
@@ -63,7 +63,7 @@ def parse_formula(formula: str | float) -> Tree:
     try:
         parsed = ast.parse(formula.strip(), mode="eval")
     except (SyntaxError, ValueError) as error:
-        raise FormulaError(f"cannot read the formula {formula!r}: {_HELP}") from error
+        raise FormulaError(f"cannot parse the formula {formula!r}: {_HELP}") from error
     return _convert_node(parsed.body, formula)
 
 

@@ -71,7 +71,7 @@ class Choice:
         """Return the plan of a mode; raise KeyError that suggests valid names."""
         plans = {plan.mode: plan for plan in self.plans}
         if mode not in plans:
-            raise KeyError(f"there is no mode {mode!r}{did_you_mean(mode, plans)}")
+            raise KeyError(f"unknown mode {mode!r}{did_you_mean(mode, plans)}")
         return plans[mode]
 
     def to_plain(self) -> dict[str, Any]:
@@ -145,12 +145,12 @@ def choose(
 
 def _checked(name: str, amount: object, rules: Rules) -> float:
     if name not in rules.needs:
-        raise TypeError(f"there is no need {name!r}{did_you_mean(name, rules.needs)}")
+        raise TypeError(f"unknown requirement {name!r}{did_you_mean(name, rules.needs)}")
     if isinstance(amount, bool) or not isinstance(amount, Real) or math.isnan(amount):
         raise TypeError(f"{name} must be a number of {rules.needs[name]['unit']}, not {amount!r}")
     need = rules.needs[name]
     if amount < 0 or (amount == 0 and need["from"] > 0 and not need.get("zero")):
-        raise ValueError(f"{name} ({need['asks']}) must be more than zero, not {amount!r}")
+        raise ValueError(f"{name} ({need['asks']}) must be positive, not {amount!r}")
     return float(amount)
 
 

@@ -70,7 +70,7 @@ class Rules:
         by_name = dict(_named_rules(sheet))
         for name, formula in {**(changes or {}), **more}.items():
             if name not in by_name:
-                raise KeyError(f"there is no rule {name!r}{did_you_mean(name, by_name)}")
+                raise KeyError(f"unknown rule {name!r}{did_you_mean(name, by_name)}")
             by_name[name]["is" if "is" in by_name[name] else "most"] = formula
         return Rules(sheet)
 
@@ -182,14 +182,16 @@ def did_you_mean(name: str, candidates: Mapping[str, object] | set[str]) -> str:
     """Return an error message suffix that suggests names similar to an unknown one."""
     close = get_close_matches(name, list(candidates), n=3, cutoff=0.5)
     return (
-        f"; did you mean {' or '.join(close)}?" if close else f"; there are {', '.join(candidates)}"
+        f"; did you mean {' or '.join(close)}?"
+        if close
+        else f"; available: {', '.join(candidates)}"
     )
 
 
 def _check(unknown: set[str], where: str, known: set[str]) -> None:
     if unknown:
         name = min(unknown)
-        raise FormulaError(f"{where}: nothing above is called {name!r}{did_you_mean(name, known)}")
+        raise FormulaError(f"{where}: undefined name {name!r}{did_you_mean(name, known)}")
 
 
 def _named_rules(sheet: dict[str, Any]) -> Iterator[tuple[str, Rule]]:

@@ -45,13 +45,13 @@ _SHARED_REFERENCES = 2**31 - 1  # the reference count such an object shows
 _OBJECT_HELP = (
     b"OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
     b"ENCODING <key>",
-    b"    How the value of a key is stored inside.",
+    b"    Show the value's internal encoding.",
     b"FREQ <key>",
-    b"    How often a key is used: a counter that grows with the logarithm of its uses.",
+    b"    Show the key's logarithmic access counter (LFU).",
     b"IDLETIME <key>",
-    b"    For how many seconds a key has not been used, about.",
+    b"    Show roughly how many seconds ago the key was last accessed.",
     b"REFCOUNT <key>",
-    b"    How many references there are to the value of a key.",
+    b"    Show the value's reference count.",
     b"HELP",
     b"    Print this help.",
 )

@@ -65,7 +65,7 @@ class ServerPair:
 
     def __init__(self, world: WorldName = "redis", **options: Any) -> None:
         if world == "sim":
-            raise ValueError("in 'sim' no command takes time: measure in 'live' or 'redis'")
+            raise ValueError("commands take no time in 'sim': measure in 'live' or 'redis'")
         self.world = world
         self._labs: list[SingleLab] = []
         try:

@@ -157,7 +157,7 @@ def measure_crash_loss(
         WorldError: A power failure was requested outside "sim".
     """
     if fault not in get_args(Fault):
-        raise ValueError(f"there are the faults {', '.join(get_args(Fault))}, not {fault!r}")
+        raise ValueError(f"unknown fault {fault!r}; available: {', '.join(get_args(Fault))}")
     check_rate(rate, "writes")
     check_seconds(moment, "moment")
     with SingleLab(world, seed=seed, config=dict(mode.config)) as lab:

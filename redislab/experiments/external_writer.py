@@ -38,7 +38,7 @@ def missing_program(script: Path) -> str:
     if shutil.which("node") is None:
         return "This needs Node.js, which is not installed here."
     if not (script.parent / "node_modules").exists():
-        return f"This needs what `npm ci` installs, run once in the folder {script.parent}."
+        return f"This needs npm packages: run `npm ci` once in {script.parent}."
     return ""
 
 
@@ -148,9 +148,7 @@ class ExternalWriter:
             TypeError: The lab is a cluster, whose clients do not report which node replied.
         """
         if isinstance(self._lab, ClusterLab):
-            raise TypeError(
-                "the client does not report which cluster node had a write: use missing()"
-            )
+            raise TypeError("the client does not report which node accepted a write: use missing()")
         missing = self.missing()
         history = self._lab.master_history()
         return [explain_loss(write, history) for write in missing]

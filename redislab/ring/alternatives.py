@@ -77,7 +77,7 @@ class Jump(Sharding):
     ) -> None:
         super().__init__(nodes, hash=hash)
         if set(self.weights.values()) != {1}:
-            raise ValueError("jump hashing has no weights")
+            raise ValueError("jump hashing does not support weights")
         self._table = JumpTable(len(self.nodes))
 
 

@@ -102,7 +102,7 @@ def balance(sharding: Sharding, keys: Iterable[Key]) -> Balance:
     counts = sharding.counts(keys)
     total = sum(counts.values())
     if not total:
-        raise ValueError("balance needs keys")
+        raise ValueError("balance needs at least one key")
     weights = sum(sharding.weights.values())
     fair = {node: total * weight / weights for node, weight in sharding.weights.items()}
     ratios = [counts[node] / fair[node] for node in sharding.nodes]

@@ -99,7 +99,7 @@ class Placement:
         random: Random | None = None,
     ) -> None:
         if not servers:
-            raise ValueError("a pool needs a server")
+            raise ValueError("a pool needs at least one server")
         if distribution not in DISTRIBUTIONS:
             known = ", ".join(DISTRIBUTIONS)
             raise ValueError(f"{distribution!r} is not a valid distribution; choose from {known}")
@@ -138,7 +138,7 @@ class Placement:
         """Return a key's server index, bypassing the cache. Requires `is_deterministic`."""
         if self._table is None:
             if not self.live:
-                raise LookupError("no server of the pool is live")
+                raise LookupError("the pool has no live servers")
             return 0
         if self._tag_open:
             key = self.hashed_part(key)
@@ -193,6 +193,6 @@ class Placement:
 
     def _random_index(self, key: bytes) -> int:
         if not self.live:
-            raise LookupError("no server of the pool is live")
+            raise LookupError("the pool has no live servers")
         assert self._random is not None
         return self._random.choice(self.live)

@@ -83,7 +83,7 @@ class Ring(Sharding):
         }
         for node, positions in given.items():
             if not positions or not all(0 <= place < 1 for place in positions):
-                raise ValueError(f"{node!r} needs places from 0 up to 1, not {list(positions)}")
+                raise ValueError(f"{node!r} needs positions in [0, 1), not {list(positions)}")
         ring = cls(list(given), hash=hash, points_per_weight=1)
         ring._has_manual_points = True
         ring._assign_points(
@@ -166,6 +166,6 @@ class Ring(Sharding):
         """Assign every node its points: the `known` positions, or else positions from MD5."""
         count = self.points_per_weight * sum(self.weights.values())
         if count > POINTS_MAX:
-            raise ValueError(f"{count} points are too many; a ring has at most {POINTS_MAX}")
+            raise ValueError(f"too many points ({count}); a ring has at most {POINTS_MAX}")
         self._places = {node: known.get(node) or self._points_of(node) for node in self.nodes}
         self._table = self._continuum = Continuum(enumerate(self._places.values()))

@@ -125,7 +125,7 @@ class Sharding:
             TypeError: The name is not a string, or the weight is not an integer.
         """
         if node in self.weights:
-            raise ValueError(f"{node!r} is there already")
+            raise ValueError(f"node {node!r} already exists")
         return self._with_nodes({**self.weights, node: weight})
 
     def remove(self, node: str) -> Self:
@@ -136,7 +136,7 @@ class Sharding:
             ValueError: It is the last node.
         """
         if node not in self.weights:
-            raise KeyError(f"there is no node {node!r}; the nodes are {', '.join(self.nodes)}")
+            raise KeyError(f"unknown node {node!r}; the nodes are {', '.join(self.nodes)}")
         return self._with_nodes({name: w for name, w in self.weights.items() if name != node})
 
     def __repr__(self) -> str:
@@ -187,7 +187,7 @@ def encode_key(key: Key) -> bytes:
         return key
     if isinstance(key, str):
         return key.encode()
-    raise TypeError(f"a key is text or bytes, not {key!r}")
+    raise TypeError(f"a key must be str or bytes, not {key!r}")
 
 
 cached_hashes = KeyListCache(lambda name, keys: hashes_of(name, [encode_key(key) for key in keys]))
@@ -197,7 +197,7 @@ cached_hashes = KeyListCache(lambda name, keys: hashes_of(name, [encode_key(key)
 def reject_single_key(keys: Iterable[Key]) -> Iterable[Key]:
     """Return `keys` unchanged; raise TypeError for a single key, which would iterate by letter."""
     if isinstance(keys, str | bytes):
-        raise TypeError(f"keys are a list of keys, not the single one {keys!r}")
+        raise TypeError(f"keys must be a list, not the single key {keys!r}")
     return keys
 
 
@@ -230,5 +230,5 @@ def _weights_of(nodes: Iterable[str] | Mapping[str, int]) -> dict[str, int]:
             raise ValueError(f"{name!r} is listed twice")
         weights[name] = check_range(weight, WEIGHT_MAX, f"the weight of {name!r}")
     if not weights:
-        raise ValueError("there has to be a node")
+        raise ValueError("at least one node is required")
     return weights

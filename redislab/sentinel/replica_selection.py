@@ -41,13 +41,13 @@ def ineligibility_reason(replica: Replica, now: int, timing: Timing) -> str:
     if replica.s_down:
         return "it is down"
     if replica.link.is_disconnected:
-        return "there is no connection to it"
+        return "it is disconnected"
     if now - replica.link.last_available > timing.ping_period * 5:
-        return "it has not answered for too long"
+        return "it has not replied to PING recently"
     if replica.priority == 0:
         return "its priority is 0"
     if now - replica.info_time > max_info_age:
-        return "what is known of it is too old"
+        return "its last INFO reply is too old"
     if replica.master_link_down > max_link_down:
-        return "its link to its master was down for too long"
+        return "its master link was down for too long"
     return ""

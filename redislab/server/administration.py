@@ -36,15 +36,15 @@ _DOCTOR_HEALTHY = (
     "this base.\n"
 )
 _HELP = (
-    ("DOCTOR", "Report on memory in plain words."),
-    ("MALLOC-STATS", "Return what the allocator tells about itself."),
-    ("PURGE", "Ask the allocator to return memory it does not need."),
-    ("STATS", "Return figures about the use of memory."),
+    ("DOCTOR", "Show a human-readable memory diagnosis."),
+    ("MALLOC-STATS", "Show the allocator's statistics."),
+    ("PURGE", "Ask the allocator to release unused memory."),
+    ("STATS", "Show memory usage statistics."),
     (
         "USAGE <key> [SAMPLES <count>]",
         (
-            "Return the bytes that a key and its value take, from a sample of nested values\n"
-            "(5 of them; 0 for all)."
+            "Estimate the bytes used by a key and its value, by sampling nested values\n"
+            "(default: 5; 0 samples all)."
         ),
     ),
 )

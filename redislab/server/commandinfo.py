@@ -27,11 +27,17 @@ if TYPE_CHECKING:
 _HELP = (
     ("(no subcommand)", "Describe all commands."),
     ("COUNT", "Count the commands."),
-    ("LIST [FILTERBY (MODULE <name> | ACLCAT <category> | PATTERN <pattern>)]", "Name them."),
+    (
+        "LIST [FILTERBY (MODULE <name> | ACLCAT <category> | PATTERN <pattern>)]",
+        "List command names.",
+    ),
     ("INFO [<command-name> ...]", "Describe these commands, or all: arity, flags, keys."),
-    ("DOCS [<command-name> ...]", "Document these commands, or all: arguments, history, cost."),
-    ("GETKEYS <full-command>", "Return the keys in a command."),
-    ("GETKEYSANDFLAGS <full-command>", "Return the keys in a command and the use of each."),
+    (
+        "DOCS [<command-name> ...]",
+        "Show docs for these commands, or all: arguments, history, cost.",
+    ),
+    ("GETKEYS <full-command>", "Extract the key names from a command."),
+    ("GETKEYSANDFLAGS <full-command>", "Extract the key names and their access flags."),
 )
 
 

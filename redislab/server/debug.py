@@ -39,24 +39,24 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 _HELP = (
-    ("CHANGE-REPL-ID", "Take a new replication id."),
-    ("CLUSTERLINK KILL (TO|FROM|ALL) <node-id>", "Cut connections to another node of the cluster."),
+    ("CHANGE-REPL-ID", "Generate a new replication ID."),
+    ("CLUSTERLINK KILL (TO|FROM|ALL) <node-id>", "Close cluster bus links to a node."),
     ("CONFIG-REWRITE-FORCE-ALL", "Write all settings to the configuration file."),
     ("DIGEST", "Return a digest of all data."),
-    ("DROP-CLUSTER-PACKET-FILTER <type>", "Be deaf to messages of a type; -1 for none."),
+    ("DROP-CLUSTER-PACKET-FILTER <type>", "Drop bus messages of this type; -1 drops none."),
     ("DIGEST-VALUE <key> [<key> ...]", "Return a digest of each value."),
-    ("ERROR <string>", "Answer with this error."),
+    ("ERROR <string>", "Reply with the given error."),
     ("LOG <message>", "Write a line to the log."),
-    ("OBJECT <key>", "Tell how a value is stored."),
-    ("PAUSE-CRON (0|1)", "Do the periodic work, or do it not."),
-    ("POPULATE <count> [<prefix>] [<size>]", "Make many string keys: key:0, key:1, ..."),
-    ("PROTOCOL <type>", "Answer with a value of a type of the protocol."),
-    ("LOADAOF", "Load the append-only file again."),
-    ("RELOAD [MERGE] [NOFLUSH] [NOSAVE]", "Save the data and load them again."),
+    ("OBJECT <key>", "Show how a value is stored internally."),
+    ("PAUSE-CRON (0|1)", "Pause (1) or resume (0) periodic tasks."),
+    ("POPULATE <count> [<prefix>] [<size>]", "Create string keys named key:0, key:1, ..."),
+    ("PROTOCOL <type>", "Reply with a sample value of the given RESP type."),
+    ("LOADAOF", "Reload the append-only file."),
+    ("RELOAD [MERGE] [NOFLUSH] [NOSAVE]", "Save an RDB snapshot and reload it."),
     ("REPLICATE <word> [<word> ...]", "Send a command to the replicas without running it."),
-    ("SET-ACTIVE-EXPIRE (0|1)", "Remove expired keys by and by, or only when asked for."),
-    ("SLEEP <seconds>", "Serve nobody for a time; fractions are welcome."),
-    ("STRINGMATCH-LEN <text> <pattern>", "Match a pattern, to time it."),
+    ("SET-ACTIVE-EXPIRE (0|1)", "Turn background removal of expired keys on (1) or off (0)."),
+    ("SLEEP <seconds>", "Block the server for this long; fractions are allowed."),
+    ("STRINGMATCH-LEN <text> <pattern>", "Run a glob pattern match, for timing."),
 )
 
 

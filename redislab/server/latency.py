@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
 _SAMPLES_MAX = 160
 _HELP = (
-    ("DOCTOR", "Report in plain words what was slow."),
-    ("GRAPH <event>", "Draw the spikes of an event with characters."),
-    ("HISTORY <event>", "Return times and durations of the spikes of an event."),
+    ("DOCTOR", "Show a human-readable latency diagnosis."),
+    ("GRAPH <event>", "Draw an ASCII graph of an event's latency spikes."),
+    ("HISTORY <event>", "List the time and duration of each spike of an event."),
     ("LATEST", "Return the latest and the worst spike of every event."),
-    ("RESET [<event> ...]", "Forget the spikes of these events, or of all."),
-    ("HISTOGRAM [COMMAND ...]", "Return cumulative counts of calls by duration."),
+    ("RESET [<event> ...]", "Clear the samples of these events (default: all)."),
+    ("HISTOGRAM [COMMAND ...]", "Show a cumulative latency histogram for each command."),
 )
 _DISABLED = (
     "I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Redis instance. You "

@@ -30,7 +30,7 @@ _KEYS_AND_KEY = (
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
 )
 # Inside a transaction or script, waiting for the target's reply requires greenlet.
-_CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the package greenlet"
+_CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the greenlet package"
 _IO_ERROR = "IOERR error or timeout {}"
 _PAUSE = "migrate"
 # After this delay the node's timers and cluster bus stop too, so others may consider it failed. A

@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 Subscribers = dict[bytes, dict["Client", None]]
 
 _HELP = (
-    ("CHANNELS [<pattern>]", "List channels somebody listens to, all or those that match."),
-    ("NUMPAT", "Count the distinct patterns subscribed to."),
-    ("NUMSUB [<channel> ...]", "Count the subscribers of each channel, patterns left out."),
-    ("SHARDCHANNELS [<pattern>]", "List shard channels somebody listens to."),
+    ("CHANNELS [<pattern>]", "List channels with subscribers, optionally by pattern."),
+    ("NUMPAT", "Count the unique patterns that have subscribers."),
+    ("NUMSUB [<channel> ...]", "Count each channel's subscribers, excluding patterns."),
+    ("SHARDCHANNELS [<pattern>]", "List shard channels with subscribers."),
     ("SHARDNUMSUB [<shardchannel> ...]", "Count the subscribers of each shard channel."),
 )
 

@@ -28,12 +28,12 @@ _HELP = (
     (
         "GET [<count>]",
         (
-            "Return the newest entries (10 of them, -1 for all). An entry is made of:\n"
-            "id, time, duration in microseconds, request, address and name of the client"
+            "Show the newest entries (default: 10; -1 for all). Each entry has:\n"
+            "ID, timestamp, duration in microseconds, command, client address and client name"
         ),
     ),
-    ("LEN", "Return how many entries there are."),
-    ("RESET", "Forget all entries."),
+    ("LEN", "Count the entries in the slow log."),
+    ("RESET", "Clear the slow log."),
 )
 
 

@@ -17,25 +17,25 @@ _XGROUP = (
     (
         "CREATE <key> <groupname> <id|$> [option]",
         (
-            "Make a group that begins after an entry. Options are:\n"
+            "Create a consumer group that starts after the given ID. Options:\n"
             "* MKSTREAM\n"
-            "  Make the stream too if there is none.\n"
+            "  Create the stream if it is missing.\n"
             "* ENTRIESREAD entries_read\n"
-            "  Say how many entries the group has read (for replication)."
+            "  Set how many entries the group has read (for replication)."
         ),
     ),
     ("CREATECONSUMER <key> <groupname> <consumer>", "Add a consumer to a group."),
-    ("DELCONSUMER <key> <groupname> <consumer>", "Take a consumer away from a group."),
+    ("DELCONSUMER <key> <groupname> <consumer>", "Remove a consumer from a group."),
     ("DESTROY <key> <groupname>", "Delete a group."),
     (
         "SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
-        "Let a group go on after another entry.",
+        "Set a group's last delivered ID.",
     ),
 )
 _XINFO = (
     ("CONSUMERS <key> <groupname>", "List the consumers of a group."),
     ("GROUPS <key>", "List the groups of a stream."),
-    ("STREAM <key> [FULL [COUNT <count>]]", "Describe a stream, with FULL in every detail."),
+    ("STREAM <key> [FULL [COUNT <count>]]", "Describe a stream. FULL includes all details."),
 )
 
 

@@ -21,7 +21,7 @@ _NO_CLUSTER = "ERR This instance has cluster support disabled"
 _LOAD_ERROR = "ERR Error loading the extension. Please check the server logs."
 _UNLOAD_ERROR = "ERR Error unloading module: no such module with that name"
 _MODULE_HELP = (
-    ("LIST", "Name the loaded modules."),
+    ("LIST", "List the loaded modules."),
     ("LOAD <path> [<arg> ...]", "Load a module from a file, with arguments."),
     (
         "LOADEX <path> [[CONFIG NAME VALUE] [CONFIG NAME VALUE]] [ARGS ...]",

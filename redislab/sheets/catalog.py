@@ -52,7 +52,7 @@ class CatalogEntry:
         if not 1 <= number <= self.edition:
             raise ValueError(
                 f"sheet {self.name} has no edition {number} in this version of redislab,"
-                f" which knows 1 to {self.edition}: install a newer one"
+                f" which supports 1 to {self.edition}: upgrade redislab"
             )
         package = "redislab.sheets" if number == 1 else f"redislab.sheets.edition{number}"
         module = import_module(f"{package}.{self.module}")
@@ -128,4 +128,4 @@ def find_sheet(name: str) -> CatalogEntry:
         if word in {each.name, each.file, each.title.casefold()}:
             return each
     available = ", ".join(f"{each.name} ({each.title})" for each in SHEETS.values())
-    raise ValueError(f"there is no sheet {name!r}, only {available}")
+    raise ValueError(f"unknown sheet {name!r}; available: {available}")

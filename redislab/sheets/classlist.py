@@ -119,7 +119,7 @@ def read_roster(
         raise ClassListError(f"{path} is empty")
     if len(data) > FILE_BYTES_MAX:
         raise ClassListError(
-            f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit of a class list"
+            f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit for a class list"
         )
     try:
         if data.startswith(_ZIP):
@@ -264,7 +264,7 @@ def _check_id(row: Row, column: int) -> None:
         )
     if re.fullmatch(r"\d([.,]\d+)?[eE]\+\d+", value):
         raise ClassListError(
-            f"row {row.line}: {value} is what a spreadsheet makes of a long number; format the"
+            f"row {row.line}: {value} is a long number mangled by a spreadsheet; format the"
             " column as text, and save the list again"
         )
     if value == UNCALCULATED:

@@ -38,7 +38,7 @@ folder or name it with --key.
 """
 
 _GRADING_HELP = f"""\
-who gets which grade:
+how files are matched to students:
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
   {VERSION_RULE}
@@ -57,7 +57,7 @@ limits:
   a notebook: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
   a student's zip file: {UPLOAD_MAX.files:,} files and {UPLOAD_MAX.megabytes:,} MB unpacked
   the whole download: {DOWNLOAD_MAX.files:,} files and {DOWNLOAD_MAX.megabytes:,} MB unpacked
-  zip files inside each other: {DEPTH_MAX} levels
+  nested zip files: {DEPTH_MAX} levels
 """
 
 
@@ -138,10 +138,10 @@ def _add_grade(parser: argparse.ArgumentParser) -> None:
         "--overrides",
         type=Path,
         metavar="CSV",
-        help=f"your own decisions, see below (default: {DEFAULT_FILE}, if it exists)",
+        help=f"manual overrides, see below (default: {DEFAULT_FILE}, if it exists)",
     )
     add("--out", type=Path, metavar="CSV", help="write the table of grades to this file")
-    add("--plain", action="store_true", help="write that table for a program, not a spreadsheet")
+    add("--plain", action="store_true", help="format that table for scripts, not spreadsheets")
     add(
         "--gradebook",
         type=Path,

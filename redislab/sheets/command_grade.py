@@ -25,7 +25,7 @@ from redislab.sheets.sandbox import Limits
 def grade_class(options: argparse.Namespace) -> int:
     """Grade the submissions. All possible validation happens before any notebook runs."""
     if not options.folder.exists():
-        raise ValueError(f"there is no folder or zip file {options.folder}")
+        raise ValueError(f"no such folder or zip file: {options.folder}")
     if options.jobs < 1 or options.seconds <= 0:
         raise ValueError("--jobs and --seconds must be greater than zero")
     if options.gradebook and options.students is None:
@@ -61,7 +61,7 @@ def grade_class(options: argparse.Namespace) -> int:
     if batch.error:
         raise ValueError(batch.error)
     if not batch.tasks and not batch.strays:
-        raise ValueError(f"there is no notebook in {options.folder}")
+        raise ValueError(f"no notebooks found in {options.folder}")
     if overrides is not None:
         overrides.check(batch, has_class_list=roster is not None)
     if options.gradebook and roster and batch.editions:

@@ -37,7 +37,7 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
     path = Path(KEY_FILE if key_or_path is None else key_or_path)
     if key_or_path is not None and path not in key_files(key_or_path):
         if path.suffix == ".key" or os.sep in key_or_path:
-            raise KeyMissingError(f"there is no file {key_or_path} with the key of your course")
+            raise KeyMissingError(f"course key file not found: {key_or_path}")
         if not key_or_path.strip():
             raise KeyMissingError("the key is empty")
         return key_or_path.strip(), ""

@@ -135,7 +135,7 @@ class _Draft:
             cells.append(_format_points(earned * factor))
             if old_number is not None and old_number != float(cells[-1]):
                 replaced.append(student)
-        self.note("Excused in the gradebook, and left so", excused)
+        self.note("Excused in the gradebook, so left unchanged", excused)
         self.note("The new points replace a different grade for", replaced)
         self.note("No new points, so the file repeats the exported grade for", unchanged)
         known = {each.id for each in self.roster.students}
@@ -306,7 +306,7 @@ def _export_plain(draft: _Draft) -> bytes:
         cell = number if re.fullmatch(r"-?\d+(\.\d+)?", grade) else as_text(grade)
         table.append([*(as_text(row.cell(at)) for at in identity), cell])
     draft.notes.append(
-        f"The class list is no platform's export, so this is a table of points out of"
+        f"The class list is not a platform export, so this is a table of points out of"
         f" {draft.possible:g} for a spreadsheet."
     )
     return b"\xef\xbb\xbf" + _csv(table, separator=separator)  # or Excel won't read it as UTF-8

@@ -209,7 +209,7 @@ def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> O
     if bool(points) == bool(file) or (file and question):
         raise ValueError("a row needs either points, or a file and no question")
     if points and not re.fullmatch(r"\d+([.,]\d+)?", points):
-        raise ValueError(f"the points must be a number from 0 up, not {points!r}")
+        raise ValueError(f"the points must be a non-negative number, not {points!r}")
     if file and student.casefold() == NOBODY:
         student = NOBODY
     elif directory is not None:
@@ -246,5 +246,5 @@ def _check_points(row: Override, questions: Sequence[Question]) -> str:
         questions = [questions[_question_index(row.question, [each.name for each in questions])]]
     possible = sum(each.points for each in questions)
     if (row.points or 0) > possible:
-        raise ValueError(f"{row.points:g} points are more than the possible {possible}")
+        raise ValueError(f"{row.points:g} points exceed the maximum of {possible}")
     return questions[0].name if row.question else ""

@@ -97,7 +97,7 @@ def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
     """Hold a grade whose edition has another total than the gradebook's column."""
     if grade.possible == possible:
         return grade
-    remark = f"its edition has {grade.possible} points, but the class's has {possible}"
+    remark = f"its edition has {grade.possible} points, but the class's edition has {possible}"
     return replace(grade, remarks=(*grade.remarks, remark), held=True)
 
 

@@ -49,7 +49,7 @@ class TextError(ValueError):
     """
 
     def __init__(self, line: int) -> None:
-        super().__init__("this is not UTF-8 text: save the file again, with the encoding UTF-8")
+        super().__init__("the file is not UTF-8 text: save it with UTF-8 encoding")
         self.line = line
 
 
@@ -156,7 +156,7 @@ def find_smart_quotes(line: bytes) -> SmartQuotes | None:
         if quote:
             value = text[slice(*found.span(2))]
             return SmartQuotes(
-                found.start() + 1, value, f"{with_code_point(quote)} is no quotation mark here"
+                found.start() + 1, value, f"{with_code_point(quote)} is not an ASCII quote"
             )
     return None
 

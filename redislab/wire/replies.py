@@ -104,7 +104,7 @@ def _parse(buffer: bytearray, position: int) -> tuple[Reply, int] | None:
             return None
         return Reply(kind, bytes(buffer[position : position + length])), position + length + 2
     if kind not in {ARRAY, MAP, SET, PUSH, ATTRIBUTE}:
-        message = f"no RESP type begins with {kind!r}"
+        message = f"unknown RESP type byte {kind!r}"
         raise ValueError(message)
     count = int(line)
     if count < 0:

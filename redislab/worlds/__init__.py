@@ -53,7 +53,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
         ProgramMissingError: If the `redis` world finds no redis-server.
     """
     if name not in WORLDS:
-        raise ValueError(f"there is no world {name!r}; the worlds are {', '.join(WORLDS)}")
+        raise ValueError(f"unknown world {name!r}; the worlds are {', '.join(WORLDS)}")
     world_class = _class_of(name, own_process=options.pop("own_process", False))
     if name == "sim":
         options.pop("relayed", None)
@@ -61,7 +61,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
     unknown = [option for option in options if option not in known]
     if unknown:
         raise TypeError(
-            f"there is no option {', '.join(unknown)} here; besides the lab's own options, the"
+            f"unknown option {', '.join(unknown)}; besides the lab's own options, the"
             f" world {name!r} has {', '.join(known)}"
         )
     world: World = world_class(seed=seed, **options)

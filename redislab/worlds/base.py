@@ -402,7 +402,7 @@ def directions(a: str, b: str, direction: str) -> list[tuple[str, str]]:
         return arrows[str(direction).replace(" ", "")]
     except KeyError:
         raise ValueError(
-            f'direction is "both", "a->b" or "b->a" (also with the names: "{a}->{b}"),'
+            f'direction must be "both", "a->b" or "b->a" (also with the names: "{a}->{b}"),'
             f" not {direction!r}"
         ) from None
 
@@ -410,7 +410,7 @@ def directions(a: str, b: str, direction: str) -> list[tuple[str, str]]:
 def both_or_none(a: object, b: object) -> bool:
     """Return whether both hosts are given; raise ValueError if only one is."""
     if (a is None) != (b is None):
-        raise ValueError("a link has two ends: name both hosts, or none to mean every link")
+        raise ValueError("name both hosts of the link, or neither to select every link")
     return a is not None
 
 
@@ -428,7 +428,7 @@ def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
     if seconds > ahead - total or seconds < -MAX_JUMP_BACK - total:
         before = f" after {total:,.0f} s of earlier jumps" if total else ""
         raise ValueError(
-            f"the jumps of a clock add up to at most {ahead:,} s ahead and"
+            f"a clock's total jumps are limited to {ahead:,} s ahead and"
             f" {MAX_JUMP_BACK:,} s back, so it cannot jump by {seconds!r:.30} s{before}"
         )
     return total + seconds
@@ -437,25 +437,25 @@ def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
 def check_seconds(seconds: float, name: str = "seconds") -> float:
     """Validate and return a duration; raise ValueError unless it is finite and non-negative."""
     if not 0 <= _to_float(seconds) < float("inf"):
-        raise ValueError(f"{name} is a number of seconds, zero or more, not {seconds!r}")
+        raise ValueError(f"{name} must be a non-negative number of seconds, not {seconds!r}")
     return float(seconds)
 
 
 def check_fraction(fraction: float, name: str) -> None:
     """Raise ValueError unless the value is a number from 0 to 1."""
     if not 0 <= _to_float(fraction) <= 1:
-        raise ValueError(f"{name} is a share from 0 to 1, not {fraction!r}")
+        raise ValueError(f"{name} must be between 0 and 1, not {fraction!r}")
 
 
 def check_rate(rate: float, unit: str) -> float:
     """Validate and return a per-second rate; raise ValueError unless it is finite and positive."""
     if not 0 < _to_float(rate) < float("inf"):
-        raise ValueError(f"rate is a number of {unit} a second, above zero, not {rate!r}")
+        raise ValueError(f"rate must be a positive number of {unit} per second, not {rate!r}")
     return float(rate)
 
 
 def host_name(host: object) -> str:
     """Return a host's name, given a name or a handle; raise TypeError for anything else."""
     if not isinstance(host, str | NodeHandle) or not str(host):
-        raise TypeError(f"a host is a name, such as {CLIENT!r}, or a node, not {host!r}")
+        raise TypeError(f"a host must be a name, such as {CLIENT!r}, or a node, not {host!r}")
     return str(host)

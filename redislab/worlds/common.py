@@ -280,25 +280,25 @@ class CommonWorld(ABC, Generic[NodeT]):
             return self._nodes[str(name)]
         except KeyError:
             raise KeyError(
-                f"no node {str(name)!r}; there are {', '.join(self._nodes) or 'none'}"
+                f"no node {str(name)!r}; available: {', '.join(self._nodes) or 'none'}"
             ) from None
 
     def _check_new(self, name: str) -> None:
         """Raise ValueError if a name is already taken by a node or is reserved."""
         if name in self._nodes or name in {CLIENT, OBSERVER}:
-            raise ValueError(f"there is a host {name!r} already")
+            raise ValueError(f"host {name!r} already exists")
 
     def _check_link(self, a: str, b: str) -> None:
         """Raise KeyError for an unknown host, or ValueError if both hosts are the same."""
         self._check_hosts(a, b)
         if a == b:
-            raise ValueError(f"a link has two ends, and {a} is both of them: name another host")
+            raise ValueError(f"a link needs two different hosts, but both are {a}")
 
     def _check_hosts(self, *names: str) -> None:
         hosts = list(self._hosts())
         for name in names:
             if name not in hosts:
-                raise KeyError(f"no host {name!r}; there are {', '.join(hosts)}")
+                raise KeyError(f"no host {name!r}; available: {', '.join(hosts)}")
 
 
 def stock_client(
@@ -340,4 +340,6 @@ def _driver() -> DriverInfo:
 def _check_retry(options: Mapping[str, Any]) -> None:
     retry = options.get("retry")
     if retry is not None and not isinstance(retry, AbstractRetry):
-        raise TypeError(f"retry is redis-py's, such as Retry(NoBackoff(), 3), not {retry!r}")
+        raise TypeError(
+            f"retry must be a redis-py Retry, such as Retry(NoBackoff(), 3), not {retry!r}"
+        )

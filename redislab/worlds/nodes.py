@@ -138,7 +138,7 @@ def check_reload(spec: NodeSpec, handle: NodeHandle, listen: Address) -> None:
     try:
         pool_config(spec, listen, handle.port)
     except ConfError as error:
-        raise WorldError(f"{handle.name} keeps its configuration: {error}") from error
+        raise WorldError(f"{handle.name} rejected the new configuration: {error}") from error
 
 
 _FACTORIES: dict[str, NodeFactory] = {"redis": redis_node, "sentinel": sentinel_node}
@@ -165,7 +165,7 @@ async def start(node: Runnable, name: str, log: LogLines) -> None:
         await node.start()
     except ExitError as end:
         log_tail = log.text()[-LOG_TAIL_MAX:]
-        raise WorldError(f"{name} ended with exit code {end.code}:\n{log_tail}") from end
+        raise WorldError(f"{name} exited with code {end.code}:\n{log_tail}") from end
 
 
 class LogLines:
@@ -198,7 +198,7 @@ def check_program(spec: NodeSpec) -> None:
     programs = (*_FACTORIES, PROXY)
     if spec.program not in programs:
         known = ", ".join(map(repr, programs))
-        raise WorldError(f"there is no program {spec.program!r} here, only {known}")
+        raise WorldError(f"unknown program {spec.program!r}; available: {known}")
 
 
 def directives(spec: NodeSpec) -> Directives:

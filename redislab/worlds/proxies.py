@@ -98,10 +98,10 @@ def with_config(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> 
             impossible at run time.
     """
     if not is_proxy(spec):
-        raise WorldError(f"{spec.name} is no proxy, and reads no pool")
+        raise WorldError(f"{spec.name} is not a proxy, so it has no pool to configure")
     for name in sorted(_NON_POOL_KEYS):
         if str(spec.config.get(name, "")) != str(config.get(name, "")):
-            raise WorldError(f"{name} stays as it is while {spec.name} runs: start another lab")
+            raise WorldError(f"cannot change {name} while {spec.name} is running: start a new lab")
     return replace(spec, config=dict(config))
 
 
@@ -114,7 +114,7 @@ def rejection_reason(request: bytes) -> str:
     try:
         parsed = RequestReader().feed(request)
     except InvalidRequestError:
-        return "an inline command does not go through a proxy"
+        return "the proxy does not support inline commands"
     reasons = (refusals.refusal_message(words) for words, _ in parsed if find(words) is None)
     return next(reasons, "").removeprefix("ERR ")
 

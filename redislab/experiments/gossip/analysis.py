@@ -176,7 +176,7 @@ def discovery_times(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int =
     while not all(node.knows[new] for node in bus.nodes):
         if bus.now - began > _DISCOVERY_TIMEOUT_SECONDS:
             aware = sum(node.knows[new] for node in bus.nodes[:new])
-            raise TimeoutError(f"only {aware} of {nodes} nodes have heard of it")
+            raise TimeoutError(f"the gossip reached only {aware} of {nodes} nodes")
         step(bus)
     return sorted(event.time - began for event in bus.events if event.about == new)
 

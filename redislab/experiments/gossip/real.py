@@ -352,7 +352,7 @@ class BusLab(Lab):
         while self.now < ends:
             yield self._peer_opinions(name)
             self.run_for(max(_POLL_SECONDS, self.timeout / _POLLS_PER_TIMEOUT))
-        raise TimeoutError(f"{name} was not known to all in {_POLL_TIMEOUT_SECONDS:g} s")
+        raise TimeoutError(f"not all nodes discovered {name} within {_POLL_TIMEOUT_SECONDS:g} s")
 
     def _peer_opinions(self, name: str) -> _PeerOpinions:
         node = self.find(name)

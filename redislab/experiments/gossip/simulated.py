@@ -32,7 +32,7 @@ def traffic(lab: ClusterLab, seconds: float) -> Traffic:
         WorldError: The world is not "sim", the only one that records every message.
     """
     if lab.world != "sim":
-        raise WorldError(f"only 'sim' shows every message, and this is {lab.world!r}")
+        raise WorldError(f"tracing every message requires 'sim', not {lab.world!r}")
     began = lab.now
     lab.run_for(seconds)
     counts: Counter[int] = Counter()

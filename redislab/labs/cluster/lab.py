@@ -100,7 +100,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         super().__init__({**locals(), **options}, password=password, **options)
         if masters < 3 and replicas and ready:
             warn(
-                f"masters={masters}: when one dies, the rest is no majority and cannot elect its"
+                f"masters={masters}: if one fails, the rest are not a majority and cannot elect its"
                 " replica; an automatic failover needs masters=3 or more"
             )
         self._ids: dict[str, str] = {}
@@ -141,7 +141,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             slot = plans.validate_slot(key)
         name = self.topology().owner(slot)
         if not name:
-            raise LookupError(f"no node that answers serves slot {slot}")
+            raise LookupError(f"no reachable node serves slot {slot}")
         return self.nodes[name]
 
     def replicas_of(self, master: NodeRef) -> list[NodeHandle]:
@@ -215,7 +215,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             redis.RedisError: As for `reshard`.
         """
         if not isinstance(weights, Mapping | None):
-            raise TypeError(f"weights go by master, such as {{'redis-1': 2}}, not {weights!r}")
+            raise TypeError(f"weights must be a dict, such as {{'redis-1': 2}}, not {weights!r}")
         counts = {
             own.name: own.count
             for each in self.topology().members
@@ -307,7 +307,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         """
         name = self.find(replica).name
         if how and str(how).lower() not in {"force", "takeover"}:
-            raise ValueError(f"how is 'force' or 'takeover', or left out, not {how!r}")
+            raise ValueError(f"how must be 'force', 'takeover' or omitted, not {how!r}")
         with self._record_before("failover", name, options={"how": how} if how else {}):
             try:
                 self.cluster_command(name, "FAILOVER", *([how] if how else []))

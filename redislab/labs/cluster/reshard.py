@@ -40,17 +40,17 @@ def rebalance_plan(
         require_number(given, f"the weight of {name}")
     if unknown := [name for name in weights if name not in counts]:
         raise ValueError(
-            f"{unknown[0]} has a weight, but only {', '.join(counts)} take part; a master"
-            " without slots does with use_empty_masters=True"
+            f"{unknown[0]} has a weight, but only {', '.join(counts)} take part; to include"
+            " masters without slots, pass use_empty_masters=True"
         )
     if (served := sum(counts.values())) != SLOTS:
         raise ValueError(
-            f"the masters that answer claim {served:,} of {SLOTS:,} slots: wait for a failover, or"
+            f"the reachable masters claim {served:,} of {SLOTS:,} slots: wait for a failover, or"
             " bring the others back"
         )
     weight = {name: weights.get(name, 1.0) for name in counts}
     if not (total := sum(weight.values())):
-        raise ValueError("all weights are 0: give one master a weight above that")
+        raise ValueError("all weights are 0: at least one must be positive")
     quota = {name: int(SLOTS * weight[name] / total) for name in counts}
     if all(100 * abs(count - quota[name]) <= threshold * count for name, count in counts.items()):
         return []
@@ -101,10 +101,10 @@ def reshard_plan(
             problem = f"{source} has no slots" if source else f"no master but {target} has slots"
             raise refusal(ValueError(f"{problem} to give"))
         error = ValueError(
-            f"you can move 1 to {len(owners):,} slots, not {slots:,}; to move certain slots, give a"
+            f"you can move 1 to {len(owners):,} slots, not {slots:,}; for specific slots, pass a"
             " list of their numbers"
         )
-        raise refusal(error, f"The other masters that answer have only {len(owners):,} slots.")
+        raise refusal(error, f"The other reachable masters have only {len(owners):,} slots.")
     found: list[tuple[int, str]] = []
     left, rest = slots, len(owners)
     for name, mask in sources.items():
@@ -146,7 +146,7 @@ def check_ownership_agreed(
 def validate_slot(value: object) -> int:
     """Return a slot number as an int; raise ValueError if it is invalid."""
     if isinstance(value, bool) or not isinstance(value, Integral) or not 0 <= int(value) < SLOTS:
-        raise ValueError(f"a slot is a whole number from 0 to {SLOTS - 1}, not {value!r}")
+        raise ValueError(f"a slot must be an integer from 0 to {SLOTS - 1}, not {value!r}")
     return int(value)
 
 
@@ -156,7 +156,7 @@ def validate_slots(value: object) -> int | list[int]:
         return int(value)
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         raise TypeError(
-            f"slots is how many to move, such as 100, or which, such as [7, 8], not {value!r}"
+            f"slots must be a count, such as 100, or a list, such as [7, 8], not {value!r}"
         )
     return [validate_slot(each) for each in value]
 
@@ -166,10 +166,10 @@ def check_master(snapshot: ClusterSnapshot, name: str, action: str) -> None:
     own = _own_view(snapshot, name)
     if own is None:
         error = ValueError(
-            f"{name} does not answer, so it cannot {action}: bring it back with restart, resume or"
+            f"{name} is unreachable, so it cannot {action}: bring it back with restart, resume or"
             " heal, or name another master"
         )
-        raise refusal(error, f"{name} does not answer, so it cannot {action}.")
+        raise refusal(error, f"{name} is unreachable, so it cannot {action}.")
     if own.master:
         error = ValueError(
             f"{name} is a replica, so it cannot {action}: name its master, {own.master}"
@@ -180,13 +180,13 @@ def check_master(snapshot: ClusterSnapshot, name: str, action: str) -> None:
 def check_removable(snapshot: ClusterSnapshot, name: str) -> None:
     """Raise ValueError if a node serves slots or is not part of the cluster."""
     if name in snapshot.claims():
-        raise ValueError(f"{name} serves slots: move them away first, with reshard")
+        raise ValueError(f"{name} still serves slots: move them with reshard first")
     seen = _peer_views(snapshot, name)
     if not seen:
         raise ValueError(f"no other node knows {name}: it has been removed, or was never added")
     if _own_view(snapshot, name) is None and any(view.slots for view in seen):
         raise ValueError(
-            f"{name} does not answer, and still has slots: wait until a replica has taken them"
+            f"{name} is unreachable and still has slots: wait until a replica has taken them"
             " over, or bring it back and reshard"
         )
 
@@ -201,22 +201,20 @@ def choose_seed_node(snapshot: ClusterSnapshot) -> str:
     seed_node = next(iter(snapshot.claims()), None)
     if seed_node is None:
         raise ValueError(
-            "no node that answers serves slots, so there is no cluster to join: bring a master"
-            " back, or make the lab with ready=True"
+            "no reachable node serves slots, so there is no cluster to join: bring a master"
+            " back, or create the lab with ready=True"
         )
     for each in snapshot.members:
         name = each.node.name
         if name != seed_node and list(each.sights) == [name] and not _peer_views(snapshot, name):
-            raise ValueError(
-                f"{name} runs outside the cluster: kill it, or introduce it with CLUSTER MEET"
-            )
+            raise ValueError(f"{name} is not in the cluster: kill it, or add it with CLUSTER MEET")
     return seed_node
 
 
 def failover_advice(name: str, state: str, reply: str) -> str:
     """Explain why CLUSTER FAILOVER failed and what to do instead, or return an empty string."""
     if state != "running":
-        return f"{name} does not run: bring it back with restart or resume"
+        return f"{name} is not running: bring it back with restart or resume"
     if "to a replica" in reply:
         return f"{reply}: {name} is a master; name one of lab.replicas_of({name!r})"
     return f"{reply} (in the lab: how='force')" if "FORCE" in reply else ""
@@ -235,7 +233,7 @@ def _unmovable_reason(slot: int, target: str, source: str | None, owned: Mapping
     """Return an error message that explains why a slot cannot be migrated."""
     owner = next((name for name, mask in owned.items() if mask >> slot & 1), None)
     if owner is None:
-        return f"no node that answers serves slot {slot}: wait for a failover, or bring it back"
+        return f"no reachable node serves slot {slot}: wait for a failover, or bring it back"
     if owner == target:
-        return f"{target} has slot {slot} already: leave it out, or name another target"
+        return f"{target} already owns slot {slot}: omit the slot, or choose another target"
     return f"slot {slot} belongs to {owner}, not to {source}: name that source, or none"

@@ -123,7 +123,7 @@ class SlotClient:
         Raises:
             redis.ConnectionError: No node responds.
         """
-        last_error: Exception = redis.ConnectionError("no node of the cluster answers")
+        last_error: Exception = redis.ConnectionError("no cluster node is reachable")
         owners = [owner for _, _, owner in self._ranges]
         for address in [*dict.fromkeys([*owners, *self._known_nodes])]:
             try:

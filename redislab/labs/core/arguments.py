@@ -96,7 +96,7 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
     if world not in WORLDS:
         available = ", ".join(WORLDS)
         raise ValueError(
-            f"there is no world {world!r}, only {available}{did_you_mean(world, WORLDS)}"
+            f"unknown world {world!r}; available: {available}{did_you_mean(world, WORLDS)}"
         )
     name = str(world)
     own_process = bool(options.get("own_process"))
@@ -115,7 +115,7 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
         others = [each for each in WORLDS if option in options_of(each)]
         if others and option != "relayed":
             where = " and ".join(map(repr, others))
-            raise TypeError(f"{option} is an option of {where}, and this lab is in {name!r}")
+            raise TypeError(f"option {option} applies only to {where}, not to {name!r}")
         known = [*lab_options, *world_options]
         hint = did_you_mean(option, known) or f"; it takes {', '.join(known)}"
         raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
@@ -134,7 +134,7 @@ def check_writable(config: Mapping[str, Any] | None, replicas: int) -> None:
     needed = str((config or {}).get("min-replicas-to-write", 0))
     if needed.isdecimal() and int(needed) > replicas:
         warn(
-            f"min-replicas-to-write is {needed}, and the lab has {replicas} replicas: the master"
+            f"min-replicas-to-write is {needed}, but the lab has {replicas} replicas: the master"
             " will refuse every write",
             level=4,
         )
@@ -148,7 +148,7 @@ def check_number(value: object, message: str) -> None:
 
 def check_moment(moment: object) -> None:
     """Raise TypeError if a point in lab time is not a number."""
-    check_number(moment, "moment is a number of seconds since the lab began")
+    check_number(moment, "moment must be a number of seconds since the lab started")
 
 
 def check_files(files: object) -> None:

@@ -27,7 +27,7 @@ def find_lab(namespace: Mapping[str, object]) -> Lab:
     for value in reversed(list(namespace.values())):
         if isinstance(value, Lab) and not value.closed:
             return value
-    raise NoLabError("there is no open lab here; begin with: lab = SingleLab()")
+    raise NoLabError("no lab is open; create one with: lab = SingleLab()")
 
 
 def run_command(lab: Lab, command: str) -> str:

@@ -144,12 +144,12 @@ class Lab(TimedLab):
         """
         argument: Any = node
         if not isinstance(argument, str | NodeHandle | None):
-            raise TypeError(f"one node at a time, by its name or its handle, not {argument!r}")
+            raise TypeError(f"expected a single node name or handle, not {argument!r}")
         name = next(iter(self.nodes)) if node is None else str(node)
         if name not in self.nodes:
             available = ", ".join(self.nodes)
             raise KeyError(
-                f"no node {name!r} in this lab, only {available}{did_you_mean_node(self, name)}"
+                f"no node {name!r} in this lab; nodes: {available}{did_you_mean_node(self, name)}"
             )
         return self.nodes[name]
 
@@ -483,7 +483,7 @@ class Lab(TimedLab):
             KeyError: There is no such node, or None is ambiguous.
         """
         if node is None and len(self.nodes) != 1:
-            raise KeyError(f"which node? There are {', '.join(self.nodes) or 'none'}")
+            raise KeyError(f"specify a node; available: {', '.join(self.nodes) or 'none'}")
         return self.find(node).name
 
     def _node_or_default(self, node: NodeRef | None) -> str:

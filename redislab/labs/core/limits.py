@@ -39,7 +39,7 @@ def check_duration(seconds: float, name: str = "seconds") -> float:
     """Return a duration as a float; raise ValueError if it exceeds `MAX_RUN_SECONDS`."""
     if check_seconds(seconds, name) > MAX_RUN_SECONDS:
         raise ValueError(
-            f"{name} is at most {MAX_RUN_SECONDS:,.0f} (30 days), not {seconds!r}: a lab runs"
+            f"{name} must be at most {MAX_RUN_SECONDS:,.0f} (30 days), not {seconds!r}: a lab runs"
             " through every second of it"
         )
     return float(seconds)
@@ -48,9 +48,7 @@ def check_duration(seconds: float, name: str = "seconds") -> float:
 def check_nodes(count: int, limit: int = MAX_NODES) -> None:
     """Raise ValueError if a lab would have more nodes than its limit."""
     if count > limit:
-        raise ValueError(
-            f"that makes {count:,} nodes, and this kind of lab has at most {limit:,}: use fewer"
-        )
+        raise ValueError(f"too many nodes ({count:,}): this kind of lab supports at most {limit:,}")
 
 
 def check_sentinels(servers: int, sentinels: int) -> None:
@@ -72,13 +70,13 @@ def check_config(config: Mapping[str, Any]) -> None:
             digits = str(line).strip().strip("\"'")
             # The server itself rejects non-numeric values.
             if digits.isdecimal() and float(digits) > MAX_DATABASES:
-                raise ValueError(f"databases is at most {MAX_DATABASES:,}, not {digits:.30}")
+                raise ValueError(f"databases must be at most {MAX_DATABASES:,}, not {digits:.30}")
 
 
 def check_amount(amount: object, name: str, limit: float) -> None:
     """Raise ValueError unless an amount is a number from zero to its limit."""
     if not isinstance(amount, Real) or amount < 0 or not amount <= limit:
-        raise ValueError(f"{name} is at least 0 and at most {limit:,}, not {amount!r}")
+        raise ValueError(f"{name} must be between 0 and {limit:,}, not {amount!r}")
 
 
 def check_benchmark(settings: Settings) -> Settings:

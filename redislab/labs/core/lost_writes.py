@@ -60,11 +60,11 @@ class LostWrite:
         summary = f"{self.key}, acknowledged by {self.node} at {self.acknowledged:.3f} s"
         if self.reason == "split brain":
             return (
-                f"{summary}: split brain, {self.successor} was the master since {self.since:.3f} s"
+                f"{summary}: split brain, {self.successor} had been master since {self.since:.3f} s"
             )
         if self.reason == "asynchronous replication":
             return (
-                f"{summary}: asynchronous replication, it was not yet at {self.successor}, promoted"
+                f"{summary}: asynchronous replication, never reached {self.successor}, promoted"
                 f" at {self.since:.3f} s"
             )
         return f"{summary}: {self.reason}"

@@ -89,8 +89,8 @@ def replication_incompatibility(lab: Lab, node: NodeRef, master: NodeRef) -> str
     if server is None or other is None or not server.version < (7, 0) <= other.version:
         return ""
     return (
-        f"{node} cannot follow {master}: {server} does not read data as Redis 7.0 and later send"
-        " them, and ours is one of these. Let all servers of the lab be real ones, or all ours"
+        f"{node} cannot replicate {master}: {server} cannot read the RDB format of Redis 7.0"
+        " and later, which redislab uses. Use only real servers or only redislab servers"
     )
 
 
@@ -112,9 +112,11 @@ def partition_sides(
     for number, side in enumerate([*named, host_names(between)]):
         for host in side:
             if host not in hosts:
-                raise ValueError(f"no host {host!r} to put on a side; there are {', '.join(hosts)}")
+                raise ValueError(
+                    f"unknown host {host!r} in partition; available: {', '.join(hosts)}"
+                )
             if side_of.setdefault(host, number) != number:
-                raise ValueError(f"{host} cannot be in two places of one partition: choose one")
+                raise ValueError(f"{host} appears more than once in the partition")
     return [*named, [host for host in hosts if host not in side_of]]
 
 
@@ -135,6 +137,6 @@ def is_real(selection: RealNodes, index: int) -> bool | None:
     argument: Any = selection
     if isinstance(argument, str) or not isinstance(argument, Collection):
         raise TypeError(
-            f"real are all (True), none (False), or places such as [0], not {selection!r}"
+            f"real must be True, False or a list of indexes such as [0], not {selection!r}"
         )
     return index in selection

@@ -104,7 +104,7 @@ class TimedLab(metaclass=HidesOldNames):
         argument: Any = condition
         if not callable(argument):
             raise TypeError(
-                "condition is a function of a snapshot, `lambda now: now.master.up`,"
+                "condition must be a function of a snapshot, such as `lambda now: now.master.up`,"
                 f" not {argument!r}"
             )
         lab = cast("TimedLab", self)

@@ -149,7 +149,7 @@ class ProxyLab(RecordedLab):
             TypeError: The keys are not valid, or redis-py has no such argument.
         """
         if kind not in LOAD_KINDS:
-            raise ValueError(f"a client does one of {', '.join(LOAD_KINDS)}, not {kind!r}")
+            raise ValueError(f"kind must be one of {', '.join(LOAD_KINDS)}, not {kind!r}")
         check_rate(rate, "requests")
         require_number(zipf, "zipf")
         require_int(clients, "clients", 1, CLIENTS_MAX)
@@ -191,7 +191,7 @@ class ProxyLab(RecordedLab):
         """Return a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         loads = {load.name: load for load in self._loads}
         if name not in loads:
-            raise KeyError(f"there is no client {name!r}, only {', '.join(loads) or 'none'}")
+            raise KeyError(f"unknown client {name!r}; available: {', '.join(loads) or 'none'}")
         return loads[name]
 
     def stop_load(self, name: str) -> None:
@@ -226,7 +226,7 @@ class ProxyLab(RecordedLab):
             else ""
         )
         if reason:
-            raise ValueError(f"{name} hangs up: {reason}")
+            raise ValueError(f"{name} would close the connection: {reason}")
         return super().measure(test, name, **options)
 
     def benchmark(self, *args: str, node: NodeRef | None = None) -> str:
@@ -258,7 +258,7 @@ class ProxyLab(RecordedLab):
         """
         handle = self.find(self._node_or_default(proxy))
         if not _is_proxy(handle.name):
-            raise ValueError(f"{handle.name} is no proxy, and has no such statistics")
+            raise ValueError(f"{handle.name} is not a proxy, so it has no proxy statistics")
         data: dict[str, Any] = json.loads(
             read_until_eof(
                 self._world, OBSERVER, (handle.host, stats_port(handle.port)), QUERY_TIMEOUT_SECONDS

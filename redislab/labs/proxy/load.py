@@ -181,7 +181,7 @@ class Load:
             ValueError: The length is not positive.
         """
         if not every > 0:
-            raise ValueError(f"every is a number of seconds above zero, not {every}")
+            raise ValueError(f"every must be a positive number of seconds, not {every}")
         ended = [each for each in self.requests if each.ended is not None]
         if not ended:
             return []
@@ -302,15 +302,15 @@ def key_list(keys: Iterable[str] | int | None) -> list[str] | None:
         return None
     if isinstance(keys, int):
         if keys > MAX_KEYS:
-            raise ValueError(f"keys is at most {MAX_KEYS:,}, not {keys:,}")
+            raise ValueError(f"keys must be at most {MAX_KEYS:,}, not {keys:,}")
         found = [f"key:{number}" for number in range(keys)]
     elif isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
-        raise TypeError(f"keys are a list of them, or how many there are, not {keys!r}")
+        raise TypeError(f"keys must be a list of keys or a count, not {keys!r}")
     else:
         found = list(keys)
     for key in found:
         if not isinstance(key, str):
-            raise TypeError(f"a key is text, not {key!r}")
+            raise TypeError(f"a key must be a string, not {key!r}")
     if not found:
         raise ValueError("keys needs at least 1 key, or None for a new key per request")
     return sorted(found) if isinstance(keys, set | frozenset) else found

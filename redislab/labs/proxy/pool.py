@@ -96,5 +96,5 @@ class PoolConfig:
 def check_weight(weight: int) -> int:
     """Return a shard weight unchanged; raise ValueError unless it is a positive integer."""
     if not isinstance(weight, int) or weight < 1:
-        raise ValueError(f"a weight is a whole number from 1 on, not {weight!r}")
+        raise ValueError(f"a weight must be a positive integer, not {weight!r}")
     return weight

@@ -132,7 +132,7 @@ class RingLab(ProxyLab):
         with self._starting_up():
             shard_weights = list(weights) or [1] * shards
             if len(shard_weights) != shards:
-                raise ValueError(f"{shards} shards have {shards} weights, not {len(shard_weights)}")
+                raise ValueError(f"{shards} shards need {shards} weights, not {len(shard_weights)}")
             for weight in shard_weights:
                 check_weight(weight)
             self._pool = PoolConfig(
@@ -190,17 +190,19 @@ class RingLab(ProxyLab):
         weights = cast("Mapping[str, int]", settings.pop("weights", {}))
         if not isinstance(weights, Mapping):
             raise TypeError(
-                f"weights are by the names of shards, {{'redis-1': 2}}, not {weights!r}"
+                f"weights must be a dict by shard, such as {{'redis-1': 2}}, not {weights!r}"
             )
         servers = dict(self._pool.servers)
         for name, weight in weights.items():
             if name not in servers:
-                raise ValueError(f"no shard {name!r} to weigh; there are {', '.join(servers)}")
+                raise ValueError(
+                    f"unknown shard {name!r} in weights; available: {', '.join(servers)}"
+                )
             servers[name] = replace(servers[name], weight=check_weight(weight))
         unknown = [name for name in settings if name not in PoolChanges.__annotations__]
         if unknown:
             known = ", ".join(PoolChanges.__annotations__)
-            raise ValueError(f"{', '.join(unknown)}: there is {known} to change")
+            raise ValueError(f"cannot change {', '.join(unknown)}; available: {known}")
         self._kind.check(settings)
         description = ", ".join(f"{name}={value!r}" for name, value in changes.items())
         with self._record_after("reload", **changes):
@@ -237,9 +239,9 @@ class RingLab(ProxyLab):
         name = str(shard)
         servers = dict(self._pool.servers)
         if servers.pop(name, None) is None:
-            raise ValueError(f"no shard {name!r} to remove; there are {', '.join(servers)}")
+            raise ValueError(f"unknown shard {name!r}; available: {', '.join(servers)}")
         if not servers:
-            raise ValueError(f"{name} is the only shard, and a pool needs one")
+            raise ValueError(f"cannot remove {name}: a pool needs at least one shard")
         with self._record_after("remove_shard", name):
             self._reload(replace(self._pool, servers=servers), f"{name} is removed")
             self._drain_and_stop(name)

@@ -219,7 +219,7 @@ class ReplicationLab(WriterLab[MasterWriter]):
         name = self.snapshot().master
         if not name:
             raise refusal(
-                LookupError("no node of this lab says that it is the master"), NO_MASTER_MESSAGE
+                LookupError("no node in this lab reports the master role"), NO_MASTER_MESSAGE
             )
         return self.nodes[name]
 

@@ -27,7 +27,7 @@ TRAFFIC_BYTES_MAX = 16 * 1024 * 1024
 TRAFFIC_SENDS_MAX = 10_000
 _UNPACKED_BYTES_MAX = 400
 _SHOWN_COMMANDS = 5
-_INVALID_PACKED_MESSAGE = "packed of say is no deflated text in base64"
+_INVALID_PACKED_MESSAGE = "option 'packed' of say must be base64-encoded deflate data"
 
 TrafficCallback = Callable[[int, bytes | None], None]
 """A callback that takes a connection number, counted from 1, and the bytes sent.
@@ -134,7 +134,7 @@ def decode_traffic(options: Mapping[str, Any]) -> bytes | None:
         except (TypeError, ValueError, zlib.error):
             raise ValueError(_INVALID_PACKED_MESSAGE) from None
         if len(data) > TRAFFIC_BYTES_MAX:
-            raise ValueError(f"packed of say unpacks to more than {TRAFFIC_BYTES_MAX:,} bytes")
+            raise ValueError(f"option 'packed' of say inflates to over {TRAFFIC_BYTES_MAX:,} bytes")
         if not inflater.eof:
             raise ValueError(_INVALID_PACKED_MESSAGE)
         return data
@@ -142,7 +142,7 @@ def decode_traffic(options: Mapping[str, Any]) -> bytes | None:
         return b"" if options.get("begins") else None
     commands = options["commands"]
     if not isinstance(commands, list) or not all(isinstance(each, list) for each in commands):
-        raise ValueError("commands of say are lists of words")
+        raise ValueError("option 'commands' of say must be a list of argument lists")
     return b"".join(bulks([str(word).encode() for word in each]) for each in commands)
 
 

@@ -97,7 +97,7 @@ class LabKind:
 
     def validate_setup(self, data: object) -> dict[str, Any]:
         """Return a scenario file's "setup" object as a dict; raise ValueError if it is invalid."""
-        require(isinstance(data, Mapping), f"setup is an object with the arguments of {self.lab}")
+        require(isinstance(data, Mapping), f"setup must be an object of arguments for {self.lab}")
         setup: dict[str, Any] = dict(data)  # type: ignore[call-overload]
         known = [*self.default_arguments(), *DATACLASS_ARGUMENTS, *WORLD_OPTION_TYPES]
         unknown = [name for name in setup if name not in known]
@@ -105,7 +105,7 @@ class LabKind:
         self.check(setup)
         for name in DATACLASS_ARGUMENTS:
             if name in setup:
-                require(isinstance(setup[name], Mapping), f"{name} is an object with names")
+                require(isinstance(setup[name], Mapping), f"{name} must be a JSON object")
                 try:
                     _class_of(name)(**setup[name])
                 except (TypeError, ValueError) as failure:
@@ -123,7 +123,7 @@ class LabKind:
                 continue
             if get_origin(annotation) is Literal and isinstance(value, str):
                 known = get_args(annotation)
-                message = f"there is no {name} {value!r}, only {', '.join(known)}"
+                message = f"unknown {name} {value!r}; available: {', '.join(known)}"
                 require(value in known, message + did_you_mean(value, known))
             else:
                 fits = _matches_type(value, annotation)

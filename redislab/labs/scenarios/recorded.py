@@ -117,7 +117,7 @@ class RecordedLab(NetworkLab):
         Raises:
             WorldError: The world is not "sim", so clocks cannot be set.
         """
-        check_number(rate, "rate is a number, such as 1.01")
+        check_number(rate, "rate must be a number, such as 1.01")
         at = self.now
         self._require_sim_clocks().drift(str(node), rate)
         self._history.add(Action(at, "drift", str(node), rate=rate))
@@ -134,7 +134,7 @@ class RecordedLab(NetworkLab):
                 (2,500,000,000 in a cluster) or 1,700,000,000 back.
             WorldError: The world is not "sim", so clocks cannot be set.
         """
-        check_number(seconds, "seconds is a number")
+        check_number(seconds, "seconds must be a number")
         at = self.now
         self._require_sim_clocks().jump(str(node), seconds)
         self._history.add(Action(at, "jump", str(node), seconds=seconds))
@@ -197,7 +197,7 @@ class RecordedLab(NetworkLab):
         """
         if not self._history.is_complete:
             raise ValueError(
-                f"clients have sent too much to write it down: {TRAFFIC_SENDS_MAX:,} times, or"
+                f"too much client traffic to record: the limit is {TRAFFIC_SENDS_MAX:,} sends or"
                 f" {TRAFFIC_BYTES_MAX // 2**20} MB"
             )
         setup = self._kind.serialize_setup(self._arguments)
@@ -232,9 +232,7 @@ class RecordedLab(NetworkLab):
         if not isinstance(scenario, Scenario):
             scenario = Scenario.from_json(scenario)
         if scenario.lab != cls._kind.name:
-            raise ValueError(
-                f"this is a scenario of a lab {scenario.lab!r}, not {cls._kind.name!r}"
-            )
+            raise ValueError(f"this scenario is for lab {scenario.lab!r}, not {cls._kind.name!r}")
         return scenario
 
     def fork(self, at: float | None = None) -> Self:
@@ -250,7 +248,7 @@ class RecordedLab(NetworkLab):
             WorldError: The world is not "sim", so the run is not reproducible.
         """
         if self.world != "sim":
-            raise WorldError(f"a run in the world {self.world!r} cannot be repeated: use 'sim'")
+            raise WorldError(f"a run in the world {self.world!r} cannot be replayed: use 'sim'")
         scenario = self.scenario()
         ends = math.inf if at is None else require_number(at, "a moment", -math.inf)
         other = scenario.play(min(ends, scenario.seconds))

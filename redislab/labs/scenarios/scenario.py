@@ -266,15 +266,17 @@ class Scenario:
         """
         document = read_json(_require_text(text))
         if not isinstance(document, dict) or "version" not in document:
-            raise ValueError("a scenario is an object with version, seed, seconds, setup, actions")
+            raise ValueError(
+                "a scenario must be an object with version, seed, seconds, setup, actions"
+            )
         version = document["version"]
-        require(version in VERSIONS, f"this is version {version!r}; 1 and 2 are read here")
+        require(version in VERSIONS, f"unsupported scenario version {version!r}; expected 1 or 2")
         known = ("version", "lab", "seed", "seconds", "setup", "actions")
         unknown = [name for name in document if name not in known]
-        require(not unknown, f"{', '.join(unknown)}: a scenario has {', '.join(known)}")
+        require(not unknown, f"unknown fields {', '.join(unknown)}; available: {', '.join(known)}")
         lab = document.get("lab", SENTINEL.name)
         known_lab = isinstance(lab, str) and lab in KINDS
-        require(known_lab, f"this is a scenario of a lab {lab!r}; there are {', '.join(KINDS)}")
+        require(known_lab, f"unknown lab {lab!r} in scenario; available: {', '.join(KINDS)}")
         kind = KINDS[lab]
         seed = document.get("seed", 0)
         kind.check({"seed": seed})
@@ -354,6 +356,6 @@ def _require_text(text: str | bytes) -> str | bytes:
     if isinstance(argument, bytes | bytearray):
         return bytes(argument)
     raise TypeError(
-        "a scenario is what `lab.scenario()` returns, or its JSON as text,"
+        "expected the result of `lab.scenario()` or its JSON text, such as"
         f" `Path('scenario.json').read_text()`, not {argument!r}"
     )

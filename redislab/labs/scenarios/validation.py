@@ -43,19 +43,19 @@ def read_json(text: str | bytes) -> Any:
         data = normalize_text(text)
         check_utf8(data)
     except TextError as error:
-        raise ValueError(f"this is not JSON: line {error.line}: {error}") from None
+        raise ValueError(f"invalid JSON: line {error.line}: {error}") from None
     plain = data.decode()
-    require(plain.strip(), "this is not JSON: the text is empty")
+    require(plain.strip(), "invalid JSON: the text is empty")
     try:
         document = json.loads(plain)
     except json.JSONDecodeError as failure:
         odd = first_smart_quote(plain.split("\n")[failure.lineno - 1])
-        hint = f'; {odd} is no quotation mark: write "' if odd else ""
-        raise ValueError(f"this is not JSON: {failure}{hint}") from None
+        hint = f'; {odd} is not an ASCII quote: write "' if odd else ""
+        raise ValueError(f"invalid JSON: {failure}{hint}") from None
     except RecursionError:
-        raise ValueError(f"this is not JSON that can be read: {_TOO_DEEP}") from None
+        raise ValueError(f"cannot parse JSON: {_TOO_DEEP}") from None
     except ValueError:
-        raise ValueError("a number has thousands of digits") from None
+        raise ValueError("a number has too many digits") from None
     require(not _deeper_than(document, MAX_DEPTH), _TOO_DEEP)
     return document
 
@@ -81,9 +81,11 @@ def read_actions(
     Raises:
         ValueError: An action is invalid or refers to an unknown host. The message says why.
     """
-    require(isinstance(data, list), f"actions are a list, not {_short_repr(data)}")
+    require(isinstance(data, list), f"actions must be a list, not {_short_repr(data)}")
     listed: list[object] = data  # type: ignore[assignment]
-    require(len(listed) <= ACTIONS_MAX, f"{len(listed):,} actions are more than {ACTIONS_MAX:,}")
+    require(
+        len(listed) <= ACTIONS_MAX, f"too many actions: {len(listed):,} (limit {ACTIONS_MAX:,})"
+    )
     found = [_read_action(each, supported) for each in listed]
     found.sort(key=lambda action: action.at)
     known_names = _KnownNames(dict.fromkeys(nodes), dict.fromkeys([*nodes, *clients]))
@@ -92,7 +94,7 @@ def read_actions(
         _check_names(action, known_names)
         known_names.update(action)
         polls += action.times
-    require(polls <= POLLS_MAX, f"{polls:,} looks are more than {POLLS_MAX:,}")
+    require(polls <= POLLS_MAX, f"too many polls: {polls:,} (limit {POLLS_MAX:,})")
     return found
 
 
@@ -109,12 +111,14 @@ def dataclass_from_json(cls: type[Any], data: object) -> Any:
         ValueError: The data is not an object, or its keys do not match the fields.
     """
     if not isinstance(data, Mapping):
-        error = f"{cls.__name__} is an object with names, not {_short_repr(data)}"
+        error = f"{cls.__name__} must be a JSON object, not {_short_repr(data)}"
         raise ValueError(error)  # noqa: TRY004 - what callers raise for bad JSON
     known = [each.name for each in fields(cls)]
     unknown = [name for name in data if name not in known]
     if unknown:
-        raise ValueError(f"{', '.join(unknown)}: of {cls.__name__} there is {', '.join(known)}")
+        raise ValueError(
+            f"unknown fields {', '.join(unknown)}; {cls.__name__} has {', '.join(known)}"
+        )
     try:
         return cls(**data)
     except TypeError as failure:
@@ -132,7 +136,7 @@ def require_number(value: object, name: str, minimum: float = 0.0) -> float:
     fits = is_real and abs(value) <= sys.float_info.max  # type: ignore[arg-type]
     if not fits or value < minimum:  # type: ignore[operator]
         more = "" if minimum == -math.inf else f", {minimum:g} or more"
-        raise ValueError(f"{name} is a number{more}, not {_short_repr(value)}")
+        raise ValueError(f"{name} must be a number{more}, not {_short_repr(value)}")
     return float(value)  # type: ignore[arg-type]
 
 
@@ -144,7 +148,7 @@ def require_duration(value: object, name: str) -> float:
     """
     seconds = require_number(value, name)
     limit = f"{MAX_RUN_SECONDS:,.0f} ({MAX_RUN_SECONDS / 86_400:g} days)"
-    require(seconds <= MAX_RUN_SECONDS, f"{name} is at most {limit}, not {seconds:g}")
+    require(seconds <= MAX_RUN_SECONDS, f"{name} must be at most {limit}, not {seconds:g}")
     return seconds
 
 
@@ -152,7 +156,7 @@ def check_size(nodes: Collection[str], *, is_cluster: bool) -> None:
     """Raise ValueError if a setup has more nodes than a lab may have."""
     limit, noun = (MAX_CLUSTER_NODES, "cluster") if is_cluster else (MAX_NODES, "lab")
     require(
-        len(nodes) <= limit, f"the setup has {len(nodes):,} nodes; a {noun} has {limit} at most"
+        len(nodes) <= limit, f"the setup has {len(nodes):,} nodes; a {noun} allows at most {limit}"
     )
 
 
@@ -173,7 +177,7 @@ def require_int(value: object, name: str, minimum: int, maximum: int) -> int:
     """
     if not isinstance(value, int) or isinstance(value, bool) or not minimum <= value <= maximum:
         raise ValueError(
-            f"{name} is a whole number from {minimum} to {maximum:,}, not {_short_repr(value)}"
+            f"{name} must be an integer from {minimum} to {maximum:,}, not {_short_repr(value)}"
         )
     return value
 
@@ -183,24 +187,26 @@ def _read_action(data: object, supported: Collection[str]) -> Action:
     do = action.do
     require(
         isinstance(do, str) and do in supported,
-        f"unknown action {_short_repr(do)}; there are {', '.join(supported)}",
+        f"unknown action {_short_repr(do)}; available: {', '.join(supported)}",
     )
     for name in ("at", "jitter", "every"):
         require_duration(getattr(action, name), f"{name} of {do}")
     require_number(action.seconds, f"seconds of {do}", -math.inf if do == "jump" else 0.0)
-    require(require_number(action.rate, f"rate of {do}") > 0, f"rate of {do} is above 0")
+    require(require_number(action.rate, f"rate of {do}") > 0, f"rate of {do} must be positive")
     require_int(action.times, f"times of {do}", 1, POLLS_MAX)
     for name in ("a", "b", "direction", "refused"):
         value = getattr(action, name)
-        require(isinstance(value, str), f"{name} of {do} is text, not {_short_repr(value)}")
+        require(
+            isinstance(value, str), f"{name} of {do} must be a string, not {_short_repr(value)}"
+        )
     directions(action.a, action.b, action.direction)
     if action.kept is not None:
         require(
             require_number(action.kept, f"kept of {do}") <= 1,
-            f"kept of {do} is a share from 0 to 1",
+            f"kept of {do} must be between 0 and 1",
         )
-    require(isinstance(action.wipe, bool), f"wipe of {do} is true or false")
-    require(isinstance(action.options, Mapping), f"options of {do} are an object with names")
+    require(isinstance(action.wipe, bool), f"wipe of {do} must be true or false")
+    require(isinstance(action.options, Mapping), f"options of {do} must be a JSON object")
     _check_options(action)
     sides = tuple(
         _require_host_names(each, "a side") for each in _require_list(action.sides, "sides")
@@ -219,18 +225,20 @@ def _check_options(action: Action) -> None:
         require_int(options.get("line", 1), "line of say", 0, sys.maxsize)
     elif action.do == "cli":
         command = options.get("command")
-        require(isinstance(command, str), f"command of cli is text, not {_short_repr(command)}")
+        require(
+            isinstance(command, str), f"command of cli must be a string, not {_short_repr(command)}"
+        )
 
 
 def _require_list(value: object, name: str) -> list[object]:
-    require(isinstance(value, list | tuple), f"{name} is a list, not {_short_repr(value)}")
+    require(isinstance(value, list | tuple), f"{name} must be a list, not {_short_repr(value)}")
     return list(value)  # type: ignore[call-overload,no-any-return]
 
 
 def _require_host_names(value: object, name: str) -> tuple[str, ...]:
     listed = _require_list(value, name)
     fits = all(isinstance(each, str) for each in listed)
-    require(fits, f"{name} lists hosts by name, not {_short_repr(value)}")
+    require(fits, f"{name} must be a list of host names, not {_short_repr(value)}")
     return tuple(str(each) for each in listed)
 
 
@@ -276,11 +284,11 @@ def _check_names(action: Action, known_names: _KnownNames) -> None:
     elif action.do in _LINK_ACTIONS:
         heals_all = action.do == "heal" and not (action.a or action.b)
         known, named = known_names.hosts, [] if heals_all else [action.a, action.b]
-        require(heals_all or action.a != action.b, f"{action.do} of a link with one end")
+        require(heals_all or action.a != action.b, f"{action.do} needs two different hosts")
     for name in named:
         if name not in known:
             names = ", ".join(known) or "none"
-            raise ValueError(f"{action.do} of {_short_repr(name)}: there are only {names}")
+            raise ValueError(f"{action.do}: unknown name {_short_repr(name)}; available: {names}")
 
 
 def _short_repr(value: object) -> str:

@@ -214,9 +214,9 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         """
         name = self.topology().master_name
         if not name:
-            raise refusal(LookupError("no Sentinel answers, and only they name the master"))
+            raise refusal(LookupError("cannot find the master: no Sentinel is reachable"))
         if name not in self.nodes:
-            raise refusal(LookupError(f"the Sentinels name no server of this lab, but {name}"))
+            raise refusal(LookupError(f"the Sentinels report a master outside this lab: {name}"))
         return self.nodes[name]
 
     @property
@@ -242,7 +242,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         name = self.sentinels[0].name if sentinel is None else self.find(sentinel).name
         if not _is_sentinel(name):
             available = ", ".join(each.name for each in self.sentinels)
-            raise ValueError(f"{name} is a server, and a Sentinel does a failover: {available}")
+            raise ValueError(f"failover needs a Sentinel, but {name} is a server: {available}")
         client: Any = self._observer(name)
         with self._record_before("failover", name):
             client.execute_command("SENTINEL", "FAILOVER", self.service)

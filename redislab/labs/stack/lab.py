@@ -239,7 +239,7 @@ class StackLab(ProxyLab):
             KeyError: The lab has no such shard. The message lists the existing shards.
         """
         if shard not in self._members:
-            raise KeyError(f"no shard {shard!r} in this lab, only {', '.join(self._members)}")
+            raise KeyError(f"no shard {shard!r} in this lab; available: {', '.join(self._members)}")
         return list(self._members[shard])
 
     def master(self, shard: str) -> NodeHandle:
@@ -255,7 +255,7 @@ class StackLab(ProxyLab):
                 shard, [], self._sentinel_statuses()
             ).group.master_name
         if not master_name:
-            raise LookupError("no Sentinel answers, and only they name the master")
+            raise LookupError("cannot find the master: no Sentinel is reachable")
         return next(each for each in servers if each.name == master_name)
 
     def owner(self, key: str | bytes) -> NodeHandle:
@@ -280,7 +280,7 @@ class StackLab(ProxyLab):
         """
         holders = self.holders
         if not holders:
-            raise LookupError("no proxy has the shared address now")
+            raise LookupError("no proxy currently holds the shared address")
         return self.nodes[holders[-1]]
 
     @property

@@ -148,7 +148,7 @@ def _tab_hint(text: bytes, mark: yaml.Mark | None) -> str:
     if mark is None or mark.line >= text.count(b"\n") + 1:
         return ""
     char = text.split(b"\n")[mark.line].decode()[mark.column :][:1]
-    return ", for it is a tab: indent with spaces" if char == "\t" else ""
+    return " (a tab): indent with spaces" if char == "\t" else ""
 
 
 def _yaml_detail(failure: yaml.YAMLError) -> str:
@@ -435,8 +435,8 @@ def _validate_pool(pool: _RawPool) -> PoolConfig:
     config = replace(config, **values)
     if not config.redis:
         raise ConfError(
-            f"pool '{name}' is one of memcached, which this proxy does not speak; "
-            'say "redis: true"',
+            f"pool '{name}' uses the memcached protocol, which this proxy does not support; "
+            'set "redis: true"',
             mark,
         )
     return config

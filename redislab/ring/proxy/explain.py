@@ -23,20 +23,19 @@ def explain_key(pool: PoolConfig, key: bytes) -> str:
         f"  key     {_escape(key)}",
     ]
     if pool.distribution == "random":
-        lines.append("  server  any; the distribution draws one for each request")
+        lines.append("  server  any; one is chosen at random for each request")
         return "\n".join(lines) + "\n"
     if explanation.hashed != key:
         lines.append(
-            f"  hashed  {_escape(explanation.hashed)}, "
-            f"between the signs of hash_tag {pool.hash_tag}"
+            f"  hashed  {_escape(explanation.hashed)}, the part inside hash_tag {pool.hash_tag}"
         )
     if explanation.value is None:
-        lines.append("  hash    none: there is one server")
+        lines.append("  hash    none: the pool has only one server")
     else:
         lines.append(f"  hash    {explanation.value} (0x{explanation.value:08x}), {pool.hash}")
     if explanation.point is not None:
         meaning = (
-            "the first point that is not before it" if pool.distribution == "ketama" else "slot"
+            "the first point at or after the hash" if pool.distribution == "ketama" else "slot"
         )
         lines.append(f"  point   {explanation.point}, {meaning}")
     label = explanation.server.label.decode("utf-8", "replace")

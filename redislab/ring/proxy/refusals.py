@@ -14,33 +14,33 @@ from redislab.server.command_specs import COMMANDS as FACTS
 
 _REASONS: Final = (
     (
-        "it is about all keys, and each server has only some of them",
+        "it operates on the whole keyspace, which is split across servers",
         b"dbsize flushall flushdb keys migrate randomkey scan swapdb",
     ),
     (
-        "a transaction needs a connection of its own, and those to the servers are shared",
+        "transactions need a dedicated connection, but server connections are shared",
         b"discard exec multi unwatch watch",
     ),
     (
-        "it changes the connection, and those to the servers are shared",
+        "it changes connection state, but server connections are shared",
         b"asking client hello readonly readwrite reset select",
     ),
     (
-        "who waits on a connection to a server keeps all others waiting, who share it",
+        "it would block a server connection that other clients share",
         (
             b"blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin monitor wait xread "
             b"xreadgroup"
         ),
     ),
     (
-        "who listens needs a connection of its own, and those to the servers are shared",
+        "Pub/Sub needs a dedicated connection, but server connections are shared",
         (
             b"psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "
             b"unsubscribe"
         ),
     ),
     (
-        "it is about one server, and there is no saying which; ask that server itself",
+        "it applies to a single server; send it to that server directly",
         (
             b"acl bgrewriteaof bgsave cluster config debug failover function info lastsave latency "
             b"memory module pfdebug pfselftest psync replconf replicaof restore-asking role save "
@@ -48,12 +48,12 @@ _REASONS: Final = (
         ),
     ),
     (
-        "its keys can be on different servers",
+        "its keys may be on different servers",
         b"bitop lcs lmpop msetnx rename renamenx sintercard zintercard zmpop",
     ),
 )
 _REASON_BY_COMMAND: Final = {name: reason for reason, names in _REASONS for name in names.split()}
-_NO_KEY_FOUND: Final = "the proxy does not know where its key is"
+_NO_KEY_FOUND: Final = "the proxy cannot determine which argument is the key"
 
 
 def refusal_message(words: list[bytes]) -> str:
@@ -72,27 +72,25 @@ def refusal_message(words: list[bytes]) -> str:
         return f"ERR unknown command '{printable_name}'"
     if command is None:
         return (
-            f"ERR '{printable_name}' does not go through this "
+            f"ERR '{printable_name}' is not supported by this "
             f"proxy: {_REASON_BY_COMMAND.get(name, _NO_KEY_FOUND)}"
         )
     if command.key == 3 and len(words) >= command.min_arity:
         return (
-            f"ERR '{printable_name}' goes through this proxy "
-            f"only with a key, which says to which server"
+            f"ERR '{printable_name}' needs at least one key, "
+            "which this proxy uses to choose a server"
         )
     if command.step == 2:
         expected = "a value for each key"
     elif command.max_arity == UNLIMITED:
         expected = f"at least {command.min_arity - 1} arguments"
     elif command.min_arity == 1:
-        expected = "no argument"
+        expected = "no arguments"
     else:
         expected = f"{command.min_arity - 1} argument{'s' if command.min_arity > 2 else ''}"
-    return (
-        f"ERR wrong number of arguments for '{printable_name}': this proxy takes it with {expected}"
-    )
+    return f"ERR wrong number of arguments for '{printable_name}': this proxy expects {expected}"
 
 
 def key_too_long_message(words: list[bytes], max_length: int) -> str:
     """Return the error message for a key that exceeds the proxy's length limit."""
-    return f"ERR a key of '{words[0].lower().decode('latin-1')}' has more than {max_length} bytes"
+    return f"ERR key for '{words[0].lower().decode('latin-1')}' is longer than {max_length} bytes"

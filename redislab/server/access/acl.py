@@ -26,21 +26,21 @@ if TYPE_CHECKING:
 _LOG_GROUPING_S = 60.0
 _PASSWORD_BITS_MAX = 4096
 _HELP = (
-    ("CAT [<category>]", "List the commands of a category, or the categories."),
+    ("CAT [<category>]", "List the ACL categories, or the commands in one category."),
     ("DELUSER <username> [<username> ...]", "Delete users."),
     (
         "DRYRUN <username> <command> [<arg> ...]",
-        "Tell whether a user may run this, and run nothing.",
+        "Check whether a user may run a command, without running it.",
     ),
     ("GETUSER <username>", "Describe a user."),
-    ("GENPASS [<bits>]", "Make up a password, of 256 bits unless told otherwise."),
-    ("LIST", "Show the users as they stand in a configuration file."),
-    ("LOAD", "Read the users again from the ACL file."),
-    ("LOG [<count> | RESET]", "Show what was denied lately, or forget it."),
+    ("GENPASS [<bits>]", "Generate a random password (default: 256 bits)."),
+    ("LIST", "List all users and their rules in ACL file syntax."),
+    ("LOAD", "Replace the users with those in the ACL file."),
+    ("LOG [<count> | RESET]", "Show recent ACL denials, or clear the log."),
     ("SAVE", "Write the users to the ACL file."),
-    ("SETUSER <username> <attribute> [<attribute> ...]", "Make or change a user."),
-    ("USERS", "List the names of the users."),
-    ("WHOAMI", "Return the name of this connection's user."),
+    ("SETUSER <username> <attribute> [<attribute> ...]", "Create a user or change its rules."),
+    ("USERS", "List all user names."),
+    ("WHOAMI", "Show which user this connection is authenticated as."),
 )
 _REASONS = {
     users.DENIED_COMMAND: b"command",

@@ -40,7 +40,7 @@ _NOT_SAVED = (
 )
 _QUOTED_PASSWORD = re.compile(rb""">(["']).*\1""").fullmatch
 _QUOTES_ARE_LITERAL = (
-    "the quotation marks are part of the password, as in Redis: an ACL file needs none"
+    "the quotes are part of the password, as in Redis: do not quote it in an ACL file"
 )
 _REQUIREPASS_IGNORED = (
     "WARNING: requirepass has no effect, as in Redis: the users that are configured decide, and "

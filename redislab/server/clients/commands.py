@@ -25,43 +25,43 @@ if TYPE_CHECKING:
 __all__ = ["describe", "tracking"]
 
 _HELP = (
-    ("CACHING (YES|NO)", "Track the keys of the next command, or not, in OPTIN and OPTOUT mode."),
-    ("GETREDIR", "Return the id of the client that gets our invalidation messages."),
+    ("CACHING (YES|NO)", "Turn tracking on or off for the next command (OPTIN/OPTOUT mode)."),
+    ("GETREDIR", "Show the ID of the client that receives this one's invalidations."),
     ("GETNAME", "Return the name of this connection."),
-    ("ID", "Return the id of this connection."),
-    ("INFO", "Return a line about this connection."),
-    ("KILL <ip:port>", "Close the connection from an address."),
+    ("ID", "Show this connection's ID."),
+    ("INFO", "Show this connection's CLIENT LIST entry."),
+    ("KILL <ip:port>", "Close the connection from the given address."),
     (
         "KILL <option> <value> [<option> <value> [...]]",
         (
-            "Close the connections that fit all options:\n"
-            "* ADDR (<ip:port>|<unixsocket>:0)\n  Where they come from.\n"
-            "* LADDR (<ip:port>|<unixsocket>:0)\n  Where they came to.\n"
-            "* TYPE (NORMAL|MASTER|REPLICA|PUBSUB)\n  What kind they are.\n"
-            "* USER <username>\n  Who they are.\n"
-            "* SKIPME (YES|NO)\n  Whether this connection is spared (yes unless told otherwise).\n"
-            "* ID <client-id>\n  Their id."
+            "Close the connections that match all filters:\n"
+            "* ADDR (<ip:port>|<unixsocket>:0)\n  Match the client's address.\n"
+            "* LADDR (<ip:port>|<unixsocket>:0)\n  Match the server's local address.\n"
+            "* TYPE (NORMAL|MASTER|REPLICA|PUBSUB)\n  Match the client type.\n"
+            "* USER <username>\n  Match the authenticated user.\n"
+            "* SKIPME (YES|NO)\n  Whether to skip the calling connection (default: yes).\n"
+            "* ID <client-id>\n  Match the client ID."
         ),
     ),
     (
         "LIST [options ...]",
         (
-            "Return a line about each connection. Options:\n"
-            "* TYPE (NORMAL|MASTER|REPLICA|PUBSUB)\n  Only those of a kind.\n"
-            "* ID <client-id> [<client-id> ...]\n  Only those with these ids."
+            "List connections, one per line. Filters:\n"
+            "* TYPE (NORMAL|MASTER|REPLICA|PUBSUB)\n  Only clients of this type.\n"
+            "* ID <client-id> [<client-id> ...]\n  Only clients with these IDs."
         ),
     ),
-    ("UNPAUSE", "End a pause."),
-    ("PAUSE <timeout> [WRITE|ALL]", "Hold back all commands, or those that write, for a time."),
-    ("REPLY (ON|OFF|SKIP)", "Say whether commands are answered."),
+    ("UNPAUSE", "Resume paused clients."),
+    ("PAUSE <timeout> [WRITE|ALL]", "Delay all commands, or only writes, for <timeout> ms."),
+    ("REPLY (ON|OFF|SKIP)", "Turn replies on or off, or skip the next one."),
     ("SETNAME <name>", "Name this connection."),
-    ("UNBLOCK <clientid> [TIMEOUT|ERROR]", "End the waiting of a blocked client."),
+    ("UNBLOCK <clientid> [TIMEOUT|ERROR]", "Wake a client that is waiting in a blocking command."),
     (
         "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
-        "        [OPTIN] [OPTOUT] [NOLOOP]\nAsk for invalidation messages of client-side caching.",
+        "        [OPTIN] [OPTOUT] [NOLOOP]\nTurn client-side cache invalidation on or off.",
     ),
-    ("TRACKINGINFO", "Report how tracking is set for this connection."),
-    ("NO-EVICT (ON|OFF)", "Spare this connection when clients are evicted."),
+    ("TRACKINGINFO", "Show this connection's tracking settings."),
+    ("NO-EVICT (ON|OFF)", "Exempt this connection from client eviction."),
 )
 _KINDS = {
     b"normal": "normal",

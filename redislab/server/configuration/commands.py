@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 _HELP = (
-    ("GET <pattern> [<pattern> ...]", "Read the settings whose names match."),
-    ("SET <directive> <value> [<directive> <value> ...]", "Change settings: all of them or none."),
-    ("RESETSTAT", "Set the counters of INFO to zero."),
+    ("GET <pattern> [<pattern> ...]", "Show the settings that match a pattern."),
+    ("SET <directive> <value> [<directive> <value> ...]", "Change settings atomically."),
+    ("RESETSTAT", "Reset the INFO counters to zero."),
     ("REWRITE", "Write the settings to the configuration file."),
 )
 

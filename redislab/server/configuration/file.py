@@ -44,7 +44,7 @@ _ACLS_FAILED = "Critical error while loading ACLs. Exiting."
 _INCLUDE_DEPTH_MAX = 64
 _WINDOWS_PATH = re.compile(rb'"[A-Za-z]:\\[^\\"]')
 _BACKSLASHES = (
-    "In double quotes a backslash changes the letter after it: write C:/folder, or no quotes"
+    "A backslash starts an escape in double quotes: write C:/folder, or remove the quotes"
 )
 
 USAGE = """Usage: redislab server [/path/to/redis.conf] [options] [-]
@@ -287,7 +287,9 @@ class ConfigParser:
 
     def _include(self, path: str) -> None:
         if self.depth == _INCLUDE_DEPTH_MAX:
-            raise ConfigValueError(f"Files include each other more than {_INCLUDE_DEPTH_MAX} deep")
+            raise ConfigValueError(
+                f"Includes are nested more than {_INCLUDE_DEPTH_MAX} levels deep"
+            )
         self.depth += 1
         self.read(read_file(path, self.config.dir))
         self.depth -= 1

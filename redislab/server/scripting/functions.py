@@ -467,31 +467,31 @@ def function_kill(c: Client, args: list[bytes]) -> Reply:
 
 
 _HELP = (
-    ("LOAD [REPLACE] <code>", "Load a library; its name stands in its first line."),
+    ("LOAD [REPLACE] <code>", "Load a library. Its first line declares its name."),
     ("DELETE <library>", "Delete a library."),
     (
         "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-        "List the libraries, or those with such a name, and their source as well.",
+        "List libraries, optionally filtered by name or with their source code.",
     ),
-    ("STATS", "Tell which function runs and for how long, and how many there are."),
-    ("KILL", "End the function that runs."),
+    ("STATS", "Show the running function, its run time, and library and function counts."),
+    ("KILL", "Stop the running function."),
     (
         "FLUSH [ASYNC|SYNC]",
         (
-            "Delete all libraries. How, unless it is said here, is up to the directive\n"
+            "Delete all libraries. The default mode is set by\n"
             "lazyfree-lazy-user-flush:\n"
-            "* ASYNC: free their memory by and by.\n"
-            "* SYNC: free it before the reply."
+            "* ASYNC: free the memory in the background.\n"
+            "* SYNC: free the memory before replying."
         ),
     ),
-    ("DUMP", "Return all libraries in a form that RESTORE takes."),
+    ("DUMP", "Serialize all libraries for RESTORE."),
     (
         "RESTORE <payload> [FLUSH|APPEND|REPLACE]",
         (
-            "Add the libraries of a payload, all or none of them:\n"
-            "* FLUSH: delete all others first.\n"
-            "* APPEND: not if one of them is there already. This is what is done unless told.\n"
-            "* REPLACE: instead of those with the same names."
+            "Restore libraries from a DUMP payload, atomically:\n"
+            "* FLUSH: delete the existing libraries first.\n"
+            "* APPEND: fail if a library already exists (default).\n"
+            "* REPLACE: overwrite libraries with the same name."
         ),
     ),
 )

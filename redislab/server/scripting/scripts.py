@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL."
-NO_LUA = "ERR scripts need the package lupa, which is not installed here (pip install lupa)"
+NO_LUA = "ERR scripting requires the lupa package, which is not installed (pip install lupa)"
 _NOT_ALLOWED = "ERR This Redis command is not allowed from script"
 _READ_ONLY = "ERR Write commands are not allowed from read-only scripts."
 _WRITE_FLAG_IN_RO = "ERR Can not execute a script with write flag using *_ro command."
@@ -387,19 +387,19 @@ def _has_block(argv: Sequence[bytes]) -> bool:
 
 
 _HELP = (
-    ("DEBUG (YES|SYNC|NO)", "Debug the scripts that follow, or stop that: only NO is built here."),
-    ("EXISTS <sha1> [<sha1> ...]", "Tell for each digest whether its script is known."),
+    ("DEBUG (YES|SYNC|NO)", "Set the script debugging mode. Only NO is supported."),
+    ("EXISTS <sha1> [<sha1> ...]", "Check which SHA1 digests are in the script cache."),
     (
         "FLUSH [ASYNC|SYNC]",
         (
-            "Forget all scripts. How, unless it is said here, is up to the directive\n"
+            "Empty the script cache. The default mode is set by\n"
             "lazyfree-lazy-user-flush:\n"
-            "* ASYNC: free their memory by and by.\n"
-            "* SYNC: free it before the reply."
+            "* ASYNC: free the memory in the background.\n"
+            "* SYNC: free the memory before replying."
         ),
     ),
-    ("KILL", "End the script that runs."),
-    ("LOAD <script>", "Remember a script without running it; the reply is its digest."),
+    ("KILL", "Stop the running script."),
+    ("LOAD <script>", "Cache a script without running it, and return its SHA1 digest."),
 )
 
 
@@ -458,7 +458,7 @@ def script_debug(c: Client, args: list[bytes]) -> Reply:
     if mode not in {b"YES", b"SYNC", b"NO"}:
         raise CommandError("ERR Use SCRIPT DEBUG YES/SYNC/NO")
     if mode != b"NO":
-        raise CommandError("ERR the debugger of scripts is not built in redislab")
+        raise CommandError("ERR redislab does not implement the script debugger")
     return OK
 
 

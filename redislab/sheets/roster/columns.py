@@ -275,7 +275,7 @@ def _add_warnings(layout: Layout) -> None:
         )
     elif layout.format is Format.MOODLE_WORKSHEET and column == 0:
         layout.warnings.append(
-            "Moodle numbers the participants anew for each assignment, so make and grade a sheet"
+            "Moodle renumbers the participants for each assignment, so make and grade a sheet"
             " with the same assignment's worksheet, or choose other IDs with --id-column."
         )
     elif column in layout.columns_with(known.NAMES_AS_IDS) and (better := _ids_by_values(layout)):

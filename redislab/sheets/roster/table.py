@@ -49,12 +49,14 @@ def collect(lines: Iterable[tuple[int, Sequence[str]]]) -> list[Row]:
     for line, raw in lines:
         count += len(raw) or 1
         if count > CELLS_MAX:
-            raise ClassListError(f"it has more than {CELLS_MAX:,} cells, the limit of a class list")
+            raise ClassListError(
+                f"it has more than {CELLS_MAX:,} cells, the limit for a class list"
+            )
         cells = tuple(map(_clean, raw)) if any(raw) else ()
         if any(cells):
             rows.append(Row(line, cells))
         if len(rows) > ROWS_MAX:
-            raise ClassListError(f"it has more than {ROWS_MAX:,} rows, the limit of a class list")
+            raise ClassListError(f"it has more than {ROWS_MAX:,} rows, the limit for a class list")
     return rows
 
 

@@ -41,7 +41,7 @@ def _check_archive(data: bytes) -> None:
     # zipfile stops at a member's declared size, so an archive gains nothing by understating it.
     if sum(each.file_size for each in members) > UNPACKED_BYTES_MAX:
         raise ClassListError(
-            f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit of a class list"
+            f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit for a class list"
         )
     if not any(each.filename.startswith("xl/") for each in members):
         raise ClassListError(f"it is an archive or a document, not an .xlsx workbook: {_ADVICE}")
@@ -76,7 +76,9 @@ def _lines(results: Any, formulas: Any, seen: Counter[str]) -> Iterator[tuple[in
     for line, rows in enumerate(zip(results.rows, formulas.rows, strict=True), 1):
         seen["cells" if rows[0] else "gaps"] += len(rows[0]) or 1
         if seen["cells"] > CELLS_MAX or seen["gaps"] > _GAPS_MAX:
-            raise ClassListError(f"it has more than {CELLS_MAX:,} cells, the limit of a class list")
+            raise ClassListError(
+                f"it has more than {CELLS_MAX:,} cells, the limit for a class list"
+            )
         if rows[0]:
             yield line, [_text(*cells) for cells in zip(*rows, strict=True)]
 

@@ -288,8 +288,8 @@ class LoopThread:
         """Raise RuntimeError if called from the loop thread, where waiting would deadlock."""
         if threading.current_thread() is self._thread:
             raise RuntimeError(
-                "this code runs on the lab's own loop, so it cannot wait for the lab: `await` an"
-                " asyncio client instead, or put it off: `lab.after(0, ...)`"
+                "this code runs on the lab's event loop, so it cannot block: `await` an"
+                " asyncio client instead, or defer the call with `lab.after(0, ...)`"
             )
 
     def run_callback(self, action: Callable[[], object]) -> None:

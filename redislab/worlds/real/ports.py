@@ -156,7 +156,7 @@ def port_block() -> Iterator[range]:
     """
     found = _blocks.claim()
     if found is None:
-        raise OSError(errno.EADDRINUSE, "all blocks of ports are in use")
+        raise OSError(errno.EADDRINUSE, "all port ranges are in use")
     ports, guard = found
     try:
         yield ports

@@ -361,7 +361,7 @@ class Routes:
         nodes = [name for name in (source, target) if name in self._sites]
         if len(nodes) == 2:
             raise WorldError(
-                "this world was made for one node: nothing can be put between two of its nodes."
+                "this world was created for one node, so it cannot relay between nodes."
                 " Create it with relayed=True"
             )
         for name in nodes:

@@ -183,7 +183,7 @@ class RealWorld(CommonWorld[RealNode]):
     def power_off(self, name: str, unsynced_fraction: float | None = None) -> NoReturn:
         """Raise WorldError: only the simulation can cut a node's power."""
         raise WorldError(
-            f"{name} runs on this machine, and a lab does not cut its power. Use `kill`, or the"
+            f"cannot simulate a power failure for {name}, a real node. Use `kill`, or the"
             " world 'sim'"
         )
 
@@ -193,9 +193,7 @@ class RealWorld(CommonWorld[RealNode]):
         node = self._node(name)
         if wipe:
             if not node.directory.is_relative_to(self.workspace.path):
-                raise WorldError(
-                    f"{node.directory} is not the lab's own directory: wipe it yourself"
-                )
+                raise WorldError(f"the lab did not create {node.directory}: wipe it yourself")
             clear_directory(node.directory, keep=node.support_files)
         self._launch(node)
 
@@ -232,7 +230,7 @@ class RealWorld(CommonWorld[RealNode]):
         node = self._node(name)
         node.poll()
         if node.process_id is None:
-            raise WorldError(f"{name} runs in no process of its own now")
+            raise WorldError(f"{name} is not running in its own process")
         return node.process_id
 
     def direct(self, name: str) -> Address:
@@ -291,7 +289,7 @@ class RealWorld(CommonWorld[RealNode]):
     def disk(self, name: str) -> SimDisk:
         """Raise WorldError: only the simulation has simulated disks."""
         raise WorldError(
-            f"the files of {name} are real ones: `files` reads them; the world 'sim' has disks"
+            f"{name} uses real files: read them with `files`; only the world 'sim' has disks"
             " with fault injection"
         )
 

@@ -50,8 +50,8 @@ _LONG_WAIT_SECONDS = 60.0
 # A timeout longer than a year is treated as no timeout.
 _ENDLESS_SECONDS = 365 * 24 * 3600.0
 _OUTSIDE_LOOP_MESSAGE = (
-    "an asyncio client of a simulation connects only within lab.run; a RedisCluster begins a"
-    " transaction in a thread of its own unless `await client.initialize()` comes first"
+    "in a simulation, an asyncio client can connect only inside lab.run; RedisCluster starts a"
+    " transaction in a separate thread unless you call `await client.initialize()` first"
 )
 
 

@@ -507,7 +507,7 @@ class SimFile:
     def _truncate(self, size: int) -> None:
         inode = self._checked_inode()
         if size > len(inode.content):
-            raise OSError(errno.EINVAL, "a simulated file only shrinks", self._path)
+            raise OSError(errno.EINVAL, "truncate cannot extend a simulated file", self._path)
         if size < len(inode.content):
             inode.truncate(size)
             self._disk.mark_dirty(inode)

@@ -55,8 +55,8 @@ class Faults:
             if value < 0:
                 raise ValueError(f"{option.name} cannot be negative: {value}")
             if option.name.endswith("_probability") and value >= 1:
-                raise ValueError(f"{option.name} is below 1, so that something gets through")
+                raise ValueError(f"{option.name} must be less than 1, or nothing gets through")
         if self.bandwidth_bytes_per_second == 0:
-            raise ValueError("bandwidth_bytes_per_second is above 0, or None for unlimited")
+            raise ValueError("bandwidth_bytes_per_second must be positive, or None for unlimited")
         if self.clock_drift_max >= 1:
-            raise ValueError("clock_drift_max is a fraction below 1, such as 1e-4")
+            raise ValueError("clock_drift_max must be less than 1, such as 1e-4")

@@ -211,15 +211,15 @@ class SimLoop(asyncio.BaseEventLoop):
         self.one_thread.check()
         if self._in_executor:
             raise RuntimeError(
-                "the world 'sim' has no threads: it runs a function of `to_thread` or"
-                " `run_in_executor` on its own loop, where a blocking client cannot wait."
+                "the world 'sim' has no threads: functions passed to `to_thread` or"
+                " `run_in_executor` run on its event loop, where a client cannot block."
                 f" Await an asyncio client instead. {THREADS_ADVICE}"
             )
         if self.is_running():
             raise RuntimeError(
-                "this simulation is running already: a coroutine in it cannot use a blocking"
-                " client or whatever else waits, which would run it again; await an asyncio client"
-                " instead, or put it off: `lab.after(0, ...)`"
+                "this simulation is already running: a coroutine in it cannot use a blocking"
+                " client or make any other blocking call; await an asyncio client"
+                " instead, or defer the call with `lab.after(0, ...)`"
             )
 
     # -- running -------------------------------------------------------------------------------

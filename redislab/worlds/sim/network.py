@@ -124,9 +124,9 @@ class Network:
     def set_clock(self, name: str, *, rate: float | None = None, jump: float = 0.0) -> None:
         """Change the rate of a host's clock, or make it jump by some seconds."""
         if rate is not None and not 0 < rate < float("inf"):
-            raise ValueError(f"a clock's rate is above 0 (1.0 is right), not {rate!r}")
+            raise ValueError(f"a clock's rate must be positive (1.0 is normal), not {rate!r}")
         if not isfinite(jump):
-            raise ValueError(f"a clock jumps by a number of seconds, not {jump!r}")
+            raise ValueError(f"a clock jump must be a number of seconds, not {jump!r}")
         self._existing_host(name).clock.adjust(self.loop.now, rate=rate, jump=jump)
         self.loop.skewed = True
 
@@ -355,7 +355,7 @@ class Network:
         try:
             return self.hosts[name]
         except KeyError:
-            raise KeyError(f"no host {name!r}; there are {', '.join(self.hosts)}") from None
+            raise KeyError(f"no host {name!r}; available: {', '.join(self.hosts)}") from None
 
     def _end_process(self, host: Host, *, by_power: bool) -> None:
         process = host.process

@@ -12,8 +12,8 @@ from types import FrameType
 THREADS_ADVICE = "For code with threads, use world='live'."
 _TWO_THREADS = (
     "another thread is using this simulation. The world 'sim' runs in one thread at a time, because"
-    " a client that waits moves the clock for all. Use asyncio clients in `lab.run(...)`, or"
-    f" `lab.after(...)`, to do things side by side. {THREADS_ADVICE}"
+    " a blocking client advances the shared clock. Use asyncio clients in `lab.run(...)`, or"
+    f" `lab.after(...)`, for concurrency. {THREADS_ADVICE}"
 )
 # Any thread may create or close a lab. Views are called in whichever thread the kernel chooses.
 _LIFE_CYCLE = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")

@@ -120,7 +120,9 @@ class SimTransport(_FlowControlMixin):
     def write(self, data: bytes | bytearray | memoryview) -> None:
         """Send bytes, or buffer what the window has no room for."""
         if not isinstance(data, _BYTES):
-            raise TypeError(f"data is bytes, bytearray or memoryview, not {type(data).__name__}")
+            raise TypeError(
+                f"data must be bytes, bytearray or memoryview, not {type(data).__name__}"
+            )
         if self._eof_written:
             raise RuntimeError("Cannot call write() after write_eof()")
         if not data or self._closing or self._lost:

@@ -29,7 +29,7 @@ def deadlock_report(loop: SimLoop, reason: str) -> str:
     if len(waiting) > TASKS_MAX:
         lines.append(f"  ... and {len(waiting) - TASKS_MAX} more")
     if not waiting:
-        lines.append("  no task at all, only the caller")
+        lines.append("  no tasks, only the caller")
     return "\n".join(lines)
 
 

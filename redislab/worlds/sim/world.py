@@ -154,7 +154,9 @@ class SimWorld(CommonWorld[_SimNode]):
         """Start a node and wait until it listens."""
         check_program(spec)
         if spec.real:
-            raise WorldError("the world 'sim' has no real programs: use world='live' or 'redis'")
+            raise WorldError(
+                "the world 'sim' cannot run real programs: use world='live' or 'redis'"
+            )
         port = requested_port(spec) or self._free_port(spec)
         name = node_name(spec, port)
         self._check_new(name)
@@ -232,7 +234,7 @@ class SimWorld(CommonWorld[_SimNode]):
         """Make a host's clock run `rate` times as fast as true time."""
         self._check_hosts(name)
         if rate > MAX_CLOCK_RATE:
-            raise ValueError(f"a clock's rate is at most {MAX_CLOCK_RATE:,}, not {rate!r}")
+            raise ValueError(f"a clock's rate must be at most {MAX_CLOCK_RATE:,}, not {rate!r}")
         self.network.set_clock(name, rate=rate)
         self._journal.event(name, "drift", f"clock runs at {rate:g}")
 
