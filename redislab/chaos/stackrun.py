@@ -144,7 +144,7 @@ class StackRun(Run):
             try:
                 gone = load.lost()
             except redis.RedisError as failure:
-                self._fail(f"a shard does not answer in the end: {failure}")
+                self._fail(f"a shard does not respond after recovery: {failure}")
                 continue
             for request in gone:
                 lost = self._explain_request(request, terms[request.shard])

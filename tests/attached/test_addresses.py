@@ -38,9 +38,9 @@ def test_credentials_database_and_tls_are_parsed():
     ("texts", "message"),
     [
         (["redis://:s3cret@a:port"], "a host or its port is malformed"),
-        (["http://:s3cret@a"], "begins with redis:// or rediss://, not with http://"),
+        (["http://:s3cret@a"], "must begin with redis:// or rediss://, not with http://"),
         (["redis://:s3cret@a", "redis://:other@b"], "the same user, password"),
-        ([], "attach to what"),
+        ([], "attach requires an address"),
     ],
 )
 def test_invalid_address_error_omits_the_password(texts, message):
@@ -50,9 +50,11 @@ def test_invalid_address_error_omits_the_password(texts, message):
 
 
 def test_invalid_tls_options_are_rejected():
-    with pytest.raises(TypeError, match="no argument 'ssl_ca'; of TLS it takes ssl_ca_certs"):
+    with pytest.raises(
+        TypeError, match="unknown argument 'ssl_ca' for attach; TLS options: ssl_ca_certs"
+    ):
         read("rediss://a", ssl_ca="x")
-    with pytest.raises(ValueError, match="TLS needs an address that begins with rediss"):
+    with pytest.raises(ValueError, match="TLS options require a rediss"):
         read("redis://a", ssl_ca_certs="x")
 
 
@@ -83,5 +85,5 @@ def test_unambiguous_unescaped_passwords_are_accepted(text, password):
 )
 def test_only_none_turns_verification_off(value, insecure):
     assert read("rediss://a", ssl_cert_reqs=value)[1].tls.insecure is insecure
-    with pytest.raises(ValueError, match="ssl_cert_reqs is"):
+    with pytest.raises(ValueError, match="ssl_cert_reqs must be"):
         read("rediss://a?ssl_cert_reqs=yes")

@@ -151,7 +151,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
                 with pytest.raises(DrillsOffError):
                     member(*arguments)
             if getattr(member, "__func__", None) is refuse:
-                with pytest.raises(WorldError, match="run elsewhere"):
+                with pytest.raises(WorldError, match="external servers"):
                     member("redis-1")
             elif name in calls:
                 calls[name]()
@@ -216,9 +216,9 @@ def test_loads_beyond_the_limits_need_drills(single):
                 lab.measure(words)
         with pytest.raises(DrillsOffError):
             lab.writer(rate=1e6)
-        with pytest.raises(TypeError, match="no port="):
+        with pytest.raises(TypeError, match="does not accept port="):
             lab.measure(port=single.entry.port)
-    with pytest.raises(TypeError, match="drills is True or False"):
+    with pytest.raises(TypeError, match="drills must be True or False"):
         attach(single.entry.url, drills="false")
 
 

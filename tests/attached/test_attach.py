@@ -68,7 +68,7 @@ def test_destructive_operations_are_refused():
             *(lab.kill, lab.restart, lab.pause, lab.power_off, lab.heal, lab.files),
             *(lambda: lab.cut("client", lab.node), lambda: lab.put_files({"a": b""})),
         ):
-            with pytest.raises(WorldError, match="these servers run elsewhere"):
+            with pytest.raises(WorldError, match="external servers"):
                 operation()
         for drill in (
             lambda: lab.measure("GET", clients=50),
@@ -84,7 +84,7 @@ def test_destructive_operations_are_refused():
             lab.measure("LPUSH")
         with pytest.raises(WorldError, match=r"use lab\.measure"):
             lab.benchmark("-t", "set")
-        with pytest.raises(WorldError, match="these servers run elsewhere"):
+        with pytest.raises(WorldError, match="external servers"):
             lab.view().watch.write_keys()
         assert lab.measure(["GET", "city"], duration_s=0.1).errors == {}
         assert own_lab.client().ping()
@@ -111,7 +111,7 @@ def test_minimal_acl_permissions_suffice():
 def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected():
     with ReplicationLab(WORLD, replicas=2, config={"requirepass": "s3cret"}) as own_lab:
         master, replica, _ = own_lab.nodes.values()
-        with pytest.raises(ConnectionError, match="asks for a password"):
+        with pytest.raises(ConnectionError, match="requires a password"):
             attach(url(master))
         with pytest.raises(ConnectionError, match="does not accept this user") as caught:
             attach(url(master, ":wr0ng@"))
@@ -120,7 +120,7 @@ def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected():
         with attach(address, drills=True) as lab:
             assert (lab.master.port, len(lab.replicas)) == (master.port, 2)
             assert lab.snapshot().in_sync
-            with pytest.raises(WorldError, match="run elsewhere"):
+            with pytest.raises(WorldError, match="external servers"):
                 lab.promote(lab.replicas[0])
             lab.pause_writes(30)
             slow = lab.client(socket_timeout=0.2)
@@ -137,7 +137,7 @@ def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected():
 
 def test_unrelated_servers_are_not_combined():
     with SingleLab(world="live") as one, SingleLab(world="live") as other:
-        with pytest.raises(LookupError, match="follows none of the others"):
+        with pytest.raises(LookupError, match="is unrelated to the other servers"):
             attach(url(one.node), url(other.node))
         gone = other.node
         other.close()
@@ -156,10 +156,10 @@ def test_sentinel_discovers_all_nodes_and_failover_needs_drills():
         world=WORLD, password="s3cret", sentinel_password="guard", **options
     ) as own_lab:
         sentinel = own_lab.sentinels[1]
-        with pytest.raises(ConnectionError, match=r"the Sentinels answer, but .* not accept"):
+        with pytest.raises(ConnectionError, match=r"the Sentinels respond, but .* not accept"):
             attach(url(sentinel, ":guard@"))
         address = url(sentinel, ":s3cret@")
-        with pytest.raises(LookupError, match=r"no master 'other': .* there are mymaster"):
+        with pytest.raises(LookupError, match=r"no master 'other': .* available: mymaster"):
             attach(address, sentinel_password="guard", service="other")
         with attach(address, sentinel_password="guard") as lab:
             assert lab.master.port == own_lab.master.port
@@ -199,7 +199,7 @@ def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world)
             assert ports == {each.port for each in own_lab.masters}
             with pytest.raises(DrillsOffError, match="CLUSTER FAILOVER"):
                 lab.failover("redis-4")
-            with pytest.raises(WorldError, match="run elsewhere"):
+            with pytest.raises(WorldError, match="external servers"):
                 lab.reshard("redis-1", 10)
             client = lab.client()
             client.set(f"{lab.keys_prefix}x", 1, ex=60)
@@ -276,7 +276,7 @@ def test_tls_and_a_user(tmp_path):
             "Ready to accept" not in (tmp_path / "log").read_text() and time.monotonic() < deadline
         ):
             time.sleep(0.02)
-        with pytest.raises(ConnectionError, match="does it want TLS"):
+        with pytest.raises(ConnectionError, match="if it requires TLS"):
             attach(f"127.0.0.1:{port}")
         with pytest.raises(ConnectionError, match=r"not trusted here.*ssl_ca_certs"):
             attach(address)

@@ -65,7 +65,7 @@ def test_unrelated_server_at_announced_master_address_is_not_used(start, forward
     with attach(replica.url) as lab:
         assert ports(lab) == [replica.port]
         for call in (lab.writer, lab.client, lambda: lab.measure("SET")):
-            with pytest.raises(LookupError, match=f"{mapped.port} leads to an unrelated server"):
+            with pytest.raises(LookupError, match=f"{mapped.port} reaches an unrelated server"):
                 call()
     before = unrelated_master.connections()
     with attach(replica.url, master.url) as lab:
@@ -269,7 +269,7 @@ def test_a_cluster_behind_mapped_ports(cluster, configure, unrelated_master, the
         writer = write_some(lab, 40)
         assert writer.acknowledged
         assert {f"127.0.0.1:{port}" in write.error for write in writer.failed} == {True}
-        with pytest.warns(UserWarning, match=f"leave out 127.0.0.1:{port}"):
+        with pytest.warns(UserWarning, match=f"omit 127.0.0.1:{port}"):
             lab.needs(0.01)
     with attach(first.url, second.url) as lab:
         assert lab.unreachable == {}

@@ -56,7 +56,7 @@ def test_closed_port_raises_connect_error() -> None:
 
 
 def test_unknown_tests_and_options_are_refused() -> None:
-    with pytest.raises(ValueError, match="no test"):
+    with pytest.raises(ValueError, match="unknown test"):
         benchmark.run("FLUSH")
     with pytest.raises(ValueError, match="clients"):
         benchmark.run("SET", clients=0)

@@ -69,7 +69,7 @@ def test_option_t_accepts_spaces_case_and_trailing_commas(words: list[str]) -> N
 
 def test_unknown_test_warning_lists_the_valid_names() -> None:
     warning = parse(["-t", "sets,get"]).unknown_tests_warning
-    assert warning.startswith("Option -t: no test is called 'sets'; there are ping_inline, ping, ")
+    assert warning.startswith("Option -t: unknown test 'sets'; available: ping_inline, ping, ")
     assert all(name in warning for name in TESTS)
     with pytest.raises(ValueError, match=r"'sets'; .* one of ping_inline, "):
         settings_for("sets")
@@ -80,5 +80,5 @@ def test_words_after_the_test_list_are_a_command() -> None:
     assert options.command == ["get", "key"]
     assert options.warnings == ["Option -t is ignored."]
     assert parse(["--user", "amy"]).warnings == [
-        "Option --user has no effect without -a, its password."
+        "Option --user has no effect without a password (-a)."
     ]

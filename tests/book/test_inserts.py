@@ -37,7 +37,7 @@ def test_the_clone_command_follows_the_configured_address(tmp_path):
 
 
 def test_unknown_insert_error_names_the_page():
-    with pytest.raises(LessonError, match=r"book/about\.md asks for the insert 'picture'"):
+    with pytest.raises(LessonError, match=r"book/about\.md uses unknown insert 'picture'"):
         expand_inserts("# About\n\n<!-- insert: picture -->\n", "book/about", [], ROOT)
 
 

@@ -573,7 +573,9 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     workbench.wait_for_text(view, ".rl-said", "Imported a scenario of 12.3")
     (folder / "bad.json").write_text('{"version": 3}')
     field.send_keys(str(folder / "bad.json"))
-    workbench.wait_for_text(view, ".rl-said", "The file cannot be used: this is version 3")
+    workbench.wait_for_text(
+        view, ".rl-said", "The file cannot be used: unsupported scenario version 3"
+    )
     workbench.wait_for_text(view, ".rl-clock", "/ 12.3")
 
 

@@ -179,7 +179,7 @@ def minority_master_keeps_accepting_writes(monkeypatch):
     monkeypatch.setattr(state, "update_state", confident)
 
 
-@bug(r"stands for election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
+@bug(r"starts an election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
 def replica_with_less_data_stands_first(monkeypatch):
     monkeypatch.setattr(election, "rank", lambda _: 0)
 

@@ -18,7 +18,7 @@ def test_stack_schedule_round_trips_and_includes_proxy_faults():
         compile(schedule.code(), "schedule", "exec")
     killed = {each.a for schedule in schedules for each in schedule.actions if each.do == "kill"}
     assert {name.split("-")[0] for name in killed} == {"redis", "sentinel", "proxy"}
-    with pytest.raises(ValueError, match="there is no lab 'heap', only sentinel, stack"):
+    with pytest.raises(ValueError, match="unknown lab 'heap'; available: sentinel, stack"):
         Schedule.from_json('{"seed": 1, "seconds": 1, "setup": {"lab": "heap"}}')
 
 
@@ -40,7 +40,7 @@ def test_two_connected_holders_of_the_virtual_ip_are_a_failure():
         run.lab._virtual_ip.holders["proxy-2"] = None  # bypasses VRRP, so neither one yields
         run._run_until(run.lab.now + 9)
         assert [each.what for each in run.failures] == [
-            "proxy-1 and proxy-2 hear each other, and both have the address"
+            "proxy-1 and proxy-2 are connected, but both hold the address"
         ]
     finally:
         run.close()

@@ -67,11 +67,11 @@ def test_replicas_scale_reads_but_not_writes():
 
 def test_invalid_needs_and_unknown_names_are_rejected():
     assert choose(writes=np.int64(50)).needs["writes"] == 50
-    with pytest.raises(TypeError, match="no need 'write'; did you mean writes"):
+    with pytest.raises(TypeError, match="unknown requirement 'write'; did you mean writes"):
         choose(write=5)
     with pytest.raises(TypeError, match="writes must be a number of /s, not '5'"):
         choose(writes="5")
-    with pytest.raises(ValueError, match=r"data_gb \(data now\) must be more than zero, not -1"):
+    with pytest.raises(ValueError, match=r"data_gb \(data now\) must be positive, not -1"):
         choose(data_gb=-1)
     with pytest.raises(KeyError, match="did you mean cluster"):
         choose()["clusters"]

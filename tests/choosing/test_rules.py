@@ -41,7 +41,7 @@ def test_a_formula_is_a_tree_of_plain_data():
     ],
 )
 def test_invalid_formula_is_rejected_with_a_syntax_hint(wrong):
-    with pytest.raises(FormulaError, match="it may have numbers"):
+    with pytest.raises(FormulaError, match="use only numbers"):
         parse_formula(wrong)
 
 

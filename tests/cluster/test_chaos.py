@@ -30,7 +30,7 @@ def test_cluster_schedule_has_reshards_and_round_trips_through_json():
         for action in generate_schedule(seed, 300.0, "cluster").actions
     }
     assert {"reshard", "failover", "kill", "cut", "pause"} <= kinds
-    with pytest.raises(ValueError, match="masters: of Setup there is"):
+    with pytest.raises(ValueError, match="unknown fields masters; Setup has"):
         Schedule.from_json('{"seed": 1, "seconds": 2, "setup": {"masters": 3}}')
 
 
@@ -49,7 +49,7 @@ def test_double_vote_and_two_winners_in_one_epoch_are_detected():
     ]
     assert len(log("one", "configEpoch set to 7 after successful failover")) == 1
     assert log("two", "configEpoch set to 7 after successful failover")[1:] == [
-        "two is elected in epoch 7, in which one was"
+        "two is elected in epoch 7, which one already won"
     ]
 
 

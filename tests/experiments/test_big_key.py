@@ -30,7 +30,7 @@ def test_large_key_migration_blocks_clients_of_both_servers(world):
 
 
 def test_sim_world_is_rejected():
-    with pytest.raises(ValueError, match="no command takes time"):
+    with pytest.raises(ValueError, match="commands take no time"):
         ServerPair("sim")
 
 

@@ -38,7 +38,7 @@ def test_only_valkey_9_supports_atomic_migration():
     if server is None:
         pytest.skip("no real server")
     if not supports_atomic_migration(server):
-        with pytest.raises(WorldError, match=f"{server} cannot move slots as a whole"):
+        with pytest.raises(WorldError, match=f"{server} has no atomic slot migration"):
             measure()
         return
     comparison = measure(slots=20, keys=500, members=1000)

@@ -40,5 +40,5 @@ def test_killed_server_does_not_affect_others_and_restarts_empty(lab):
 
 
 def test_zero_caches_are_rejected():
-    with pytest.raises(ValueError, match="caches is a whole number from 1 to 50, not 0"):
+    with pytest.raises(ValueError, match="caches must be an integer from 1 to 50, not 0"):
         CacheLab(caches=0)

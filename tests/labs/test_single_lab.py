@@ -125,10 +125,12 @@ def test_scheduled_call_may_run_longer_than_the_deadlock_limit():
 def test_error_in_a_scheduled_call_is_printed_and_does_not_stop_the_lab(lab, capfd):
     lab.after(0.05, lab.kill, "nobody")
     lab.run_for(0.3)
-    assert "no node 'nobody' in this lab, only redis-" in capfd.readouterr().err
+    assert "no node 'nobody' in this lab; nodes: redis-" in capfd.readouterr().err
     with pytest.raises(TypeError, match=r"lab.after\(5, lab.pause, 'redis-1'\)`, not None"):
         lab.after(1, lab.pause())
-    with pytest.raises(ValueError, match="seconds is a number of seconds, zero or more, not -1"):
+    with pytest.raises(
+        ValueError, match="seconds must be a non-negative number of seconds, not -1"
+    ):
         lab.after(-1, lab.kill)
 
 
@@ -209,14 +211,14 @@ def test_unknown_node_error_lists_the_known_nodes(lab):
 
 def test_invalid_arguments_are_rejected_with_clear_messages(lab):
     refusals = {
-        "a link has two ends, and client is both": lambda: lab.cut("client", "client"),
-        "seconds is a number of seconds, zero or more, not '1'": lambda: lab.delay(
+        "two different hosts, but both are client": lambda: lab.cut("client", "client"),
+        "seconds must be a non-negative number of seconds, not '1'": lambda: lab.delay(
             "client", lab.node, "1"
         ),
-        "timeout is a number of seconds": lambda: lab.wait_until(lambda _: True, "1"),
+        "timeout must be a non-negative number": lambda: lab.wait_until(lambda _: True, "1"),
         r"run takes a coroutine, `lab.run\(work\(\)\)`": lambda: lab.run(lab.client),
-        "a command is text, such as 'SET a 1'": lambda: lab.cli(["SET", "a", "1"]),
-        r"retry is redis-py's, such as Retry\(.*\), not 3": lambda: lab.client(retry=3),
+        "a command must be a string, such as 'SET a 1'": lambda: lab.cli(["SET", "a", "1"]),
+        r"retry must be a redis-py Retry, such as Retry\(.*\), not 3": lambda: lab.client(retry=3),
         "must stay inside the node's dir, not '../x'": lambda: lab.put_files({"../x": b""}),
         "must stay inside the node's dir, not '/x'": lambda: lab.put_files({"/x": b""}),
         "SingleLab takes no argument 'replicas'; it takes world, ": lambda: SingleLab(

@@ -198,7 +198,7 @@ def test_unix_sockets_are_rejected_without_a_traceback(tmp_path: Path):
     assert "Failed opening Unix socket" in done.stdout
     assert "Traceback" not in done.stderr
     done = run("-m", "redislab", "benchmark", "-s", path)
-    assert "no Unix sockets" in done.stdout + done.stderr
+    assert "Unix sockets are not supported" in done.stdout + done.stderr
     assert "Traceback" not in done.stderr
 
 

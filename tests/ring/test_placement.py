@@ -150,9 +150,9 @@ def test_lookup_fails_without_a_live_server(distribution, count):
     placement.index_of(b"remembered")
     placement.rebuild([])
     for lookup in (placement.index_of, placement.owner, placement.explain):
-        with pytest.raises(LookupError, match="no server of the pool is live"):
+        with pytest.raises(LookupError, match="the pool has no live servers"):
             lookup(b"remembered")
-    with pytest.raises(LookupError, match="no server of the pool is live"):
+    with pytest.raises(LookupError, match="the pool has no live servers"):
         placement.indexes_of([b"remembered"])
 
 
@@ -204,7 +204,7 @@ def test_explanation_has_hash_point_and_server():
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"servers": []}, "a pool needs a server"),
+        ({"servers": []}, "a pool needs at least one server"),
         ({"hash": "sha1"}, "'sha1' is not a valid hash"),
         ({"distribution": "ring"}, "'ring' is not a valid distribution"),
         ({"hash_tag": "{"}, "a hash tag must be two characters"),

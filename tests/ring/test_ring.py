@@ -98,7 +98,7 @@ def test_jump_matches_the_compiled_package():
 
 
 def test_jump_has_no_weights():
-    with pytest.raises(ValueError, match="jump hashing has no weights"):
+    with pytest.raises(ValueError, match="jump hashing does not support weights"):
         Jump(["a"]).add("b", weight=2)
 
 
@@ -152,18 +152,18 @@ def test_placed_ring_uses_the_given_positions():
         int(CIRCLE * 0.9),
     ]
     for invalid in ({"A": 1.0}, {"A": -0.1}, {"A": []}):
-        with pytest.raises(ValueError, match="'A' needs places from 0 up to 1"):
+        with pytest.raises(ValueError, match="'A' needs positions in"):
             Ring.placed(invalid)
 
 
 @pytest.mark.parametrize(
     ("nodes", "message"),
     [
-        ([], "there has to be a node"),
+        ([], "at least one node is required"),
         (["a", "b", "a"], "'a' is listed twice"),
         ({"a": 0}, "the weight of 'a' is 0; it must be from 1 to 2147483647"),
         ({"a": 2**31}, "the weight of 'a' is 2147483648"),
-        ({"a": 1, "b": 2**16}, "10485920 points are too many; a ring has at most 10000000"),
+        ({"a": 1, "b": 2**16}, r"too many points \(10485920\); a ring has at most 10000000"),
     ],
 )
 def test_invalid_nodes_are_rejected(nodes, message):
@@ -173,11 +173,11 @@ def test_invalid_nodes_are_rejected(nodes, message):
 
 def test_invalid_operations_raise_descriptive_errors():
     ring = Ring(["a", "b"])
-    with pytest.raises(ValueError, match="'a' is there already"):
+    with pytest.raises(ValueError, match="'a' already exists"):
         ring.add("a")
-    with pytest.raises(KeyError, match="there is no node 'x'; the nodes are a, b"):
+    with pytest.raises(KeyError, match="unknown node 'x'; the nodes are a, b"):
         ring.remove("x")
-    with pytest.raises(ValueError, match="there has to be a node"):
+    with pytest.raises(ValueError, match="at least one node is required"):
         ring.remove("a").remove("b")
     with pytest.raises(ValueError, match="points_per_weight is 0"):
         Ring(["a"], points_per_weight=0)
@@ -195,13 +195,13 @@ def test_invalid_operations_raise_descriptive_errors():
         (lambda _: Ring(["a"], points_per_weight="x"), "points_per_weight is 'x'"),
         (lambda ring: ring.add(5), "a node name must be a string, not 5"),
         (lambda ring: ring.add("c", 0.5), "the weight of 'c' is 0.5"),
-        (lambda ring: ring.owner(5), "a key is text or bytes, not 5"),
-        (lambda ring: ring.owners(["a", None]), "a key is text or bytes, not None"),
-        (lambda ring: ring.place(None), "a key is text or bytes, not None"),
-        (lambda ring: ring.owners("abc"), "keys are a list of keys, not the single one 'abc'"),
-        (lambda ring: ring.moved(ring, b"abc"), "keys are a list of keys"),
-        (lambda ring: balance(ring, "abc"), "keys are a list of keys"),
-        (lambda ring: spread([ring], "abc"), "keys are a list of keys"),
+        (lambda ring: ring.owner(5), "a key must be str or bytes, not 5"),
+        (lambda ring: ring.owners(["a", None]), "a key must be str or bytes, not None"),
+        (lambda ring: ring.place(None), "a key must be str or bytes, not None"),
+        (lambda ring: ring.owners("abc"), "keys must be a list, not the single key 'abc'"),
+        (lambda ring: ring.moved(ring, b"abc"), "keys must be a list"),
+        (lambda ring: balance(ring, "abc"), "keys must be a list"),
+        (lambda ring: spread([ring], "abc"), "keys must be a list"),
         (lambda ring: spread(ring, ["abc"]), "views must be a list of shardings"),
         (lambda ring: load(ring, ["abc"]), "views must be a list of shardings"),
     ],
@@ -312,7 +312,7 @@ def test_balance_is_relative_to_weighted_fair_share():
     ratios = [found.counts["a"] / 1500, found.counts["b"] / 4500]
     assert (found.low, found.peak) == (min(ratios), max(ratios))
     assert found.deviation == pytest.approx(math.hypot(ratios[0] - 1, ratios[1] - 1) / 2**0.5)
-    with pytest.raises(ValueError, match="balance needs keys"):
+    with pytest.raises(ValueError, match="balance needs at least one key"):
         balance(Ring(["a"]), [])
 
 

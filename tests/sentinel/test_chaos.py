@@ -51,14 +51,26 @@ def test_schedule_is_deterministic_and_round_trips_through_json():
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("{", "not JSON"),
+        ("{", "invalid JSON"),
         ("[]", "an object with seed"),
-        ('{"seed": 1, "seconds": 2, "setup": {"nodes": 3}}', "nodes: of Setup there is replicas"),
-        ('{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "sing"}]}', "can 'sing'"),
+        (
+            '{"seed": 1, "seconds": 2, "setup": {"nodes": 3}}',
+            "unknown fields nodes; Setup has replicas",
+        ),
+        (
+            '{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "sing"}]}',
+            "unknown action 'sing'",
+        ),
         ('{"seed": 1, "seconds": 2, "actions": [{"at": 1}]}', "missing"),
         ('{"seed": 1, "seconds": 2, "actions": [3]}', "not 3"),
-        ('{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "kill", "a": "x"}]}', "of 'x'"),
-        ('{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "cut", "a": "redis-1"}]}', "of ''"),
+        (
+            '{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "kill", "a": "x"}]}',
+            "unknown name 'x'",
+        ),
+        (
+            '{"seed": 1, "seconds": 2, "actions": [{"at": 1, "do": "cut", "a": "redis-1"}]}',
+            "unknown name ''",
+        ),
     ],
 )
 def test_invalid_schedule_is_rejected(text, message):
@@ -124,7 +136,7 @@ def test_two_leaders_in_an_epoch_are_detected():
     assert feed_events(checks, "two", "+new-epoch 5", "+try-failover m", "+elected-leader m") == []
     assert checks.leaders == {4: "one", 5: "two"}
     (failure,) = feed_events(checks, "two", "+new-epoch 4", "+try-failover m", "+elected-leader m")
-    assert failure == "two is elected in epoch 4, in which one was"
+    assert failure == "two is elected in epoch 4, which one already won"
 
 
 def test_second_leader_with_votes_of_a_later_epoch_is_only_a_note():
@@ -195,8 +207,8 @@ def test_overtaken_leader_is_only_a_note():
     assert not checks.failures
     (note,) = checks.notes
     assert note.what == (
-        "one, overtaken in its failover, names 127.0.0.1:6380 in epoch 6,"
-        " the master of which is 127.0.0.1:6379"
+        "one, overtaken in its failover, reports 127.0.0.1:6380 as master in epoch 6,"
+        " whose master is 127.0.0.1:6379"
     )
 
 
@@ -226,7 +238,7 @@ def test_regression_of_an_unsaved_epoch_is_only_a_note():
     checks.on_exit("one")
     checks.check_states(2.0, [replace(sight, config_epoch=4)])
     assert not checks.failures
-    assert "not in its file" in checks.notes[0].what
+    assert "not saved to disk" in checks.notes[0].what
     checks.check_states(3.0, [replace(sight, config_epoch=3)])
     assert len(checks.failures) == 1
 
@@ -251,9 +263,9 @@ def test_config_epoch_change_alone_is_not_saved(world):
     ("changes", "wrong"),
     [
         ({"s_down": True}, "down"),
-        ({"priority": 0}, "never"),
-        ({"info_time": 1}, "not heard"),
-        ({"master_link_down": 10 * 30_000 + 1}, "without its master"),
+        ({"priority": 0}, "priority 0"),
+        ({"info_time": 1}, "INFO is older"),
+        ({"master_link_down": 10 * 30_000 + 1}, "master link was down"),
         ({}, ""),
     ],
 )
@@ -409,7 +421,7 @@ def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):
         "sim, seed 7",
         "redis, seed 7",
     ]
-    assert "    1 actions left out that not both worlds can do" in shown
+    assert "    skipped 1 actions that only one of the worlds supports" in shown
     assert shown[-1].startswith("1 schedules in two worlds: ")
     assert shown[-1].endswith("0 failed in sim, 0 failed in redis")
     for world in ("sim", "redis"):
@@ -449,7 +461,7 @@ def test_comparison_describes_the_differences():
     ]
     assert found.lines()[1].endswith("/ nothing, lost 0 / 1, well after 1.0 s / never")
     assert summary([Comparison(one, same), found]) == (
-        "2 schedules in two worlds: 1 came out alike; 0 failed in sim, 1 failed in redis"
+        "2 schedules in two worlds: 1 matched; 0 failed in sim, 1 failed in redis"
     )
 
 
@@ -502,7 +514,7 @@ def test_unwritable_output_or_missing_program_prints_a_one_line_error(
     output = capsys.readouterr()
     assert output.out == ""
     [line] = output.err.splitlines()
-    assert "there is no such program here" in line
+    assert "that program was not found" in line
 
 
 def test_run_writes_its_schedule_report_and_diagram(tmp_path, capsys):
@@ -526,7 +538,7 @@ def test_aborted_run_fails_and_prints_the_command_to_reproduce_it(capsys, tmp_pa
     impossible = Schedule(7, 1.0, Setup(quorum=0))
     report = run_schedule(impossible)
     assert not report.is_good
-    assert "broke off" in report.failures[0].what
+    assert "crashed" in report.failures[0].what
     path = tmp_path / "impossible.json"
     path.write_text(impossible.to_json())
     assert main(["--schedule", str(path)]) == 1

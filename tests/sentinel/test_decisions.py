@@ -241,11 +241,11 @@ def test_malformed_vote_request_gets_no_vote(epoch, candidate):
 
 UNFIT = [
     ("it is down", {"s_down": True}),
-    ("there is no connection to it", {"is_disconnected": True}),
-    ("it has not answered for too long", {"last_available": NOW - 5001}),
+    ("it is disconnected", {"is_disconnected": True}),
+    ("it has not replied to PING recently", {"last_available": NOW - 5001}),
     ("its priority is 0", {"priority": 0}),
-    ("what is known of it is too old", {"info_time": NOW - 30_001}),
-    ("its link to its master was down for too long", {"master_link_down": 300_001}),
+    ("its last INFO reply is too old", {"info_time": NOW - 30_001}),
+    ("its master link was down for too long", {"master_link_down": 300_001}),
 ]
 FIT = [
     {},
@@ -283,14 +283,14 @@ def test_sdown_master_tightens_info_age_and_relaxes_link_downtime():
     replica.master.s_down, replica.master.s_down_since = True, NOW - 40_000
     assert (
         replica_selection.ineligibility_reason(replica, NOW, TIMING)
-        == "what is known of it is too old"
+        == "its last INFO reply is too old"
     )
     replica.info_time = NOW - 5000
     assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == ""
     replica.master_link_down = 340_001
     assert (
         replica_selection.ineligibility_reason(replica, NOW, TIMING)
-        == "its link to its master was down for too long"
+        == "its master link was down for too long"
     )
 
 

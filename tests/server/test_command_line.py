@@ -84,11 +84,11 @@ def test_existing_log_file_keeps_its_mode(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("words", "hint"),
     [
-        (["server", "-p", "6380"], "the port is --port 6380"),
-        (["server", "6380"], "the port is --port 6380"),
-        (["server", "--user", "amy on nopass"], "of their own: --user amy on nopass"),
+        (["server", "-p", "6380"], "to set the port, use --port 6380"),
+        (["server", "6380"], "to set the port, use --port 6380"),
+        (["server", "--user", "amy on nopass"], "separate arguments: --user amy on nopass"),
         (["server", "--sentinel", "x.conf"], "first: redislab server x.conf --sentinel"),
-        (["server", "--port=6380"], "a value stands behind a space: --port 6380"),
+        (["server", "--port=6380"], "use a space instead of '=': --port 6380"),
         (["server", "\u2014port", "x"], "\u2014port begins with \u2014 (U+2014), .* write --port"),
         (
             ["server", "--port", "x", "--requirepass", "\u201cs\u201d"],
@@ -97,7 +97,7 @@ def test_existing_log_file_keeps_its_mode(tmp_path: Path) -> None:
         (["benchmark", "\u2013t", "set", "-p", "1"], "\u2013t begins with .*: write -t"),
         (["benchmark", "--port", "1"], 'Invalid option "--port": write -p'),
         (["benchmark", "-c50"], 'Invalid option "-c50": write -c 50'),
-        (["benchmark", "-c"], "Option -c needs a value"),
+        (["benchmark", "-c"], "Option -c requires a value"),
         (["proxy", "nutcracker.yml"], "write -c nutcracker.yml"),
         (["proxy", "-t"], "No such file or directory; -c names another"),
     ],
@@ -114,7 +114,7 @@ def test_subcommand_ignores_case_and_suggests_close_matches(
 ) -> None:
     assert cli.main(["Server", "--version"]) == 0
     assert cli.main(["sentinal"]) == 2
-    assert "no command 'sentinal'. Did you mean 'sentinel'?" in capsys.readouterr().err
+    assert "unknown command 'sentinal'. Did you mean 'sentinel'?" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -198,7 +198,7 @@ def test_user_lines_are_stored():
 def test_recursive_include_is_rejected(tmp_path):
     path = tmp_path / "redis.conf"
     path.write_text(f"include {path}\n")
-    with pytest.raises(ConfigError, match="include each other"):
+    with pytest.raises(ConfigError, match="Includes are nested"):
         Config.from_args([str(path)])
 
 

@@ -102,7 +102,7 @@ def test_a_file_is_rewritten_as_plain_text(saved: Callable[[str], bytes], tmp_pa
 
 
 def test_typographic_quotes_are_rejected_with_character_and_line(tmp_path: Path) -> None:
-    hint = "“ (U+201C) is no quotation mark here: write "
+    hint = "“ (U+201C) is not an ASCII quote: write "
     with pytest.raises(ConfigError) as conf:
         Config.from_text("hz 20\nrequirepass “secret”\n".encode())
     assert "at line 2\n>>> 'requirepass “secret”'\n" + hint + '"secret"\n' in conf.value.stderr
@@ -115,7 +115,9 @@ def test_typographic_quotes_are_rejected_with_character_and_line(tmp_path: Path)
     with pytest.raises(ConfError) as pool:
         read_conf(POOL.replace("gehéim", "“secret”  # “so”").encode(), "nutcracker.yml")
     assert str(pool.value) == f'conf: {hint}"secret" (line 4, column 15)'
-    with pytest.raises(ValueError, match=r"line 2 column 2 .*; “ \(U\+201C\) is no quotation mark"):
+    with pytest.raises(
+        ValueError, match=r"line 2 column 2 .*; “ \(U\+201C\) is not an ASCII quote"
+    ):
         Scenario.from_json(SCENARIO_JSON.replace('"seed"', "“seed”"))
     assert Config.from_text('requirepass "“x”"'.encode()).requirepass == "“x”"
 
@@ -133,23 +135,23 @@ def test_non_utf8_code_page_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ConfError, match=r"not UTF-8 text: save .* \(line 4, column 1\)"):
         read_conf(POOL.encode("cp1252"), "nutcracker.yml")
     for reader in (Scenario.from_json, Schedule.from_json):
-        with pytest.raises(ValueError, match="line 2: this is not UTF-8 text: save"):
+        with pytest.raises(ValueError, match="line 2: the file is not UTF-8 text: save"):
             reader(SCENARIO_JSON.encode("cp1252"))
 
 
 def test_mixed_encodings_are_rejected_with_the_line_number(tmp_path: Path) -> None:
     mixed = b"hz 20\n" + "timeout 7\n".encode("utf-16-le") + b"save 1 1\n"
-    with pytest.raises(ConfigError, match=r"at line 3\n.*\nthis is not UTF-8 text: save the file"):
+    with pytest.raises(ConfigError, match=r"at line 3\n.*\nthe file is not UTF-8 text: save it"):
         Config.from_text(mixed)
-    with pytest.raises(AclFileError, match=r"users\.acl:3: this is not UTF-8 text"):
+    with pytest.raises(AclFileError, match=r"users\.acl:3: the file is not UTF-8 text"):
         _load(node_with(tmp_path, mixed))
 
 
 def test_windows_path_in_double_quotes_gets_a_hint() -> None:
-    with pytest.raises(ConfigError, match=r"No such file .*\nIn double quotes a backslash .* C:/"):
+    with pytest.raises(ConfigError, match=r"No such file .*\nA backslash starts an escape .* C:/"):
         Config.from_text(b'hz 20\ndir "C:\\temp"\n')
     (note,) = Config.from_text(b'hz 20\naclfile "C:\\users.acl"\n').notes
-    assert "line 2 of the configuration: In double quotes a backslash" in note
+    assert "line 2 of the configuration: A backslash starts an escape" in note
     for line in (b"aclfile C:\\users.acl", b'aclfile "C:\\\\users.acl"', b'requirepass "a:"'):
         assert not Config.from_text(line).notes
 
@@ -161,7 +163,7 @@ def test_quotes_in_an_acl_file_are_part_of_the_password(tmp_path: Path) -> None:
     _load(node)
     assert node.acl.users[b"amy"].accepts(b'"pw"')
     (line,) = log_lines
-    assert "users.acl:1: the quotation marks are part of the password" in line
+    assert "users.acl:1: the quotes are part of the password" in line
 
 
 def test_a_schedule_is_read_like_a_scenario() -> None:

@@ -37,7 +37,7 @@ def test_class_lists_are_parsed_in_any_encoding_and_dialect(tmp_path, text, enco
         ("id,name\n", "no student"),
         ("id,name\n1,Ann\n\n,Bo\n", "row 4 has no student number in column 1:  | Bo"),
         ("id,name\n7,Ann\n8,Bo\n007,Cy\n", "rows 2 and 4 are the same student"),
-        ("id\n1.23E+11\n", "row 2: 1.23E+11 is what a spreadsheet makes of a long number"),
+        ("id\n1.23E+11\n", "row 2: 1.23E+11 is a long number mangled by a spreadsheet"),
         ("Ann,red\nBo,blue\n", "no column identifies students"),
         ("PK\x03\x04", "save it as CSV"),
     ],

@@ -81,12 +81,12 @@ def test_a_sheet_can_be_printed(folder, capsys):
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["make", "9", "--student", "7"], "there is no sheet '9', only 1 (Measure)"),
+        (["make", "9", "--student", "7"], "unknown sheet '9'; available: 1 (Measure)"),
         (["grade", "."], "there is no course.key here"),
-        (["grade", "nowhere"], "there is no folder or zip file nowhere"),
+        (["grade", "nowhere"], "no such folder or zip file: nowhere"),
         (["make", "1", "--students", "none.csv"], "none.csv: No such file"),
         (["make", "1", "--student", " "], "--student is empty"),
-        (["grade", ".", "--key", "k", "--students", "class.csv"], "there is no notebook in ."),
+        (["grade", ".", "--key", "k", "--students", "class.csv"], "no notebooks found in ."),
         (["grade", ".", "--gradebook", "x.csv"], "--gradebook needs --students"),
         (["make", "1", "--student", "7", "--edition", "99"], "has no edition 99"),
         (["make", "1", "--student", "7", "--id-column", "1"], "add --students"),

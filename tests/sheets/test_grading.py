@@ -121,7 +121,7 @@ def test_notebooks_saved_by_other_programs_are_read(tmp_path, save):
     ("data", "reason"),
     [
         (b"", "empty"),
-        (b'{"cells": [{"cell_ty', "too early"),
+        (b'{"cells": [{"cell_ty', "truncated"),
         (b'{"cells": 5}', "not an exercise sheet"),
         (b"\x00\xff\xfe\x01", "not an exercise sheet"),
     ],

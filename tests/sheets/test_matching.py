@@ -209,7 +209,7 @@ def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path)
     write(tmp_path, {"x.ipynb": notebook("4711", edition=9)})
     batch = match_submissions(tmp_path, KEY, [ADA])
     assert batch.tasks == []
-    assert "install a newer one" in batch.strays["x.ipynb"]
+    assert "upgrade redislab" in batch.strays["x.ipynb"]
     batch = match_submissions(tmp_path, KEY, [ADA], edition=1)
     assert [task.work.edition for task in batch.tasks] == [1]
     assert "names edition 9" in batch.flags[0].text

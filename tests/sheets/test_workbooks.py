@@ -80,10 +80,10 @@ def test_a_wrong_declared_size_loses_no_student(tmp_path):
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        (b"<v>7</v>", b"<v>2026000000000000000</v>", "makes of a long number"),
+        (b"<v>7</v>", b"<v>2026000000000000000</v>", "long number mangled"),
         (b"</sheetData>", b"", "not a readable .xlsx"),
         (b"</sheetData>", b" " * 20_000_000, "unpacks to more than 20 MB"),
-        (b'<row r="2"', b'<row r="2000000000"', "the limit of a class list"),
+        (b'<row r="2"', b'<row r="2000000000"', "the limit for a class list"),
     ],
     ids=["digits", "broken", "bomb", "gap"],
 )

@@ -108,9 +108,9 @@ def test_our_servers_replicate_with_the_real_server(server):
         with ReplicationLab(**mixed) as lab:
             assert lab.snapshot().linked
     else:
-        with pytest.raises(WorldError, match=f"cannot follow .*: {server} does not read"):
+        with pytest.raises(WorldError, match=f"cannot replicate .*: {server} cannot read"):
             ReplicationLab(**mixed)
-        with pytest.warns(UserWarning, match="after a failover, redis-1 cannot follow redis-2"):
+        with pytest.warns(UserWarning, match="after a failover, redis-1 cannot replicate redis-2"):
             SentinelLab(world="redis", replicas=1, real_servers=[0], ready=False).close()
 
 

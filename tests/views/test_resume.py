@@ -213,7 +213,7 @@ def test_run_with_too_many_commands_is_not_recorded(monkeypatch):
             client.ping()
         assert "scenario" not in view.recording.meta
         assert lab.actions == ()
-        with pytest.raises(ValueError, match="sent too much to write it down"):
+        with pytest.raises(ValueError, match="too much client traffic to record"):
             lab.scenario()
 
 

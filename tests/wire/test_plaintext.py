@@ -67,7 +67,7 @@ def test_text_in_straight_quotes_is_unchanged() -> None:
     ],
 )
 def test_mixed_encodings_are_rejected_with_the_line(data: bytes, line: int) -> None:
-    with pytest.raises(TextError, match="save the file again, with the encoding UTF-8") as caught:
+    with pytest.raises(TextError, match="save it with UTF-8 encoding") as caught:
         normalize_text(data)
     assert caught.value.line == line
 

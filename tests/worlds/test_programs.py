@@ -99,9 +99,9 @@ def test_env_var_selects_server_by_path_or_name(folder, monkeypatch):
 @pytest.mark.parametrize(
     ("choice", "words"),
     [
-        ("no-such-server", "REDISLAB_SERVER says 'no-such-server', and there is no such program"),
+        ("no-such-server", "REDISLAB_SERVER says 'no-such-server', and that program was not found"),
         ("pip", r'REDISLAB_SERVER says \'pip\'.* `pip install -e "\.\[server\]"` in your clone'),
-        ("list", "list is not a server .* 'ls \\(GNU coreutils\\) 9.1'"),
+        ("list", "list is not a supported server: .* 'ls \\(GNU coreutils\\) 9.1'"),
     ],
 )
 def test_invalid_server_choice_is_rejected_with_a_reason(folder, monkeypatch, choice, words):

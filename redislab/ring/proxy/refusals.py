@@ -63,7 +63,7 @@ def refusal_message(words: list[bytes]) -> str:
         words: A request for which `commands.find` returns None.
 
     Returns:
-        The error without its leading "-", such as "ERR 'keys' does not go through this proxy: ...".
+        The error without its leading "-", such as "ERR 'keys' is not supported by ...".
     """
     name = words[0].lower()
     printable_name = name[:64].decode("utf-8", "replace").replace("\r", " ").replace("\n", " ")

@@ -15,7 +15,7 @@ def test_model_matches_simulated_nodes():
         seen = traffic(lab, 10 * timeout)
         failed = seconds_to_fail(lab, "redis-4")
         lab._world.name = "live"
-        with pytest.raises(WorldError, match="only 'sim' shows every message"):
+        with pytest.raises(WorldError, match="tracing every message requires 'sim'"):
             traffic(lab, 1)
     model = analysis.traffic(nodes, timeout, seconds=10 * timeout)
     assert seen.pings == pytest.approx(seen.pongs, abs=nodes)

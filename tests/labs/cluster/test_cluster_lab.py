@@ -202,10 +202,10 @@ def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
     monkeypatch.setattr(socket.socket, "connect", Mock(side_effect=OSError("a real socket")))
     with ClusterLab(replicas=0) as lab:
         client = lab.async_client()
-        with pytest.raises(RedisClusterException, match="only within"):
+        with pytest.raises(RedisClusterException, match="only inside"):
             asyncio.run(client.get("b"))
         for at in ("client", "elsewhere"):
-            with pytest.raises(redis.ConnectionError, match="only within"):
+            with pytest.raises(redis.ConnectionError, match="only inside"):
                 asyncio.run(lab.async_client("redis-1", at=at).get("b"))
 
         async def count():
@@ -259,9 +259,9 @@ def test_rebalance_fills_and_empties_a_master_by_weight():
 @pytest.mark.parametrize(
     ("weights", "message"),
     [
-        ({"a": -1}, "the weight of a is a number, 0 or more, not -1"),
-        ({"a": "2"}, "the weight of a is a number"),
-        ({"a": float("nan")}, "the weight of a is a number"),
+        ({"a": -1}, "the weight of a must be a number, 0 or more, not -1"),
+        ({"a": "2"}, "the weight of a must be a number"),
+        ({"a": float("nan")}, "the weight of a must be a number"),
         ({"a": 0, "b": 0}, "all weights are 0"),
         ({"c": 1}, "c has a weight, but only a, b take part"),
     ],

@@ -23,13 +23,13 @@ def lab():
         ("reshard", ("redis-1", 10, "redis-1"), "both source and target"),
         ("reshard", ("redis-1", [20_000]), "from 0 to 16383, not 20000"),
         ("reshard", ("redis-1", 20_000), "1 to 10,923 slots, not 20,000.*a list"),
-        ("reshard", ("redis-1", [5]), "has slot 5 already"),
+        ("reshard", ("redis-1", [5]), "already owns slot 5"),
         ("reshard", ("redis-2", [5], "redis-3"), "belongs to redis-1, not to redis-3"),
         ("reshard", ("redis-1", "10"), "such as 100"),
         ("reshard", ("redis-1", 1.5), "such as 100"),
         ("owner", (20_000,), "from 0 to 16383"),
-        ("rebalance", ([1, 2, 3],), "weights go by master"),
-        ("failover", ("redis-4", "forse"), "'force' or 'takeover'"),
+        ("rebalance", ([1, 2, 3],), "weights must be a dict"),
+        ("failover", ("redis-4", "forse"), "'force', 'takeover' or omitted"),
         ("add_replica", ("redis-4",), "name its master, redis-1"),
     ],
 )
@@ -42,7 +42,7 @@ def test_a_wrong_argument_changes_nothing(lab, method, arguments, advice):
 
 
 def test_invalid_timeout_leaves_no_slot_migrating(lab):
-    with pytest.raises(ValueError, match=r"^timeout is a number"):
+    with pytest.raises(ValueError, match=r"^timeout must be a"):
         lab.reshard("redis-1", 3, timeout=-1)
     assert lab.topology().migrations() == ()
 
@@ -55,15 +55,15 @@ def test_rejected_failover_suggests_a_fix(lab):
     lab.run_for(0.5)
     with pytest.raises(redis.ResponseError, match="how='force'"):
         lab.failover("redis-4")
-    with pytest.raises(redis.ConnectionError, match="redis-5 does not run"):
+    with pytest.raises(redis.ConnectionError, match="redis-5 is not running"):
         lab.failover("redis-5")
 
 
 def test_a_dead_master_can_be_removed_once_it_is_replaced(lab):
     lab.kill("redis-1")
-    with pytest.raises(ValueError, match="does not answer, so it cannot take slots"):
+    with pytest.raises(ValueError, match="is unreachable, so it cannot take slots"):
         lab.reshard("redis-1", 1)
-    with pytest.raises(ValueError, match="does not answer, so it cannot get a replica"):
+    with pytest.raises(ValueError, match="is unreachable, so it cannot get a replica"):
         lab.add_replica("redis-1")
     with pytest.raises(ValueError, match="still has slots"):
         lab.remove("redis-1")
@@ -77,7 +77,7 @@ def test_a_dead_master_can_be_removed_once_it_is_replaced(lab):
 def test_add_master_is_rejected_if_the_node_could_not_join(lab):
     lab.remove("redis-4")
     lab.restart("redis-4")
-    with pytest.raises(ValueError, match="redis-4 runs outside the cluster"):
+    with pytest.raises(ValueError, match="redis-4 is not in the cluster"):
         lab.add_master()
     assert len(lab.nodes) == 6
     with ClusterLab(ready=False) as unformed, pytest.raises(ValueError, match="no cluster to join"):

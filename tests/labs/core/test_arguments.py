@@ -93,10 +93,10 @@ def test_all_lab_arguments_have_precise_types(lab: type[Any]) -> None:
         (lambda: SentinelLab(world="simulated"), "no world 'simulated'.*did you mean 'sim'?"),
         (lambda: SingleLab("Live"), "did you mean 'live'?"),
         (lambda: SingleLab("redis-server"), "did you mean 'redis'?"),
-        (lambda: SingleLab("moon"), "no world 'moon', only sim, live, redis$"),
+        (lambda: SingleLab("moon"), "unknown world 'moon'; available: sim, live, redis$"),
         (lambda: RingLab(hash="MD5"), "did you mean 'md5'?"),
         (lambda: RingLab(distribution="modulo"), "did you mean 'modula'?"),
-        (lambda: ReplicationLab(replicas="2"), "replicas is a whole number from 0 to 50"),
+        (lambda: ReplicationLab(replicas="2"), "replicas must be an integer from 0 to 50"),
     ],
 )
 def test_misspelled_argument_gets_a_suggestion(make: Callable[[], object], message: str) -> None:
@@ -130,10 +130,10 @@ def test_invalid_method_argument_gets_a_helpful_message() -> None:
             "did you mean 'redis-1'?": lambda: lab.kill("Redis1"),
             "did you mean 'sentinel-1'?": lambda: lab.log("sentinel"),
             "redis-1 is a server.*sentinel-1$": lambda: lab.failover("redis-1"),
-            "a number of seconds since the lab began": lambda: lab.run_until("3"),  # type: ignore[arg-type]
+            "a number of seconds since the lab started": lambda: lab.run_until("3"),  # type: ignore[arg-type]
             "a function of a snapshot": lambda: lab.wait_until(True, 5),  # type: ignore[arg-type]
-            "rate is a number": lambda: lab.drift("redis-1", "fast"),  # type: ignore[arg-type]
-            "seconds is a number": lambda: lab.jump("redis-1", "1"),  # type: ignore[arg-type]
+            "rate must be a number": lambda: lab.drift("redis-1", "fast"),  # type: ignore[arg-type]
+            "seconds must be a number": lambda: lab.jump("redis-1", "1"),  # type: ignore[arg-type]
             "files must map paths": lambda: lab.put_files({"a": "b"}, "redis-1"),  # type: ignore[dict-item]
         }
         for message, call in mistakes.items():

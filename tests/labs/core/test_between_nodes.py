@@ -63,7 +63,7 @@ def test_healing_one_link_leaves_other_cuts(lab):
     lab.heal("client", "two")
     assert lab.client("two").ping()
     assert [e.detail for e in lab.events if e.kind == "heal"] == ["two - one", "client - two"]
-    with pytest.raises(ValueError, match="two ends"):
+    with pytest.raises(ValueError, match="name both hosts"):
         lab.heal("one")
     with pytest.raises(KeyError, match="no host 'three'"):
         lab.heal("one", "three")

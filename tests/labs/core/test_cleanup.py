@@ -310,7 +310,7 @@ def test_blocking_call_on_the_labs_own_loop_raises_and_leaves_the_lab_usable(wor
 
     lab = SingleLab(world=world)
     for action in (lab.close, lab.restart, lambda: lab.client().ping(), lambda: lab.cli("PING")):
-        with pytest.raises(RuntimeError, match=r"or put it off: `lab.after\(0, ...\)`$"):
+        with pytest.raises(RuntimeError, match=r"or defer the call with `lab.after\(0, ...\)`$"):
             lab.run(call(action))
     assert lab.client().ping()
     lab.close()

@@ -173,9 +173,13 @@ def test_proxy_can_be_benchmarked(where):
         assert "host configuration" not in report
         assert "host configuration" in lab.benchmark("-t", "get", "-n", "20", node="redis-1")
         assert lab.cli("SET city Paris") == "OK"
-        with pytest.raises(ValueError, match="proxy-1 hangs up: 'keys' does not go through"):
+        with pytest.raises(
+            ValueError, match="proxy-1 would close the connection: 'keys' is not supported"
+        ):
             lab.measure(["KEYS", "*"])
-        with pytest.raises(ValueError, match="proxy-1 hangs up: an inline command"):
+        with pytest.raises(
+            ValueError, match=r"proxy-1 would close the connection: .* inline commands"
+        ):
             lab.measure("PING_INLINE")
         with pytest.raises(RuntimeError, match="Server closed the connection"):
             lab.benchmark("-t", "ping_inline", "-n", "20")
@@ -287,14 +291,14 @@ class TestInSim:
     @pytest.mark.parametrize(
         ("options", "message"),
         [
-            ({"shards": 0}, "shards is a whole number from 1 to 50, not 0"),
-            ({"proxies": 0}, "proxies is a whole number from 1 to 50, not 0"),
-            ({"weights": [1, 2]}, "3 shards have 3 weights, not 2"),
+            ({"shards": 0}, "shards must be an integer from 1 to 50, not 0"),
+            ({"proxies": 0}, "proxies must be an integer from 1 to 50, not 0"),
+            ({"weights": [1, 2]}, "3 shards need 3 weights, not 2"),
             ({"weights": [1, 2, 0]}, "weight"),
-            ({"distribution": "best"}, "there is no distribution 'best'"),
+            ({"distribution": "best"}, "unknown distribution 'best'"),
             ({"hash": "sha1"}, "sha1"),
             ({"hash_tag": "{"}, "two characters"),
-            ({"world": "moon"}, "no world 'moon'"),
+            ({"world": "moon"}, "unknown world 'moon'"),
         ],
     )
     def test_invalid_arguments_are_rejected(self, options, message):
@@ -309,25 +313,27 @@ class TestInSim:
         with RingLab(seed=7) as lab:
             with pytest.raises(ValueError, match="one of set, get, cache, not 'take'"):
                 lab.load("take")
-            with pytest.raises(ValueError, match="requests a second, above zero, not 0"):
+            with pytest.raises(ValueError, match="positive number of requests per second, not 0"):
                 lab.load(rate=0)
-            with pytest.raises(ValueError, match="clients is a whole number from 1 to 10,000, not"):
+            with pytest.raises(
+                ValueError, match="clients must be an integer from 1 to 10,000, not"
+            ):
                 lab.load(clients=0)
-            with pytest.raises(ValueError, match="zipf is a number, 0 or more, not -1"):
+            with pytest.raises(ValueError, match="zipf must be a number, 0 or more, not -1"):
                 lab.load(zipf=-1)
             for keys in ("abc", 2.5, [1, 2], [b"a"]):
-                with pytest.raises(TypeError, match=r"keys are a list|a key is text"):
+                with pytest.raises(TypeError, match=r"keys must be a list|a key must be a string"):
                     lab.load(keys=keys)
-            with pytest.raises(KeyError, match="there is no client 'set-1', only none"):
+            with pytest.raises(KeyError, match="unknown client 'set-1'; available: none"):
                 lab.stop_load("set-1")
-            with pytest.raises(ValueError, match="redis-1 is no proxy"):
+            with pytest.raises(ValueError, match="redis-1 is not a proxy"):
                 lab.stats("redis-1")
-            with pytest.raises(TypeError, match="a key is text or bytes, not 3"):
+            with pytest.raises(TypeError, match="a key must be str or bytes, not 3"):
                 lab.owner(3)
             with pytest.raises(ValueError, match="auto_eject of RingLab cannot be 'no'"):
                 lab.reload(auto_eject="no")
             for no_keys in (0, []):
                 with pytest.raises(ValueError, match="at least 1 key"):
                     lab.load(keys=no_keys)
-            with pytest.raises(ValueError, match="above zero, not 0"):
+            with pytest.raises(ValueError, match="positive number of seconds, not 0"):
                 lab.load().over_time(0)

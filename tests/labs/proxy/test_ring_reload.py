@@ -84,7 +84,7 @@ def test_invalid_reload_changes_nothing(where):
 
 
 def test_weights_without_names_are_refused():
-    with RingLab(seed=7) as lab, pytest.raises(TypeError, match="by the names of shards"):
+    with RingLab(seed=7) as lab, pytest.raises(TypeError, match="a dict by shard"):
         lab.reload(weights=[1, 2, 3])
 
 
@@ -221,20 +221,23 @@ class TestInSim:
     def test_invalid_pool_changes_are_rejected(self):
         with RingLab(seed=7, shards=1) as lab:
             for call, message in (
-                (lambda: lab.add_shard(0), "a weight is a whole number from 1 on, not 0"),
-                (lambda: lab.remove_shard("redis-1"), "the only shard"),
-                (lambda: lab.remove_shard("proxy-1"), "no shard 'proxy-1'.* redis-1"),
-                (lambda: lab.reload(weights={"redis-1": 0}), "from 1 on"),
-                (lambda: lab.reload(weights={"redis-7": 1}), "no shard 'redis-7'"),
+                (lambda: lab.add_shard(0), "a weight must be a positive integer, not 0"),
+                (lambda: lab.remove_shard("redis-1"), "at least one shard"),
+                (lambda: lab.remove_shard("proxy-1"), "unknown shard 'proxy-1'.* redis-1"),
+                (lambda: lab.reload(weights={"redis-1": 0}), "positive integer"),
+                (lambda: lab.reload(weights={"redis-7": 1}), "unknown shard 'redis-7'"),
                 (lambda: lab.reload(hash="sha1"), "sha1"),
-                (lambda: lab.reload(distribution="best"), "no distribution 'best', only ketama"),
-                (lambda: lab.reload(speed=1), "speed: there is distribution, hash"),
+                (
+                    lambda: lab.reload(distribution="best"),
+                    "unknown distribution 'best'; available: ketama",
+                ),
+                (lambda: lab.reload(speed=1), "cannot change speed; available: distribution, hash"),
             ):
                 with pytest.raises(ValueError, match=message):
                     call()
-            with pytest.raises(WorldError, match="mbuf_size stays as it is"):
+            with pytest.raises(WorldError, match="cannot change mbuf_size"):
                 lab.reload(proxy_config={"mbuf_size": "1024"})
-            with pytest.raises(WorldError, match="redis-1 is no proxy"):
+            with pytest.raises(WorldError, match="redis-1 is not a proxy"):
                 lab.backend.reload(["redis-1"], {})
             assert [event.kind for event in lab.events] == ["start", "start"]
 

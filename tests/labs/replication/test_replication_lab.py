@@ -180,5 +180,5 @@ def test_real_servers_selects_the_implementation_per_node():
 
 
 def test_real_servers_rejects_a_bare_integer():
-    with pytest.raises(TypeError, match=r"places such as \[0\], not 1"):
+    with pytest.raises(TypeError, match=r"indexes such as \[0\], not 1"):
         ReplicationLab(real_servers=1)

@@ -151,16 +151,19 @@ def test_handwritten_scenario_plays_in_every_world(where):
         (scenario_json(setup={"named": 1}), "named of RingLab cannot be 1"),
         (
             scenario_json({"at": 1, "do": "failover", "a": "redis-1"}),
-            "unknown action 'failover'; there",
+            "unknown action 'failover'; available",
         ),
         (
             scenario_json({"at": 1, "do": "kill", "a": "redis-4"}),
-            "there are only redis-1, redis-2, re",
+            "available: redis-1, redis-2, re",
         ),
-        (scenario_json({"at": 1, "do": "remove_shard"}), "remove_shard of ''"),
-        (scenario_json({"at": 1, "do": "remove_shard", "a": "proxy-1"}), "no shard 'proxy-1'"),
-        (scenario_json({"at": 1, "do": "stop_load", "a": "set-1"}), "there are only none"),
-        (scenario_json({"at": 1, "do": "cut", "a": "desk", "b": "proxy-1"}), "cut of 'desk'"),
+        (scenario_json({"at": 1, "do": "remove_shard"}), "remove_shard: unknown name ''"),
+        (scenario_json({"at": 1, "do": "remove_shard", "a": "proxy-1"}), "unknown shard 'proxy-1'"),
+        (scenario_json({"at": 1, "do": "stop_load", "a": "set-1"}), "available: none"),
+        (
+            scenario_json({"at": 1, "do": "cut", "a": "desk", "b": "proxy-1"}),
+            "cut: unknown name 'desk'",
+        ),
     ],
 )
 def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
@@ -170,14 +173,14 @@ def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
 
 
 def test_sentinel_lab_rejects_a_ring_scenario():
-    with pytest.raises(ValueError, match="of a lab 'ring', not 'sentinel'"):
+    with pytest.raises(ValueError, match="for lab 'ring', not 'sentinel'"):
         SentinelLab.from_scenario(scenario_json())
 
 
 def test_rejected_calls_are_not_recorded():
     with RingLab(seed=3, shards=1) as lab:
         for call in (lambda: lab.reload(hash="sha1"), lambda: lab.remove_shard("redis-1")):
-            with pytest.raises(ValueError, match=r"sha1|the only shard"):
+            with pytest.raises(ValueError, match=r"sha1|at least one shard"):
                 call()
         lab.add_shard()
         lab.remove_shard("redis-1")
@@ -239,7 +242,7 @@ def test_later_mutation_of_arguments_does_not_change_the_scenario():
 def test_shard_with_an_invalid_weight_is_not_started():
     with RingLab(seed=3) as lab:
         for weight in (0, 1.5, "2"):
-            with pytest.raises(ValueError, match="a weight is a whole number from 1 on, not"):
+            with pytest.raises(ValueError, match="a weight must be a positive integer, not"):
                 lab.add_shard(weight=weight)
         assert lab.add_shard().name == "redis-4"
 

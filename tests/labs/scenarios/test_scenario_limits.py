@@ -31,9 +31,9 @@ def test_every_kind_refuses_a_run_of_a_billion_seconds(lab):
         ({"at": 1e9, "do": "heal"}, TOO_LONG),
         ({"at": 0, "do": "look", "times": 2, "every": 1e9}, TOO_LONG),
         ({"at": 0, "do": "write_for", "options": {"seconds": 1e9}}, TOO_LONG),
-        ({"at": 10**400, "do": "heal"}, "at of heal is a number"),
-        ({"at": 0, "do": "say", "options": {"packed": BOMB}}, "unpacks to more than 16,777,216"),
-        ({"at": 0, "do": "cli"}, "command of cli is text"),
+        ({"at": 10**400, "do": "heal"}, "at of heal must be a number"),
+        ({"at": 0, "do": "say", "options": {"packed": BOMB}}, "inflates to over 16,777,216"),
+        ({"at": 0, "do": "cli"}, "command of cli must be a string"),
     ],
 )
 def test_an_action_beyond_a_limit_is_refused(action, message):
@@ -155,15 +155,15 @@ def test_too_many_sentinels_are_refused():
 def test_jumps_beyond_the_limits_are_refused(jumps):
     actions = [{"at": 0, "do": "jump", "a": "redis-1", "seconds": each} for each in jumps]
     Scenario.from_json(scenario(actions=actions[:-1]))
-    with pytest.raises(ValueError, match="add up to at most"):
+    with pytest.raises(ValueError, match="total jumps are limited to"):
         Scenario.from_json(scenario(actions=actions))
 
 
 @pytest.mark.parametrize("lab", KINDS)
 def test_every_kind_refuses_a_billion_databases(lab):
     for config in ({"databases": 10**9}, {"DATABASES": "100001"}):
-        with pytest.raises(ValueError, match="databases is at most 100,000"):
+        with pytest.raises(ValueError, match="databases must be at most 100,000"):
             Scenario.from_json(scenario(lab=lab, setup={"config": config}))
         for make in (KINDS[lab].lab_class, CacheLab):
-            with pytest.raises(ValueError, match="databases is at most 100,000"):
+            with pytest.raises(ValueError, match="databases must be at most 100,000"):
                 make(config=config)

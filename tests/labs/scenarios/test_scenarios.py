@@ -134,11 +134,11 @@ def scenario_with(*actions, **more):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("{", "this is not JSON"),
+        ("{", "invalid JSON"),
         (b"\xff\xfe", "the text is empty"),
         (b"\xff", "not UTF-8"),
-        (b'{"version": 1,\n "se\xe9d": 7}', "line 2: this is not UTF-8"),
-        ("[" * 100_000, "this is not JSON"),
+        (b'{"version": 1,\n "se\xe9d": 7}', "line 2: the file is not UTF-8"),
+        ("[" * 100_000, "cannot parse JSON"),
         ("[]", "an object with version"),
         ('{"seed": 1, "seconds": 9.0}', "an object with version"),
         ('{"version": 3}', "this is version 3"),
@@ -151,20 +151,20 @@ def scenario_with(*actions, **more):
         ('{"version": 1, "setup": {"world": "moon"}}', "no world 'moon'"),
         ('{"version": 1, "setup": {"faults": {"rain": 1}}}', "faults: "),
         ('{"version": 1, "setup": {"config": 3}}', "config of SentinelLab cannot be 3"),
-        ('{"version": 1, "actions": {}}', "actions are a list"),
+        ('{"version": 1, "actions": {}}', "actions must be a list"),
         (scenario_with({"at": 1, "do": "sing"}), "unknown action 'sing'"),
-        (scenario_with({"at": -1, "do": "look"}), "at of look is a number, 0 or more, not -1"),
+        (scenario_with({"at": -1, "do": "look"}), "at of look must be a number, 0 or more, not -1"),
         (scenario_with({"at": 1, "do": "look", "times": 10**9}), "times of look"),
-        (scenario_with({"at": 1, "do": "kill", "a": "redis-4"}), "kill of 'redis-4': there are"),
-        (scenario_with({"at": 1, "do": "kill", "a": "client"}), "kill of 'client'"),
-        (scenario_with({"at": 1, "do": "cut", "a": "redis-1"}), "cut of ''"),
+        (scenario_with({"at": 1, "do": "kill", "a": "redis-4"}), "unknown name 'redis-4'"),
+        (scenario_with({"at": 1, "do": "kill", "a": "client"}), "kill: unknown name 'client'"),
+        (scenario_with({"at": 1, "do": "cut", "a": "redis-1"}), "cut: unknown name ''"),
         (scenario_with({"at": 1, "do": "cut", "a": "redis-1", "b": "client", "direction": "up"}),
-         "direction is"),
-        (scenario_with({"at": 1, "do": "stop", "a": "write-1"}), "there are only none"),
-        (scenario_with({"at": 1, "do": "write", "rate": 0}), "rate of write is above 0"),
-        (scenario_with({"at": 1, "do": "partition", "sides": [["mars"]]}), "partition of 'mars'"),
-        (scenario_with({"at": 1, "do": "partition", "sides": "abc"}), "sides is a list"),
-        (scenario_with({"at": 1, "do": "power_off", "a": "redis-1", "kept": 2}), "a share"),
+         "direction must be"),
+        (scenario_with({"at": 1, "do": "stop", "a": "write-1"}), "available: none"),
+        (scenario_with({"at": 1, "do": "write", "rate": 0}), "rate of write must be positive"),
+        (scenario_with({"at": 1, "do": "partition", "sides": [["mars"]]}), "unknown name 'mars'"),
+        (scenario_with({"at": 1, "do": "partition", "sides": "abc"}), "sides must be a list"),
+        (scenario_with({"at": 1, "do": "power_off", "a": "redis-1", "kept": 2}), "between 0 and 1"),
     ],
 )  # fmt: skip
 def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
@@ -246,11 +246,11 @@ def test_failed_action_is_amended_despite_concurrent_recording():
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"replicas": 51}, "replicas is a whole number from 0 to 50, not 51"),
-        ({"sentinels": 0}, "sentinels is a whole number from 1 to 50, not 0"),
-        ({"parallel_syncs": 0}, "parallel_syncs is a whole number from 1 to 50, not 0"),
-        ({"down_after_ms": 1e3}, "down_after_ms is a whole number from 1 to 86,400,000, not 1000"),
-        ({"seed": 2**70}, "seed is a whole number from "),
+        ({"replicas": 51}, "replicas must be an integer from 0 to 50, not 51"),
+        ({"sentinels": 0}, "sentinels must be an integer from 1 to 50, not 0"),
+        ({"parallel_syncs": 0}, "parallel_syncs must be an integer from 1 to 50, not 0"),
+        ({"down_after_ms": 1e3}, "down_after_ms must be an integer from 1 to 86,400,000, not 1000"),
+        ({"seed": 2**70}, "seed must be an integer from "),
         ({"password": 1234}, "password of SentinelLab cannot be 1234"),
     ],
 )
@@ -266,13 +266,13 @@ def test_misuse_gets_a_helpful_error():
     with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
         lab.run_for(1)
         refusals = {
-            r"one node at a time, .* not \[": lambda: lab.kill(lab.replicas),
+            r"expected a single node .* not \[": lambda: lab.kill(lab.replicas),
             r"`Path\('scenario.json'\).read_text\(\)`, not {}": lambda: lab.from_scenario({}),
-            "a moment is a number, not '3'": lambda: lab.fork("3"),
-            "cut of a link with one end": lambda: Scenario.from_json(
+            "a moment must be a number, not '3'": lambda: lab.fork("3"),
+            "cut needs two different hosts": lambda: Scenario.from_json(
                 '{"version": 1, "actions": [{"at": 1, "do": "cut", "a": "client", "b": "client"}]}'
             ),
-            "no Sentinel answers": lambda: (lab.kill("sentinel-1"), lab.master),
+            "no Sentinel is reachable": lambda: (lab.kill("sentinel-1"), lab.master),
         }
         for message, call in refusals.items():
             with pytest.raises((TypeError, ValueError, LookupError), match=message):
@@ -307,12 +307,18 @@ def test_invalid_client_options_are_rejected_and_not_recorded(world):
         for client in (lab.writer, lab.client, lab.replica_client, lab.async_client):
             with pytest.raises(TypeError, match="unexpected keyword argument 'nonsense'"):
                 client(nonsense=3)
-            with pytest.raises(ValueError, match="socket_timeout is a number of seconds, zero or"):
+            with pytest.raises(
+                ValueError, match="socket_timeout must be a non-negative number of seconds"
+            ):
                 client(socket_timeout="long")
-            with pytest.raises(TypeError, match="a host is a name, such as 'client', or a node"):
+            with pytest.raises(
+                TypeError, match="a host must be a name, such as 'client', or a node"
+            ):
                 client(at=5)
         for rate in (0, "fast", float("inf")):
-            with pytest.raises(ValueError, match="rate is a number of writes a second, above zero"):
+            with pytest.raises(
+                ValueError, match="rate must be a positive number of writes per second"
+            ):
                 lab.writer(rate=rate)
         assert {each.do for each in lab.actions} <= {"look", "ask"}
 
@@ -371,7 +377,7 @@ def test_drop_resets_open_connections_once(world):
         drops = [event for event in lab.backend.journal.events if event.kind == "drop"]
         assert [event.detail for event in drops] == ["client - redis-1"]
         if world != "sim":
-            with pytest.raises(WorldError, match="cannot be repeated"):
+            with pytest.raises(WorldError, match="cannot be replayed"):
                 lab.fork()
             with pytest.raises(WorldError, match="cannot set a clock"):
                 lab.drift("redis-1", 1.1)

@@ -185,14 +185,14 @@ def test_split_brain_losses_are_identified_and_explained():
 
 @pytest.mark.parametrize("numbers", [{"replicas": -1}, {"sentinels": 0}, {"sentinels": -2}])
 def test_invalid_node_counts_are_rejected(numbers):
-    with pytest.raises(ValueError, match=r"(replicas|sentinels) is a whole number from "):
+    with pytest.raises(ValueError, match=r"(replicas|sentinels) must be an integer from "):
         SentinelLab(**numbers)
 
 
 def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
     with SentinelLab(seed=7, **QUICK) as lab:
         for rate in (0, -1, float("nan")):
-            with pytest.raises(ValueError, match="above zero"):
+            with pytest.raises(ValueError, match="positive number"):
                 lab.writer(rate=rate)
         writer = lab.writer(rate=10)
         lab.run_for(1.05)

@@ -84,7 +84,7 @@ def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) 
 def test_error_message_includes_line_and_column(name: str, line: int, column: int) -> None:
     message = rejection_message(INVALID_CONFIGS[name])
     assert message.endswith(f" (line {line}, column {column})")
-    assert ("it is a tab: indent with spaces" in message) == (name == "a tab")
+    assert ("(a tab): indent with spaces" in message) == (name == "a tab")
 
 
 def test_messages_are_the_same_without_libyaml(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -131,7 +131,7 @@ def test_defaults_match_nutcracker() -> None:
 def test_memcached_pool_is_rejected_by_name() -> None:
     for other in ("redis: false", "timeout: 1"):
         message = rejection_message(VALID_CONFIG.replace("redis: true", other))
-        assert "pool 'alpha' is one of memcached" in message
+        assert "pool 'alpha' uses the memcached protocol" in message
 
 
 def test_number_overflowing_c_int_is_rejected() -> None:

@@ -152,7 +152,7 @@ def test_explain_option_shows_hash_and_server(
     file.write_text(VALID_CONFIG.replace("  redis: true", '  redis: true\n  hash_tag: "{}"'))
     assert main(["-c", str(file), "--explain", "user:{1000}:name"]) == 0
     output = capsys.readouterr().out
-    assert "hashed  1000, between the signs of hash_tag {}" in output
+    assert "hashed  1000, the part inside hash_tag {}" in output
     assert re.search(r"hash    \d+ \(0x[0-9a-f]{8}\), fnv1a_64", output)
     assert re.search(r"server  127\.0\.0\.1:760[123]", output)
 

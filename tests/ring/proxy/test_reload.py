@@ -247,7 +247,7 @@ def test_reload_enables_explain_refusals() -> None:
             for piece in (request(b"KEYS", b"*")[:-1], b"\n"):
                 client.write(piece)
                 await asyncio.sleep(0.01)
-            assert (await client.line()).startswith(b"-ERR 'keys' does not go through")
+            assert (await client.line()).startswith(b"-ERR 'keys' is not supported by")
             assert await client.get() == b"+one\r\n"
             client.close()
 

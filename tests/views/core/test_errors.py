@@ -12,7 +12,7 @@ from redislab.views.core.errors import UNEXPECTED, describe, without_class_name
 def test_refusal_keeps_its_type_and_message(caplog):
     with ReplicationLab(replicas=1) as lab:
         lab.kill(lab.master)
-        with pytest.raises(LookupError, match="no node of this lab says") as caught:
+        with pytest.raises(LookupError, match="no node in this lab reports") as caught:
             lab.write_for(1, 1000)
     assert type(caught.value) is LookupError
     assert describe(caught.value).startswith("No master is running")

@@ -104,7 +104,7 @@ def test_invalid_changes_are_rejected_and_change_nothing():
     view = RingView("A")
     frames = len(view.recording.frames)
     for invalid_call, message in (
-        (lambda: view.add("A"), "'A' is there already"),
+        (lambda: view.add("A"), "'A' already exists"),
         (lambda: view.add("  "), "a node needs a name"),
         (lambda: view.add("x" * 65), "a name is limited to 64 characters, not 65"),
         (lambda: view.find(""), "a key needs at least one character"),
@@ -112,7 +112,7 @@ def test_invalid_changes_are_rejected_and_change_nothing():
         (lambda: view.remove("A"), "A is the last node"),
         (lambda: view.remove("Z"), "no node 'Z'; there are A"),
         (lambda: view.set_points(0), "points per weight must be from 1 to 1000, not 0"),
-        (lambda: RingView([]), "there has to be a node"),
+        (lambda: RingView([]), "at least one node is required"),
         (lambda: RingView("AB", hash="sha1"), "sha1"),
     ):
         with pytest.raises(ValueError, match=message):
@@ -234,5 +234,5 @@ def test_explicit_places_apply_while_each_node_has_one_point():
     assert [node["points"] for node in last(view)["nodes"]] == ["A 1", "D 1"]
     view.add("Z")
     assert view.recording.meta["points"]["Z 1"] == list(points_of(b"Z", 1))
-    with pytest.raises(ValueError, match="from 0 up to 1, not"):
+    with pytest.raises(ValueError, match=r"positions in \[0, 1\), not"):
         RingView("AB", places={"A": 1.0})

@@ -78,8 +78,11 @@ def test_exported_scenario_is_imported_with_identical_frames(played_view):
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ('{"version": 1}', "this is a scenario of a lab 'sentinel', not 'ring'"),
-        ('{"version": 1, "lab": "ring", "actions": [{"at": 1, "do": "kill"}]}', "kill of ''"),
+        ('{"version": 1}', "this scenario is for lab 'sentinel', not 'ring'"),
+        (
+            '{"version": 1, "lab": "ring", "actions": [{"at": 1, "do": "kill"}]}',
+            "kill: unknown name ''",
+        ),
         ('{"version": 1, "lab": "ring", "setup": {"hash": "sha1"}}', "sha1"),
     ],
 )

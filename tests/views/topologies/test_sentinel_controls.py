@@ -181,9 +181,12 @@ def test_scenario_without_look_actions_still_gets_frames():
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("{", "this is not JSON"),
-        ('{"version": 9}', "this is version 9"),
-        ('{"version": 1, "actions": [{"at": 1, "do": "kill", "a": "moon"}]}', "kill of 'moon'"),
+        ("{", "invalid JSON"),
+        ('{"version": 9}', "unsupported scenario version 9"),
+        (
+            '{"version": 1, "actions": [{"at": 1, "do": "kill", "a": "moon"}]}',
+            "kill: unknown name 'moon'",
+        ),
         ('{"version": 1, "setup": {"config": {"nonsense": "1"}}}', "nonsense"),
     ],
 )

@@ -39,7 +39,7 @@ def test_nodes_run_at_the_jump_limit_and_larger_jumps_are_rejected(make, ahead, 
         for node in sorted({first.name, last}):
             lab.jump(node, limit)
         for seconds in (limit / 1e6, limit * 1e9, limit * 10**400):
-            with pytest.raises(ValueError, match="add up to at most"):
+            with pytest.raises(ValueError, match="total jumps are limited to"):
                 lab.jump(first, seconds)
         lab.run_for(2)
         lab.restart(first)

@@ -120,7 +120,9 @@ def test_simulated_benchmark_report_has_redis_benchmark_format():
         assert lab.benchmark("-t", "get", "-n", "2000", "-q").startswith("GET: 52")
         assert lab.benchmark("-t", "set,get", "-n", "100", "--csv").count("\n") == 3
         for refused in (["-l"], ["--threads", "2"], ["-I"], ["--cluster"]):
-            with pytest.raises(RuntimeError, match=f"{refused[0]}: not in simulated time"):
+            with pytest.raises(
+                RuntimeError, match=f"{refused[0]} is not supported in a simulation"
+            ):
                 lab.benchmark(*refused)
         with pytest.raises(RuntimeError, match="Invalid option"):
             lab.benchmark("--nosuch")
