@@ -133,7 +133,7 @@ class StackRun(Run):
             return ""
         unsettled = [each.name for each in now.shards if not each.settled]
         return (
-            f"not all is well: shards {', '.join(unsettled) or 'ok'},"
+            f"the lab has not recovered: shards {', '.join(unsettled) or 'ok'},"
             f" address at {', '.join(now.holders) or 'nobody'}"
         )
 

@@ -60,4 +60,4 @@ class WriterLab(RecordedLab, Generic[WriterT]):
         for writer in self._writers:
             if writer.name == name:
                 return writer
-        raise KeyError(f"there is no writer {name!r}")
+        raise KeyError(f"unknown writer {name!r}")

@@ -379,7 +379,7 @@ class Lab(TimedLab):
                 logging in, even if the lab has a password.
         """
         if not isinstance(command, str):
-            raise TypeError(f"a command is text, such as 'SET a 1', not {command!r}")
+            raise TypeError(f"a command must be a string, such as 'SET a 1', not {command!r}")
         return self.run(run_cli_command(self.find(self._node_or_default(node)), password, command))
 
     def exchange(

@@ -148,7 +148,7 @@ class ProcessNode(RealNode):
         if result.returncode:
             super().check_reload(spec)
             output = (result.stderr + result.stdout).strip()
-            raise WorldError(f"{self.handle.name} keeps its configuration: {output}")
+            raise WorldError(f"{self.handle.name} rejected the new configuration: {output}")
 
     def reload(self) -> bool:
         """Send SIGHUP to a redislab proxy; return False for nutcracker, which cannot reload."""
