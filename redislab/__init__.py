@@ -7,6 +7,8 @@ packages. A lab in the simulated world runs without threads, sockets or Jupyter.
 
     with SingleLab(world="sim", seed=7) as lab:
         lab.client().set("greeting", "hello")
+
+The website's API reference lists the public packages. Every other import path is internal.
 """
 
 from importlib import import_module
@@ -15,41 +17,69 @@ from typing import TYPE_CHECKING, Any
 from redislab import compat
 
 if TYPE_CHECKING:
+    from IPython.core.interactiveshell import InteractiveShell
+
     from redislab.attached.labs import attach
+    from redislab.cluster.slots import key_slot
+    from redislab.labs.caches import CacheLab
     from redislab.labs.cluster.lab import ClusterLab
     from redislab.labs.proxy.ring_lab import RingLab
     from redislab.labs.replication.lab import ReplicationLab
+    from redislab.labs.replication.router import mixed_load
+    from redislab.labs.replication.writer import FixedWriter
     from redislab.labs.sentinel.lab import SentinelLab
     from redislab.labs.single import SingleLab
     from redislab.labs.stack.lab import StackLab
-    from redislab.magics import load_ipython_extension
+    from redislab.worlds.programs import server_here
+    from redislab.worlds.sim import Faults, Work
 
 __version__ = "0.1.0"
 
 compat.install()
 
 __all__ = [
+    "CacheLab",
     "ClusterLab",
+    "Faults",
+    "FixedWriter",
     "ReplicationLab",
     "RingLab",
     "SentinelLab",
     "SingleLab",
     "StackLab",
+    "Work",
     "__version__",
     "attach",
+    "key_slot",
     "load_ipython_extension",
+    "mixed_load",
+    "server_here",
 ]
 
 _MODULES = {
+    "CacheLab": "redislab.labs.caches",
     "ClusterLab": "redislab.labs.cluster.lab",
+    "Faults": "redislab.worlds.sim",
+    "FixedWriter": "redislab.labs.replication.writer",
     "ReplicationLab": "redislab.labs.replication.lab",
     "RingLab": "redislab.labs.proxy.ring_lab",
     "SentinelLab": "redislab.labs.sentinel.lab",
     "SingleLab": "redislab.labs.single",
     "StackLab": "redislab.labs.stack.lab",
+    "Work": "redislab.worlds.sim",
     "attach": "redislab.attached.labs",
-    "load_ipython_extension": "redislab.magics",
+    "key_slot": "redislab.cluster.slots",
+    "mixed_load": "redislab.labs.replication.router",
+    "server_here": "redislab.worlds.programs",
 }
+
+
+def load_ipython_extension(shell: "InteractiveShell") -> None:
+    """Register the magics `%redis` and `%%redis`. `%load_ext redislab` calls this."""
+    # Imported here, so that `from redislab import *` works without IPython.
+    from redislab import magics
+
+    magics.load_ipython_extension(shell)
 
 
 def __getattr__(name: str) -> Any:

@@ -1,1 +1,14 @@
 """Experiments that lessons run on labs, one per module; each returns plain result data."""
+
+__all__ = [
+    "big_key",
+    "durability",
+    "external_writer",
+    "gossip",
+    "manual_failover",
+    "memory_release",
+    "replica_outage",
+    "sentinel_tuning",
+    "slot_migration",
+    "stale_reads",
+]

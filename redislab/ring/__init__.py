@@ -19,6 +19,7 @@ introduced it. `proxy/` is a proxy that uses this placement.
 """
 
 from redislab.ring.alternatives import Jump, Modulo, Rendezvous
+from redislab.ring.distributions import ketama_counts
 from redislab.ring.hashes import HASHES
 from redislab.ring.measures import balance, load, monotonicity, spread
 from redislab.ring.placement import Explanation, Placement
@@ -39,6 +40,7 @@ __all__ = [
     "Server",
     "Sharding",
     "balance",
+    "ketama_counts",
     "load",
     "monotonicity",
     "spread",

@@ -1,19 +1,23 @@
 """Views: live widgets in a notebook, and replays of recorded runs on a web page.
 
-Every view draws a `Recording` (`core/recording.py`) with one small JavaScript module (`static/`). A
-view holds its own state and describes its controls as plain data (`core/controls.py`). A `Channel`
-(`core/channel.py`) carries frames out and commands in, as JSON. One view therefore has three hosts:
-a notebook turns it into widgets (`core/widget.py`), a page runs it in a worker, and a static replay
-needs neither (`core/static_html.py`). ipywidgets, anywidget and plotly are imported only when a
-notebook displays something.
+A view holds its own state, describes its controls as plain data, and draws a `Recording` with a
+small JavaScript module. Frames go out and commands come in as JSON, so the same view has three
+hosts: a notebook turns it into widgets, a page runs it in a worker, and a static replay needs
+neither. ipywidgets, anywidget and plotly are imported only when a notebook displays something.
 
-`core/lab_view.py` has the base classes for views of multi-node labs, and `core/timed.py` has the
-playback clock. In `sim` the front end requests one time step after another, so time advances only
+- `core/` is the framework. Start with `recording.py`, `controls.py` and `channel.py`. `widget.py`
+  is the notebook host, `static_html.py` the static one, and `lab_view.py` has the base classes for
+  views of labs. `scenarios.py` and `script.py` rewind and fork a run.
+- `topologies/` has a view for each kind of lab; `lab_views.py` maps the labs to them.
+- `diagrams/` has charts, space-time diagrams and state machines of finished runs.
+- `lessons/` has the interactive views that each belong to one lesson.
+- `static/` has the JavaScript and CSS.
+- `predictions.py` and `findings.py` have a lesson's questions and checked claims, and `resume.py`
+  turns a recording into a live view.
+
+In `sim` the front end requests one time step after another (`core/timed.py`), so time advances only
 while the view is open, and never concurrently with a cell. JupyterLab handles widget messages in a
 separate thread; the view of a simulation forwards them to the thread that runs the cells.
-`core/scenarios.py` rewinds and forks a run, `core/script.py` does the same for views with their own
-logic, and `resume.py` turns a recording into a live view. `lab_views.py` maps each lab to its
-views.
 """
 
 import sys
@@ -25,7 +29,7 @@ if TYPE_CHECKING:
     from redislab.views.core.recording import Frame, Recorder, Recording
     from redislab.views.core.static_html import page_html, recording_html
     from redislab.views.core.tables import Table
-    from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
+    from redislab.views.diagrams.spacetime import SpaceTimeView, describe, spacetime
     from redislab.views.diagrams.state_machines import (
         StatesView,
         election,
@@ -40,6 +44,7 @@ if TYPE_CHECKING:
     from redislab.views.lessons.gossip import GossipView
     from redislab.views.lessons.hash_ring import RingView
     from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
+    from redislab.views.lessons.partition import PartitionView
     from redislab.views.lessons.resp import WireView, explain
     from redislab.views.lessons.stale_reads import StaleReadMeter
     from redislab.views.predictions import Prediction, check, predict
@@ -62,6 +67,7 @@ __all__ = [
     "GossipView",
     "ManualFailoverView",
     "ManualFailoverWatch",
+    "PartitionView",
     "Prediction",
     "ProxyView",
     "ProxyWatch",
@@ -82,6 +88,7 @@ __all__ = [
     "TopologyView",
     "WireView",
     "check",
+    "describe",
     "election",
     "explain",
     "failover",
@@ -106,6 +113,7 @@ _MODULE_OF = {
     "GossipView": "lessons.gossip",
     "ManualFailoverView": "lessons.manual_failover",
     "ManualFailoverWatch": "lessons.manual_failover",
+    "PartitionView": "lessons.partition",
     "Prediction": "predictions",
     "ProxyView": "topologies.proxy",
     "ProxyWatch": "topologies.proxy",
@@ -126,6 +134,7 @@ _MODULE_OF = {
     "TopologyView": "topologies.replication",
     "WireView": "lessons.resp",
     "check": "predictions",
+    "describe": "diagrams.spacetime",
     "explain": "lessons.resp",
     "election": "diagrams.state_machines",
     "failover": "diagrams.state_machines",

@@ -1,1 +1,3 @@
 """Charts, space-time diagrams and state-machine diagrams of finished runs."""
+
+__all__ = ["figures", "sharding", "votes"]
