@@ -66,6 +66,12 @@ sphinx:
     nb_code_prompt_show: "Show the code"
     nb_code_prompt_hide: "Hide the code"
     numfig: false
+    # The API reference. Types without an entry, such as those of other packages, stay plain text.
+    nitpick_ignore_regex: [["py:class", ".*"]]
+    add_module_names: false
+    maximum_signature_line_length: 1  # book/tools/reference.py marks those that fit one line
+    toc_object_entries: false
+    html_domain_indices: false
     suppress_warnings: ["myst.domains"]
     myst_heading_anchors: 3
     html_theme_options:

@@ -44,6 +44,17 @@ parts:
       - file: book/exercise-sheets
       - file: book/solve-a-sheet
       - file: book/instructors
+  - caption: Reference
+    chapters:
+      - file: book/api
+      - file: book/api-labs
+      - file: book/api-results
+      - file: book/api-views
+      - file: book/api-experiments
+      - file: book/api-ring
+      - file: book/api-benchmark
+      - file: book/api-choosing
+      - file: book/command-line
   - caption: Look things up
     chapters:
       - file: book/glossary

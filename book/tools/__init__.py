@@ -12,6 +12,9 @@ and a table to Markdown pages. `pages.py` keeps Sphinx running between lessons, 
 second instead of ten. `credits.py` generates the credits page and collects the license texts, and
 `manifest.py` lists the files that a reader needs offline.
 
+`public.py` finds the public API, `reference.py` generates its pages with the help of
+`docstrings.py`, and `command_reference.py` generates the page for the command line.
+
 `serve.py` serves the site. While lessons are running, it injects `building.js` into its responses,
 so the site's files never contain that script.
 

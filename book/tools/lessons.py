@@ -98,7 +98,18 @@ def lessons(root: Path) -> list[Lesson]:
     return found
 
 
-GENERATED_PAGES = ("book/credits", "book/status")
+GENERATED_PAGES = (
+    "book/api-labs",
+    "book/api-results",
+    "book/api-views",
+    "book/api-experiments",
+    "book/api-ring",
+    "book/api-benchmark",
+    "book/api-choosing",
+    "book/command-line",
+    "book/credits",
+    "book/status",
+)
 """Pages that the build writes itself."""
 
 

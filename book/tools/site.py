@@ -17,7 +17,7 @@ from pathlib import Path, PurePosixPath
 import nbformat
 import plotly
 
-from book.tools import alive, manifest
+from book.tools import alive, command_reference, manifest, reference
 from book.tools.credits import FOLDER as LICENSES
 from book.tools.credits import PAGE as CREDITS
 from book.tools.credits import credits_page, license_files
@@ -155,6 +155,10 @@ class Site:
                 problems += lesson_problems
             elif page == CREDITS:
                 files[f"{page}.md"] = credits_page(root).encode()
+            elif page in reference.PAGES:
+                files[f"{page}.md"] = reference.reference_pages()[page].encode()
+            elif page == command_reference.PAGE:
+                files[f"{page}.md"] = command_reference.command_page().encode()
             elif page != STATUS_PAGE:
                 text = (root / f"{page}.md").read_text(encoding="utf-8")
                 files[f"{page}.md"] = expand_inserts(
