@@ -1,32 +1,131 @@
-"""Importing a submodule does not shadow a public name of its package."""
+"""The public API is declared, and the lessons and pages use nothing else."""
 
-import importlib
-import pkgutil
-from types import ModuleType
+import ast
+import json
+import re
+import subprocess
+import sys
+import textwrap
+from importlib import import_module
 
-import redislab
+import pytest
+
+from book.tools.public import PACKAGES, is_public
+from tests.conventions.tree import ROOT, project_files, relative_name
+
+READER_FILES = [
+    ROOT / "README.md",
+    *project_files(".md", under="book"),
+    # The first edition's sheets were handed out, and never change.
+    *(path for path in project_files(".ipynb", under="notebooks") if "edition-1" not in path.parts),
+]
+IMPORT = re.compile(
+    r"\b(?:from redislab[\w.]* import (?:\([^)]*\)|[\w, *]+)|import redislab[\w.]*)"
+)
 
 
-def test_no_submodule_replaces_a_public_name():
-    found = pkgutil.walk_packages(redislab.__path__, "redislab.")
-    packages = [
-        redislab,
-        *(importlib.import_module(module_info.name) for module_info in found if module_info.ispkg),
+def text_of(path):
+    text = path.read_text(encoding="utf-8")
+    if path.suffix == ".ipynb":
+        return "\n".join("".join(cell["source"]) for cell in json.loads(text)["cells"])
+    return text
+
+
+def imported_names(text):
+    """Yield the module and name of everything that a text's code or prose imports from redislab."""
+    for statement in IMPORT.findall(text):
+        [node] = ast.parse(statement).body
+        for alias in node.names:
+            if isinstance(node, ast.ImportFrom):
+                yield node.module, alias.name
+            elif alias.name != "redislab":
+                yield tuple(alias.name.rsplit(".", 1))
+
+
+def run_python(code):
+    done = subprocess.run(
+        [sys.executable, "-c", textwrap.dedent(code)],
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def test_lessons_sheets_and_pages_import_only_public_names():
+    imports = [(path, *found) for path in READER_FILES for found in imported_names(text_of(path))]
+    assert len(imports) > 200
+    internal = [
+        f"{relative_name(path)}: {module}.{name}"
+        for path, module, name in imports
+        if not is_public(module, name)
     ]
-    clashes = [
-        (package, module.name)
-        for package in packages
-        for module in pkgutil.iter_modules(package.__path__)
-        if module.name in getattr(package, "_HOMES", ())
-    ]
-    assert clashes
-    for package, name in clashes:
-        module = importlib.import_module(f"{package.__name__}.{name}")
-        public = getattr(package, name)
-        assert not isinstance(public, ModuleType), module
-        assert callable(public)
+    assert internal == []
 
 
-def test_the_failover_module_stays_reachable_as_an_attribute():
-    module = importlib.import_module("redislab.views.lessons.failover_demo")
-    assert redislab.views.lessons.failover_demo.record_failover is module.record_failover
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "from redislab.labs.single import SingleLab",
+        "from redislab.views import HandView",
+        "from redislab.experiments.durability import SingleLab",
+        "import redislab.engine",
+    ],
+)
+def test_internal_and_old_imports_are_not_public(statement):
+    [found] = imported_names(statement)
+    assert not is_public(*found)
+
+
+@pytest.mark.parametrize("package", PACKAGES)
+def test_public_package_declares_its_names(package):
+    assert vars(import_module(package))["__all__"]
+
+
+@pytest.mark.old_names
+@pytest.mark.parametrize("package", PACKAGES)
+def test_star_import_binds_every_declared_name(package):
+    namespace = {}
+    exec(f"from {package} import *", namespace)
+    assert set(import_module(package).__all__) <= set(namespace)
+
+
+def test_star_import_works_without_ipython():
+    printed = run_python("""
+        import sys
+        sys.modules["IPython"] = None
+        from redislab import *
+        print(SingleLab.__name__, load_ipython_extension.__name__)
+    """)
+    assert printed == "SingleLab load_ipython_extension\n"
+
+
+def test_load_ext_registers_the_magics():
+    printed = run_python("""
+        from IPython.core.interactiveshell import InteractiveShell
+        from traitlets.config import Config
+        shell = InteractiveShell.instance(config=Config(HistoryManager={"enabled": False}))
+        shell.run_line_magic("load_ext", "redislab")
+        print(bool(shell.find_line_magic("redis") and shell.find_cell_magic("redis")))
+    """)
+    assert printed == "True\n"
+
+
+def test_importing_a_module_does_not_replace_a_public_name():
+    # Python binds an imported module in its package, even if it was imported by an old path.
+    printed = run_python("""
+        import inspect, pkgutil
+        from importlib import import_module
+        from book.tools.public import PACKAGES, public_modules
+        from redislab import compat
+
+        for package in PACKAGES:
+            files = {each.name for each in pkgutil.iter_modules(import_module(package).__path__)}
+            for name in public_modules()[package]:
+                if name in files or f"{package}.{name}" in compat.table().modules:
+                    import_module(f"{package}.{name}")
+                    print(f"{package}.{name}", type(getattr(import_module(package), name)).__name__)
+    """)
+    assert printed == "redislab.views.failover function\n"

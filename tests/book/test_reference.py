@@ -1,0 +1,212 @@
+"""The references of the API and the command line are complete, and their examples work."""
+
+import inspect
+import re
+import subprocess
+import sys
+import textwrap
+
+import pytest
+
+import redislab
+from book.tools import command_reference, docstrings, public, reference
+from book.tools.lessons import GENERATED_PAGES, pages
+from redislab import cli, compat
+from tests.conventions.tree import ROOT, project_files, relative_name
+
+LABS = ["SingleLab", "ReplicationLab", "SentinelLab", "ClusterLab", "RingLab", "StackLab"]
+
+
+def python_blocks(text):
+    blocks = re.findall(r"(?ms)^( *)```python\n(.*?)^\1```", text)
+    return [textwrap.dedent(code) for _, code in blocks]
+
+
+def lab_examples(name):
+    return python_blocks(inspect.getdoc(getattr(redislab, name)).partition("\nExample:\n")[2])
+
+
+@pytest.fixture(scope="module")
+def entries():
+    """Return the text of each entry of the reference, by its module and name."""
+    found, module = {}, None
+    text = "\n".join(reference.reference_pages().values())
+    for match in re.finditer(r"(?ms)^(`{4,})\{py:(\w+)\} ([\w.]+)(.*?)^\1$", text):
+        if match[2] == "module":
+            module = match[3]
+        else:
+            stated = re.search(r"(?m)^:module: (\S+)", match[4])
+            found[stated[1] if stated else module, match[3]] = match[4]
+    return found
+
+
+@pytest.fixture(scope="module")
+def objects():
+    """Return every public object by its module and name."""
+    found = {(cls.__module__, cls.__name__): cls for cls in public.result_types()}
+    for module, names in public.public_modules().items():
+        found |= {(module, name): value for name, value in names.items()}
+    assert len(found) > 200
+    return found
+
+
+def listed_members(entry):
+    return set(re.findall(r"(?m)(?:\{py:(?:method|property)\} |^- `|\{py:obj\}`)(\w+)", entry))
+
+
+def test_every_public_name_has_an_entry(entries, objects):
+    assert set(entries) <= set(objects)
+    described = [objects[key] for key in entries]
+    missing = [
+        key
+        for key, value in objects.items()
+        if key not in entries and not (callable(value) and value in described)
+    ]
+    assert missing == []
+
+
+def test_every_member_of_a_public_class_is_listed(entries, objects):
+    missing, count = [], 0
+    for key, entry in entries.items():
+        cls = objects[key]
+        if not inspect.isclass(cls):
+            continue
+        foreign = [base for base in cls.__mro__ if not base.__module__.startswith("redislab")]
+        names = {name for name in dir(cls) if not name.startswith("_")}
+        names -= {name for base in foreign for name in dir(base)} | old_members(cls)
+        count += len(names)
+        missing += [(*key, name) for name in sorted(names - listed_members(entry))]
+    assert count > 1000
+    assert missing == []
+
+
+def test_every_public_class_function_and_method_has_a_docstring(objects):
+    missing = []
+    for key, value in objects.items():
+        if inspect.isfunction(value) and not value.__doc__:
+            missing.append(key)
+        if inspect.isclass(value):
+            # A dataclass without a docstring gets its signature as one.
+            if not value.__doc__ or value.__doc__.startswith(f"{value.__name__}("):
+                missing.append(key)
+            missing += [
+                (*key, member.name)
+                for member in public.members(value)
+                if member.function and not inspect.getdoc(getattr(value, member.name))
+            ]
+    assert missing == []
+
+
+def old_members(cls):
+    return {
+        key.partition(".")[2]
+        for base in cls.__mro__
+        for key in compat.table().names.get(base.__module__, {})
+        if key.startswith(f"{base.__name__}.") and "(" not in key
+    }
+
+
+def test_no_old_name_appears(entries, objects):
+    table, found = compat.table(), []
+    for (module, name), entry in entries.items():
+        value = objects[module, name]
+        if name in table.names.get(module, {}):
+            found.append((module, name))
+        if inspect.isclass(value):
+            without_parameters = re.sub(r"(?m)^\*\*Parameters\*\*\n\n(- .*\n)+", "", entry)
+            found += [
+                (name, old) for old in listed_members(without_parameters) & old_members(value)
+            ]
+        for key in table.names.get(getattr(value, "__module__", ""), {}):
+            if keyword := re.fullmatch(rf"{name}(?:\.(\w+))?\((\w+)\)", key):
+                method = "" if keyword[1] in {None, "__init__"} else rf"\}} {keyword[1]}"
+                if re.search(rf"(?m){method or '^'}\((?:.*, )?{keyword[2]}:", entry):
+                    found.append(key)
+    text = "\n".join(reference.reference_pages().values())
+    found += set(re.findall(r"redislab(?:\.[a-z_]+)+", text)) & set(table.modules)
+    assert found == []
+    assert "_old_names" not in text
+
+
+def test_the_first_page_lists_the_public_packages():
+    text = (ROOT / "book" / "api.md").read_text(encoding="utf-8")
+    assert tuple(re.findall(r"(?m)^\| \{py:mod\}`(\S+)`", text)) == public.PACKAGES
+
+
+def test_every_reference_page_is_in_the_table_of_contents():
+    assert {*reference.PAGES, command_reference.PAGE} <= set(GENERATED_PAGES) & set(pages(ROOT))
+
+
+def test_the_command_reference_has_the_help_of_every_command():
+    page = command_reference.command_page()
+    subcommands = re.findall(r"\w+", invalid_sheets_command().partition("choose from")[2])
+    assert len(subcommands) >= 4
+    for words in [*([name] for name in cli.COMMANDS), *(["sheets", name] for name in subcommands)]:
+        assert f"# redislab {' '.join(words)}\n" in page
+        assert command_reference.help_text(words).rstrip() in page
+
+
+def invalid_sheets_command():
+    command = [sys.executable, "-m", "redislab", "sheets", "?"]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stderr
+
+
+def test_docstring_sections_and_code_become_myst():
+    docstring = """Send <name> a `<key>`.
+
+        send(1)
+
+    Args:
+        name: The first line,
+            and the second.
+
+    Attributes:
+        low, high: The bounds.
+
+    Example:
+        ```python
+        if 1 < 2:
+            send(2)
+        ```
+    """
+    assert docstrings.to_myst(docstring) == (
+        "Send \\<name> a `<key>`.\n\n```python\nsend(1)\n```\n\n"
+        "**Parameters**\n\n- `name`: The first line, and the second.\n\n"
+        "**Example**\n\n```python\nif 1 < 2:\n    send(2)\n```"
+    )
+    assert docstrings.attributes(docstring) == {"low": "The bounds.", "high": "The bounds."}
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_each_lab_shows_an_example_that_runs(name, entries, capsys):
+    examples = lab_examples(name)
+    assert examples
+    for example in examples:
+        assert example in entries["redislab", name]
+        exec(example, {})
+        assert capsys.readouterr().out
+
+
+def test_the_example_of_the_first_page_runs(capsys):
+    [example] = python_blocks((ROOT / "book" / "api.md").read_text(encoding="utf-8"))
+    exec(example, {})
+    assert capsys.readouterr().out in {"redis-2\n", "redis-3\n"}
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_mypy_accepts_every_example(tmp_path):
+    examples = {name: lab_examples(name) for name in LABS}
+    for path in [ROOT / "README.md", *project_files(".md", under="book")]:
+        examples[relative_name(path)] = python_blocks(path.read_text(encoding="utf-8"))
+    assert sum(map(len, examples.values())) > 10
+    for name, blocks in examples.items():
+        program = ""
+        for number, block in enumerate(blocks, 1):
+            # An example that does not import redislab continues the one before it.
+            program = block if re.search(r"(from|import) redislab", block) else program + block
+            file = tmp_path / f"example_{re.sub(r'[^A-Za-z]', '_', name)}_{number}.py"
+            file.write_text(program, encoding="utf-8")
+    command = [sys.executable, "-m", "mypy", "--pretty", *map(str, sorted(tmp_path.glob("*.py")))]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
