@@ -216,7 +216,8 @@ def _related_classes(value: Any) -> Iterator[type]:
 
 
 def _concrete_subclasses(cls: type) -> Iterator[type]:
-    for subclass in filter(_is_ours, cls.__subclasses__()):
+    subclasses: list[type] = cls.__subclasses__()
+    for subclass in filter(_is_ours, subclasses):
         if not subclass.__name__.startswith("_"):
             yield subclass
         yield from _concrete_subclasses(subclass)
