@@ -61,6 +61,7 @@ parts:
       - file: book/appendix-benchmark-options
       - file: book/appendix-ketama
       - file: book/appendix-spring-boot
+      - file: book/figures
       - file: book/differences
       - file: book/appendix-errata
       - file: book/appendix-since-7
