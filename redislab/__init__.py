@@ -77,9 +77,7 @@ _MODULES = {
 def load_ipython_extension(shell: "InteractiveShell") -> None:
     """Register the magics `%redis` and `%%redis`. `%load_ext redislab` calls this."""
     # Imported here, so that `from redislab import *` works without IPython.
-    from redislab import magics
-
-    magics.load_ipython_extension(shell)
+    import_module("redislab.magics").load_ipython_extension(shell)
 
 
 def __getattr__(name: str) -> Any:
