@@ -21,6 +21,7 @@ import redis
 import redis.asyncio
 from redis.exceptions import AskError
 
+from redislab import redis_adapter
 from redislab.attached.addresses import Access, AddressError
 from redislab.attached.directory import Endpoint, Node, ip_addresses
 from redislab.attached.identity import UnverifiedError, verification, verification_error
@@ -250,7 +251,7 @@ def _stream_arguments(endpoint: Endpoint, context: ssl.SSLContext | None) -> dic
     return {"host": endpoint.host, "port": endpoint.port, **secured}
 
 
-class _BlockingConnection(redis.Connection):
+class _BlockingConnection(redis_adapter.Connection):
     access: Access
     route: Route
     context: ssl.SSLContext | None
@@ -258,13 +259,13 @@ class _BlockingConnection(redis.Connection):
     def __init__(self, **options: Any) -> None:
         super().__init__(**_with_login(self.access, options))  # type: ignore[no-untyped-call]
 
-    def _connect(self) -> socket.socket:
+    def open_socket(self) -> socket.socket:
         requested = self.host, self.port
         self._target = self.route(requested)
         endpoint = _endpoint(self._target)
         self.host, self.port = endpoint.host, endpoint.port
         try:
-            sock: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
+            sock: socket.socket = super().open_socket()
         finally:
             self.host, self.port = requested
         if self.context is None:
@@ -288,7 +289,7 @@ class _BlockingConnection(redis.Connection):
             super().on_connect_check_health(check_health)
             self._verify()
             return
-        self._parser.on_connect(self)
+        redis_adapter.attach_parser(self)
         if words := _auth(self.access):
             with suppress(redis.ResponseError):  # the server may need no password
                 self._ask(words)
@@ -311,7 +312,7 @@ class _BlockingConnection(redis.Connection):
         return _decoded(self.read_response(disable_decoding=True))
 
     def send_packed_command(self, command: Any, check_health: bool = True) -> None:
-        if getattr(self, "_sock", None):  # the lab may have dropped the node since it was verified
+        if redis_adapter.socket_of(self):  # the lab may have dropped the node since it was verified
             _endpoint(self._target)
         super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
 
@@ -323,7 +324,7 @@ class _BlockingConnection(redis.Connection):
             raise
 
 
-class _AsyncConnection(redis.asyncio.Connection):
+class _AsyncConnection(redis_adapter.AsyncConnection):
     access: Access
     route: Route
     context: ssl.SSLContext | None
@@ -331,15 +332,15 @@ class _AsyncConnection(redis.asyncio.Connection):
     def __init__(self, **options: Any) -> None:
         super().__init__(**_with_login(self.access, options))
 
-    def _connection_arguments(self) -> dict[str, Any]:
+    def stream_arguments(self) -> dict[str, Any]:
         return _stream_arguments(self._dialed, self.context)
 
-    async def _connect(self) -> None:
-        connect = super()._connect
+    async def open_stream(self) -> None:
+        connect = super().open_stream
 
         async def connect_to(address: Endpoint) -> None:
             self._dialed = address
-            await connect()  # type: ignore[no-untyped-call]
+            await connect()
 
         self._target = self.route((self.host, self.port))
         await _dial(_endpoint(self._target), connect_to, self.socket_connect_timeout)
@@ -359,7 +360,7 @@ class _AsyncConnection(redis.asyncio.Connection):
             await super().on_connect_check_health(check_health)
             await self._verify()
             return
-        self._parser.on_connect(self)  # type: ignore[no-untyped-call]
+        redis_adapter.attach_parser(self)
         if words := _auth(self.access):
             with suppress(redis.ResponseError):  # the server may need no password
                 await self._ask(words)

@@ -12,16 +12,17 @@ from typing import Any, NoReturn
 import redis
 import redis.asyncio
 
+from redislab import redis_adapter
 from redislab.attached.addresses import Access
 from redislab.attached.connections import Connector
 from redislab.attached.directory import UNKNOWN, Directory, Node
 from redislab.worlds.base import CLIENT, LogLine, NodeHandle, NodeSpec, WorldError
-from redislab.worlds.client_cleanup import connections_of
 from redislab.worlds.common import stock_async_client, stock_client
 from redislab.worlds.programs import Server
 from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX
+from redislab.worlds.real.node import RealNode
 from redislab.worlds.real.routes import NodeSite
-from redislab.worlds.real.world import RealNode, RealWorld
+from redislab.worlds.real.world import RealWorld
 from redislab.worlds.tasks import cancel_tasks
 
 
@@ -113,9 +114,9 @@ class ExternalWorld(RealWorld):
         await cancel_tasks(asyncio.all_tasks() - {asyncio.current_task()})
         for client in self._clients:
             if not isinstance(client, redis.Redis):
-                for connection in connections_of(client):
-                    if connection._writer is not None:
-                        connection._writer.transport.abort()
+                for connection in redis_adapter.connections_of(client):
+                    if transport := redis_adapter.transport_of(connection):
+                        transport.abort()
         await asyncio.sleep(0.01)
 
     # -- clients ---------------------------------------------------------------------------------

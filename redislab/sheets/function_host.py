@@ -18,6 +18,7 @@ from typing import Any
 import redis
 from redis.backoff import NoBackoff
 
+from redislab import redis_adapter
 from redislab.sheets.messages import (
     ENDLESS_LOOP,
     ChannelError,
@@ -220,7 +221,9 @@ class Host:
                 "client": len(self._clients) - 1,
                 "options": {name: options[name] for name in CLIENT_OPTIONS if name in options},
                 "retries": options["retry"].get_retries(),
-                "backoff": not isinstance(options["retry"]._backoff, NoBackoff),
+                "backoff": not isinstance(
+                    redis_adapter.policy_of(options["retry"]).backoff, NoBackoff
+                ),
             }
         if isinstance(obj, Iterator):
             self._iterators.append(obj)

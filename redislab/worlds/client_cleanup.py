@@ -8,7 +8,6 @@ import redis
 import redis.asyncio
 
 from redislab import redis_adapter
-from redislab.redis_adapter import connections_of as connections_of  # noqa: PLC0414
 from redislab.worlds.base import AnyClient
 
 

@@ -16,13 +16,6 @@ ADAPTER = ROOT / "redislab" / "redis_adapter.py"
 EXEMPT = {
     "redislab/redis_adapter.py",
     "redislab/engine/fake.py",  # its `_ids` and `_nodes` belong to fakeredis
-    # Not moved to the adapter yet:
-    "redislab/attached/connections.py",
-    "redislab/attached/world.py",
-    "redislab/labs/core/resp_client.py",
-    "redislab/labs/scenarios/recorded.py",
-    "redislab/sheets/function_host.py",
-    "redislab/views/lessons/resp.py",
 }
 
 

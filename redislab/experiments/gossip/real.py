@@ -21,8 +21,8 @@ from typing import Any
 from redislab.experiments.gossip.analysis import Detection, Traffic
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_amount, check_duration
-from redislab.worlds.base import OBSERVER, NodeSpec
-from redislab.worlds.real.ports import BUS_PORT_OFFSET, LOCALHOST, free_port
+from redislab.worlds.base import BUS_PORT_OFFSET, OBSERVER, NodeSpec
+from redislab.worlds.real.ports import LOCALHOST, free_port
 from redislab.worlds.real.processes import RedisWorld
 
 SLOTS = 16384

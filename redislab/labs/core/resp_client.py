@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from functools import singledispatch
 from typing import Any
 
+from redislab import redis_adapter
 from redislab.wire.clitext import format_reply
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.requests import split_words
@@ -160,7 +161,7 @@ def read_until_eof(world: World, at: str, address: Address, timeout_s: float) ->
     options["driver_info"] = None  # never sent, so skip redis-py's slow lookup in files
     connection_class: Any = world.connection_class(at, options)
     host, port = address
-    sock = connection_class(host=host, port=port, **options)._connect()
+    sock = redis_adapter.open_socket(connection_class(host=host, port=port, **options))
     try:
         received = b""
         while chunk := sock.recv(CHUNK_BYTES):

@@ -20,6 +20,7 @@ from weakref import ref
 
 import redis
 
+from redislab import redis_adapter
 from redislab.labs.core.arguments import check_number
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.network import NetworkLab, Side, host_names
@@ -306,7 +307,8 @@ class RecordedLab(NetworkLab):
         options: dict[str, Any] = {}
         connection_class: Any = self._world.connection_class(at, options)
         handle = self.find(node)
-        return connection_class(host=handle.host, port=handle.port, **options)._connect()
+        connection = connection_class(host=handle.host, port=handle.port, **options)
+        return redis_adapter.open_socket(connection)
 
     @contextmanager
     def _record_after(self, do: ActionName, a: str = "", **options: Any) -> Iterator[None]:

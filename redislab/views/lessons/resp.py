@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from redislab import redis_adapter
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.controls import well_formed
 from redislab.views.core.display import View
@@ -323,7 +324,7 @@ def raw_exchange(client: Any) -> Talk:
             raise
 
     def exchange(data: bytes) -> bytes:
-        peer = connection._sock
+        peer = redis_adapter.socket_of(connection)
         peer.settimeout(TALK_TIMEOUT)
         peer.sendall(data)
         expected_replies = max(len(RequestParser().feed(data)), 1)

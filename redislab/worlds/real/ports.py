@@ -19,7 +19,7 @@ import socket
 from collections.abc import Iterator
 from threading import Lock
 
-from redislab.worlds.base import BUS_PORT_OFFSET as BUS_PORT_OFFSET  # noqa: PLC0414
+from redislab.worlds.base import BUS_PORT_OFFSET
 
 LOCALHOST = "127.0.0.1"
 # 99 blocks, from 10100 to 19999, with bus ports up to 29999. Starting at 10100 leaves 20000 and

@@ -60,7 +60,7 @@ from redislab.worlds.real.connections import (
 from redislab.worlds.real.datafiles import clear_directory, read_files
 from redislab.worlds.real.journal import EventJournal
 from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX, LoopThread, Owner
-from redislab.worlds.real.node import RealNode as RealNode  # noqa: PLC0414
+from redislab.worlds.real.node import RealNode
 from redislab.worlds.real.ports import LOCALHOST, free_port
 from redislab.worlds.real.routes import NodeSite, Route, Routes, is_address_in_use
 from redislab.worlds.real.socket_owner import make_owner_finder
