@@ -10,12 +10,12 @@ TABLES = (
         "server",
         """
 acl -2
-  The ACL family of commands.
-  since 6.0.0, That of the subcommand
+  Parent command for the ACL subcommands.
+  since 6.0.0, Varies by subcommand
 
 acl|cat -2 noscript loading stale
-  List the categories, or the commands of one.
-  since 6.0.0, O(1), as commands and categories are fixed
+  List the ACL categories, or the commands in one category.
+  since 6.0.0, O(1), since commands and categories are fixed
   args [categoryname]
 
 acl|deluser -3 admin noscript loading stale
@@ -24,36 +24,36 @@ acl|deluser -3 admin noscript loading stale
   args username...
 
 acl|dryrun -4 admin noscript loading stale
-  Tell whether a user may run a command, without running it.
+  Check whether a user may run a command, without running it.
   since 7.0.0, O(1)
   args username command [arg]...
 
 acl|genpass -2 noscript loading stale
-  Make a random password.
+  Generate a random password.
   since 6.0.0, O(1)
   args [bits:int]
 
 acl|getuser 3 admin noscript loading stale
-  Show the rules of a user.
-  since 6.0.0, O(N), N = rules of the user
+  Show a user's ACL rules.
+  since 6.0.0, O(N), N = the user's rules
   args username
   6.2.0 Patterns of channels.
   7.0.0 Selectors; patterns as rules instead of lists.
 
 acl|help 2 loading stale
-  List the forms of ACL.
+  Show usage for the ACL subcommands.
   since 6.0.0, O(1)
 
 acl|list 2 admin noscript loading stale
-  List all users in the form of an ACL file.
+  List all users and their rules in ACL file syntax.
   since 6.0.0, O(N), N = users
 
 acl|load 2 admin noscript loading stale
-  Read the ACL file again.
+  Reload users from the ACL file.
   since 6.0.0, O(N), N = users
 
 acl|log -2 admin noscript loading stale
-  Show, or clear, the recent refusals.
+  Show or clear the log of denied commands and failed logins.
   since 6.0.0, O(N), N = entries shown
   args [operation<count:int | RESET>]
 
@@ -62,23 +62,23 @@ acl|save 2 admin noscript loading stale
   since 6.0.0, O(N), N = users
 
 acl|setuser -3 admin noscript loading stale
-  Create a user or change one.
+  Create a user or update its rules.
   since 6.0.0, O(N), N = rules given
   args username [rule]...
   6.2.0 Patterns of channels.
   7.0.0 Selectors and key permissions.
 
 acl|users 2 admin noscript loading stale
-  List the names of the users.
+  List all usernames.
   since 6.0.0, O(N), N = users
 
 acl|whoami 2 noscript loading stale
-  Return the user of this connection.
+  Return the username this connection is authenticated as.
   since 6.0.0, O(1)
 
 command -1 loading stale @connection
-  The COMMAND family of commands.
-  since 2.8.13, O(N), N = commands known
+  Describe all commands that the server supports.
+  since 2.8.13, O(N), N = total commands
   tips nondeterministic_output_order
 
 command|count 2 loading stale @connection
@@ -86,52 +86,52 @@ command|count 2 loading stale @connection
   since 2.8.13, O(1)
 
 command|docs -2 loading stale @connection
-  Document commands: arguments, history, cost.
-  since 7.0.0, O(N), N = commands asked about
+  Return command documentation: arguments, history and complexity.
+  since 7.0.0, O(N), N = commands requested
   args [command-name]...
   tips nondeterministic_output_order
 
 command|getkeys -4 loading stale @connection
-  Pick the keys out of a command.
-  since 2.8.13, O(N), N = arguments of the command
+  List the key arguments of a command line.
+  since 2.8.13, O(N), N = arguments
 
 command|getkeysandflags -4 loading stale @connection
-  Pick the keys out of a command, and how each is used.
-  since 7.0.0, O(N), N = arguments of the command
+  List the key arguments of a command line, with their access flags.
+  since 7.0.0, O(N), N = arguments
 
 command|help 2 loading stale @connection
-  List the forms of COMMAND.
+  Show usage for the COMMAND subcommands.
   since 5.0.0, O(1)
 
 command|info -2 loading stale @connection
   Describe commands: arity, flags, keys.
-  since 2.8.13, O(N), N = commands asked about
+  since 2.8.13, O(N), N = commands requested
   args [command-name]...
   tips nondeterministic_output_order
   7.0.0 Without arguments, all commands.
 
 command|list -2 loading stale @connection
-  List the names of the commands.
-  since 7.0.0, O(N), N = commands known
+  List command names.
+  since 7.0.0, O(N), N = total commands
   args [FILTERBY=filterby<MODULE=module-name | ACLCAT=category | PATTERN=pattern:pattern>]
   tips nondeterministic_output_order
 
 config -2
-  The CONFIG family of commands.
-  since 2.0.0, That of the subcommand
+  Parent command for the CONFIG subcommands.
+  since 2.0.0, Varies by subcommand
 
 config|get -3 admin noscript loading stale
-  Read settings.
+  Read configuration parameters.
   since 2.0.0, O(N), N = parameters given
   args parameter{parameter}...
   7.0.0 Several patterns.
 
 config|help 2 loading stale
-  List the forms of CONFIG.
+  Show usage for the CONFIG subcommands.
   since 5.0.0, O(1)
 
 config|resetstat 2 admin noscript loading stale
-  Set the counters of INFO to zero.
+  Zero the counters that INFO reports.
   since 2.0.0, O(1)
 
 config|rewrite 2 admin noscript loading stale
@@ -139,34 +139,34 @@ config|rewrite 2 admin noscript loading stale
   since 2.8.0, O(1)
 
 config|set -4 admin noscript loading stale
-  Change settings while the server runs.
+  Change configuration parameters at runtime.
   since 2.0.0, O(N), N = parameters given
   args parameter_value{parameter value}...
   tips request_policy:all_nodes response_policy:all_succeeded
   7.0.0 Several parameters.
 
 debug -2 admin noscript loading stale
-  Tools for those who test the server.
-  since 1.0.0, That of the subcommand
+  Internal subcommands for testing and debugging the server.
+  since 1.0.0, Varies by subcommand
   system
 
 latency -2
-  The LATENCY family of commands.
-  since 2.8.13, That of the subcommand
+  Parent command for the LATENCY subcommands.
+  since 2.8.13, Varies by subcommand
 
 latency|doctor 2 admin noscript loading stale
-  Explain the measured latencies in prose.
+  Analyze recorded latency spikes and suggest fixes.
   since 2.8.13, O(1)
   tips nondeterministic_output request_policy:all_nodes response_policy:special
 
 latency|graph 3 admin noscript loading stale
-  Draw the latencies of an event.
+  Plot an event's latency samples as ASCII art.
   since 2.8.13, O(1)
   args event
   tips nondeterministic_output request_policy:all_nodes response_policy:special
 
 latency|help 2 loading stale
-  List the forms of LATENCY.
+  Show usage for the LATENCY subcommands.
   since 2.8.13, O(1)
 
 latency|histogram -2 admin noscript loading stale
@@ -187,22 +187,22 @@ latency|latest 2 admin noscript loading stale
   tips nondeterministic_output request_policy:all_nodes response_policy:special
 
 latency|reset -2 admin noscript loading stale
-  Forget the latency samples of events.
+  Clear the latency samples of some or all events.
   since 2.8.13, O(1)
   args [event]...
   tips request_policy:all_nodes response_policy:all_succeeded
 
 memory -2
-  The MEMORY family of commands.
-  since 4.0.0, That of the subcommand
+  Parent command for the MEMORY subcommands.
+  since 4.0.0, Varies by subcommand
 
 memory|doctor 2
-  Explain the memory usage in prose.
+  Analyze memory usage and suggest fixes.
   since 4.0.0, O(1)
   tips nondeterministic_output request_policy:all_shards response_policy:special
 
 memory|help 2 loading stale
-  List the forms of MEMORY.
+  Show usage for the MEMORY subcommands.
   since 4.0.0, O(1)
 
 memory|malloc-stats 2
@@ -211,26 +211,26 @@ memory|malloc-stats 2
   tips nondeterministic_output request_policy:all_shards response_policy:special
 
 memory|purge 2
-  Ask the allocator to give memory back.
+  Ask the allocator to return unused pages to the OS.
   since 4.0.0, Grows with the memory in use and can be slow
   tips request_policy:all_shards response_policy:all_succeeded
 
 memory|stats 2
-  Show where memory is used.
+  Show a breakdown of memory usage.
   since 4.0.0, O(1)
   tips nondeterministic_output request_policy:all_shards response_policy:special
 
 memory|usage -3 readonly 2:RO
-  Estimate the bytes that a key takes.
+  Estimate how many bytes a key and its value use.
   since 4.0.0, O(N), N = samples
   args key#0 [SAMPLES=count:int]
 
 module -2
-  The MODULE family of commands.
-  since 4.0.0, That of the subcommand
+  Parent command for the MODULE subcommands.
+  since 4.0.0, Varies by subcommand
 
 module|help 2 loading stale
-  List the forms of MODULE.
+  Show usage for the MODULE subcommands.
   since 5.0.0, O(1)
 
 module|list 2 admin noscript
@@ -249,13 +249,13 @@ module|loadex -3 admin noscript no_async_loading
   args path [CONFIG=configs{name value}]...+ [ARGS=args{arg}]...
 
 module|unload 3 admin noscript no_async_loading
-  Unload a module by its name.
+  Unload a module by name.
   since 4.0.0, O(1)
   args name
 
 slowlog -2
-  The SLOWLOG family of commands.
-  since 2.2.12, That of the subcommand
+  Parent command for the SLOWLOG subcommands.
+  since 2.2.12, Varies by subcommand
 
 slowlog|get -2 admin loading stale
   Return the newest entries of the slow log.
@@ -265,7 +265,7 @@ slowlog|get -2 admin loading stale
   4.0.0 The client's address and name.
 
 slowlog|help 2 loading stale
-  List the forms of SLOWLOG.
+  Show usage for the SLOWLOG subcommands.
   since 6.2.0, O(1)
 
 slowlog|len 2 admin loading stale
@@ -274,8 +274,8 @@ slowlog|len 2 admin loading stale
   tips request_policy:all_nodes response_policy:agg_sum nondeterministic_output
 
 slowlog|reset 2 admin loading stale
-  Empty the slow log.
-  since 2.2.12, O(N), N = entries of the slow log
+  Clear the slow log.
+  since 2.2.12, O(N), N = slow log entries
   tips request_policy:all_nodes response_policy:all_succeeded
 """,
     ),

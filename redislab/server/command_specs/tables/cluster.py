@@ -14,21 +14,21 @@ asking 1 fast @connection
   since 3.0.0, O(1)
 
 cluster -2
-  The CLUSTER family of commands.
-  since 3.0.0, That of the subcommand
+  Parent command for the CLUSTER subcommands.
+  since 3.0.0, Varies by subcommand
 
 cluster|addslots -3 admin stale no_async_loading
-  Take over single hash slots that nobody owns.
+  Claim unassigned hash slots for this node.
   since 3.0.0, O(N), N = slots given
   args slot:int...
 
 cluster|addslotsrange -4 admin stale no_async_loading
-  Take over ranges of hash slots that nobody owns.
+  Claim ranges of unassigned hash slots for this node.
   since 7.0.0, O(N), N = slots in the ranges
   args start-slot_end-slot{start-slot:int end-slot:int}...
 
 cluster|bumpepoch 2 admin stale no_async_loading
-  Raise this node's configuration epoch.
+  Increment this node's configuration epoch.
   since 3.0.0, O(1)
   tips nondeterministic_output
 
@@ -44,37 +44,37 @@ cluster|countkeysinslot 3 stale
   args slot:int
 
 cluster|delslots -3 admin stale no_async_loading
-  Forget who owns single hash slots.
+  Mark hash slots as unassigned on this node.
   since 3.0.0, O(N), N = slots given
   args slot:int...
 
 cluster|delslotsrange -4 admin stale no_async_loading
-  Forget who owns ranges of hash slots.
+  Mark ranges of hash slots as unassigned on this node.
   since 7.0.0, O(N), N = slots in the ranges
   args start-slot_end-slot{start-slot:int end-slot:int}...
 
 cluster|failover -2 admin stale no_async_loading
-  Promote this replica in place of its master.
+  Start a manual failover that promotes this replica.
   since 3.0.0, O(1)
   args [options<FORCE | TAKEOVER>]
 
 cluster|flushslots 2 admin stale no_async_loading
-  Forget every slot of this node.
+  Unassign all of this node's hash slots.
   since 3.0.0, O(1)
 
 cluster|forget 3 admin stale no_async_loading
-  Drop a node from the table of known nodes.
+  Remove a node from this node's view of the cluster.
   since 3.0.0, O(1)
   args node-id
 
 cluster|getkeysinslot 4 stale
-  Name some of this node's keys in a hash slot.
-  since 3.0.0, O(log(N)), N = keys asked for
+  List this node's keys in a hash slot, up to a limit.
+  since 3.0.0, O(log(N)), N = keys requested
   args slot:int count:int
   tips nondeterministic_output
 
 cluster|help 2 loading stale
-  List the forms of CLUSTER.
+  Show usage for the CLUSTER subcommands.
   since 5.0.0, O(1)
 
 cluster|info 2 stale
@@ -84,7 +84,7 @@ cluster|info 2 stale
 
 cluster|keyslot 3 stale
   Compute the hash slot of a key.
-  since 3.0.0, O(N), N = bytes of the key
+  since 3.0.0, O(N), N = key length
   args key
 
 cluster|links 2 stale
@@ -93,17 +93,17 @@ cluster|links 2 stale
   tips nondeterministic_output
 
 cluster|meet -4 admin stale no_async_loading
-  Introduce another node to the cluster.
+  Start a handshake with another node to add it to the cluster.
   since 3.0.0, O(1)
   args ip port:int [cluster_bus_port:int@4.0.0]
   4.0.0 The bus port.
 
 cluster|myid 2 stale
-  Return this node's id.
+  Return this node's ID.
   since 3.0.0, O(1)
 
 cluster|nodes 2 stale
-  List all known nodes in the form of nodes.conf.
+  List all known nodes in nodes.conf format.
   since 3.0.0, O(N), N = nodes
   tips nondeterministic_output
 
@@ -114,12 +114,12 @@ cluster|replicas 3 admin stale
   tips nondeterministic_output
 
 cluster|replicate 3 admin stale no_async_loading
-  Become a replica of a master.
+  Make this node a replica of the given master.
   since 3.0.0, O(1)
   args node-id
 
 cluster|reset -2 admin noscript stale
-  Leave the cluster and start anew, softly or for good.
+  Clear this node's cluster state; HARD also resets its ID and epochs.
   since 3.0.0, O(N), N = known nodes; it may run FLUSHALL
   args [hard_soft<HARD | SOFT>]
 
@@ -139,11 +139,11 @@ cluster|setslot -4 admin stale no_async_loading
 
 cluster|shards 2 stale
   List the shards with their slots and nodes.
-  since 7.0.0, O(N), N = nodes of the cluster
+  since 7.0.0, O(N), N = nodes in the cluster
   tips nondeterministic_output
 
 cluster|slaves 3 admin stale
-  List the replicas of a master (the older name).
+  Deprecated alias of CLUSTER REPLICAS.
   since 3.0.0, O(1)
   args node-id
   tips nondeterministic_output

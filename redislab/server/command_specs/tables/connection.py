@@ -10,17 +10,17 @@ TABLES = (
         "connection",
         """
 auth -2 noscript loading stale fast no_auth allow_busy @connection
-  Log in with a password, or with a user name and a password.
-  since 1.0.0, O(N), N = passwords of the user
+  Authenticate with a password and an optional username.
+  since 1.0.0, O(N), N = the user's passwords
   args [username@6.0.0] password
   6.0.0 User names.
 
 client -2
-  The CLIENT family of commands.
-  since 2.4.0, That of the subcommand
+  Parent command for the CLIENT subcommands.
+  since 2.4.0, Varies by subcommand
 
 client|caching 3 noscript loading stale @connection
-  Track the next command's keys, or leave them out.
+  Turn key tracking on or off for the next command.
   since 6.0.0, O(1)
   args mode<YES | NO>
 
@@ -29,15 +29,15 @@ client|getname 2 noscript loading stale @connection
   since 2.6.9, O(1)
 
 client|getredir 2 noscript loading stale @connection
-  Return which client gets this one's invalidation messages.
+  Return the ID of the client that receives this connection's invalidations.
   since 6.0.0, O(1)
 
 client|help 2 loading stale @connection
-  List the forms of CLIENT.
+  Show usage for the CLIENT subcommands.
   since 5.0.0, O(1)
 
 client|id 2 noscript loading stale @connection
-  Return the id of this connection.
+  Return the ID of this connection.
   since 5.0.0, O(1)
 
 client|info 2 noscript loading stale @connection
@@ -77,7 +77,7 @@ client|no-evict 3 admin noscript loading stale @connection
   args enabled<ON | OFF>
 
 client|pause -3 admin noscript loading stale @connection
-  Make clients wait for a while.
+  Suspend all client commands, or only writes, until a timeout.
   since 2.9.50, O(1)
   args timeout:int [mode@6.2.0<WRITE | ALL>]
   6.2.0 Modes `WRITE` and `ALL`.
@@ -88,52 +88,52 @@ client|reply 3 noscript loading stale @connection
   args on_off_skip<ON | OFF | SKIP>
 
 client|setname 3 noscript loading stale @connection
-  Name this connection.
+  Assign a name to this connection.
   since 2.6.9, O(1)
   args connection-name
 
 client|tracking -3 noscript loading stale @connection
-  Turn invalidation messages for client side caching on or off.
+  Turn invalidation messages for client-side caching on or off.
   since 6.0.0, O(1); some options cost more
   args status<ON | OFF> [REDIRECT=client-id:int] [PREFIX=prefix]...+ [BCAST] [OPTIN] [OPTOUT]
     [NOLOOP]
 
 client|trackinginfo 2 noscript loading stale @connection
-  Show how this connection is being tracked.
+  Show this connection's key tracking settings.
   since 6.2.0, O(1)
 
 client|unblock -3 admin noscript loading stale @connection
-  Wake another client out of a blocking command.
+  Unblock a client that is waiting in a blocking command.
   since 5.0.0, O(log(N)), N = connections
   args client-id:int [timeout_error<TIMEOUT | ERROR>]
 
 client|unpause 2 admin noscript loading stale @connection
-  End a pause of the clients.
+  Resume clients suspended by CLIENT PAUSE.
   since 6.2.0, O(N), N = paused clients
 
 echo 2 loading stale fast @connection
-  Send a string back.
+  Reply with the given message.
   since 1.0.0, O(1)
   args message
 
 hello -1 noscript loading stale fast no_auth allow_busy @connection
-  Choose the protocol version, log in and set a name.
+  Negotiate the protocol version, optionally authenticating and naming the client.
   since 6.0.0, O(1)
   args [arguments{protover:int [AUTH=username_password{username password}] [SETNAME=clientname]}]
   6.2.0 Without a version, only the report.
 
 ping -1 fast @connection
-  Answer PONG, or the string that was sent.
+  Reply with PONG, or with the given message.
   since 1.0.0, O(1)
   args [message]
   tips request_policy:all_shards response_policy:all_succeeded
 
 quit -1 noscript loading stale fast no_auth allow_busy @connection
-  Say OK and close the connection.
+  Reply with OK and close the connection.
   since 1.0.0, O(1)
 
 reset 1 noscript loading stale fast no_auth allow_busy @connection
-  Put the connection back to its first state.
+  Restore the connection to its initial state.
   since 6.2.0, O(1)
 
 select 2 loading stale fast @connection

@@ -10,13 +10,13 @@ TABLES = (
         "hash",
         """
 hdel -3 write fast @hash 1:RW,delete
-  Remove fields of a hash.
+  Remove fields from a hash.
   since 2.0.0, O(N), N = fields to remove
   args key#0 field...
   2.4.0 Several fields.
 
 hexists 3 readonly fast @hash 1:RO
-  Tell whether a hash has a field.
+  Check whether a hash contains a field.
   since 2.0.0, O(1)
   args key#0 field
 
@@ -27,23 +27,23 @@ hget 3 readonly fast @hash 1:RO,access
 
 hgetall 2 readonly @hash 1:RO,access
   Return all fields with their values.
-  since 2.0.0, O(N), N = fields of the hash
+  since 2.0.0, O(N), N = fields in the hash
   args key#0
   tips nondeterministic_output_order
 
 hincrby 4 write denyoom fast @hash 1:RW,access,update
-  Add an integer to a field.
+  Increment a hash field by an integer.
   since 2.0.0, O(1)
   args key#0 field increment:int
 
 hincrbyfloat 4 write denyoom fast @hash 1:RW,access,update
-  Add a floating-point number to a field.
+  Increment a hash field by a floating-point number.
   since 2.6.0, O(1)
   args key#0 field increment:double
 
 hkeys 2 readonly @hash 1:RO,access
   Return the names of all fields.
-  since 2.0.0, O(N), N = fields of the hash
+  since 2.0.0, O(N), N = fields in the hash
   args key#0
   tips nondeterministic_output_order
 
@@ -54,11 +54,11 @@ hlen 2 readonly fast @hash 1:RO
 
 hmget -3 readonly fast @hash 1:RO,access
   Return the values of several fields.
-  since 2.0.0, O(N), N = fields asked about
+  since 2.0.0, O(N), N = fields requested
   args key#0 field...
 
 hmset -4 write denyoom fast @hash 1:RW,update
-  Set several fields (the older form).
+  Set multiple hash fields (deprecated in favor of HSET).
   since 2.0.0, O(N), N = fields set
   args key#0 field_value{field value}...
   gone 4.0.0 `HSET` and several fields
@@ -70,8 +70,8 @@ hrandfield -2 readonly @hash 1:RO,access
   tips nondeterministic_output
 
 hscan -3 readonly @hash 1:RO,access
-  Walk over a hash, a few fields at a time.
-  since 2.8.0, O(1) per call, O(N) for a full walk, N = elements
+  Iterate over a hash with a cursor.
+  since 2.8.0, O(1) per call, O(N) for a full iteration, N = elements
   args key#0 cursor:int [MATCH=pattern:pattern] [COUNT=count:int]
   tips nondeterministic_output
 
@@ -82,7 +82,7 @@ hset -4 write denyoom fast @hash 1:RW,update
   4.0.0 Several fields.
 
 hsetnx 4 write denyoom fast @hash 1:RW,insert
-  Set a field unless it is there already.
+  Set a hash field unless it already exists.
   since 2.0.0, O(1)
   args key#0 field value
 
@@ -93,7 +93,7 @@ hstrlen 3 readonly fast @hash 1:RO
 
 hvals 2 readonly @hash 1:RO,access
   Return all values of a hash.
-  since 2.0.0, O(N), N = fields of the hash
+  since 2.0.0, O(N), N = fields in the hash
   args key#0
   tips nondeterministic_output_order
 """,

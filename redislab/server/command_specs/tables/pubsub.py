@@ -10,18 +10,18 @@ TABLES = (
         "pubsub",
         """
 psubscribe -2 pubsub noscript loading stale
-  Receive what is published to channels that match patterns.
+  Subscribe to channels by glob pattern.
   since 2.0.0, O(N), N = this client's patterns
   args pattern{pattern:pattern}...
 
 publish 3 pubsub loading stale fast
   Send a message to a channel.
-  since 2.0.0, O(N+M), N = subscribers of the channel, M = patterns of everybody
+  since 2.0.0, O(N+M), N = subscribers of the channel, M = patterns across all clients
   args channel message
 
 pubsub -2
-  The PUBSUB family of commands.
-  since 2.8.0, That of the subcommand
+  Parent command for the PUBSUB subcommands.
+  since 2.8.0, Varies by subcommand
 
 pubsub|channels -2 pubsub loading stale
   List channels that have subscribers.
@@ -29,16 +29,16 @@ pubsub|channels -2 pubsub loading stale
   args [pattern:pattern]
 
 pubsub|help 2 loading stale
-  List the forms of PUBSUB.
+  Show usage for the PUBSUB subcommands.
   since 6.2.0, O(1)
 
 pubsub|numpat 2 pubsub loading stale
-  Count the distinct patterns subscribed to.
+  Count the distinct patterns that have subscribers.
   since 2.8.0, O(1)
 
 pubsub|numsub -2 pubsub loading stale
   Count the subscribers of channels.
-  since 2.8.0, O(N), N = channels asked about
+  since 2.8.0, O(N), N = channels requested
   args [channel]...
 
 pubsub|shardchannels -2 pubsub loading stale
@@ -48,12 +48,12 @@ pubsub|shardchannels -2 pubsub loading stale
 
 pubsub|shardnumsub -2 pubsub loading stale
   Count the subscribers of shard channels.
-  since 7.0.0, O(N), N = shard channels asked about
+  since 7.0.0, O(N), N = shard channels requested
   args [shardchannel]...
 
 punsubscribe -1 pubsub noscript loading stale
-  Leave patterns, or all of them.
-  since 2.0.0, O(N+M), N = this client's patterns, M = everybody's patterns
+  Unsubscribe from some or all patterns.
+  since 2.0.0, O(N+M), N = this client's patterns, M = patterns across all clients
   args [pattern:pattern]...
 
 spublish 3 pubsub loading stale fast 1:not_key
@@ -62,23 +62,23 @@ spublish 3 pubsub loading stale fast 1:not_key
   args shardchannel message
 
 ssubscribe -2 pubsub noscript loading stale 1..-1:not_key
-  Receive what is published to shard channels.
-  since 7.0.0, O(N), N = shard channels named
+  Subscribe to one or more shard channels.
+  since 7.0.0, O(N), N = shard channels given
   args shardchannel...
 
 subscribe -2 pubsub noscript loading stale
-  Receive what is published to channels.
-  since 2.0.0, O(N), N = channels named
+  Subscribe to one or more channels.
+  since 2.0.0, O(N), N = channels given
   args channel...
 
 sunsubscribe -1 pubsub noscript loading stale 1..-1:not_key
-  Leave shard channels, or all of them.
-  since 7.0.0, O(N), N = clients of the shard channel
+  Unsubscribe from some or all shard channels.
+  since 7.0.0, O(N), N = subscribers of the shard channel
   args [shardchannel]...
 
 unsubscribe -1 pubsub noscript loading stale
-  Leave channels, or all of them.
-  since 2.0.0, O(N), N = clients of the channel
+  Unsubscribe from some or all channels.
+  since 2.0.0, O(N), N = subscribers of the channel
   args [channel]...
 """,
     ),
@@ -91,7 +91,7 @@ discard 1 noscript loading stale fast allow_busy @transaction
 
 exec 1 noscript loading stale skip_slowlog @transaction
   Run the queued commands of a transaction.
-  since 1.2.0, That of the queued commands
+  since 1.2.0, The total cost of the queued commands
 
 multi 1 noscript loading stale fast allow_busy @transaction
   Begin a transaction: queue commands until EXEC.
@@ -102,7 +102,7 @@ unwatch 1 noscript loading stale fast allow_busy @transaction
   since 2.2.0, O(1)
 
 watch -2 noscript loading stale fast allow_busy @transaction 1..-1:RO
-  Let EXEC fail if one of the keys changes before it.
+  Watch keys so that EXEC aborts if any of them changes.
   since 2.2.0, O(1) per key
   args key#0...
 """,
@@ -112,48 +112,48 @@ watch -2 noscript loading stale fast allow_busy @transaction 1..-1:RO
         """
 eval -3 noscript stale skip_monitor no_mandatory_keys movablekeys @scripting 2#:RW,access,update
   Run a Lua script.
-  since 2.6.0, That of the script
+  since 2.6.0, Varies with the script
   args script numkeys:int [key#0]... [arg]...
   note 0 What a script does with its keys is unknown: taken as RW, update.
 
 eval_ro -3 readonly noscript stale skip_monitor no_mandatory_keys movablekeys @scripting
     2#:RO,access
-  Run a Lua script that only reads.
-  since 7.0.0, That of the script
+  Run a read-only Lua script.
+  since 7.0.0, Varies with the script
   args script numkeys:int [key#0]... [arg]...
   note 0 What a script does with its keys is unknown: taken as RO, access.
 
 evalsha -3 noscript stale skip_monitor no_mandatory_keys movablekeys @scripting
     2#:RW,access,update
-  Run a cached Lua script, named by its SHA1.
-  since 2.6.0, That of the script
+  Run a cached Lua script by its SHA1.
+  since 2.6.0, Varies with the script
   args sha1 numkeys:int [key#0]... [arg]...
 
 evalsha_ro -3 readonly noscript stale skip_monitor no_mandatory_keys movablekeys @scripting
     2#:RO,access
-  Run a cached Lua script that only reads.
-  since 7.0.0, That of the script
+  Run a cached, read-only Lua script by its SHA1.
+  since 7.0.0, Varies with the script
   args sha1 numkeys:int [key#0]... [arg]...
 
 fcall -3 noscript stale skip_monitor no_mandatory_keys movablekeys @scripting 2#:RW,access,update
-  Call a function of a loaded library.
-  since 7.0.0, That of the function
+  Call a function from a loaded library.
+  since 7.0.0, Varies with the function
   args function numkeys:int [key#0]... [arg]...
   note 0 What a function does with its keys is unknown: taken as RW, update.
 
 fcall_ro -3 readonly noscript stale skip_monitor no_mandatory_keys movablekeys @scripting
     2#:RO,access
-  Call a function that only reads.
-  since 7.0.0, That of the function
+  Call a read-only function.
+  since 7.0.0, Varies with the function
   args function numkeys:int [key#0]... [arg]...
   note 0 What a function does with its keys is unknown: taken as RO, access.
 
 function -2
-  The FUNCTION family of commands.
-  since 7.0.0, That of the subcommand
+  Parent command for the FUNCTION subcommands.
+  since 7.0.0, Varies by subcommand
 
 function|delete 3 write noscript @scripting
-  Remove a library with its functions.
+  Remove a library and all its functions.
   since 7.0.0, O(1)
   args library-name
   tips request_policy:all_shards response_policy:all_succeeded
@@ -169,7 +169,7 @@ function|flush -2 write noscript @scripting
   tips request_policy:all_shards response_policy:all_succeeded
 
 function|help 2 loading stale @scripting
-  List the forms of FUNCTION.
+  Show usage for the FUNCTION subcommands.
   since 7.0.0, O(1)
 
 function|kill 2 noscript allow_busy @scripting
@@ -184,8 +184,8 @@ function|list -2 noscript @scripting
   tips nondeterministic_output_order
 
 function|load -3 write denyoom noscript @scripting
-  Load a library from its source.
-  since 7.0.0, O(1), compiling aside
+  Load a library from source code.
+  since 7.0.0, O(1), excluding compilation
   args [REPLACE] function-code
   tips request_policy:all_shards response_policy:all_succeeded
 
@@ -201,17 +201,17 @@ function|stats 2 noscript allow_busy @scripting
   tips nondeterministic_output request_policy:all_shards response_policy:special
 
 script -2
-  The SCRIPT family of commands.
-  since 2.6.0, That of the subcommand
+  Parent command for the SCRIPT subcommands.
+  since 2.6.0, Varies by subcommand
 
 script|debug 3 noscript @scripting
-  Choose how the next script is debugged.
+  Set the Lua debugger mode for this connection.
   since 3.2.0, O(1)
   args mode<YES | SYNC | NO>
 
 script|exists -3 noscript @scripting
-  Tell which scripts are cached.
-  since 2.6.0, O(N), N = scripts asked about
+  Check which of the given SHA1 digests are in the script cache.
+  since 2.6.0, O(N), N = scripts requested
   args sha1...
   tips request_policy:all_shards response_policy:agg_logical_and
 
@@ -223,7 +223,7 @@ script|flush -2 noscript @scripting
   6.2.0 `ASYNC` and `SYNC`.
 
 script|help 2 loading stale @scripting
-  List the forms of SCRIPT.
+  Show usage for the SCRIPT subcommands.
   since 5.0.0, O(1)
 
 script|kill 2 noscript allow_busy @scripting
@@ -233,7 +233,7 @@ script|kill 2 noscript allow_busy @scripting
 
 script|load 3 noscript stale @scripting
   Cache a script and return its SHA1.
-  since 2.6.0, O(N), N = bytes of the script
+  since 2.6.0, O(N), N = script length
   args script
   tips request_policy:all_nodes response_policy:all_succeeded
 """,

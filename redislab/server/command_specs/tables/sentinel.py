@@ -28,26 +28,26 @@ TABLES = (
         "sentinel",
         """
 sentinel -2 admin
-  The SENTINEL family of commands.
-  since 2.8.4, That of the subcommand
+  Parent command for the SENTINEL subcommands.
+  since 2.8.4, Varies by subcommand
 
 sentinel|ckquorum 3 admin
-  Tell whether enough Sentinels are there for a failover.
+  Check whether enough Sentinels are reachable to authorize a failover.
   since 2.8.4
   args master-name
 
 sentinel|config -3 admin
-  Read or change the settings of the Sentinel as a whole.
+  Get or set global Sentinel parameters.
   since 6.2.0, O(1)
   args set_or_get<SET=set_param_value{parameter value}... | GET=parameter...>
 
 sentinel|debug -2 admin
-  Read or change the constants of its timing.
+  Get or set Sentinel's internal timing parameters.
   since 7.0.0, O(N), N = parameters
   args parameter_value{parameter value}...
 
 sentinel|failover 3 admin
-  Begin a failover without asking anybody.
+  Force a failover without agreement from other Sentinels.
   since 2.8.4
   args master-name
 
@@ -61,16 +61,16 @@ sentinel|get-master-addr-by-name 3 admin
   args master-name
 
 sentinel|help 2 loading stale
-  List the forms of SENTINEL.
+  Show usage for the SENTINEL subcommands.
   since 6.2.0, O(1)
 
 sentinel|info-cache -3 admin
-  Return the last INFO of masters and their replicas.
+  Return the most recent INFO replies from masters and their replicas.
   since 3.2.0, O(N), N = instances
   args nodename...
 
 sentinel|is-master-down-by-addr 6 admin
-  Say whether a master seems to be down, and vote.
+  Report whether a master is subjectively down, and vote if requested.
   since 2.8.4, O(1)
   args ip port:int current-epoch:int runid
 
@@ -80,24 +80,24 @@ sentinel|master 3 admin
   args master-name
 
 sentinel|masters 2 admin
-  Describe all masters that are watched.
+  Describe all monitored masters.
   since 2.8.4, O(N), N = masters
 
 sentinel|monitor 6 admin
-  Watch a master from now on.
+  Add a master to monitor.
   since 2.8.4, O(1)
   args name ip port:int quorum:int
 
 sentinel|myid 2 admin
-  Return the id of the Sentinel.
+  Return this Sentinel's ID.
   since 6.2.0, O(1)
 
 sentinel|pending-scripts 2 admin
-  List the scripts that run or wait to be run.
+  List running and queued scripts.
   since 2.8.4
 
 sentinel|remove 3 admin
-  Watch a master no longer.
+  Remove a master from monitoring.
   since 2.8.4, O(1)
   args master-name
 
@@ -107,28 +107,28 @@ sentinel|replicas 3 admin
   args master-name
 
 sentinel|reset 3 admin
-  Forget what was found out about masters.
+  Clear the state, replicas and Sentinels recorded for matching masters.
   since 2.8.4, O(N), N = masters
   args pattern:pattern
 
 sentinel|sentinels 3 admin
-  Describe the other Sentinels of a master.
+  Describe the other Sentinels that monitor a master.
   since 2.8.4, O(N), N = Sentinels
   args master-name
 
 sentinel|set -5 admin
-  Change the settings of a master.
+  Change the monitoring settings for a master.
   since 2.8.4, O(1)
   args master-name option_value{option value}...
 
 sentinel|simulate-failure -3 admin
-  End in the middle of the next failover.
+  Crash this Sentinel partway through the next failover, for testing.
   since 3.2.0
   args [mode<crash-after-election:pure-token | crash-after-promotion:pure-token
     | help:pure-token>]...
 
 sentinel|slaves 3 admin
-  Describe the replicas of a master (the older name).
+  Deprecated alias of SENTINEL REPLICAS.
   since 2.8.0, O(N), N = replicas
   args master-name
   gone 5.0.0 `SENTINEL REPLICAS`

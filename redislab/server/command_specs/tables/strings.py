@@ -10,17 +10,17 @@ TABLES = (
         "string",
         """
 append 3 write denyoom fast @string 1:RW,insert
-  Add to the end of a string.
-  since 2.0.0, O(1) amortized, as the free space doubles when a string grows
+  Append a value to a string.
+  since 2.0.0, O(1) amortized, since the buffer doubles when a string grows
   args key#0 value
 
 decr 2 write denyoom fast @string 1:RW,access,update
-  Subtract one.
+  Decrement a counter by one.
   since 1.0.0, O(1)
   args key#0
 
 decrby 3 write denyoom fast @string 1:RW,access,update
-  Subtract an integer.
+  Decrement a counter by an integer.
   since 1.0.0, O(1)
   args key#0 decrement:int
 
@@ -47,29 +47,29 @@ getrange 4 readonly @string 1:RO,access
   args key#0 start:int end:int
 
 getset 3 write denyoom fast @string 1:RW,access,update
-  Set a string and return the one before it.
+  Set a string and return its previous value.
   since 1.0.0, O(1)
   args key#0 value
   gone 6.2.0 `SET` and its `GET`
 
 incr 2 write denyoom fast @string 1:RW,access,update
-  Add one.
+  Increment a counter by one.
   since 1.0.0, O(1)
   args key#0
 
 incrby 3 write denyoom fast @string 1:RW,access,update
-  Add an integer.
+  Increment a counter by an integer.
   since 1.0.0, O(1)
   args key#0 increment:int
 
 incrbyfloat 3 write denyoom fast @string 1:RW,access,update
-  Add a floating-point number.
+  Increment a counter by a floating-point number.
   since 2.6.0, O(1)
   args key#0 increment:double
 
 lcs -3 readonly @string 1..1:RO,access
   Find the longest common subsequence of two strings.
-  since 7.0.0, O(N*M), N and M = the two lengths
+  since 7.0.0, O(N*M), N and M = lengths of the two strings
   args key1#0 key2#0 [LEN] [IDX] [MINMATCHLEN=len:int] [WITHMATCHLEN]
 
 mget -2 readonly fast @string 1..-1:RO,access
@@ -91,12 +91,12 @@ msetnx -3 write denyoom @string 1..-1/2:OW,insert
   tips request_policy:multi_shard response_policy:agg_min
 
 psetex 4 write denyoom @string 1:OW,update
-  Set a string that expires after some milliseconds.
+  Set a string with a TTL in milliseconds.
   since 2.6.0, O(1)
   args key#0 milliseconds:int value
 
 set -3 write denyoom @string 1:RW,access,update,variable_flags
-  Set a string, whatever the key held before.
+  Set a key to a string, overwriting any existing value.
   since 1.0.0, O(1)
   args key#0 value [condition@2.6.12<NX | XX>] [GET@6.2.0] [expiration<EX=seconds:int@2.6.12 |
     PX=milliseconds:int@2.6.12 | EXAT=unix-time-seconds:unix-time@6.2.0 |
@@ -108,7 +108,7 @@ set -3 write denyoom @string 1:RW,access,update,variable_flags
   7.0.0 `NX` together with `GET`.
 
 setex 4 write denyoom @string 1:OW,update
-  Set a string that expires after some seconds.
+  Set a string with a TTL in seconds.
   since 2.0.0, O(1)
   args key#0 seconds:int value
 
@@ -119,7 +119,7 @@ setnx 3 write denyoom fast @string 1:OW,insert
 
 setrange 4 write denyoom @string 1:RW,update
   Overwrite part of a string.
-  since 2.2.0, O(1) for short values, else O(M), M = length of the value
+  since 2.2.0, O(1) for short values, otherwise O(M), M = length of the value
   args key#0 offset:int value
 
 strlen 2 readonly fast @string 1:RO
@@ -128,7 +128,7 @@ strlen 2 readonly fast @string 1:RO
   args key#0
 
 substr 4 readonly @string 1:RO,access
-  Return part of a string (the older name).
+  Deprecated alias of GETRANGE.
   since 1.0.0, O(N), N = length of the reply; near O(1) when it is short
   args key#0 start:int end:int
   gone 2.0.0 `GETRANGE`
@@ -138,7 +138,7 @@ substr 4 readonly @string 1:RO,access
         "bitmap",
         """
 bitcount -2 readonly @bitmap 1:RO,access
-  Count the one bits of a string, or of a range of it.
+  Count the bits set to 1 in a string or a range of it.
   since 2.6.0, O(N)
   args key#0 [index{start:int end:int [index_unit@7.0.0<BYTE | BIT>]}]
   7.0.0 `BYTE` and `BIT`.
@@ -158,7 +158,7 @@ bitfield_ro -2 readonly fast @bitmap 1:RO,access
   args key#0 [GET=encoding_offset{encoding offset:int}]...+
 
 bitop -4 write denyoom @bitmap 2:OW,update 3..-1:RO,access
-  Combine strings bit by bit and store the result.
+  Apply a bitwise operation to strings and store the result.
   since 2.6.0, O(N)
   args operation destkey#0 key#1...
 
@@ -174,7 +174,7 @@ getbit 3 readonly fast @bitmap 1:RO,access
   args key#0 offset:int
 
 setbit 4 write denyoom @bitmap 1:RW,access,update
-  Write one bit and return what it was.
+  Set one bit and return its previous value.
   since 2.2.0, O(1)
   args key#0 offset:int value:int
 """,
@@ -183,29 +183,29 @@ setbit 4 write denyoom @bitmap 1:RW,access,update
         "hyperloglog",
         """
 pfadd -2 write denyoom fast @hyperloglog 1:RW,insert
-  Count elements in a HyperLogLog.
+  Add elements to a HyperLogLog.
   since 2.8.9, O(1) per element
   args key#0 [element]...
 
 pfcount -2 readonly @hyperloglog 1..-1:RW,access
   Estimate how many distinct elements were added.
-  since 2.8.9, O(1) for one key, O(N) with a high constant for N keys
+  since 2.8.9, O(1) for one key, O(N) with a large constant factor for N keys
   args key#0...
   note 0 RW, as the cached estimate may be stored.
 
 pfdebug 3 write denyoom admin @hyperloglog 2:RW,access
-  Look inside a HyperLogLog.
+  Inspect a HyperLogLog's internal representation.
   since 2.8.9, N/A
   args subcommand key#0
   system
 
 pfmerge -2 write denyoom @hyperloglog 1:RW,access,insert 2..-1:RO,access
-  Unite HyperLogLogs into one.
-  since 2.8.9, O(N), N = HyperLogLogs, with a high constant
+  Merge several HyperLogLogs into a destination key.
+  since 2.8.9, O(N), N = HyperLogLogs, with a large constant factor
   args destkey#0 sourcekey#1...
 
 pfselftest 1 admin @hyperloglog
-  Test the HyperLogLog code itself.
+  Run the HyperLogLog self-test.
   since 2.8.9, N/A
   system
 """,
