@@ -1,4 +1,4 @@
-"""Sheet 6, second edition: every outcome is equally likely, and oversizing earns nothing."""
+"""Questions of sheet 6 (choosing a mode), edition 2: even odds, and no points for oversizing."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 4, second edition: personal key names, wider ranges, and partial credit."""
+"""Sheet 4 (Cluster) questions, edition 2: personal keys, wider ranges, and partial credit."""
 
 from __future__ import annotations
 

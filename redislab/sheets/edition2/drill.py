@@ -1,4 +1,4 @@
-"""The drill of sheet 3, second edition: three replicas, so that a guess is usually wrong."""
+"""Sheet 3's manual failover drill, edition 2: three replicas, so a guess is usually wrong."""
 
 from __future__ import annotations
 

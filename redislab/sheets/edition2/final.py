@@ -1,4 +1,4 @@
-"""The final sheet, second edition: partial credit for the program and the configuration."""
+"""Final sheet's retry and durability questions, edition 2: both give partial credit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 1, second edition: the cache's configuration is scored by requirement."""
+"""Questions of sheet 1 (one server), edition 2: the cache config is scored by requirement."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 2, second edition: guesses earn nothing, and the basket must be in Redis."""
+"""Questions of sheet 2 (replication), edition 2: guesses earn nothing; writes must reach Redis."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 3, second edition: wider ranges, trials that follow the text, and partial credit."""
+"""Questions of sheet 3 (Sentinel), edition 2: wider ranges, trials as worded, partial credit."""
 
 from __future__ import annotations
 

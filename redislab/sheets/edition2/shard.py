@@ -1,4 +1,4 @@
-"""Sheet 5, second edition: wider ranges, no ties on the ring, and partial credit for the pool."""
+"""Questions of sheet 5 (sharding), edition 2: wider ranges, no ring ties, partial credit."""
 
 from __future__ import annotations
 

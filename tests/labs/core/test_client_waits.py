@@ -38,7 +38,7 @@ def result(lab, value):
 
 
 @pytest.mark.parametrize("make", LABS)
-@pytest.mark.usefixtures("early_check")
+@pytest.mark.usefixtures("short_lock_check_interval")
 def test_locks_wait_in_virtual_time_on_every_client(make):
     with make() as lab:
         for kind in KINDS:
@@ -59,7 +59,7 @@ def test_locks_wait_in_virtual_time_on_every_client(make):
 
 
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
-@pytest.mark.usefixtures("early_check")
+@pytest.mark.usefixtures("short_lock_check_interval")
 def test_scheduled_release_ends_a_lock_wait(make):
     pytest.importorskip("lupa")
     with make() as lab:
@@ -97,7 +97,7 @@ def test_a_lock_that_expires_too_late_is_a_deadlock(lab, options):
     assert lab.now < 400
 
 
-@pytest.mark.usefixtures("early_check")
+@pytest.mark.usefixtures("short_lock_check_interval")
 def test_running_writer_does_not_hide_a_deadlock():
     with SentinelLab() as lab:
         lab.writer(rate=1)
@@ -107,7 +107,7 @@ def test_running_writer_does_not_hide_a_deadlock():
         assert lab.now < 60
 
 
-@pytest.mark.usefixtures("early_check")
+@pytest.mark.usefixtures("short_lock_check_interval")
 def test_asyncio_lock_wait_is_a_deadlock_only_if_nothing_can_end_it(lab):
     client = lab.async_client()
 

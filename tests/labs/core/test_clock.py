@@ -162,7 +162,7 @@ def test_busy_wait_on_the_clock_terminates(lab):
 
 
 def test_coroutines_read_the_clock_but_cannot_block_it(lab, monkeypatch):
-    monkeypatch.setattr("redislab.worlds.sim.clock.SPIN_READS_HOPELESS", 5000)
+    monkeypatch.setattr("redislab.worlds.sim.clock.SPIN_READS_DEADLOCK", 5000)
 
     async def measure():
         began = time.time()

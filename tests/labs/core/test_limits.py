@@ -42,7 +42,7 @@ def no_starts(monkeypatch):
 
 
 @pytest.mark.parametrize("make", LABS)
-@pytest.mark.usefixtures("no_starts")
+@pytest.mark.usefixtures("forbid_node_starts")
 def test_every_number_of_every_lab_has_a_limit(make):
     names = [*numeric_parameters(make, "int"), *numeric_parameters(make, "float")]
     names.remove("seed")
@@ -62,7 +62,7 @@ def test_every_number_of_every_lab_has_a_limit(make):
         (StackLab, {"shards": 50, "sentinels": 50}, "use fewer Sentinels"),
     ],
 )
-@pytest.mark.usefixtures("no_starts")
+@pytest.mark.usefixtures("forbid_node_starts")
 def test_total_node_and_sentinel_counts_are_limited(make, sizes, message):
     with pytest.raises(ValueError, match=message):
         make(**sizes)

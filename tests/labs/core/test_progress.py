@@ -51,7 +51,7 @@ def sleep_on_the_clock(lab, seconds=60):
         (SingleLab, lambda _: ClusterLab().close(), r"starting ClusterLab, \d nodes up"),
     ],
 )
-@pytest.mark.usefixtures("at_once")
+@pytest.mark.usefixtures("immediate_progress")
 def test_terminal_gets_one_progress_line_that_is_erased(make, action, text):
     with make() as lab:
         shown = capture_stderr(Terminal(), lambda: action(lab))
@@ -61,7 +61,7 @@ def test_terminal_gets_one_progress_line_that_is_erased(make, action, text):
     assert last == " " * max(map(len, lines))
 
 
-@pytest.mark.usefixtures("at_once")
+@pytest.mark.usefixtures("immediate_progress")
 def test_pipe_gets_no_progress_output():
     with SingleLab() as lab:
         assert capture_stderr(io.StringIO(), lambda: lab.run_for(60)) == ""
@@ -103,7 +103,7 @@ def test_only_an_interactive_notebook_shows_progress():
     assert texts[-1] == ""
 
 
-@pytest.mark.usefixtures("at_once")
+@pytest.mark.usefixtures("immediate_progress")
 def test_a_scenario_shows_progress_while_no_time_passes():
     polls = Action(0, "look", times=500, every=1e-9)
     scenario = Scenario(seconds=1, actions=(Action(0, "kill", "redis-6379"), polls), lab="single")

@@ -67,7 +67,7 @@ def test_non_regular_files_are_skipped(tmp_path):
 def test_constantly_changing_files_raise_an_error(tmp_path, monkeypatch):
     (tmp_path / "a").touch()
     monkeypatch.setattr(Path, "lstat", lambda path: path.with_name("gone").stat())
-    monkeypatch.setattr(datafiles, "TRIES_MAX", 3)
+    monkeypatch.setattr(datafiles, "READ_ATTEMPTS_MAX", 3)
     with pytest.raises(WorldError, match="change faster than they can be read"):
         read_files(tmp_path, ())
 
