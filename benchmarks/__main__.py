@@ -22,12 +22,12 @@ from benchmarks.rdb import rdb_rows
 from benchmarks.replication import replication_rows
 from benchmarks.report import describe_run, write_report
 from benchmarks.ring import ring_rows
-from benchmarks.rows import ROWS as SERVER_ROWS
+from benchmarks.rows import SERVER_BENCHMARKS as SERVER_ROWS
 from benchmarks.rows import Plan, Row
 from benchmarks.sentinel import sentinel_rows, sentinel_sim_rows
 from benchmarks.servers import MissingError
 
-ROWS = {
+BENCHMARKS = {
     **SERVER_ROWS,
     "eviction": eviction_rows,
     "rdb": rdb_rows,
@@ -48,15 +48,17 @@ ROWS = {
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
-    parser.add_argument("what", nargs="*", metavar="ROWS", help=f"{', '.join(ROWS)} (default: all)")
+    parser.add_argument(
+        "what", nargs="*", metavar="ROWS", help=f"{', '.join(BENCHMARKS)} (default: all)"
+    )
     parser.add_argument("--quick", action="store_true", help="fewer tests, requests and rounds")
     parser.add_argument("--rounds", type=int, help="measurements per result (default 5)")
     parser.add_argument("--requests", type=int, help="requests per measurement (default 100000)")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results as JSON")
     options = parser.parse_args()
     for name in options.what:
-        if name not in ROWS:
-            parser.error(f"unknown benchmark {name!r}; choose from {', '.join(ROWS)}")
+        if name not in BENCHMARKS:
+            parser.error(f"unknown benchmark {name!r}; choose from {', '.join(BENCHMARKS)}")
     plan = Plan(
         rounds=options.rounds or (3 if options.quick else 5),
         requests=options.requests or (20_000 if options.quick else 100_000),
@@ -69,9 +71,9 @@ def main() -> int:
     print(f"{'benchmark':<44} {'measured':>12} {'target':>12}  reached")
     run = describe_run("benchmarks")
     rows, not_measured = [], {}
-    for name in options.what or ROWS:
+    for name in options.what or BENCHMARKS:
         try:
-            for row in ROWS[name](plan):
+            for row in BENCHMARKS[name](plan):
                 rows.append({"group": name, **asdict(row), "reached": row.reached})
                 print_row(row)
         except (MissingError, subprocess.SubprocessError, OSError) as error:

@@ -23,7 +23,7 @@ from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 from redislab.cluster.slots import key_slot
 
 MASTERS = 3
-SLOTS = 1000
+RESHARD_SLOTS = 1000
 KEYS_PER_SLOT = 100
 WAIT_S = 60.0
 # With --cluster, redis-benchmark notices that it has finished only at the next quarter second. A
@@ -48,7 +48,7 @@ def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
             port, _ = stack.enter_context(start(*options))  # type: ignore[arg-type,attr-defined]
             ports.append(port)
         addresses = [f"{servers.HOST}:{port}" for port in ports]
-        _cli_cluster("create", *addresses, "--cluster-yes")
+        _run_cluster_cli("create", *addresses, "--cluster-yes")
         deadline = time.monotonic() + WAIT_S
         while not all(_is_cluster_ok(port) for port in ports):
             if time.monotonic() > deadline:
@@ -57,7 +57,7 @@ def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
         yield ports
 
 
-def _cli_cluster(*words: str) -> None:
+def _run_cluster_cli(*words: str) -> None:
     argv = [servers.find_program("redis-cli"), "--cluster", *words]
     subprocess.run(argv, check=True, capture_output=True, timeout=600)
 
@@ -111,7 +111,7 @@ def load_rows(plan: Plan) -> Iterator[Row]:
 
 def reshard_row(plan: Plan) -> Row:
     """Time `redis-cli --cluster reshard`, back and forth between two masters."""
-    slots = SLOTS // 10 if plan.quick else SLOTS
+    slots = RESHARD_SLOTS // 10 if plan.quick else RESHARD_SLOTS
     with _cluster(servers.ours) as ours, _cluster(servers.real) as real:
         moves = []
         for ports in (ours, real):
@@ -152,7 +152,7 @@ def _make_reshard_timer(ports: list[int], slots: int) -> Callable[[], float]:
         endpoints = ("--cluster-from", source, "--cluster-to", target)
         began = time.perf_counter()
         amount = ("--cluster-slots", str(slots), "--cluster-yes")
-        _cli_cluster("reshard", f"{servers.HOST}:{ports[0]}", *endpoints, *amount)
+        _run_cluster_cli("reshard", f"{servers.HOST}:{ports[0]}", *endpoints, *amount)
         return time.perf_counter() - began
 
     return move

@@ -25,11 +25,11 @@ from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.writer import ClusterWriter
 
 ROUNDS = 10
-TIMEOUT_MS = 2000
+NODE_TIMEOUT_MS = 2000
 WRITES_PER_SECOND = 50.0
 WAIT_S = 120.0
 POLL_S = 0.1
-WARM_UP = """
+WARM_UP_CODE = """
 import time
 from redislab.labs.cluster.lab import ClusterLab
 with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measured
@@ -37,12 +37,12 @@ with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measure
     lab.run_for(1)
 began = time.process_time()
 """
-SIM_LAB = f"""{WARM_UP}
+SIM_STARTUP_CODE = f"""{WARM_UP_CODE}
 with ClusterLab(seed={{seed}}) as lab:
     print(time.process_time() - began)
     assert lab.snapshot().settled
 """
-SIM_FAILOVER = f"""{WARM_UP}
+SIM_FAILOVER_CODE = f"""{WARM_UP_CODE}
 with ClusterLab(seed={{seed}}) as lab:
     old = lab.masters[0]
     writer = lab.writer(rate=10)
@@ -53,7 +53,7 @@ with ClusterLab(seed={{seed}}) as lab:
         assert lab.now < 600
     print(time.process_time() - began)
 """
-SIM_IDLE = f"""{WARM_UP}
+SIM_IDLE_CODE = f"""{WARM_UP_CODE}
 with ClusterLab(seed={{seed}}, masters=15) as lab:
     began = time.process_time()
     lab.run_for(60)
@@ -64,11 +64,11 @@ with ClusterLab(seed={{seed}}, masters=15) as lab:
 def cluster_sim_rows(plan: Plan) -> Iterator[Row]:
     """Measure the start, a failover and the idle speed of cluster labs in `sim`."""
     seeds = range(plan.rounds)
-    startup = median(_run_script(SIM_LAB, seed) for seed in seeds)
+    startup = median(_run_script(SIM_STARTUP_CODE, seed) for seed in seeds)
     yield Row("6 nodes in sim, start to convergence", startup, 0.5, "at most", "s cpu")
-    failover = median(_run_script(SIM_FAILOVER, seed) for seed in seeds)
+    failover = median(_run_script(SIM_FAILOVER_CODE, seed) for seed in seeds)
     yield Row("failover in sim, 15 s node timeout", failover, 0.3, "at most", "s cpu")
-    idle_speed = _run_script(SIM_IDLE, 0)
+    idle_speed = _run_script(SIM_IDLE_CODE, 0)
     yield Row("30 idle nodes in sim", idle_speed, 10.0, "at least", "s/s cpu")
 
 
@@ -118,7 +118,7 @@ def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     with ExitStack() as stack:
         testbeds = []
         for world in ("live", "redis"):
-            lab = stack.enter_context(ClusterLab(world=world, node_timeout_ms=TIMEOUT_MS))
+            lab = stack.enter_context(ClusterLab(world=world, node_timeout_ms=NODE_TIMEOUT_MS))
             testbeds.append(_FailoverTestbed(lab, lab.writer(rate=WRITES_PER_SECOND)))
         random = Random(1)
         for number in range(rounds):

@@ -2,7 +2,7 @@
 
 A cache-aside client reads keys and writes those that it missed, with values of 20 to 5,000 bytes.
 The LRU clock counts seconds, so the pace matters: the real servers get the requests spread over
-`SECONDS`, and ours gets them in a simulation at the same moments. Redis has overhead that we don't
+`TRACE_SECONDS`, and ours gets them in a simulation at the same moments. Redis has overhead that we don't
 model, so our limit is adjusted until both hold the same number of keys.
 """
 
@@ -24,14 +24,14 @@ from benchmarks import servers
 from benchmarks.rows import Plan, Row
 from redislab import SingleLab
 
-POLICIES = (
+EVICTION_POLICIES = (
     *("allkeys-lru", "allkeys-lfu", "allkeys-random"),
     *("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "noeviction"),
 )
-SIZES = (20, 100, 100, 300, 1000, 5000)
+VALUE_SIZES = (20, 100, 100, 300, 1000, 5000)
 CACHE_BYTES = 2_500_000
-SECONDS = 20.0
-BATCH = 50
+TRACE_SECONDS = 20.0
+BATCH_SIZE = 50
 FILL_KEYS = 300_000
 
 
@@ -55,7 +55,7 @@ class Cache:
         for key, value in zip(keys, self.client.mget(keys), strict=True):
             self.reads += 1
             if value is None:
-                pipe.set(key, b"x" * SIZES[crc32(key) % len(SIZES)], ex=3600)
+                pipe.set(key, b"x" * VALUE_SIZES[crc32(key) % len(VALUE_SIZES)], ex=3600)
             else:
                 self.hits += 1
         self.sizes.append(pipe.dbsize().execute(raise_on_error=False)[-1])
@@ -80,12 +80,12 @@ def eviction_rows(plan: Plan) -> Iterator[Row]:
 def hit_rate_rows(trace: Sequence[int]) -> Iterator[Row]:
     """Yield a row for each eviction policy, given a trace of key numbers."""
     keys = [b"key:%d" % number for number in trace]
-    batches = [keys[at : at + BATCH] for at in range(0, len(keys), BATCH)]
-    real, moments = _run_real(batches)
+    batches = [keys[at : at + BATCH_SIZE] for at in range(0, len(keys), BATCH_SIZE)]
+    real, moments = _replay_on_real_redis(batches)
     for policy, theirs in real.items():
         room = float(CACHE_BYTES)
         for _ in range(3):
-            ours = _run_ours(policy, room, batches, moments)
+            ours = _replay_in_sim(policy, room, batches, moments)
             if abs(ours.resident / theirs.resident - 1) < 0.01:
                 break
             room *= theirs.resident / ours.resident
@@ -103,23 +103,25 @@ def fill_row(plan: Plan) -> Row:
     return Row("filling with a high maxmemory vs. no limit", median(ratios), 1.2, "at most")
 
 
-def _run_real(batches: list[list[bytes]]) -> tuple[dict[str, Cache], list[float]]:
+def _replay_on_real_redis(batches: list[list[bytes]]) -> tuple[dict[str, Cache], list[float]]:
     with contextlib.ExitStack() as stack:
         caches = {}
-        for policy in POLICIES:
+        for policy in EVICTION_POLICIES:
             port, _ = stack.enter_context(servers.real("--latency-tracking", "no"))
             caches[policy] = Cache(stack.enter_context(redis.Redis(servers.HOST, port)))
             caches[policy].set_memory_limit(policy, CACHE_BYTES)
         began, moments = time.monotonic(), []
         for number, batch in enumerate(batches):
-            time.sleep(max(began + SECONDS * number / len(batches) - time.monotonic(), 0))
+            time.sleep(max(began + TRACE_SECONDS * number / len(batches) - time.monotonic(), 0))
             moments.append(time.monotonic() - began)
             for cache in caches.values():
                 cache.request(batch)
         return caches, moments
 
 
-def _run_ours(policy: str, room: float, batches: list[list[bytes]], moments: list[float]) -> Cache:
+def _replay_in_sim(
+    policy: str, room: float, batches: list[list[bytes]], moments: list[float]
+) -> Cache:
     with SingleLab(world="sim") as lab:
         cache = Cache(lab.client())
         cache.set_memory_limit(policy, room)

@@ -28,14 +28,22 @@ from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, Number, Program
 from redislab.sheets.seeds import seed_of
 
-STUDENTS = 100
-SHEET = "3"
-SECONDS_MAX = 600
-KEY = "an invented course"
+STUDENT_COUNT = 100
+SHEET_NAME = "3"
+TARGET_SECONDS = 600
+COURSE_KEY = "an invented course"
 
 # In every group of 20 students, the first ones play these parts, and the rest hand in one notebook.
-ROLES = ("all right", "copier", "two versions", "nothing", "nested zip", "one notebook", "damaged")
-GROUP = 20
+STUDENT_ROLES = (
+    "all right",
+    "copier",
+    "two versions",
+    "nothing",
+    "nested zip",
+    "one notebook",
+    "damaged",
+)
+GROUP_SIZE = 20
 
 # 11 and 13 are coprime, so the first 143 students have different names.
 FIRST_NAMES = (
@@ -52,7 +60,7 @@ Points = Mapping[str, float | None]
 
 
 @dataclass(frozen=True)
-class Outcome:
+class GradingResult:
     expected: Points
     found: Points
     seconds: float
@@ -69,15 +77,15 @@ class Outcome:
 
 
 def grading_rows(plan: Plan) -> Iterator[Row]:
-    students = GROUP if plan.quick else STUDENTS
+    students = GROUP_SIZE if plan.quick else STUDENT_COUNT
     with tempfile.TemporaryDirectory(prefix="redislab-class-") as folder:
-        outcome = run(Path(folder), students, SHEET)
-    yield Row(f"grading a class of {students}", outcome.seconds, SECONDS_MAX, "at most", "s")
+        outcome = run(Path(folder), students, SHEET_NAME)
+    yield Row(f"grading a class of {students}", outcome.seconds, TARGET_SECONDS, "at most", "s")
     wrong = outcome.mismatches
     yield Row("grades that differ from the plan", len(wrong), 0, "at most", "", "; ".join(wrong))
 
 
-def run(folder: Path, students: int, sheet: str) -> Outcome:
+def run(folder: Path, students: int, sheet: str) -> GradingResult:
     """Generate a class in `folder`, grade it with the real command, and read the gradebook."""
     expected = generate_class(folder, students, sheet)
     command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
@@ -86,16 +94,16 @@ def run(folder: Path, students: int, sheet: str) -> Outcome:
     done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
     seconds = time.perf_counter() - start
     with (folder / "import.csv").open(encoding="utf-8-sig", newline="") as file:
-        cells = {row["ID number"]: row[_column(sheet)] for row in csv.DictReader(file)}
+        cells = {row["ID number"]: row[_gradebook_column(sheet)] for row in csv.DictReader(file)}
     found = {student: None if cell in {"", "-"} else float(cell) for student, cell in cells.items()}
-    return Outcome(expected, found, seconds, done.stdout.decode(errors="replace"))
+    return GradingResult(expected, found, seconds, done.stdout.decode(errors="replace"))
 
 
 def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
     """Write course.key, roster.csv and download.zip, and return the grades that they deserve."""
     rng = random.Random(students)
     heading = ["First name", "Last name", "ID number", "Institution", "Department", "Email address"]
-    roster = [[*heading, _column(sheet_name), "Last downloaded from this course"]]
+    roster = [[*heading, _gradebook_column(sheet_name), "Last downloaded from this course"]]
     download: dict[str, bytes] = {}
     expected: dict[str, float | None] = {}
     copied = b""
@@ -105,8 +113,12 @@ def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
         roster.append([first, last, student, "", "", f"s{number}@example.edu", "-", "1766698000"])
         name = unicodedata.normalize("NFD" if number % 2 else "NFC", f"{first} {last}")
         prefix = f"{name}_{501 + number}_assignsubmission_file/"
-        role = ROLES[number % GROUP] if number % GROUP < len(ROLES) else "one notebook"
-        sheet = Sheet(sheet_name, student=student, seed=seed_of(KEY, sheet_name, student))
+        role = (
+            STUDENT_ROLES[number % GROUP_SIZE]
+            if number % GROUP_SIZE < len(STUDENT_ROLES)
+            else "one notebook"
+        )
+        sheet = Sheet(sheet_name, student=student, seed=seed_of(COURSE_KEY, sheet_name, student))
         if role == "nothing":
             expected[student] = 0
         elif role == "copier":
@@ -127,14 +139,14 @@ def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
                 )
             else:
                 download[f"{prefix}sheet.ipynb"] = data
-    (folder / "course.key").write_text(KEY, encoding="utf-8")
+    (folder / "course.key").write_text(COURSE_KEY, encoding="utf-8")
     with (folder / "roster.csv").open("w", encoding="utf-8", newline="") as file:
         csv.writer(file).writerows(roster)
     (folder / "download.zip").write_bytes(_zipped(download))
     return expected
 
 
-def _column(sheet: str) -> str:
+def _gradebook_column(sheet: str) -> str:
     return f"Assignment: {find_sheet(sheet).label} (Real)"
 
 
@@ -178,8 +190,8 @@ def _zipped(files: Mapping[str, bytes]) -> bytes:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.grading", description=__doc__)
-    parser.add_argument("--students", type=int, default=STUDENTS, help="default %(default)s")
-    parser.add_argument("--sheet", default=SHEET, help="default %(default)s")
+    parser.add_argument("--students", type=int, default=STUDENT_COUNT, help="default %(default)s")
+    parser.add_argument("--sheet", default=SHEET_NAME, help="default %(default)s")
     parser.add_argument("--keep", type=Path, metavar="DIR", help="keep all files in DIR")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="redislab-class-") as scratch:

@@ -41,7 +41,7 @@ from benchmarks.rows import Plan, Row
 from benchmarks.servers import MissingError
 from book.tools.lessons import lessons
 
-SECONDS_MAX = 60
+TARGET_SECONDS = 60
 
 MARK_LAST_CELL_JS = """
 const last = [...document.querySelectorAll('.cell:not(.lab-answer) .lab-cell-bar')].at(-1);
@@ -60,7 +60,7 @@ def lesson_rows(plan: Plan) -> Iterator[Row]:
             seconds = median(
                 _time_lesson(f"{origin}{lesson.name}.html") for _ in range(plan.rounds)
             )
-            yield Row(f"lesson {lesson.path.stem}", seconds, SECONDS_MAX, "at most", "s")
+            yield Row(f"lesson {lesson.path.stem}", seconds, TARGET_SECONDS, "at most", "s")
 
 
 def _time_lesson(address: str) -> float:

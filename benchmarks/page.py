@@ -28,8 +28,8 @@ SITE = Path(os.environ.get("REDISLAB_SITE", "_build/html"))
 WELCOME_PAGE, LESSON_PAGE = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
 MB = 1_000_000
 WAIT_SECONDS = 120
-FLAGS = ("--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-sync")
-ADDITIONS = 5_000_000
+CHROMIUM_FLAGS = ("--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-sync")
+BASELINE_LOOP_ITERATIONS = 5_000_000
 
 # Clicks a button, and returns the milliseconds until the page is drawn with a condition true.
 TIME_CLICK_JS = """
@@ -62,9 +62,7 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     """Measure cold and warm starts, click latency, simulation speed, and download sizes."""
     manifest = built_labs()
     rounds = 3 if plan.quick else ROUNDS
-    loop = (
-        f"{ADDITIONS // MB} million additions here: {median(additions() for _ in range(5)):.2f} s"
-    )
+    loop = f"{BASELINE_LOOP_ITERATIONS // MB} million additions here: {median(additions() for _ in range(5)):.2f} s"
     found = [_visit() for _ in range(rounds)]
 
     def median_of(name: str) -> float:
@@ -103,7 +101,7 @@ def built_labs() -> Any:
 def additions() -> float:
     """Time a plain Python loop, as a baseline for comparing machines."""
     began, total = time.perf_counter(), 0
-    for number in range(ADDITIONS):
+    for number in range(BASELINE_LOOP_ITERATIONS):
         total += number
     return time.perf_counter() - began
 
@@ -153,7 +151,7 @@ def browser_session() -> Iterator[Any]:
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
         options = webdriver.ChromeOptions()
         options.binary_location = program
-        for flag in (*FLAGS, f"--user-data-dir={profile}"):
+        for flag in (*CHROMIUM_FLAGS, f"--user-data-dir={profile}"):
             options.add_argument(flag)
         browser = webdriver.Chrome(options=options, service=Service(driver))
         browser.set_script_timeout(WAIT_SECONDS)

@@ -20,10 +20,10 @@ import redis
 from benchmarks import servers
 from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 
-KEYS = 500_000
-EVERYSEC = ("--appendonly", "yes", "--appendfsync", "everysec")
-NO_REWRITE = ("--auto-aof-rewrite-percentage", "0")
-STALL_MS = 20.0
+KEY_COUNT = 500_000
+AOF_EVERYSEC_OPTIONS = ("--appendonly", "yes", "--appendfsync", "everysec")
+NO_REWRITE_OPTIONS = ("--auto-aof-rewrite-percentage", "0")
+STALL_TARGET_MS = 20.0
 # Sends PINGs until its standard input closes, then prints the longest latency in milliseconds.
 PROBE_CODE = """
 import select, socket, sys, time
@@ -51,10 +51,12 @@ def everysec_row(plan: Plan) -> Row:
     with ExitStack() as stack:
         folders = [stack.enter_context(tempfile.TemporaryDirectory()) for _ in range(2)]
         plain, _ = stack.enter_context(servers.ours())
-        logged, _ = stack.enter_context(servers.ours("--dir", folders[0], *EVERYSEC, *NO_REWRITE))
+        logged, _ = stack.enter_context(
+            servers.ours("--dir", folders[0], *AOF_EVERYSEC_OPTIONS, *NO_REWRITE_OPTIONS)
+        )
         real_plain, _ = stack.enter_context(servers.real())
         real_logged, _ = stack.enter_context(
-            servers.real("--dir", folders[1], *EVERYSEC, *NO_REWRITE)
+            servers.real("--dir", folders[1], *AOF_EVERYSEC_OPTIONS, *NO_REWRITE_OPTIONS)
         )
         mine = interleaved_medians(
             plan,
@@ -71,11 +73,13 @@ def everysec_row(plan: Plan) -> Row:
 
 
 def stall_rows(plan: Plan) -> Iterator[Row]:
-    keys = KEYS // 5 if plan.quick else KEYS
+    keys = KEY_COUNT // 5 if plan.quick else KEY_COUNT
     rounds = 1 if plan.quick else plan.rounds
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
-        port, _ = stack.enter_context(servers.ours("--dir", folder, *EVERYSEC, *NO_REWRITE))
+        port, _ = stack.enter_context(
+            servers.ours("--dir", folder, *AOF_EVERYSEC_OPTIONS, *NO_REWRITE_OPTIONS)
+        )
         client = stack.enter_context(redis.Redis(port=port, socket_timeout=120))
         fill(client, keys)
         time.sleep(2)
@@ -92,7 +96,7 @@ def stall_rows(plan: Plan) -> Iterator[Row]:
             yield Row(
                 f"longest PING during {command}, {keys} keys",
                 median(stalls),
-                STALL_MS,
+                STALL_TARGET_MS,
                 "at most",
                 "ms",
                 f"{', '.join(f'{each:.1f}' for each in stalls)}; idle {idle:.1f}; {took:.1f} s",

@@ -22,13 +22,13 @@ from benchmarks.rows import Plan, Row, redis_benchmark
 from benchmarks.servers import HOST, MissingError, find_program, real
 from redislab.worlds.real.ports import free_port
 
-SERVERS = 3
+SERVER_COUNT = 3
 KEYSPACE = 100_000
-PIPELINE = 16
+PIPELINE_DEPTH = 16
 START_TIMEOUT_S = 20.0
-PINGS = 20_000
+LATENCY_REQUESTS = 20_000
 WARM_UP_REQUESTS = 1000
-CONFIG = """\
+NUTCRACKER_CONFIG = """\
 alpha:
   listen: {host}:{port}
   hash: fnv1a_64
@@ -57,7 +57,7 @@ class Testbed:
 def proxy_rows(plan: Plan) -> Iterator[Row]:
     """Measure throughput with and without pipelining, and the added latency."""
     with _testbed() as testbed:
-        for pipeline, floor in ((1, 0.8), (PIPELINE, 0.4)):
+        for pipeline, floor in ((1, 0.8), (PIPELINE_DEPTH, 0.4)):
             for test in ("set", "get"):
                 yield throughput_row(plan, testbed, test, pipeline, floor)
         yield latency_row(plan, testbed)
@@ -88,7 +88,9 @@ def latency_row(plan: Plan, testbed: Testbed) -> Row:
 
 
 def _p99_us(port: int) -> float:
-    requests = [b"*2\r\n$3\r\nGET\r\n$8\r\nkey:%04d\r\n" % (n % 1000) for n in range(PINGS)]
+    requests = [
+        b"*2\r\n$3\r\nGET\r\n$8\r\nkey:%04d\r\n" % (n % 1000) for n in range(LATENCY_REQUESTS)
+    ]
     latencies = []
     with socket.create_connection((HOST, port)) as client:
         client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -105,22 +107,22 @@ def _p99_us(port: int) -> float:
 def _testbed() -> Iterator[Testbed]:
     """Start three real servers with both proxies in front of them."""
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(real())[0] for _ in range(SERVERS)]
+        servers = [stack.enter_context(real())[0] for _ in range(SERVER_COUNT)]
         ours = (sys.executable, "-m", "redislab", "proxy")
         ports = [
-            stack.enter_context(_proxy(argv, servers))
+            stack.enter_context(_run_proxy(argv, servers))
             for argv in (ours, (find_program("nutcracker"),))
         ]
         yield Testbed(*ports, servers[0])
 
 
 @contextlib.contextmanager
-def _proxy(argv: tuple[str, ...], servers: list[int]) -> Iterator[int]:
+def _run_proxy(argv: tuple[str, ...], servers: list[int]) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="redislab-bench-") as folder:
         port = free_port()
         lines = "".join(f"   - {HOST}:{server}:1\n" for server in servers)
         file = Path(folder) / "nutcracker.yml"
-        file.write_text(CONFIG.format(host=HOST, port=port) + lines)
+        file.write_text(NUTCRACKER_CONFIG.format(host=HOST, port=port) + lines)
         words = ["-c", str(file), "-o", f"{folder}/log", "-p", f"{folder}/pid", "-a", HOST]
         process = subprocess.Popen([*argv, *words, "-s", str(free_port())])
         try:

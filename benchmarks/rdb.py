@@ -27,14 +27,14 @@ from benchmarks.rows import Plan, Row, interleaved_medians
 FILE_BYTES = 100_000_000
 BYTES_PER_KEY = 210  # in the file, for the mix of keys below
 SNAPSHOT_KEYS = 500_000
-WORDS = (
+FILLER_WORDS = (
     b"lorem ipsum dolor sit amet consectetur adipiscing elit sed do eiusmod tempor incididunt ut "
     b"labore et dolore magna aliqua"
 ).split()
 
 # Script prefixes that require or prevent LZF decompression in C.
-WITH_C = "import lzf\n"
-WITHOUT_C = "import sys; sys.modules['lzf'] = None"
+REQUIRE_LZF_CODE = "import lzf\n"
+DISABLE_LZF_CODE = "import sys; sys.modules['lzf'] = None"
 
 OUR_LOADER_CODE = """
 import sys, time
@@ -124,18 +124,28 @@ def rdb_rows(plan: Plan) -> Iterator[Row]:
         make_file(path, FILE_BYTES // 10 if plan.quick else FILE_BYTES)
         size_mb = path.stat().st_size / 1e6
         for label, ours, theirs, floor in (
-            ("protocol", WITH_C + OUR_LOADER_CODE, WITHOUT_C + RDBTOOLS_PROTOCOL_CODE, 3.0),
-            ("parser into dicts", WITH_C + OUR_LOADER_CODE, WITHOUT_C + RDBTOOLS_PARSER_CODE, 3.0),
+            (
+                "protocol",
+                REQUIRE_LZF_CODE + OUR_LOADER_CODE,
+                DISABLE_LZF_CODE + RDBTOOLS_PROTOCOL_CODE,
+                3.0,
+            ),
+            (
+                "parser into dicts",
+                REQUIRE_LZF_CODE + OUR_LOADER_CODE,
+                DISABLE_LZF_CODE + RDBTOOLS_PARSER_CODE,
+                3.0,
+            ),
             (
                 "parser into dicts, both without C",
-                WITHOUT_C + OUR_LOADER_CODE,
-                WITHOUT_C + RDBTOOLS_PARSER_CODE,
+                DISABLE_LZF_CODE + OUR_LOADER_CODE,
+                DISABLE_LZF_CODE + RDBTOOLS_PARSER_CODE,
                 1.5,
             ),
             (
                 "parser into dicts, both with LZF in C",
-                WITH_C + OUR_LOADER_CODE,
-                WITH_C + RDBTOOLS_PARSER_CODE,
+                REQUIRE_LZF_CODE + OUR_LOADER_CODE,
+                REQUIRE_LZF_CODE + RDBTOOLS_PARSER_CODE,
                 1.5,
             ),
         ):
@@ -186,14 +196,14 @@ def _add_key(pipe: object, key: bytes, number: int, random: Random) -> None:
         case 4:
             call("SET", key, number)
         case 5:
-            call("SET", key, b" ".join(random.choices(WORDS, k=random.randrange(5, 40))))
+            call("SET", key, b" ".join(random.choices(FILLER_WORDS, k=random.randrange(5, 40))))
         case 6:
             words = [
                 word for n in range(size) for word in (b"field%d" % n, random.randbytes(12).hex())
             ]
             call("HSET", key, *words)
         case 7:
-            call("RPUSH", key, *[b" ".join(random.choices(WORDS, k=3)) for _ in range(size)])
+            call("RPUSH", key, *[b" ".join(random.choices(FILLER_WORDS, k=3)) for _ in range(size)])
         case 8 if number % 20 == 8:
             call("SADD", key, *[random.randrange(10**6) for _ in range(size)])
         case 8:

@@ -22,7 +22,7 @@ import redis
 from benchmarks import servers
 from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 
-KEYS = 100_000
+KEY_COUNT = 100_000
 NO_SYNC_DELAY = ("--repl-diskless-sync-delay", "0")
 WAIT_S = 120.0
 IDLE_HOUR_CODE = """
@@ -40,7 +40,7 @@ def replication_rows(plan: Plan) -> Iterator[Row]:
     """Measure SET with and without a replica, a full resync, and an idle simulated hour."""
     yield replica_overhead_row(plan)
     yield resynchronization_row(plan)
-    yield idle_row(plan)
+    yield idle_hour_row(plan)
 
 
 @dataclass
@@ -106,7 +106,7 @@ def _cpu_seconds(pid: int) -> float:
 
 
 def resynchronization_row(plan: Plan) -> Row:
-    keys = KEYS // 10 if plan.quick else KEYS
+    keys = KEY_COUNT // 10 if plan.quick else KEY_COUNT
     with ExitStack() as stack:
         ports = []
         for start in (servers.ours, servers.real):
@@ -123,7 +123,7 @@ def resynchronization_row(plan: Plan) -> Row:
     return Row(label, mine / real, 6.0, "at most", detail=f"{mine:.2f} s / {real:.2f} s")
 
 
-def idle_row(plan: Plan) -> Row:
+def idle_hour_row(plan: Plan) -> Row:
     argv = [sys.executable, "-c", IDLE_HOUR_CODE]
     seconds = median(
         float(subprocess.run(argv, check=True, capture_output=True, text=True, timeout=120).stdout)

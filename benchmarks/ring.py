@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 NODES = [f"10.0.0.{number}:6379" for number in range(100)]
 ZIPF_DISTINCT_KEYS = 100_000
 ZIPF_LOOKUPS = 200_000
-FRESH_KEYS = 20_000
-BULK_KEYS = 1_000_000
+UNCACHED_KEY_COUNT = 20_000
+BULK_KEY_COUNT = 1_000_000
 
 
 def ring_rows(plan: Plan) -> Iterator[Row]:
@@ -88,10 +88,10 @@ def bulk_row(plan: Plan) -> Row:
     if not has_numpy():
         raise MissingError("numpy is not installed (extra fast)")
     placement = Placement([Server("10.0.0.1", 7000 + number) for number in range(100)])
-    keys = [b"key:%d" % number for number in range(BULK_KEYS)]
+    keys = [b"key:%d" % number for number in range(BULK_KEY_COUNT)]
     placement.indexes_of(keys[:1])
     durations = [_cpu_seconds(lambda: placement.indexes_of(keys)) for _ in range(plan.rounds)]
-    rate = BULK_KEYS / median(durations)
+    rate = BULK_KEY_COUNT / median(durations)
     return Row("ring, keys placed in bulk, fnv1a_64", rate, 5e6, "at least", "/s")
 
 
@@ -132,8 +132,8 @@ def _zipf_keys() -> list[str]:
 
 def _fresh_keys() -> Iterator[list[str]]:
     """Yield disjoint lists of keys."""
-    for begin in count(0, FRESH_KEYS):
-        yield [f"key:{number}" for number in range(begin, begin + FRESH_KEYS)]
+    for begin in count(0, UNCACHED_KEY_COUNT):
+        yield [f"key:{number}" for number in range(begin, begin + UNCACHED_KEY_COUNT)]
 
 
 def _best_rate(rings: Sequence[HashRing], keys: Sequence[str]) -> float:

@@ -28,8 +28,8 @@ ALL_TESTS = (
 QUICK_TESTS = {"ping_mbulk", "set", "get", "incr", "lpush", "lrange_100"}
 CORE_TESTS = {"ping_inline", "ping_mbulk", "set", "get", "incr"}
 PIPELINE_CORE_TESTS = {"set", "get", "incr"}
-MEMORY_KEYS = 1_000_000
-START_CODE = """
+MEMORY_TEST_KEY_COUNT = 1_000_000
+LAB_STARTUP_CODE = """
 import time
 from redislab import SingleLab
 with SingleLab(world={world!r}) as lab:  # warm up, so that imports are not measured
@@ -39,7 +39,7 @@ with SingleLab(world={world!r}) as lab:
     lab.client().ping()
     print(time.perf_counter() - begin)
 """
-SIM_CODE = """
+SIM_THROUGHPUT_CODE = """
 import time
 from redislab import SingleLab
 async def load(client, count):
@@ -110,16 +110,16 @@ def redis_benchmark(
 ) -> float:
     """Run the real redis-benchmark and return the requests per second."""
     argv = [servers.find_program("redis-benchmark"), "-p", str(port), "-t", test, "--csv", *options]
-    return _rps([*argv, "-n", str(requests), "-P", str(pipeline)])
+    return _requests_per_second([*argv, "-n", str(requests), "-P", str(pipeline)])
 
 
 def our_benchmark(port: int, test: str, requests: int, pipeline: int = 1) -> float:
     """Run our load generator and return the requests per second."""
     argv = [sys.executable, "-m", "redislab", "benchmark", "-p", str(port), "-t", test, "--csv"]
-    return _rps([*argv, "-n", str(requests), "-P", str(pipeline)])
+    return _requests_per_second([*argv, "-n", str(requests), "-P", str(pipeline)])
 
 
-def _rps(argv: list[str]) -> float:
+def _requests_per_second(argv: list[str]) -> float:
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=300)
     # Before the table, redis-benchmark lists the nodes of a cluster.
     table = done.stdout[done.stdout.index('"test"') :]
@@ -193,7 +193,7 @@ def generator_rows(plan: Plan) -> Iterator[Row]:
 
 def sim_rows(plan: Plan) -> Iterator[Row]:
     """Measure the commands per second of redis-py's asyncio client in the `sim` world."""
-    code = SIM_CODE.format(count=max(2000, plan.requests // 5))
+    code = SIM_THROUGHPUT_CODE.format(count=max(2000, plan.requests // 5))
     rate = median(_run_script(code) for _ in range(plan.rounds))
     yield Row("redis-py asyncio in sim", rate, 10_000.0, "at least", "commands/s")
 
@@ -201,14 +201,14 @@ def sim_rows(plan: Plan) -> Iterator[Row]:
 def start_rows(plan: Plan) -> Iterator[Row]:
     """Measure the time from creating a lab to its first reply, in a warmed-up process."""
     for world, limit in (("live", 50.0), ("sim", 5.0)):
-        code = START_CODE.format(world=world)
+        code = LAB_STARTUP_CODE.format(world=world)
         ms = median(_run_script(code) * 1000 for _ in range(plan.rounds))
         yield Row(f"start of a {world} node", ms, limit, "at most", "ms")
 
 
 def memory_rows(plan: Plan) -> Iterator[Row]:
     """Measure the resident memory that a million 10-byte keys add."""
-    keys = MEMORY_KEYS // 10 if plan.quick else MEMORY_KEYS
+    keys = MEMORY_TEST_KEY_COUNT // 10 if plan.quick else MEMORY_TEST_KEY_COUNT
     grown = []
     for make in (servers.ours, servers.real):
         with make() as (port, pid):
@@ -244,7 +244,7 @@ def _fill(port: int, keys: int) -> None:
             pipe.execute()
 
 
-ROWS: dict[str, Callable[[Plan], Iterator[Row]]] = {
+SERVER_BENCHMARKS: dict[str, Callable[[Plan], Iterator[Row]]] = {
     "server": plain_rows,
     "pipeline": pipelined_rows,
     "fakeredis": fakeredis_rows,

@@ -27,7 +27,7 @@ WRITES_PER_SECOND = 50.0
 WAIT_S = 120.0
 POLL_S = 0.1
 SCHEDULE_MINUTES = 10
-SIM_FAILOVER = """
+SIM_FAILOVER_CODE = """
 import time
 from redislab.labs.sentinel.lab import SentinelLab
 with SentinelLab(world="sim", seed={seed}) as lab:
@@ -40,7 +40,7 @@ with SentinelLab(world="sim", seed={seed}) as lab:
     print(time.perf_counter() - began)
     assert lab.master.name != old.name
 """
-SIM_HOUR = """
+SIM_IDLE_HOUR_CODE = """
 import time
 from redislab.labs.sentinel.lab import SentinelLab
 with SentinelLab(world="sim", replicas=2, sentinels=3) as lab:
@@ -55,7 +55,7 @@ def sentinel_sim_rows(plan: Plan) -> Iterator[Row]:
     """Measure a failover, fault schedules and an idle hour in `sim`."""
     yield sim_failover_row(plan)
     yield chaos_row(plan)
-    yield idle_row(plan)
+    yield idle_hour_row(plan)
 
 
 @dataclass
@@ -145,7 +145,9 @@ def sentinel_rows(plan: Plan) -> Iterator[Row]:
 
 
 def sim_failover_row(plan: Plan) -> Row:
-    seconds = median(_run_script(SIM_FAILOVER.format(seed=seed)) for seed in range(plan.rounds))
+    seconds = median(
+        _run_script(SIM_FAILOVER_CODE.format(seed=seed)) for seed in range(plan.rounds)
+    )
     return Row("a failover in sim, 30 s down-after", seconds, 0.5, "at most", "s")
 
 
@@ -163,8 +165,10 @@ def chaos_row(plan: Plan) -> Row:
     return Row(label, count / seconds * 60, 12.0, "at least", "/min", detail)
 
 
-def idle_row(plan: Plan) -> Row:
-    seconds = median(_run_script(SIM_HOUR) for _ in range(1 if plan.quick else min(plan.rounds, 3)))
+def idle_hour_row(plan: Plan) -> Row:
+    seconds = median(
+        _run_script(SIM_IDLE_HOUR_CODE) for _ in range(1 if plan.quick else min(plan.rounds, 3))
+    )
     return Row("an idle hour in sim, 3 Sentinels, 2 replicas", seconds, 20.0, "at most", "s")
 
 

@@ -42,7 +42,7 @@ def real(*options: str) -> Iterator[tuple[int, int]]:
     """Run a real redis-server, by default without persistence, and yield its port and PID."""
     port = free_port()
     argv = [find_program("redis-server"), "--port", str(port), "--save", "", *options]
-    with _started(argv, port) as pid:
+    with _run_server(argv, port) as pid:
         yield port, pid
 
 
@@ -51,7 +51,7 @@ def ours(*options: str) -> Iterator[tuple[int, int]]:
     """Run our live server, and yield its port and PID."""
     port = free_port()
     argv = [sys.executable, "-m", "redislab", "server", "--port", str(port), "--save", ""]
-    with _started([*argv, *options], port) as pid:
+    with _run_server([*argv, *options], port) as pid:
         yield port, pid
 
 
@@ -59,12 +59,12 @@ def ours(*options: str) -> Iterator[tuple[int, int]]:
 def fake() -> Iterator[tuple[int, int]]:
     """Run the TCP server of fakeredis, and yield its port and PID."""
     port = free_port()
-    with _started([sys.executable, "-c", FAKEREDIS_CODE, str(port)], port) as pid:
+    with _run_server([sys.executable, "-c", FAKEREDIS_CODE, str(port)], port) as pid:
         yield port, pid
 
 
 @contextlib.contextmanager
-def _started(argv: list[str], port: int) -> Iterator[int]:
+def _run_server(argv: list[str], port: int) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="redislab-bench-") as folder:
         cwd = folder if "redislab" not in argv else None
         quiet = subprocess.DEVNULL

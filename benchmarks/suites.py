@@ -62,7 +62,7 @@ def main() -> int:
     options = parser.parse_args()
     source = suite.find_source()
     if source is None or shutil.which("tclsh") is None:
-        parser.error(f"this needs tclsh, and Redis's sources (.ci/run, or {suite.SOURCE_VARIABLE})")
+        parser.error(f"this needs tclsh, and Redis's sources (.ci/run, or {suite.SOURCE_ENV_VAR})")
     report = describe_run("benchmarks.suites")
     deadline = time.monotonic() + 60 * (options.minutes or float("inf"))
     known = list(jobs(source))
@@ -103,21 +103,29 @@ def jobs(source: Path) -> Iterator[Job]:
     def alone(run: Callable[..., Outcome], *arguments: Any) -> Runner:
         return lambda timeout_s: (run(source, *arguments, timeout_s), None)
 
-    for unit in test_redis_suite.UNITS:
+    for unit in test_redis_suite.SUITE_UNITS:
         yield Job("unit", unit, partial(external, unit))
-    for unit in test_redis_suite.UNITS_WITH_PROGRAM:
+    for unit in test_redis_suite.UNITS_THAT_START_SERVERS:
         yield Job("unit", unit, partial(both, unit))
     for folder, units in (
-        ("unit", test_cluster_suite.UNITS),
-        ("integration", test_replication_suite.UNITS | test_replication_suite.LONG_UNITS),
+        ("unit", test_cluster_suite.TEST_COUNT_BY_UNIT),
+        (
+            "integration",
+            test_replication_suite.MIN_TESTS_BY_UNIT
+            | test_replication_suite.MIN_TESTS_BY_SLOW_UNIT,
+        ),
     ):
         for unit in (f"{folder}/{name}" for name in units):
             yield Job(folder, unit, alone(suite.run_unit_with_program, unit, OUR_PROGRAM))
-    for unit in sorted(test_sentinel_suite.UNITS | test_sentinel_suite.MORE_UNITS):
+    for unit in sorted(
+        test_sentinel_suite.TEST_COUNT_BY_UNIT | test_sentinel_suite.TEST_COUNT_BY_EXTRA_UNIT
+    ):
         run = alone(suite.run_sentinel_units, (unit,), OUR_SENTINEL, REAL_PROGRAM)
         yield Job("sentinel", f"sentinel/{unit}", run)
     # The failover loop and the resharding test go last, or they would use up a time limit.
-    for group in sorted(test_cluster_suite.GROUPS, key=lambda group: group[0] in {"03", "04"}):
+    for group in sorted(
+        test_cluster_suite.MIN_PASSES_BY_UNIT_GROUP, key=lambda group: group[0] in {"03", "04"}
+    ):
         run = alone(suite.run_cluster_units, group, OUR_PROGRAM)
         yield Job("cluster", f"cluster/{'+'.join(group)}", run, len(group))
 

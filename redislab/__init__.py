@@ -56,7 +56,7 @@ __all__ = [
     "server_here",
 ]
 
-_MODULES = {
+_MODULE_BY_EXPORT = {
     "CacheLab": "redislab.labs.caches",
     "ClusterLab": "redislab.labs.cluster.lab",
     "Faults": "redislab.worlds.sim",
@@ -82,7 +82,7 @@ def load_ipython_extension(shell: "InteractiveShell") -> None:
 
 def __getattr__(name: str) -> Any:
     """Import a public name on first use; raise AttributeError for any other name."""
-    module = _MODULES.get(name)
+    module = _MODULE_BY_EXPORT.get(name)
     if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(module), name)

@@ -27,15 +27,17 @@ from tests.waiting import TIMEOUT_SCALE
 BROWSER_FIXTURES = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
-_MACHINERY = re.compile(r"redislab.compat|importlib|tests.conftest")
+_SKIPPED_FRAME_FILES = re.compile(r"redislab.compat|importlib|tests.conftest")
 
 pytest_plugins = ["tests.rerun", "tests.timing", "tests.rotation"]
 
 # Property-based tests draw the same examples on every run, and a slow machine doesn't fail them.
 # `--hypothesis-profile=thorough` draws many new ones instead.
-UNTIMED = settings(deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
-settings.register_profile("seeded", UNTIMED, derandomize=True)
-settings.register_profile("thorough", UNTIMED, derandomize=False, max_examples=2000)
+NO_DEADLINE_SETTINGS = settings(
+    deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.register_profile("seeded", NO_DEADLINE_SETTINGS, derandomize=True)
+settings.register_profile("thorough", NO_DEADLINE_SETTINGS, derandomize=False, max_examples=2000)
 settings.load_profile("seeded")
 
 
@@ -132,7 +134,7 @@ def _no_old_names(request: pytest.FixtureRequest) -> Iterator[None]:
 
     def record(old: str, current: str) -> None:
         frames = traceback.StackSummary.extract(traceback.walk_stack(None), lookup_lines=False)
-        caller = next(each for each in frames if not _MACHINERY.search(each.filename))
+        caller = next(each for each in frames if not _SKIPPED_FRAME_FILES.search(each.filename))
         used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
 
     compat.listeners.append(record)

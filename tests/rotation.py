@@ -21,7 +21,7 @@ from typing import TypeVar
 import pytest
 
 T = TypeVar("T")
-TURN_ENV_VAR = "TESTS_TURN"
+ROTATION_ENV_VAR = "TESTS_TURN"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -35,13 +35,13 @@ def pytest_configure(config: pytest.Config) -> None:
         # Resolve the number here, so that all xdist workers get the same one.
         turn = config.option.turn = str(commit_number(config))
     if turn is not None:
-        os.environ[TURN_ENV_VAR] = str(int(turn))
+        os.environ[ROTATION_ENV_VAR] = str(int(turn))
         config.pluginmanager.register(RotationPlugin(config, int(turn)))
 
 
 def rotating_subset(cases: Sequence[T], every: int = 8) -> Sequence[T]:
     """Return every `every`th case, with an offset that rotates; all cases without `--turn`."""
-    turn = os.environ.get(TURN_ENV_VAR)
+    turn = os.environ.get(ROTATION_ENV_VAR)
     return cases if turn is None else cases[int(turn) % every :: every]
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-TOP_COUNT = 25
+SLOWEST_SHOWN = 25
 COLLECTION_LABEL = "test collection"
 SESSION_LABEL = "session overhead and teardown"
 
@@ -104,9 +104,9 @@ class TimingPlugin:
         # charged for them.
         others = system_cpu_seconds() - self.system_cpu_start - files.total()
         write(f"{others:8.1f} s  other processes: browsers, daemons, and unrelated programs")
-        for name, used in files.most_common(TOP_COUNT):
+        for name, used in files.most_common(SLOWEST_SHOWN):
             write(f"{used:8.1f} s  {name}")
         terminalreporter.write_sep("-", "tests")
-        for name, (used, wall) in ranked[:TOP_COUNT]:
+        for name, (used, wall) in ranked[:SLOWEST_SHOWN]:
             write(f"{used:8.1f} s  {name}  ({wall:.1f} s wall clock)")
         write(f"All timings are in {self.file}")

@@ -84,7 +84,7 @@ class Cells:
                 contextlib.redirect_stdout(out),
                 contextlib.redirect_stderr(Stream(self._output, "stderr")),
             ):
-                await self._run(source, file)
+                await self._run_source(source, file)
         except BaseException as failure:  # sys.exit() and task cancellation end only the cell, too
             if needs_machine(failure):
                 return "needs-machine"
@@ -109,7 +109,7 @@ class Cells:
             if view not in displayed:
                 view.close()
 
-    async def _run(self, source: str, file: str) -> None:
+    async def _run_source(self, source: str, file: str) -> None:
         if source.lstrip().startswith("%%redis"):
             from redislab.labs.core.cli_input import find_lab, run_session
 

@@ -7,8 +7,8 @@ import inspect
 import re
 from typing import Any, get_type_hints
 
-_WORD = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
-_CALL = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
+_TRAILING_NAME = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
+_OPEN_CALL = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
 COMPLETIONS_MAX = 200
 
 
@@ -18,7 +18,7 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
     The result is the start index of the word being typed, and the candidates. Each candidate has a
     "label", an "info" (the first line of its docstring) and a "type" that selects its icon.
     """
-    found = _WORD.search(before)
+    found = _TRAILING_NAME.search(before)
     word = found[0] if found else ""
     path, _, prefix = word.rpartition(".")
     start = len(before) - len(prefix)
@@ -57,7 +57,7 @@ def _resolve(namespace: dict[str, Any], path: str) -> Any:
 
 def _keyword_arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]:
     """Return the keyword argument names of the call that is being typed."""
-    call = _CALL.search(before)
+    call = _OPEN_CALL.search(before)
     if call is None:
         return {}
     try:

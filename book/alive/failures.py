@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 from redislab.worlds.base import ProgramMissingError
 
-TITLE_MAX = 2000
-FRAMES_MAX = 20
+TITLE_LENGTH_MAX = 2000
+TRACEBACK_FRAMES_MAX = 20
 
 # Python has no exception types for what a browser lacks, only these messages.
 _UNAVAILABLE = re.compile(r"can't start new thread|emscripten does not support processes")
@@ -39,7 +39,10 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     name = type(failure).__name__
     if isinstance(failure, SyntaxError):
         text = "".join(traceback.format_exception_only(failure)[:-1])
-        return {"title": f"{name}: {failure.msg}"[:TITLE_MAX], "text": text[:TITLE_MAX]}
+        return {
+            "title": f"{name}: {failure.msg}"[:TITLE_LENGTH_MAX],
+            "text": text[:TITLE_LENGTH_MAX],
+        }
     frames = traceback.extract_tb(failure.__traceback__)
     cell_frames = [frame for frame in frames if frame.filename.startswith("<cell ")]
     lines = [
@@ -47,12 +50,12 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
         + f":  {frame.line}"
         for frame in cell_frames
     ]  # fmt: skip
-    if len(lines) > FRAMES_MAX:
-        half = FRAMES_MAX // 2
-        lines[half:-half] = [f"... {len(lines) - FRAMES_MAX} more calls ..."]
+    if len(lines) > TRACEBACK_FRAMES_MAX:
+        half = TRACEBACK_FRAMES_MAX // 2
+        lines[half:-half] = [f"... {len(lines) - TRACEBACK_FRAMES_MAX} more calls ..."]
     if frames and frames[-1] not in cell_frames:
         lines.append(f"raised by {frames[-1].name}()")
-    return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_MAX], "text": "\n".join(lines)}
+    return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
 
 
 def _exception_chain(failure: BaseException) -> Iterator[BaseException]:

@@ -1,6 +1,6 @@
 """Request handlers for the page's web worker: the Python side of the in-browser labs.
 
-The worker passes each request to `hear`, and `post` sends messages back, both as JSON. `REQUESTS`
+The worker passes each request to `hear`, and `post` sends messages back, both as JSON. `REQUEST_HANDLERS`
 maps request names to handlers. To add a request type, register another handler:
 
 ```python
@@ -32,7 +32,7 @@ Message = dict[str, Any]
 HandlerResult = Awaitable[None] | None
 ViewKey = tuple[str, str, float]  # recording kind, scenario as JSON, time in seconds
 
-REQUESTS: dict[str, Callable[[Message], HandlerResult]] = {}
+REQUEST_HANDLERS: dict[str, Callable[[Message], HandlerResult]] = {}
 WARM_COMMANDS = frozenset({"hello", "press", "set", "step", "pick"})
 """Commands for the first lab whose imports `prepare` has already loaded."""
 WARM_UP_STEP_SECONDS = 4.0
@@ -49,7 +49,7 @@ def request(
     """Return a decorator that registers a function as the handler for the named request."""
 
     def register(handler: Callable[[Message], HandlerResult]) -> Callable[[Message], HandlerResult]:
-        REQUESTS[name] = handler
+        REQUEST_HANDLERS[name] = handler
         return handler
 
     return register
@@ -68,7 +68,7 @@ def hear(text: str) -> HandlerResult:
     """
     message = json.loads(text)
     try:
-        result = REQUESTS[message["do"]](message)
+        result = REQUEST_HANDLERS[message["do"]](message)
     except Exception as failure:
         return _report_failure(message, failure)
     return None if result is None else _await_handler(message, result)

@@ -16,8 +16,8 @@ from redislab.sheets.forms import Program
 from redislab.sheets.seeds import PRACTICE_PREFIX
 from redislab.sheets.sheet import Sheet
 
-STUDENT = "practice"
-NOTICE = (
+PRACTICE_STUDENT = "practice"
+PRACTICE_NOTICE = (
     "**This is a practice sheet.** Its numbers are random, so it earns no points in a course."
     " Don't hand it in instead of the sheet that you were given."
 )
@@ -25,7 +25,7 @@ NOTICE = (
 
 def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Notebook:
     """Return a sheet with new random numbers, made from the template that the website serves."""
-    sheet = Sheet(name, student=STUDENT, seed=PRACTICE_PREFIX + secrets.token_hex(8))
+    sheet = Sheet(name, student=PRACTICE_STUDENT, seed=PRACTICE_PREFIX + secrets.token_hex(8))
     # The bundle has no sources of sheets, because every lesson would download them.
     original = notebooks.folder
     with tempfile.TemporaryDirectory() as folder:
@@ -37,7 +37,7 @@ def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Noteboo
         finally:
             notebooks.folder = original
     notice: dict[str, Any] = {"cell_type": "markdown", "id": "practice", "metadata": {}}
-    notebook["cells"].insert(1, notice | {"source": [NOTICE]})
+    notebook["cells"].insert(1, notice | {"source": [PRACTICE_NOTICE]})
     return notebook
 
 
@@ -48,7 +48,7 @@ def solution(name: str, edition: int | None, seed: str, question: str) -> str:
     """
     if not seed.startswith(PRACTICE_PREFIX):
         return "Only practice sheets show their solutions."
-    sheet = Sheet(name, student=STUDENT, seed=seed, edition=edition)
+    sheet = Sheet(name, student=PRACTICE_STUDENT, seed=seed, edition=edition)
     form, solved = sheet.question(question).form, sheet.solved(question)
     if isinstance(form, Program):
         return f"**What a solution does:** {solved.why}"

@@ -127,7 +127,7 @@ def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: P
     # Files are compressed here, because not every server compresses responses. They end in .bin so
     # that no server marks them as compressed, which would make the browser decompress them.
     files = {
-        name: write_hashed(name, (python / f"{name}.bin").read_bytes()) for name in _PYTHON_PARTS
+        name: write_hashed(name, (python / f"{name}.bin").read_bytes()) for name in _PYODIDE_PARTS
     }
     pyodide = build_dir / "node_modules" / "pyodide"
     files["loader"] = write_hashed("loader", (pyodide / "pyodide.mjs").read_bytes(), "js")
@@ -162,7 +162,7 @@ def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: P
     (folder / INDEX_FILE).write_text(json.dumps(index), encoding="utf-8")
 
 
-_PYTHON_PARTS = ("script", "wasm", "library", "charts")
+_PYODIDE_PARTS = ("script", "wasm", "library", "charts")
 
 
 def _is_needed_at_startup(file: str, modules: set[str]) -> bool:

@@ -16,13 +16,15 @@ from typing import Any
 
 from book.tools.bundle import distributions
 
-PAGE = "book/credits"
+CREDITS_PAGE = "book/credits"
 FOLDER = "licenses"
 """The website folder that holds the license texts."""
 
 _LICENSE_FILE = re.compile(r"licen[cs]e|copying|notice|authors", re.IGNORECASE)
 _URL_LABELS = ("homepage", "source", "repository", "code", "documentation")
-_NOT_BUILT = "This copy of the website was built without labs, so it does not contain {name}.\n"
+_LICENSE_UNAVAILABLE_TEXT = (
+    "This copy of the website was built without labs, so it does not contain {name}.\n"
+)
 _SEPARATOR = f"\n\n{'=' * 78}\n\n"
 
 _INTRODUCTION = f"""\
@@ -169,7 +171,7 @@ class Catalog:
         )
         text = self._license_text(packaged, self.known["texts"].get(name, []))
         if not text and not (self._node_modules / name).exists():
-            text = _NOT_BUILT.format(name=name)
+            text = _LICENSE_UNAVAILABLE_TEXT.format(name=name)
         url = f"https://www.npmjs.com/package/{name}"
         return Credit(name, locked["version"], locked["license"], url, text)
 

@@ -21,7 +21,7 @@ from pathlib import Path
 from book.tools.node import installed_files
 
 RECORDER_FOLDER = Path(__file__).parent / "recorder"
-MISSING = "missing"
+MISSING_FINGERPRINT = "missing"
 
 IGNORED_PREFIXES = (".venv/", "_build/", "redislab/views/static/")
 """Project paths that never count as dependencies.
@@ -108,7 +108,7 @@ def read_dependencies(root: Path, log_folder: Path, started: float) -> Dependenc
     ]
     current = fingerprint(root, project_files, sorted(packages), sorted(programs))
     file_digests = {
-        path: MISSING if _changed_since(root / path, started) else digest
+        path: MISSING_FINGERPRINT if _changed_since(root / path, started) else digest
         for path, digest in current.files.items()
     }
     return Dependencies(file_digests, current.packages, current.programs, current.surroundings)
@@ -137,7 +137,7 @@ def _digest(path: Path) -> str:
     try:
         return _cached_digest(path, path.stat().st_mtime_ns)
     except OSError:
-        return MISSING
+        return MISSING_FINGERPRINT
 
 
 @cache
@@ -158,9 +158,9 @@ def _package_fingerprint(name: str) -> str:
             f"{distribution}=={metadata.version(distribution)}" for distribution in distributions
         )
     try:
-        return MISSING if find_spec(name) is None else "present"
+        return MISSING_FINGERPRINT if find_spec(name) is None else "present"
     except (ImportError, ValueError):
-        return MISSING
+        return MISSING_FINGERPRINT
 
 
 @lru_cache(maxsize=1)
@@ -176,6 +176,6 @@ def _resolve_program(program: str) -> Path | None:
 def _program_fingerprint(name: str) -> str:
     path = _resolve_program(name)
     if path is None:
-        return MISSING
+        return MISSING_FINGERPRINT
     stat = path.stat()
     return f"{path} {stat.st_size} {stat.st_mtime_ns}"

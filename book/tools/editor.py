@@ -12,7 +12,7 @@ from pathlib import Path
 
 WriteFile = Callable[[str, bytes, str], str]
 
-_IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]""")
+_JS_IMPORT_PATTERN = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]""")
 
 
 def publish_modules(source_dir: Path, node_modules: Path, write_file: WriteFile) -> dict[str, str]:
@@ -39,7 +39,7 @@ def publish_modules(source_dir: Path, node_modules: Path, write_file: WriteFile)
 
 def _rewrite_imports(text: str, publish: Callable[[str], str]) -> str:
     """Rewrite a module's imports to the published names of the imported files."""
-    return _IMPORT.sub(lambda found: f'{found[1]}"./{publish(found[2])}"', text)
+    return _JS_IMPORT_PATTERN.sub(lambda found: f'{found[1]}"./{publish(found[2])}"', text)
 
 
 def _main_file(package: Path) -> Path:

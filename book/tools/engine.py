@@ -18,7 +18,7 @@ from nbformat.v4 import new_output
 from papermill.clientwrap import PapermillNotebookClient
 from papermill.engines import Engine, papermill_engines
 
-NAME = "redislab"
+ENGINE_NAME = "redislab"
 
 
 class LessonEngine(Engine):  # type: ignore[misc]
@@ -61,7 +61,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
                 ensure_event_loop().close()
 
 
-papermill_engines.register(NAME, LessonEngine)
+papermill_engines.register(ENGINE_NAME, LessonEngine)
 # Silence papermill's log, because the run's result already reports errors.
 logging.getLogger("papermill").addHandler(logging.NullHandler())
 

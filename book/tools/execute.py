@@ -33,7 +33,7 @@ CACHE_FORMAT = 2
 """The version of cached runs. Increase it to invalidate them when notebook execution changes."""
 
 
-NEVER_RUN = "not run before"
+NEVER_RUN_REASON = "not run before"
 
 
 @dataclass(frozen=True)
@@ -84,7 +84,7 @@ def cached_run(
     """
     run = last_run(root, lesson.name, world)
     if run is None:
-        return None, NEVER_RUN
+        return None, NEVER_RUN_REASON
     if run.error:
         return None, "failed last time"
     if run.code not in {
@@ -171,7 +171,7 @@ def _run_papermill(
             target,
             parameters=overrides,
             kernel_name="python3",
-            engine_name=engine.NAME,
+            engine_name=engine.ENGINE_NAME,
             progress_bar=False,
             # Save only at the end, or megabytes of recordings are written after every cell.
             request_save_on_cell_execute=False,

@@ -29,12 +29,12 @@ import redislab
 from book.tools.lessons import Lesson, LessonError
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import recording_html
-from redislab.views.core.timed import PLAY
-from redislab.views.lessons.failover_demo import KILL, record_failover
+from redislab.views.core.timed import PLAY_BUTTON_LABEL
+from redislab.views.lessons.failover_demo import KILL_BUTTON_LABEL, record_failover
 
-_INSERT = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
+_INSERT_DIRECTIVE = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
 _PREREQUISITES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")
-_LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
+_MARKDOWN_LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 
 
 def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
@@ -45,13 +45,13 @@ def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path
     """
 
     def insert(found: re.Match[str]) -> str:
-        generate = _GENERATORS.get(found[1])
+        generate = _INSERT_GENERATORS.get(found[1])
         if generate is None:
-            known = ", ".join(_GENERATORS)
+            known = ", ".join(_INSERT_GENERATORS)
             raise LessonError(f"{page}.md uses unknown insert {found[1]!r}; available: {known}")
         return generate(lessons, folder)
 
-    return _INSERT.sub(insert, text)
+    return _INSERT_DIRECTIVE.sub(insert, text)
 
 
 def first_lab(folder: Path) -> dict[str, object]:
@@ -73,9 +73,12 @@ def _clone_commands(_lessons: Sequence[Lesson], folder: Path) -> str:
 
 def _failover_demo(_lessons: Sequence[Lesson], folder: Path) -> str:
     first = {
-        "label": KILL.capitalize(),
+        "label": KILL_BUTTON_LABEL.capitalize(),
         "time": first_lab(folder)["time"],
-        "then": [{"type": "press", "control": KILL}, {"type": "press", "control": PLAY}],
+        "then": [
+            {"type": "press", "control": KILL_BUTTON_LABEL},
+            {"type": "press", "control": PLAY_BUTTON_LABEL},
+        ],
     }
     return (
         f'```{{raw}} html\n<div data-first="{html.escape(json.dumps(first))}">\n'
@@ -119,7 +122,7 @@ def _prerequisites(lesson: Lesson) -> str:
     """Return the prerequisites that a lesson states, or "" if it states none."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     for cell in notebook.cells:
-        found = _PREREQUISITES.search(_LINK.sub(r"\1", cell.source))
+        found = _PREREQUISITES.search(_MARKDOWN_LINK.sub(r"\1", cell.source))
         if cell.cell_type == "markdown" and found:
             return found[1]
     return ""
@@ -131,7 +134,7 @@ def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:
     return examples()
 
 
-_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
+_INSERT_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
     "clone": _clone_commands,
     "failover": _failover_demo,
     "lessons": _lessons_table,

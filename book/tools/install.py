@@ -25,7 +25,7 @@ OPTIONAL_EXTRAS = {
 }
 """The optional extras, each with the consequence of a missing package."""
 
-YAML = "PyYAML"
+YAML_PACKAGE = "PyYAML"
 FAILURE_ADVICE = (
     "The packages could not be installed. Check the network. If pip found no wheel for this Python,"
     " use Python 3.11 to 3.14: make clean && make book PYTHON=/path/to/python3.14"
@@ -59,10 +59,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if extra in OPTIONAL_EXTRAS
         for requirement in declared[extra]
     }
-    missing = [requirement for requirement in (*optional, YAML) if not _has_wheel(requirement)]
+    missing = [
+        requirement for requirement in (*optional, YAML_PACKAGE) if not _has_wheel(requirement)
+    ]
     if missing:
         done = _pip(
-            *(["--no-binary", YAML] if YAML in missing else []),
+            *(["--no-binary", YAML_PACKAGE] if YAML_PACKAGE in missing else []),
             *_editable_arguments([extra for extra in extras if extra not in OPTIONAL_EXTRAS]),
             *(requirement for requirement in optional if requirement not in missing),
         )
@@ -73,7 +75,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         name = re.split(r"[^\w.-]", requirement)[0]
         outcome = (
             "Installed it as pure Python"
-            if requirement == YAML
+            if requirement == YAML_PACKAGE
             else f"Continuing without it, so {optional[requirement]}"
         )
         print(f"{name} has no wheel for Python {platform.python_version()} here. {outcome}.")

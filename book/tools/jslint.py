@@ -27,8 +27,8 @@ from pathlib import Path
 from book.tools.node import LINT_REQUIREMENT, ROOT, NodeError, install, provide
 
 LINT_FOLDER = ROOT / "lint"
-SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
-ENVIRONMENTS = {
+JS_SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
+JS_ENVIRONMENTS = {
     "browser": {"lib": ["es2023", "dom", "dom.iterable", "dom.asynciterable"], "types": []},
     "worker": {"lib": ["es2023", "webworker", "webworker.iterable"], "types": []},
     "node": {"lib": ["es2023"], "types": ["node"]},
@@ -85,13 +85,13 @@ def checked_files(root: Path) -> list[str]:
             and not name.startswith(".")
             and not Path(top, name, "pyvenv.cfg").exists()
         ]
-        found += [Path(top, name) for name in names if name.endswith(SUFFIXES)]
+        found += [Path(top, name) for name in names if name.endswith(JS_SUFFIXES)]
     return sorted({path.relative_to(root).as_posix() for path in found} - exempt_files())
 
 
 def environment(name: str, text: str) -> str:
     """Return the key of ENVIRONMENTS for the file with this path and content."""
-    if declared := re.search(rf"(?m)^// environment: ({'|'.join(ENVIRONMENTS)})\b", text):
+    if declared := re.search(rf"(?m)^// environment: ({'|'.join(JS_ENVIRONMENTS)})\b", text):
         return declared[1]
     if name.endswith(".cjs") or re.search(r"""(?:from |import\(?\s*)["']node:""", text):
         return "node"
@@ -120,7 +120,7 @@ def _eslint(root: Path, environment_name: str, names: Sequence[str]) -> str:
 def _tsc(root: Path, environment_name: str, names: Sequence[str], packages: Path) -> str:
     options = {
         **dict.fromkeys(("allowJs", "checkJs", "noEmit", "strict", "skipLibCheck"), True),
-        **ENVIRONMENTS[environment_name],
+        **JS_ENVIRONMENTS[environment_name],
         "target": "es2023",
         "module": "preserve",
         "moduleDetection": "force",

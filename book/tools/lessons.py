@@ -80,7 +80,7 @@ class Lesson:
 def pages(root: Path) -> list[str]:
     """Return every page of `_toc.yml` in reading order, without file extensions."""
     contents = yaml.safe_load((root / "_toc.yml").read_text(encoding="utf-8"))
-    return list(_walk(contents))
+    return list(_toc_pages(contents))
 
 
 def lessons(root: Path) -> list[Lesson]:
@@ -170,16 +170,16 @@ def available_worlds(lesson: Lesson) -> list[str]:
     return [world for world in lesson.worlds if world != "redis" or server_here() is not None]
 
 
-def _walk(node: Any) -> Iterator[str]:
+def _toc_pages(node: Any) -> Iterator[str]:
     if isinstance(node, dict):
         for key in ("root", "file"):
             if key in node:
                 yield node[key]
         for key in ("parts", "chapters", "sections"):
-            yield from _walk(node.get(key, []))
+            yield from _toc_pages(node.get(key, []))
     elif isinstance(node, list):
         for entry in node:
-            yield from _walk(entry)
+            yield from _toc_pages(entry)
 
 
 def _shorten(length: float) -> float:

@@ -11,9 +11,9 @@ import math
 import re
 from pathlib import Path
 
-NAME = "book.json"
+MANIFEST_NAME = "book.json"
 
-_UNUSED = re.compile(
+_NOT_NEEDED_OFFLINE = re.compile(
     r"""
       (^|/)\.                # dotfiles, which many hosts refuse to serve
     | ^objects\.inv$         # for other Sphinx projects
@@ -33,7 +33,9 @@ _SEARCH_INDEX_ROUNDING = 100_000
 def manifest(site: Path) -> bytes:
     """Return the content of `book.json` for the site in this folder."""
     names = sorted(path.relative_to(site).as_posix() for path in site.rglob("*") if path.is_file())
-    needed = [name for name in names if name != NAME and not _UNUSED.search(name)]
+    needed = [
+        name for name in names if name != MANIFEST_NAME and not _NOT_NEEDED_OFFLINE.search(name)
+    ]
     entries = {name: _size_and_checksum(site, name) for name in needed}
     contents = {name: {"bytes": size, "sha256": digest} for name, (size, digest) in entries.items()}
     listing = {

@@ -30,14 +30,14 @@ import nbformat
 from book.tools.lessons import Lesson, lessons
 
 WORDS_PER_MINUTE = 175
-CHOICE_MINUTES = 0.5
-NUMBER_MINUTES = 1.0
-OUTPUT_MINUTES = 1 / 3
+MINUTES_PER_CHOICE_PREDICTION = 0.5
+MINUTES_PER_NUMBER_PREDICTION = 1.0
+MINUTES_PER_OUTPUT = 1 / 3
 ROUNDING_MINUTES = 5
 """Reading times are rounded up to a multiple of this many minutes."""
 
-_EXERCISES = "## Exercises\n"
-_LINK = re.compile(r"\]\([^)]*\)")
+_EXERCISES_HEADING = "## Exercises\n"
+_LINK_TARGET = re.compile(r"\]\([^)]*\)")
 _WORD = re.compile(r"[^\W_]+(?:['.,-][^\W_]+)*")
 _MINUTES_IN_TEXT = re.compile(r"(?<=\*About )\d+ minutes(?:, plus exercises)?(?=\.)")
 _MINUTES_IN_METADATA = re.compile(r'(?<="minutes": )\d+')
@@ -57,9 +57,9 @@ class ReadingEffort:
         """The estimated reading time in minutes."""
         return (
             self.words / WORDS_PER_MINUTE
-            + self.choices * CHOICE_MINUTES
-            + self.numbers * NUMBER_MINUTES
-            + self.outputs * OUTPUT_MINUTES
+            + self.choices * MINUTES_PER_CHOICE_PREDICTION
+            + self.numbers * MINUTES_PER_NUMBER_PREDICTION
+            + self.outputs * MINUTES_PER_OUTPUT
         )
 
     @property
@@ -73,8 +73,8 @@ def reading_effort(notebook: Any) -> ReadingEffort:
     words = choices = numbers = outputs = 0
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
-            text, exercises, _ = cell.source.partition(_EXERCISES)
-            words += _count_words(_LINK.sub("]", text))
+            text, exercises, _ = cell.source.partition(_EXERCISES_HEADING)
+            words += _count_words(_LINK_TARGET.sub("]", text))
             if exercises:
                 break
             continue

@@ -29,8 +29,10 @@ _EXTERNAL_RESOURCE = re.compile(
     r"""(?:src|href)\s*=\s*["']?(?:https?:)?//[^"'\s>]+["']?[^>]*>|import\s*\(?["']https?://""",
     re.IGNORECASE,
 )
-_LINK = re.compile(r"<a\s[^>]*>", re.IGNORECASE)
-_RECORDING = re.compile(r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL)
+_ANCHOR_TAG = re.compile(r"<a\s[^>]*>", re.IGNORECASE)
+_EMBEDDED_RECORDING = re.compile(
+    r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL
+)
 
 
 class OutputError(Exception):
@@ -115,7 +117,7 @@ def _recordings(cell: Any) -> Iterator[tuple[str, str]]:
     """Yield (kind, question) for each recording in a cell's outputs; the question may be ""."""
     for output in cell.outputs:
         page = "".join(output.get("data", {}).get("text/html", ""))
-        for found in _RECORDING.findall(page):
+        for found in _EMBEDDED_RECORDING.findall(page):
             recording = json.loads(found)
             yield recording["kind"], str(recording["meta"].get("question", ""))
 
@@ -158,7 +160,7 @@ def _static_data(data: dict[str, Any], where: str) -> dict[str, Any]:
         raise OutputError(f"{where}: {shown} has no HTML to show on a page without a kernel")
     page = data.get("text/html")
     if page is not None:
-        found = _EXTERNAL_RESOURCE.search(_LINK.sub("", "".join(page)))
+        found = _EXTERNAL_RESOURCE.search(_ANCHOR_TAG.sub("", "".join(page)))
         if found:
             raise OutputError(f"{where}: its HTML loads {found.group(0)[:80]}")
     return dict(data)

@@ -11,7 +11,7 @@ import yaml
 
 from book.tools.lessons import LessonError, pages
 
-_PAGE = """\
+_REDIRECT_TEMPLATE = """\
 <!doctype html>
 <html lang="en">
 <head>
@@ -42,7 +42,7 @@ def redirect_pages(root: Path) -> dict[str, str]:
         if page not in known:
             raise LessonError(f"book/moved.yml redirects to {page}, which _toc.yml does not list")
         relative_url = os.path.relpath(f"{page}.html", Path(old).parent).replace(os.sep, "/")
-        found[f"{old}.html"] = _PAGE.format(
+        found[f"{old}.html"] = _REDIRECT_TEMPLATE.format(
             page=relative_url, section=hash_ + section, address=relative_url + hash_ + section
         )
     return found

@@ -14,7 +14,7 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from typing import Protocol
 
-from book.tools.execute import NEVER_RUN, Run, cached_run, run_notebook
+from book.tools.execute import NEVER_RUN_REASON, Run, cached_run, run_notebook
 from book.tools.lessons import Lesson
 from book.tools.schedule import Durations, Job, next_jobs, seconds_left
 from book.tools.terminal import Terminal, format_duration, format_estimate
@@ -117,7 +117,7 @@ class LessonRunner:
             f"Running {due} of {_format_lesson_count(len(targets))}, "
             f"for about {format_estimate(seconds)}"
         )
-        if reasons.keys() != {NEVER_RUN}:
+        if reasons.keys() != {NEVER_RUN_REASON}:
             for reason, count in reasons.most_common():
                 self._terminal.write_line(f"  {count:>3} {reason}")
 

@@ -75,14 +75,14 @@ class Durations:
 
     def record(self, job: Job, seconds: float) -> None:
         """Record how long a job took, and save the file."""
-        self.known[_key(job)] = (seconds, job.lesson.cells)
+        self.known[_duration_key(job)] = (seconds, job.lesson.cells)
         self.file.parent.mkdir(parents=True, exist_ok=True)
         self.file.write_text(json.dumps(self.known, indent=1), encoding="utf-8")
 
     def expected(self, job: Job) -> float:
         """Estimate a job's seconds from its last run, or else from the average time per cell."""
-        if _key(job) in self.known:
-            return self.known[_key(job)][0]
+        if _duration_key(job) in self.known:
+            return self.known[_duration_key(job)][0]
         seconds = sum(duration for duration, _ in self.known.values())
         cells = sum(count for _, count in self.known.values())
         return job.lesson.cells * (seconds / cells if cells else CELL_SECONDS)
@@ -102,5 +102,5 @@ def seconds_left(
     return alone + parallel / max_parallel
 
 
-def _key(job: Job) -> str:
+def _duration_key(job: Job) -> str:
     return f"{job.world} {job.lesson.name}"

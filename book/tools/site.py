@@ -18,8 +18,8 @@ import nbformat
 import plotly
 
 from book.tools import alive, command_reference, manifest, reference
+from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import FOLDER as LICENSES
-from book.tools.credits import PAGE as CREDITS
 from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
 from book.tools.inserts import expand_inserts
@@ -32,7 +32,7 @@ from book.tools.status import status_page
 from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"
-MANIFEST_FILE = manifest.NAME
+MANIFEST_FILE = manifest.MANIFEST_NAME
 """The list of the book's files, for readers who save it for offline use."""
 
 INDEX_PAGE = """\

@@ -30,7 +30,7 @@ LISTED_PACKAGES = (
 """The packages whose versions the page lists, each with its purpose."""
 
 
-NOT_RUN = "-"
+NOT_RUN_MARK = "-"
 
 INTRODUCTION = """\
 This page lists the runs that made the figures and tables of the lessons. A lesson runs again when
@@ -96,7 +96,7 @@ def _runs_table(lessons: Iterable[Lesson], runs: Sequence[Run]) -> list[str]:
             _format_run_time(known.get((lesson.name, world))) for world in ("sim", "live", "redis")
         ]
         shown = next((run for run in runs if run.name == lesson.name), None)
-        finished = shown.finished if shown else NOT_RUN
+        finished = shown.finished if shown else NOT_RUN_MARK
         lines.append(
             f"| [{lesson.title}](/{lesson.name}) | `{shown.world if shown else lesson.world}` | "
             f"{' | '.join(times)} | {finished} |"
@@ -106,7 +106,7 @@ def _runs_table(lessons: Iterable[Lesson], runs: Sequence[Run]) -> list[str]:
 
 def _format_run_time(run: Run | None) -> str:
     if run is None:
-        return NOT_RUN
+        return NOT_RUN_MARK
     return "failed" if run.error else f"{run.seconds:.1f} s"
 
 

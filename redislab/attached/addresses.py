@@ -21,7 +21,7 @@ from redislab.worlds.base import Address
 
 DEFAULT_PORT = 6379
 # redis-py's TLS options that take text, and the fields of `Tls` for them.
-_TLS_TEXTS = {
+_TLS_FIELD_BY_OPTION = {
     "ssl_ca_certs": "cacert",
     "ssl_ca_path": "cacertdir",
     "ssl_certfile": "cert",
@@ -29,31 +29,33 @@ _TLS_TEXTS = {
     "ssl_ciphers": "ciphers",
 }
 TLS_OPTIONS = (
-    *_TLS_TEXTS,
+    *_TLS_FIELD_BY_OPTION,
     "ssl_cert_reqs",
     "ssl_check_hostname",
     "ssl_password",
     "ssl_min_version",
 )
 # An application's URL may tune its redis-py client. The lab has its own settings for these.
-_IGNORED = (
+_IGNORED_OPTIONS = (
     *("client_name", "decode_responses", "encoding", "encoding_errors", "health_check_interval"),
     *("legacy_responses", "max_connections", "protocol", "retry_on_error", "retry_on_timeout"),
     *("socket_connect_timeout", "socket_keepalive", "socket_read_size", "socket_timeout"),
     "timeout",
 )
-_OPTIONS = ("db", "username", "password", *TLS_OPTIONS, *_IGNORED)
-_OTHER_SCHEMES = ("http", "https", "tcp", "unix", "valkey", "valkeys", "redis+sentinel")
-_VERIFY = {"none": False, "optional": True, "required": True}
-_FALSE = ("0", "f", "false", "n", "no")
+_URL_OPTIONS = ("db", "username", "password", *TLS_OPTIONS, *_IGNORED_OPTIONS)
+_UNSUPPORTED_SCHEMES = ("http", "https", "tcp", "unix", "valkey", "valkeys", "redis+sentinel")
+_VERIFY_BY_CERT_REQS = {"none": False, "optional": True, "required": True}
+_FALSE_WORDS = ("0", "f", "false", "n", "no")
 
-_HOST = re.compile(r"(?:\[(?P<v6>[^\]]+)\]|(?P<name>[\w.-]*))(?::(?P<port>[0-9]{0,5}))?")
-_NUMBER = re.compile(r"[0-9]{1,9}")
+_HOST_AND_PORT = re.compile(r"(?:\[(?P<v6>[^\]]+)\]|(?P<name>[\w.-]*))(?::(?P<port>[0-9]{0,5}))?")
+_DB_NUMBER = re.compile(r"[0-9]{1,9}")
 # Text before an "@" that looks like a host with something after it, and not like a login.
 _NOT_A_USER = re.compile(r"[/#,;=\s\[]")
 _NOT_A_PASSWORD = re.compile(r"://|@.*[,;&\s]\s*\w+\s*=", re.DOTALL)
-_AFTER_A_HOST = re.compile(r"[0-9]+[/#,;&:\s]|.*(?:password|pwd)\s*=", re.DOTALL | re.IGNORECASE)
-_ESCAPE = "Write special characters in a password as %-escapes, or pass it as password=..."
+_PORT_OR_OPTIONS_TEXT = re.compile(
+    r"[0-9]+[/#,;&:\s]|.*(?:password|pwd)\s*=", re.DOTALL | re.IGNORECASE
+)
+_ESCAPE_HINT = "Write special characters in a password as %-escapes, or pass it as password=..."
 
 
 class AddressError(ValueError):
@@ -118,7 +120,7 @@ def parse_addresses(
         secured = {name: options[name] for name in TLS_OPTIONS if name in options} | dict(tls)
         if secured and not is_secure:
             raise AddressError("TLS options require a rediss:// address")
-        if not _NUMBER.fullmatch(db := options.get("db", "0")):
+        if not _DB_NUMBER.fullmatch(db := options.get("db", "0")):
             raise _parse_error("the database is not a number")
         access = Access(tls=_parse_tls(secured) if is_secure else None, db=int(db))
         accesses.append(access.with_login(options.get("username"), options.get("password")))
@@ -139,7 +141,7 @@ def _parse(text: object) -> tuple[bool, list[Address], dict[str, str]]:
     scheme, has_scheme, rest = text.strip().partition("://")
     scheme, rest = (scheme.lower(), rest) if has_scheme else ("redis", scheme)
     if scheme not in {"redis", "rediss"}:
-        instead = f", not with {scheme}://" if scheme in _OTHER_SCHEMES else ""
+        instead = f", not with {scheme}://" if scheme in _UNSUPPORTED_SCHEMES else ""
         raise AddressError(f"an address must begin with redis:// or rediss://{instead}")
     rest, _, query = rest.partition("?")
     options = _parse_query(query)
@@ -162,7 +164,7 @@ def _parse_login(text: str) -> dict[str, str]:
     if (
         _NOT_A_USER.search(user)
         or _NOT_A_PASSWORD.search(text)
-        or (user and _AFTER_A_HOST.match(password))
+        or (user and _PORT_OR_OPTIONS_TEXT.match(password))
     ):
         raise _parse_error("it is unclear where the password ends and the host begins")
     found = {"username": unquote(user), "password": unquote(password)}
@@ -173,7 +175,7 @@ def _parse_query(text: str) -> dict[str, str]:
     options: dict[str, str] = {}
     for pair in filter(None, text.split("&")):
         name, has_value, value = pair.partition("=")
-        if not has_value or name not in _OPTIONS:
+        if not has_value or name not in _URL_OPTIONS:
             raise _parse_error("unknown option in the query string")
         if value:
             options.setdefault(name, unquote_plus(value))
@@ -181,7 +183,7 @@ def _parse_query(text: str) -> dict[str, str]:
 
 
 def _parse_host(text: str) -> Address:
-    found = _HOST.fullmatch(text)
+    found = _HOST_AND_PORT.fullmatch(text)
     if found is None or (found["v6"] and not _is_ipv6(found["v6"])):
         raise _parse_error("a host or its port is malformed")
     port = int(found["port"] or DEFAULT_PORT)
@@ -201,7 +203,7 @@ def _is_ipv6(text: str) -> bool:
 def _parse_error(reason: str) -> AddressError:
     return AddressError(
         f"invalid address: {reason}. Expected redis://user:password@host:6379/0, or"
-        f" rediss://... for TLS. {_ESCAPE}"
+        f" rediss://... for TLS. {_ESCAPE_HINT}"
     )
 
 
@@ -221,7 +223,7 @@ def _parse_tls(options: Mapping[str, Any]) -> Tls:
     cert_reqs = options.get("ssl_cert_reqs", "required")
     if isinstance(cert_reqs, int) and cert_reqs in list(ssl.VerifyMode):
         cert_reqs = ssl.VerifyMode(cert_reqs).name
-    verifies = _VERIFY.get(str(cert_reqs).lower().removeprefix("cert_"))
+    verifies = _VERIFY_BY_CERT_REQS.get(str(cert_reqs).lower().removeprefix("cert_"))
     if verifies is None:
         raise AddressError("ssl_cert_reqs must be 'required', 'optional' or 'none'")
     versions = {key: int(each) for each in ssl.TLSVersion for key in (each.name, str(int(each)))}
@@ -231,7 +233,7 @@ def _parse_tls(options: Mapping[str, Any]) -> Tls:
     password = options.get("ssl_password")
     texts: dict[str, Any] = {
         field_name: str(options[name])
-        for name, field_name in _TLS_TEXTS.items()
+        for name, field_name in _TLS_FIELD_BY_OPTION.items()
         if options.get(name)
     }
     # The load generator runs in another directory, and OpenSSL reads `cacertdir` only on demand.
@@ -239,7 +241,7 @@ def _parse_tls(options: Mapping[str, Any]) -> Tls:
     return Tls(
         **texts,
         insecure=not verifies,
-        check_hostname=str(options.get("ssl_check_hostname")).lower() not in _FALSE,
+        check_hostname=str(options.get("ssl_check_hostname")).lower() not in _FALSE_WORDS,
         # Without a password, OpenSSL would prompt on the terminal.
         key_password=_validate_credential(password() if callable(password) else password) or "",
         min_version=versions.get(str(version)),

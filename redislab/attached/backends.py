@@ -19,9 +19,9 @@ from redis.retry import Retry
 
 from redislab.attached.connections import UNKNOWN_HOST
 from redislab.attached.directory import Node
-from redislab.attached.discovery import NOT_FOLLOWED, SentinelFinder, node_views_by_id
+from redislab.attached.discovery import NOT_FOLLOWED_REASON, SentinelFinder, node_views_by_id
 from redislab.attached.watcher import Watcher
-from redislab.cluster.slots import ALL
+from redislab.cluster.slots import ALL_SLOTS_MASK
 from redislab.labs.cluster.lab import CLIENT_TIMEOUT_SECONDS, ClusterLab
 from redislab.labs.cluster.slot_client import SlotClient
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView
@@ -100,7 +100,7 @@ class Backend(RecordedLab):
         problem = self.members.named(name).problem
         if not problem or self.watcher.member(name).trouble:
             return ""
-        return "not followed" if problem.endswith(NOT_FOLLOWED) else "not reached"
+        return "not followed" if problem.endswith(NOT_FOLLOWED_REASON) else "not reached"
 
     def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
         node = super()._snapshot_of(handle)
@@ -108,7 +108,7 @@ class Backend(RecordedLab):
             node if node.up else replace(node, state=self._unpolled_state(node.name) or node.state)
         )
 
-    def _followers(self, nodes: Sequence[NodeSnapshot]) -> tuple[ReplicaStatus, ...]:
+    def _replica_statuses(self, nodes: Sequence[NodeSnapshot]) -> tuple[ReplicaStatus, ...]:
         by_name = {each.name: each for each in nodes}
         by_address = {
             address: by_name[node.name]
@@ -162,7 +162,7 @@ class ReplicasBackend(Backend, ReplicationLab):
     def snapshot(self) -> ReplicationSnapshot:
         """Query the servers for their state. A server that does not respond is not `up`."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
-        followers = self._followers(nodes)
+        followers = self._replica_statuses(nodes)
         masters = [each.name for each in nodes if each.up and each.role != "slave"]
         following = [each.master for each in followers]
         master = max(masters, key=following.count, default="")
@@ -187,7 +187,9 @@ class SentinelsBackend(Backend, SentinelLab):
     def snapshot(self) -> SentinelSnapshot:
         """Query the servers and Sentinels. A node that does not respond is not `up`."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
-        return SentinelSnapshot(self.now, nodes, self._followers(nodes), self._sentinel_statuses())
+        return SentinelSnapshot(
+            self.now, nodes, self._replica_statuses(nodes), self._sentinel_statuses()
+        )
 
     def _new_writer(self, name: str, **options: Any) -> SentinelWriter:
         return _SentinelWriter(self, name, **options)
@@ -313,7 +315,7 @@ class ClusterBackend(Backend, ClusterLab):
             return "cluster_state:ok" in str(self.cluster_command(name, "INFO"))
         except redis.ResponseError:  # CLUSTER INFO is forbidden
             served = sum(each.count for each in self._node_views(name).values() if not each.failed)
-            return served == ALL.bit_length()
+            return served == ALL_SLOTS_MASK.bit_length()
         except redis.RedisError:
             return None
 

@@ -49,8 +49,8 @@ from redislab.worlds.programs import Server
 if TYPE_CHECKING:
     from redislab.benchmark import Result
 
-_TESTS = ("PING", "GET", "SET")
-_TAGS_MAX = 5000  # the most hash tags to try when looking for one that a node serves
+_BENCHMARK_TESTS = ("PING", "GET", "SET")
+_MAX_HASH_TAG_ATTEMPTS = 5000  # the most hash tags to try when looking for one that a node serves
 
 
 class WorldFacade:
@@ -304,8 +304,10 @@ class AttachedLab(metaclass=HidesOldNames):
                 self._require_drills(f"a load of {command}")
             return words
         word = test.upper()
-        if word not in _TESTS:
-            raise ValueError(f"test must be one of {', '.join(_TESTS)}, or a command as a list")
+        if word not in _BENCHMARK_TESTS:
+            raise ValueError(
+                f"test must be one of {', '.join(_BENCHMARK_TESTS)}, or a command as a list"
+            )
         if word == "PING":
             return [word]
         more = ["x" * payload, "EX", str(self.keys_expire_s)] if word == "SET" else []
@@ -317,7 +319,7 @@ class AttachedLab(metaclass=HidesOldNames):
         if not (isinstance(finder, ReplicationFinder) and finder.is_sharded):
             return key
         # Without CLUSTER there is no slot map, but a node redirects keys that are not its own.
-        for number in range(_TAGS_MAX):
+        for number in range(_MAX_HASH_TAG_ATTEMPTS):
             try:
                 self._backend.observer(node).get(tagged := f"{key}:{{{number}}}")
             except MovedError:
@@ -349,7 +351,7 @@ class AttachedLab(metaclass=HidesOldNames):
             node: The server. None means the master, or the first node.
             password: A password to use instead of the lab's.
         """
-        talk = self._talk(node, password, timeout_s=None)
+        talk = self._cli_connection(node, password, timeout_s=None)
         try:
             return cast("str", self.run(talk.run_line(command)))
         finally:
@@ -375,7 +377,7 @@ class AttachedLab(metaclass=HidesOldNames):
 
         return cast("bytes", self.run(send()))
 
-    def _talk(
+    def _cli_connection(
         self, node: NodeRef | None, password: str | None, *, timeout_s: float | None
     ) -> CliConnection:
         target = self._node(node)
@@ -456,5 +458,5 @@ Lab.register(AttachedLab)
 
 
 @cli_connection.register
-def _talk_to_attached(lab: AttachedLab, node: NodeHandle) -> CliConnection:
-    return lab._talk(node, None, timeout_s=REPLY_TIMEOUT_S)
+def _attached_cli_connection(lab: AttachedLab, node: NodeHandle) -> CliConnection:
+    return lab._cli_connection(node, None, timeout_s=REPLY_TIMEOUT_S)

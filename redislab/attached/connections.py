@@ -30,12 +30,12 @@ from redislab.benchmark.settings import Tls
 from redislab.labs.core.resp_client import CliConnection
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.base import Address, NodeHandle
-from redislab.worlds.real.loop_thread import OWNER
+from redislab.worlds.real.loop_thread import CURRENT_OWNER
 
 T = TypeVar("T")
 
 CONNECT_SECONDS = 10.0
-HIDDEN = "(hidden)"
+HIDDEN_PASSWORD = "(hidden)"
 
 UNKNOWN_HOST = "unknown.invalid"
 """A placeholder for a host that a cluster omits, since redis-py needs one. Never resolved."""
@@ -89,7 +89,7 @@ class Connector:
     def load_settings(self, access: Access, node: Node) -> dict[str, Any]:
         """Return the connection settings for the load generator, which runs in another process."""
         endpoint = node.route()
-        username, password = _login(access.username, access.password)
+        username, password = _normalize_login(access.username, access.password)
         if node.server.version < (6,):  # before 6.0, there are no users
             username = access.username
         # This saves a lookup per connection. If there are several addresses, the generator tries
@@ -180,7 +180,9 @@ def _endpoint(target: Node | Endpoint) -> Endpoint:
 def _has_other_login(access: Access, connection: Any) -> bool:
     """Whether the caller logs in as another user, who may not have the right to ask for INFO."""
     own = connection.username, connection.password
-    return bool(connection.credential_provider) or own != _login(access.username, access.password)
+    return bool(connection.credential_provider) or own != _normalize_login(
+        access.username, access.password
+    )
 
 
 def _fill_redirect_host(redirect: AskError) -> None:
@@ -189,7 +191,7 @@ def _fill_redirect_host(redirect: AskError) -> None:
         redirect.host, _ = redirect.node_addr = UNKNOWN_HOST, redirect.port
 
 
-def _login(username: str | None, password: str | None) -> tuple[str | None, str | None]:
+def _normalize_login(username: str | None, password: str | None) -> tuple[str | None, str | None]:
     """Name the default user, as HELLO does: then a server without a password accepts the login."""
     if not username and not password:
         return None, None
@@ -200,7 +202,9 @@ def _with_login(access: Access, options: dict[str, Any]) -> dict[str, Any]:
     """Add the lab's login, unless the caller logs in as another user."""
     if options.get("username") or options.get("credential_provider"):
         return options
-    username, password = _login(access.username, options.get("password") or access.password)
+    username, password = _normalize_login(
+        access.username, options.get("password") or access.password
+    )
     return options | {"username": username, "password": password}
 
 
@@ -208,7 +212,7 @@ def _without_password(failure: redis.RedisError, password: object) -> redis.Redi
     """Copy a login error. Redis quotes the arguments of a command that it does not know."""
     text = str(failure).partition(", with args")[0]
     if isinstance(password, str) and password and not _is_standard(text):
-        text = text.replace(password, HIDDEN)
+        text = text.replace(password, HIDDEN_PASSWORD)
     return type(failure)(text)
 
 
@@ -232,7 +236,7 @@ async def _dial(
         except UnicodeError:
             raise socket.gaierror(socket.EAI_NONAME, "Not a valid host name") from None
     *others, last = (replace(endpoint, host=str(row[4][0])) for row in rows)
-    token = OWNER.set(None)  # the world's loop cannot track a TLS connection
+    token = CURRENT_OWNER.set(None)  # the world's loop cannot track a TLS connection
     try:
         for each in others:
             try:
@@ -243,7 +247,7 @@ async def _dial(
                 continue
         return await connect(last)
     finally:
-        OWNER.reset(token)
+        CURRENT_OWNER.reset(token)
 
 
 def _stream_arguments(endpoint: Endpoint, context: ssl.SSLContext | None) -> dict[str, Any]:
@@ -292,7 +296,7 @@ class _BlockingConnection(redis_adapter.Connection):
         redis_adapter.attach_parser(self)
         if words := _auth(self.access):
             with suppress(redis.ResponseError):  # the server may need no password
-                self._ask(words)
+                self._query(words)
         self._verify()
         super().on_connect_check_health(check_health)
 
@@ -303,11 +307,11 @@ class _BlockingConnection(redis_adapter.Connection):
                 with suppress(StopIteration):
                     words = next(steps)
                     while True:
-                        words = steps.send(self._ask(words))
+                        words = steps.send(self._query(words))
             except redis.ResponseError as failure:
                 raise verification_error(node, failure) from None
 
-    def _ask(self, words: Sequence[str]) -> str:
+    def _query(self, words: Sequence[str]) -> str:
         self.send_command(*words, check_health=False)  # type: ignore[no-untyped-call]
         return _decoded(self.read_response(disable_decoding=True))
 
@@ -363,7 +367,7 @@ class _AsyncConnection(redis_adapter.AsyncConnection):
         redis_adapter.attach_parser(self)
         if words := _auth(self.access):
             with suppress(redis.ResponseError):  # the server may need no password
-                await self._ask(words)
+                await self._query(words)
         await self._verify()
         await super().on_connect_check_health(check_health)
 
@@ -374,11 +378,11 @@ class _AsyncConnection(redis_adapter.AsyncConnection):
                 with suppress(StopIteration):
                     words = next(steps)
                     while True:
-                        words = steps.send(await self._ask(words))
+                        words = steps.send(await self._query(words))
             except redis.ResponseError as failure:
                 raise verification_error(node, failure) from None
 
-    async def _ask(self, words: Sequence[str]) -> str:
+    async def _query(self, words: Sequence[str]) -> str:
         await self.send_command(*words, check_health=False)
         return _decoded(await self.read_response(disable_decoding=True))
 

@@ -17,7 +17,7 @@ from redislab.attached.identity import Evidence
 from redislab.worlds.base import Address
 from redislab.worlds.programs import Server
 
-UNKNOWN = Server("Redis", (0,), (0,))
+UNKNOWN_SERVER = Server("Redis", (0,), (0,))
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ class Node:
     is_given: bool = False
     announced: Address | None = None
     problem: str = ""
-    server: Server = UNKNOWN
+    server: Server = UNKNOWN_SERVER
     evidence: Evidence | None = None
 
     def route(self) -> Endpoint:

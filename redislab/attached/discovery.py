@@ -30,7 +30,7 @@ RETRY_SECONDS = 2.0
 RETRY_DENIED_SECONDS = 30.0
 """The interval between attempts if a different server answers, or the login is refused."""
 
-NOT_FOLLOWED = "was announced, but the lab was attached with follow=False"
+NOT_FOLLOWED_REASON = "was announced, but the lab was attached with follow=False"
 
 ProbeResult = Identity | ProbeFailure
 
@@ -88,7 +88,7 @@ class Finder(ABC):
             redis.ResponseError: If a command is forbidden.
         """
         if self._last:
-            await asyncio.gather(*(self._retry_given(each) for each in self._given))
+            await asyncio.gather(*(self._retry_seed(each) for each in self._given))
         self._last = await self._discover()
         return self._last
 
@@ -97,10 +97,10 @@ class Finder(ABC):
         """Return the topology as the nodes report it."""
 
     @property
-    def _answering(self) -> list[Identity]:
+    def _responding_seeds(self) -> list[Identity]:
         return [each for each in self._given.values() if isinstance(each, Identity)]
 
-    async def _retry_given(self, endpoint: Endpoint) -> None:
+    async def _retry_seed(self, endpoint: Endpoint) -> None:
         if isinstance(self._given[endpoint], ProbeFailure) and not self._recent_failure(
             endpoint, ""
         ):
@@ -121,7 +121,7 @@ class Finder(ABC):
     ) -> ProbeResult:
         """Identify the server at an endpoint if `expected` is its ID or its replication ID."""
         if not self._follow and endpoint not in self._given:
-            return ProbeFailure(f"{endpoint} {NOT_FOLLOWED}")
+            return ProbeFailure(f"{endpoint} {NOT_FOLLOWED_REASON}")
         if not expected:
             return ProbeFailure(f"{endpoint} was announced without an ID, so it cannot be verified")
         if failure := self._recent_failure(endpoint, expected):
@@ -185,7 +185,9 @@ class Finder(ABC):
         node = members.with_id(node_id)
         if node is None and not members.is_cluster:  # a restart changes the run ID
             node = members.aliases.get(announced[0])
-        given = next((each for each in self._answering if node_id and each.id == node_id), None)
+        given = next(
+            (each for each in self._responding_seeds if node_id and each.id == node_id), None
+        )
         if given is not None and (node is None or not node.is_given):
             found: ProbeResult = given
             if self._last:  # another server may have taken over the address
@@ -244,11 +246,11 @@ class ReplicationFinder(Finder):
     _replaced: frozenset[Node] = frozenset()
 
     async def _discover(self) -> Topology:
-        answers = await self._ask_members() if self._last else self._admit_given()
+        answers = await self._ask_members() if self._last else self._admit_seeds()
         if not answers:
             raise NoAnswerError(_no_answer_message(self._members.nodes))
         replication_ids = {each.replication_id for each in answers.values()} - {""}
-        for late in self._answering:
+        for late in self._responding_seeds:
             node = self._members.with_id(late.run_id)
             is_used = any(each.endpoint == late.endpoint for each in self._members.nodes)
             if (
@@ -270,12 +272,12 @@ class ReplicationFinder(Finder):
                 else:
                     outside[str(endpoint)] = each.reason
         self._unverified = outside
-        members = {node: self._member(node, answers) for node in self._members.nodes}
+        members = {node: self._to_member(node, answers) for node in self._members.nodes}
         masters_first = sorted(members, key=lambda node: members[node].role != "master")
         return with_last_known_roles(self._last, {node: members[node] for node in masters_first})
 
-    def _admit_given(self) -> dict[Node, Identity]:
-        first, *others = self._answering
+    def _admit_seeds(self) -> dict[Node, Identity]:
+        first, *others = self._responding_seeds
         self.is_sharded = mode_of(first.info) == "cluster"
         for each in others:
             if not (_are_related(first, each) or self.is_sharded):
@@ -283,7 +285,7 @@ class ReplicationFinder(Finder):
                     f"{each.endpoint} is unrelated to the other servers: attach it separately"
                 )
         answers: dict[Node, Identity] = {}
-        for each in self._answering:
+        for each in self._responding_seeds:
             answers.setdefault(self._admit(each), each)
         return answers
 
@@ -327,7 +329,7 @@ class ReplicationFinder(Finder):
                 expected_ids |= {Endpoint.at(at): each.replication_id for at in online}
         return expected_ids
 
-    def _member(self, node: Node, answers: Mapping[Node, Identity]) -> Member:
+    def _to_member(self, node: Node, answers: Mapping[Node, Identity]) -> Member:
         if node not in answers:
             return Member(trouble="silent")
         upstream = _upstream(answers[node])
@@ -353,13 +355,16 @@ class SentinelFinder(Finder):
 
     async def _discover(self) -> Topology:
         if not self._last:
-            self._admit(next(each for each in self._answering if each.kind == "sentinel"))
+            self._admit(next(each for each in self._responding_seeds if each.kind == "sentinel"))
         sentinels = [node for node in self._members.nodes if node.is_sentinel]
         asked_at = time.time()
         sentinel, rows = await self._ask_any(sentinels, "SENTINEL", "MASTERS")
-        row = self._select_master([_pairs(each) for each in rows])
+        row = self._select_master([_pairs_to_dict(each) for each in rows])
         replicas, others = [
-            [_pairs(each) for each in await self._ask(sentinel, "SENTINEL", word, self.service)]
+            [
+                _pairs_to_dict(each)
+                for each in await self._ask(sentinel, "SENTINEL", word, self.service)
+            ]
             for word in ("SLAVES", "SENTINELS")
         ]
         master = await self._locate(row["runid"], [_address_of(row)])
@@ -425,9 +430,9 @@ class ClusterFinder(Finder):
         members = self._members
         if not self._last:
             members.is_cluster = True
-            self._admit(next(each for each in self._answering if each.kind == "cluster"))
+            self._admit(next(each for each in self._responding_seeds if each.kind == "cluster"))
         _, text = await self._ask_any(list(self._last or members.nodes), "CLUSTER", "NODES")
-        announced = {words[0]: _parse_announced(words[1]) for words in _rows(text)}
+        announced = {words[0]: _parse_announced(words[1]) for words in _split_rows(text)}
         views = [
             view
             for view in node_views_by_id(text, {}).values()
@@ -453,11 +458,11 @@ class ClusterFinder(Finder):
 
 def node_views_by_id(text: str, names: Mapping[str, str]) -> dict[str, NodeView]:
     """Parse CLUSTER NODES, naming each node by `names[id]`, or else by its ID."""
-    lines = (" ".join([row[0], names.get(row[0], row[0]), *row[2:]]) for row in _rows(text))
+    lines = (" ".join([row[0], names.get(row[0], row[0]), *row[2:]]) for row in _split_rows(text))
     return parse_cluster_nodes("\n".join(lines), {})
 
 
-def _rows(text: str) -> list[list[str]]:
+def _split_rows(text: str) -> list[list[str]]:
     return [words for words in map(str.split, str(text).splitlines()) if len(words) >= 8]
 
 
@@ -522,7 +527,7 @@ def _are_related(one: Identity, other: Identity) -> bool:
     )
 
 
-def _pairs(row: Sequence[str]) -> dict[str, str]:
+def _pairs_to_dict(row: Sequence[str]) -> dict[str, str]:
     return dict(zip(row[::2], row[1::2], strict=True))
 
 

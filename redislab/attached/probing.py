@@ -15,7 +15,7 @@ from redis.backoff import NoBackoff
 from redis.exceptions import NoPermissionError
 
 from redislab.attached.addresses import Access
-from redislab.attached.directory import UNKNOWN, Endpoint, Node
+from redislab.attached.directory import UNKNOWN_SERVER, Endpoint, Node
 from redislab.attached.identity import Kind, own_id
 from redislab.attached.world import ExternalWorld
 from redislab.worlds.common import stock_async_client
@@ -65,7 +65,7 @@ class Identity:
             tuple(int(part) for part in str(text).split(".") if part.isdecimal())
             for text in (info.get("valkey_version", version), version)
         )
-        return Server(name, release, compatible) if release else UNKNOWN
+        return Server(name, release, compatible) if release else UNKNOWN_SERVER
 
 
 @dataclass(frozen=True, slots=True)

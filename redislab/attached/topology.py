@@ -40,11 +40,11 @@ def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
         if each.trouble != old.trouble:
             events.append((node, each.trouble or "back", ""))
         if each.role == "master" and old.follows is not None:
-            events.append((node, "promoted", f"in place of {_address(old.follows)}"))
+            events.append((node, "promoted", f"in place of {_master_address(old.follows)}"))
         elif old.role == "master" and each.follows is not None:
-            events.append((node, "demoted", f"follows {_address(each.follows)}"))
+            events.append((node, "demoted", f"follows {_master_address(each.follows)}"))
         elif each.follows != old.follows and each.follows is not None:
-            events.append((node, "follows", _address(each.follows)))
+            events.append((node, "follows", _master_address(each.follows)))
         if each.slots != old.slots:
             events.append((node, "slots", f"{old.slots:,} -> {each.slots:,}"))
     return events + [(node, "left", "") for node in before if node not in now]
@@ -62,5 +62,5 @@ def with_last_known_roles(before: Topology, now: Topology) -> Topology:
     return members
 
 
-def _address(master: Node | str) -> str:
+def _master_address(master: Node | str) -> str:
     return master if isinstance(master, str) else str(master.endpoint)

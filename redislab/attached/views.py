@@ -91,7 +91,7 @@ class _SafeControlsView(LabView):
         if not lab.drills:
             return [clients]
         drills = [
-            Control("choice", "node", options=self._nodes()),
+            Control("choice", "node", options=self._node_choices()),
             self.button(
                 "pause writes", lambda: lab.pause_writes(node=self.node), "CLIENT PAUSE, 5 seconds"
             ),

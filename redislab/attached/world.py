@@ -15,7 +15,7 @@ import redis.asyncio
 from redislab import redis_adapter
 from redislab.attached.addresses import Access
 from redislab.attached.connections import Connector
-from redislab.attached.directory import UNKNOWN, Directory, Node
+from redislab.attached.directory import UNKNOWN_SERVER, Directory, Node
 from redislab.worlds.base import CLIENT, LogLine, NodeHandle, NodeSpec, WorldError
 from redislab.worlds.common import stock_async_client, stock_client
 from redislab.worlds.programs import Server
@@ -100,7 +100,7 @@ class ExternalWorld(RealWorld):
     def server(self) -> Server:
         """The implementation and version of the first server that has answered."""
         known = (each.server for each in self._nodes.values())
-        return next((each for each in known if each and each != UNKNOWN), UNKNOWN)
+        return next((each for each in known if each and each != UNKNOWN_SERVER), UNKNOWN_SERVER)
 
     def close(self) -> None:
         """Disconnect; the servers keep running."""

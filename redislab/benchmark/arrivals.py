@@ -7,7 +7,7 @@ from random import Random
 
 from redislab.benchmark.settings import Settings
 
-SECOND = 1_000_000_000  # ns
+NS_PER_SECOND = 1_000_000_000  # ns
 
 
 def arrivals(settings: Settings) -> Iterator[int]:
@@ -16,7 +16,7 @@ def arrivals(settings: Settings) -> Iterator[int]:
     Uniform arrivals are evenly spaced. A Poisson process models many independent users: it has
     exponential gaps, and is the harder test because its bursts cause queueing.
     """
-    gap = SECOND / (settings.rate or 1.0)
+    gap = NS_PER_SECOND / (settings.rate or 1.0)
     if settings.arrivals == "uniform":
         tick = 0
         while True:

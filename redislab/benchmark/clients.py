@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from time import perf_counter_ns
 
 from redislab.benchmark.connection import (
-    NOT_READY,
+    NOT_READY_ERRORS,
     connect,
     connect_error_message,
     receiver,
@@ -27,12 +27,12 @@ from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import ConnectError, Node, ReplyError, Settings, error_kind
 from redislab.benchmark.workload import RequestMaker, new_random
 
-SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
+NS_PER_SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
 NEVER = 1 << 62
-RECONNECT_DELAY = SECOND // 20
+RECONNECT_DELAY = NS_PER_SECOND // 20
 RECONNECT_TIMEOUT_S = 0.5
-REFRESH_INTERVAL = SECOND // 2
-WINDOW_DIGITS = 2
+REFRESH_INTERVAL = NS_PER_SECOND // 2
+WINDOW_HISTOGRAM_DIGITS = 2
 TOPOLOGY_ERRORS = ("MOVED", "ASK", "CLUSTERDOWN")
 
 # Cluster mode: called with the error from a node that has lost a slot; returns the current masters.
@@ -124,7 +124,7 @@ class LoadLoop(ABC):
                 self._poller.register(self._control, IN)
             gc.disable()  # nothing below makes cycles, and a pause would count as latency
             self._begin = self._window_begin = perf_counter_ns()
-            self._window_end = self._begin + int(self.settings.window_s * SECOND)
+            self._window_end = self._begin + int(self.settings.window_s * NS_PER_SECOND)
             self._loop()
             return self._result()
         finally:
@@ -143,9 +143,9 @@ class LoadLoop(ABC):
     def _new_client(self, index: int) -> Client:
         node = self.settings.targets[index % len(self.settings.targets)]
         sock = connect(self.settings, node)
-        return Client(index, node, sock, self._maker(node), self._matcher_for(1))
+        return Client(index, node, sock, self._request_maker(node), self._matcher_for(1))
 
-    def _maker(self, node: Node) -> RequestMaker:
+    def _request_maker(self, node: Node) -> RequestMaker:
         tag = None if node.tag is None else node.tag.encode()
         request = self.settings.workload.request
         return RequestMaker(request, self.settings.keyspace, self._random, tag)
@@ -173,7 +173,7 @@ class LoadLoop(ABC):
         """Send as much as possible, and the rest when the socket becomes writable."""
         try:
             sent = client.send(request)
-        except NOT_READY:
+        except NOT_READY_ERRORS:
             sent = 0
         except OSError:
             return  # the next read reports the connection's error
@@ -183,7 +183,7 @@ class LoadLoop(ABC):
 
     def _handle_failed_read(self, client: Client, error: OSError | None) -> None:
         """Handle a read without data: the socket is writable, or lost (None means EOF)."""
-        if not isinstance(error, NOT_READY):
+        if not isinstance(error, NOT_READY_ERRORS):
             self._handle_disconnect(client, error)
             return
         rest, client.unsent = client.unsent, b""
@@ -265,22 +265,22 @@ class LoadLoop(ABC):
             if node is None:  # it is no longer a master, or has no slots
                 node = nodes[client.index % len(nodes)]
                 self._close_and_retry(client)
-            client.node, client.maker = node, self._maker(node)
+            client.node, client.maker = node, self._request_maker(node)
 
     # -- windows and the result -------------------------------------------------------------------
 
     def _deadline(self) -> int:
         seconds = self.settings.duration_s
-        return NEVER if seconds is None else self._begin + int(seconds * SECOND)
+        return NEVER if seconds is None else self._begin + int(seconds * NS_PER_SECOND)
 
     def _end_window(self, now: int) -> None:
         """Close the current window, report it, and start the next."""
         counts, total = self._counts, self._total
         window = Window(
-            start_s=(self._window_begin - self._begin) / SECOND,
-            duration_s=(now - self._window_begin) / SECOND,
+            start_s=(self._window_begin - self._begin) / NS_PER_SECOND,
+            duration_s=(now - self._window_begin) / NS_PER_SECOND,
             requests=self._finished - self._window_finished,
-            histogram=Histogram.from_counts(counts, WINDOW_DIGITS),
+            histogram=Histogram.from_counts(counts, WINDOW_HISTOGRAM_DIGITS),
             errors=self._window_errors,
             waiting=self._waiting,
         )
@@ -292,7 +292,7 @@ class LoadLoop(ABC):
         self._window_errors = {}
         self._window_finished = self._finished
         self._window_begin = now
-        length = int(self.settings.window_s * SECOND)
+        length = int(self.settings.window_s * NS_PER_SECOND)
         self._window_end += max(1, (now - self._window_end) // length + 1) * length
         self._windows.append(window)
         if self._on_window is not None:
@@ -305,7 +305,7 @@ class LoadLoop(ABC):
         return Result(
             settings=self.settings,
             requests=self._finished,
-            duration_s=(now - self._begin) / SECOND,
+            duration_s=(now - self._begin) / NS_PER_SECOND,
             histogram=Histogram.from_counts(self._total, self.settings.digits),
             windows=tuple(self._windows),
             errors=self._errors,

@@ -15,7 +15,7 @@ from redislab.benchmark.settings import BenchmarkError, Node, Settings
 
 SLOTS = 16384
 TAG_LENGTH = 3
-_LETTERS = "0123456789abcdefghijklmnopqrstuvwxyz"
+_TAG_ALPHABET = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 
 def fetch_masters(settings: Settings, node: Node) -> tuple[Node, ...]:
@@ -47,11 +47,11 @@ def fetch_masters(settings: Settings, node: Node) -> tuple[Node, ...]:
 @cache
 def slot_tag(slot: int) -> str:
     """Return a five-character hash tag, including the braces, that hashes to a slot."""
-    for letters in product(_LETTERS, repeat=TAG_LENGTH):
+    for letters in product(_TAG_ALPHABET, repeat=TAG_LENGTH):
         tag = "".join(letters)
         if crc_hqx(tag.encode(), 0) % SLOTS == slot:
             return "{" + tag + "}"
-    for letters in product(_LETTERS + _LETTERS.upper(), repeat=TAG_LENGTH):
+    for letters in product(_TAG_ALPHABET + _TAG_ALPHABET.upper(), repeat=TAG_LENGTH):
         tag = "".join(letters)
         if crc_hqx(tag.encode(), 0) % SLOTS == slot:
             return "{" + tag + "}"

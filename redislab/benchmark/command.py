@@ -37,7 +37,7 @@ from redislab.benchmark.settings import (
 )
 from redislab.benchmark.workload import Payloads, Workload, default_tests
 
-INTERRUPTED = 130
+INTERRUPTED_EXIT_CODE = 130
 
 
 def main(argv: list[str]) -> int:
@@ -62,7 +62,7 @@ def main(argv: list[str]) -> int:
         return 1
     except KeyboardInterrupt:
         _warn("")
-        return INTERRUPTED
+        return INTERRUPTED_EXIT_CODE
     return 0
 
 
@@ -131,7 +131,7 @@ class _Command:
         payloads = Payloads()
         while True:
             for workload in self._workloads(payloads):
-                self._show(self._measure(workload, context.processes), context)
+                self._print_result(self._measure(workload, context.processes), context)
             if not options.command and not options.csv and not options.json:
                 self._output("")
             if not options.loop:
@@ -139,7 +139,7 @@ class _Command:
 
     def _standalone_context(self) -> ReportContext:
         settings = self._settings(Workload("", b"", 0))
-        config = self._config(settings, settings.targets[0])
+        config = self._fetch_config(settings, settings.targets[0])
         if config is None:
             _warn("WARNING: Could not fetch server CONFIG")
         return ReportContext((config,), processes=self.options.processes)
@@ -153,7 +153,7 @@ class _Command:
         _print(f"Cluster has {len(self._nodes)} master nodes:\n")
         for index, node in enumerate(self._nodes):
             _print(f"Master {index}: {node.name} {node.host}:{node.port}")
-            configs.append(self._config(settings, node))
+            configs.append(self._fetch_config(settings, node))
             if configs[-1] is None:
                 _warn(f"WARNING: Could not fetch node CONFIG {node.host}:{node.port}")
         _print("")
@@ -161,7 +161,7 @@ class _Command:
         return ReportContext(tuple(configs), cluster=True, processes=processes)
 
     @staticmethod
-    def _config(settings: Settings, node: Node) -> ServerConfig | None:
+    def _fetch_config(settings: Settings, node: Node) -> ServerConfig | None:
         commands = [[b"CONFIG", b"GET", name] for name in (b"save", b"appendonly")]
         values = []
         try:
@@ -214,7 +214,7 @@ class _Command:
                 sys.stderr.write(line.clear())
                 sys.stderr.flush()
 
-    def _show(self, result: Result, context: ReportContext) -> None:
+    def _print_result(self, result: Result, context: ReportContext) -> None:
         options = self.options
         old = options.report == "4.0"
         if options.json:

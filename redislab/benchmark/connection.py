@@ -32,7 +32,7 @@ CONNECT_TIMEOUT_S = 10.0
 RECEIVE_BYTES = 65536
 
 # The exceptions for a socket that is not ready, without and with TLS.
-NOT_READY = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
+NOT_READY_ERRORS = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
 def connect(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S) -> socket.socket:
@@ -162,10 +162,10 @@ def _open(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S) 
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     except OSError as error:
         raise ConnectError(connect_error_message(settings, node, error)) from None
-    return sock if settings.tls is None else _secure(sock, settings.tls)
+    return sock if settings.tls is None else _wrap_tls(sock, settings.tls)
 
 
-def _secure(sock: socket.socket, tls: Tls) -> socket.socket:
+def _wrap_tls(sock: socket.socket, tls: Tls) -> socket.socket:
     try:
         return tls_context(tls).wrap_socket(
             sock, server_hostname=tls.sni, suppress_ragged_eofs=True

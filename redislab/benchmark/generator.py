@@ -27,12 +27,12 @@ from redislab.benchmark.replies import DIGITS
 from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import ConnectError, Settings, build_handshake
 
-SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
+NS_PER_SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
 NEVER = 1 << 62
 # How long the open loop waits for in-flight replies after its deadline.
-GRACE = 5 * SECOND
+DRAIN_TIMEOUT_NS = 5 * NS_PER_SECOND
 # A placeholder for the expected bytes before the first reply; no server sends it.
-_NOTHING = b"\0nothing yet"
+_NO_EXPECTED_REPLY = b"\0nothing yet"
 
 
 def generate(
@@ -74,7 +74,7 @@ class _ClosedLoop(LoadLoop):
         matcher = self._matcher_for(batch + hello)
         # EOF reads as b"", which must not match the expected reply.
         expected, skeleton, partial = (
-            matcher.expected or _NOTHING,
+            matcher.expected or _NO_EXPECTED_REPLY,
             matcher.skeleton,
             matcher.partial,
         )
@@ -83,7 +83,7 @@ class _ClosedLoop(LoadLoop):
             self._send_next_batch(client)
         while self._finished < target and not self._stopping:
             now = clock()
-            for descriptor, _ in poll((min(self._window_end, deadline) - now) / SECOND):
+            for descriptor, _ in poll((min(self._window_end, deadline) - now) / NS_PER_SECOND):
                 now = clock()
                 if descriptor not in clients:  # it was just closed, or is the control descriptor
                     self._stopping = self._stopping or descriptor == self._control
@@ -102,7 +102,7 @@ class _ClosedLoop(LoadLoop):
                     self._handle_failed_read(client, None)
                     continue
                 elif matcher.feed(descriptor, data):
-                    expected, skeleton = matcher.expected or _NOTHING, matcher.skeleton
+                    expected, skeleton = matcher.expected or _NO_EXPECTED_REPLY, matcher.skeleton
                 else:
                     continue
                 counts[(now - client.start) // 1000] += batch
@@ -188,7 +188,7 @@ class _OpenLoop(LoadLoop):
                 self._send_due(self._idle.popleft())
             if self._next_due == NEVER and not self._due and not self._in_flight:
                 break
-            if now >= deadline + GRACE or self._stopping:
+            if now >= deadline + DRAIN_TIMEOUT_NS or self._stopping:
                 self._unanswered += self._in_flight
                 break
             self._waiting = len(self._due)
@@ -197,7 +197,7 @@ class _OpenLoop(LoadLoop):
             until = min(self._next_due, self._window_end)
             if now < deadline:
                 until = min(until, deadline)
-            for descriptor, _ in wait((until - now) / SECOND):
+            for descriptor, _ in wait((until - now) / NS_PER_SECOND):
                 self._on_ready(descriptor)
             if self._topology_error or self._lost_clients:
                 self._follow_topology(now)

@@ -72,7 +72,7 @@ class Histogram:
         if raw and min(raw) < 0:
             raise ValueError("a latency cannot be negative")
         layout = cls((), digits, lowest_us)
-        bits, floor = layout._bits, layout._floor
+        bits, floor = layout._precision_bits, layout._min_shift
         bins: dict[int, int] = {}
         for value, count in raw.items():
             shift = max(floor, value.bit_length() - bits)
@@ -112,7 +112,8 @@ class Histogram:
         if not self.counts:
             return 0.0
         weighted_sum = sum(
-            count * (start + ((1 << self._shift(start)) >> 1)) for start, count in self.counts
+            count * (start + ((1 << self._bucket_shift(start)) >> 1))
+            for start, count in self.counts
         )
         return weighted_sum / self.total
 
@@ -125,7 +126,7 @@ class Histogram:
         if not self.counts:
             return 0
         rank = max(1, int(min(percentile, 100.0) / 100.0 * self.total + 0.5))
-        for (start, _), cumulative in zip(self.counts, self._cumulative, strict=True):
+        for (start, _), cumulative in zip(self.counts, self._cumulative_counts, strict=True):
             if cumulative >= rank:
                 return start if percentile == 0.0 else self.highest_equivalent(start)
         return self.max_us
@@ -137,7 +138,7 @@ class Histogram:
     def by_percentile(self) -> Iterator[Step]:
         """Iterate toward 100%, halving the remaining distance at each step, and end at 100%."""
         target = 0.0
-        for (start, _), cumulative in zip(self.counts, self._cumulative, strict=True):
+        for (start, _), cumulative in zip(self.counts, self._cumulative_counts, strict=True):
             highest = self.highest_equivalent(start)
             share = 100.0 * cumulative / self.total
             while target <= share:
@@ -151,8 +152,8 @@ class Histogram:
         """Iterate in steps of `step_us`, and of `coarse_step_us` beyond `coarse_after_us`."""
         level, value, seen, passed = step_us, 0, 0, 0
         while True:
-            level_start = self._start(level)
-            if passed >= self.total and value + (1 << self._shift(value)) <= level_start:
+            level_start = self._bucket_start(level)
+            if passed >= self.total and value + (1 << self._bucket_shift(value)) <= level_start:
                 return
             value = max(value, level_start)
             while seen < len(self.counts) and self.counts[seen][0] <= value:
@@ -166,7 +167,7 @@ class Histogram:
 
     def highest_equivalent(self, value_us: int) -> int:
         """Return the upper end, in µs, of the bucket that holds a value."""
-        shift = self._shift(value_us)
+        shift = self._bucket_shift(value_us)
         return (value_us >> shift << shift) + (1 << shift) - 1
 
     def to_dict(self) -> dict[str, Any]:
@@ -188,21 +189,21 @@ class Histogram:
         return cls(counts, int(data["digits"]), int(data["lowest_us"]))
 
     @property
-    def _bits(self) -> int:
+    def _precision_bits(self) -> int:
         # The first power of two that holds 2 * 10 ** digits distinct values.
         return (2 * int(10**self.digits) - 1).bit_length()
 
     @property
-    def _floor(self) -> int:
+    def _min_shift(self) -> int:
         return self.lowest_us.bit_length() - 1
 
-    def _shift(self, value_us: int) -> int:
-        return max(self._floor, value_us.bit_length() - self._bits)
+    def _bucket_shift(self, value_us: int) -> int:
+        return max(self._min_shift, value_us.bit_length() - self._precision_bits)
 
-    def _start(self, value_us: int) -> int:
-        shift = self._shift(value_us)
+    def _bucket_start(self, value_us: int) -> int:
+        shift = self._bucket_shift(value_us)
         return value_us >> shift << shift
 
     @cached_property
-    def _cumulative(self) -> tuple[int, ...]:
+    def _cumulative_counts(self) -> tuple[int, ...]:
         return tuple(accumulate(count for _, count in self.counts))

@@ -152,25 +152,25 @@ class Options:
         return values
 
 
-Apply = Callable[[Options, str], None]
+OptionSetter = Callable[[Options, str], None]
 
 
-def _set(name: str, convert: Callable[[str], Any]) -> Apply:
+def _value_setter(name: str, convert: Callable[[str], Any]) -> OptionSetter:
     def apply(options: Options, text: str) -> None:
         setattr(options, name, convert(text))
 
     return apply
 
 
-def _flag(name: str, value: Any = True) -> Callable[[Options], None]:
+def _flag_setter(name: str, value: Any = True) -> Callable[[Options], None]:
     return lambda options: setattr(options, name, value)
 
 
-def _tls(name: str) -> Apply:
+def _tls_setter(name: str) -> OptionSetter:
     return lambda options, text: options.tls.__setitem__(name, text)
 
 
-def _integer(low: int, high: int | None = None) -> Callable[[str], int]:
+def _integer_parser(low: int, high: int | None = None) -> Callable[[str], int]:
     def convert(text: str) -> int:
         try:
             value = int(text)
@@ -184,10 +184,10 @@ def _integer(low: int, high: int | None = None) -> Callable[[str], int]:
     return convert
 
 
-_port = _integer(1, 65535)
+_parse_port = _integer_parser(1, 65535)
 
 
-def _positive(text: str) -> float:
+def _parse_positive(text: str) -> float:
     try:
         value = float(text)
     except ValueError:
@@ -197,7 +197,7 @@ def _positive(text: str) -> float:
     return value
 
 
-def _one_of(*choices: str) -> Callable[[str], str]:
+def _choice_parser(*choices: str) -> Callable[[str], str]:
     def convert(text: str) -> str:
         if text not in choices:
             raise UsageError(f"must be {' or '.join(choices)}, not {text!r}")
@@ -223,16 +223,16 @@ def _uri(options: Options, text: str) -> None:
         raise UsageError(f"needs an address of the form host:port, not {address!r}")
     options.host = found["ipv6"] or found["host"] or options.host
     if found["port"]:
-        options.port = _port(found["port"])
+        options.port = _parse_port(found["port"])
     if db:
-        options.db = _integer(0)(db)
+        options.db = _integer_parser(0)(db)
 
 
 def _starts_with_test_name(words: list[str]) -> bool:
     return bool(words) and words[0].lower().split(",")[0] in TESTS
 
 
-def _tests(options: Options, text: str) -> None:
+def _set_tests(options: Options, text: str) -> None:
     names = [name.strip().lower() for name in text.split(",")]
     unknown = [name for name in names if name and name not in TESTS]
     if unknown:
@@ -243,14 +243,14 @@ def _tests(options: Options, text: str) -> None:
     options.tests = tuple(names)
 
 
-def _processes(options: Options, text: str) -> None:
-    options.processes = max(0, _integer(-(1 << 31))(text))
+def _set_processes(options: Options, text: str) -> None:
+    options.processes = max(0, _integer_parser(-(1 << 31))(text))
     if options.processes > MAX_PROCESSES:
         options.warnings.append(f"Too many threads, limiting threads to {MAX_PROCESSES}.")
         options.processes = MAX_PROCESSES
 
 
-def _no_ciphersuites(options: Options, text: str) -> None:
+def _reject_ciphersuites(options: Options, text: str) -> None:
     raise UsageError("cannot be honored: Python's ssl module leaves TLS 1.3 ciphers to OpenSSL")
 
 
@@ -260,39 +260,41 @@ def _errors_flag(options: Options) -> None:
     )
 
 
-_WITH_ARGUMENT: Mapping[str, Apply] = {
-    "-h": _set("host", str),
-    "-p": _set("port", _port),
-    "-s": _set("unix_socket", str),
-    "-a": _set("password", str),
-    "--user": _set("username", str),
+_OPTIONS_WITH_ARGUMENT: Mapping[str, OptionSetter] = {
+    "-h": _value_setter("host", str),
+    "-p": _value_setter("port", _parse_port),
+    "-s": _value_setter("unix_socket", str),
+    "-a": _value_setter("password", str),
+    "--user": _value_setter("username", str),
     "-u": _uri,
-    "-c": _set("clients", _integer(1)),
-    "-n": _set("requests", _integer(1)),
-    "-d": _set("payload", lambda text: min(MAX_PAYLOAD, max(1, _integer(-(1 << 31))(text)))),
-    "--dbnum": _set("db", _integer(0)),
-    "--threads": _processes,
-    "-k": _set("keepalive", lambda text: _integer(-(1 << 31))(text) != 0),
-    "-r": _set("keyspace", lambda text: max(0, _integer(-(1 << 31))(text))),
-    "-P": _set("pipeline", lambda text: max(1, _integer(-(1 << 31))(text))),
-    "--precision": _set("digits", lambda text: min(4, _integer(1)(text))),
-    "-t": _tests,
-    "--sni": _tls("sni"),
-    "--cacert": _tls("cacert"),
-    "--cacertdir": _tls("cacertdir"),
-    "--cert": _tls("cert"),
-    "--key": _tls("key"),
-    "--tls-ciphers": _tls("ciphers"),
-    "--tls-ciphersuites": _no_ciphersuites,
-    "--rate": _set("rate", _positive),
-    "--arrivals": _set("arrivals", _one_of("poisson", "uniform")),
-    "--duration": _set("duration_s", _positive),
-    "--seed": _set("seed", _integer(-(1 << 63))),
-    "--report": _set("report", _one_of("7.0", "4.0")),
+    "-c": _value_setter("clients", _integer_parser(1)),
+    "-n": _value_setter("requests", _integer_parser(1)),
+    "-d": _value_setter(
+        "payload", lambda text: min(MAX_PAYLOAD, max(1, _integer_parser(-(1 << 31))(text)))
+    ),
+    "--dbnum": _value_setter("db", _integer_parser(0)),
+    "--threads": _set_processes,
+    "-k": _value_setter("keepalive", lambda text: _integer_parser(-(1 << 31))(text) != 0),
+    "-r": _value_setter("keyspace", lambda text: max(0, _integer_parser(-(1 << 31))(text))),
+    "-P": _value_setter("pipeline", lambda text: max(1, _integer_parser(-(1 << 31))(text))),
+    "--precision": _value_setter("digits", lambda text: min(4, _integer_parser(1)(text))),
+    "-t": _set_tests,
+    "--sni": _tls_setter("sni"),
+    "--cacert": _tls_setter("cacert"),
+    "--cacertdir": _tls_setter("cacertdir"),
+    "--cert": _tls_setter("cert"),
+    "--key": _tls_setter("key"),
+    "--tls-ciphers": _tls_setter("ciphers"),
+    "--tls-ciphersuites": _reject_ciphersuites,
+    "--rate": _value_setter("rate", _parse_positive),
+    "--arrivals": _value_setter("arrivals", _choice_parser("poisson", "uniform")),
+    "--duration": _value_setter("duration_s", _parse_positive),
+    "--seed": _value_setter("seed", _integer_parser(-(1 << 63))),
+    "--report": _value_setter("report", _choice_parser("7.0", "4.0")),
 }
 
 # Spellings that other programs use, for error hints.
-_OTHER_NAMES: Mapping[str, str] = {
+_OPTION_BY_FOREIGN_NAME: Mapping[str, str] = {
     "--host": "-h",
     "--port": "-p",
     "--socket": "-s",
@@ -311,22 +313,22 @@ _OTHER_NAMES: Mapping[str, str] = {
 }
 
 _FLAGS: Mapping[str, Callable[[Options], None]] = {
-    "-3": _flag("protocol", 3),
-    "--cluster": _flag("cluster"),
-    "--enable-tracking": _flag("tracking"),
-    "-q": _flag("quiet"),
-    "--csv": _flag("csv"),
-    "-l": _flag("loop"),
-    "-I": _flag("idle"),
-    "-x": _flag("stdin"),
+    "-3": _flag_setter("protocol", 3),
+    "--cluster": _flag_setter("cluster"),
+    "--enable-tracking": _flag_setter("tracking"),
+    "-q": _flag_setter("quiet"),
+    "--csv": _flag_setter("csv"),
+    "-l": _flag_setter("loop"),
+    "-I": _flag_setter("idle"),
+    "-x": _flag_setter("stdin"),
     "-e": _errors_flag,
-    "--tls": _flag("use_tls"),
+    "--tls": _flag_setter("use_tls"),
     "--insecure": lambda options: options.tls.__setitem__("insecure", True),
-    "--keep-going": _flag("keep_going"),
-    "--json": _flag("json"),
-    "--help": _flag("action", "help"),
-    "-v": _flag("action", "version"),
-    "--version": _flag("action", "version"),
+    "--keep-going": _flag_setter("keep_going"),
+    "--json": _flag_setter("json"),
+    "--help": _flag_setter("action", "help"),
+    "-v": _flag_setter("action", "version"),
+    "--version": _flag_setter("action", "version"),
 }
 
 
@@ -342,7 +344,7 @@ def parse(argv: list[str]) -> Options:
         name = words.pop(0)
         if name in _FLAGS:
             _FLAGS[name](options)
-        elif name not in _WITH_ARGUMENT:
+        elif name not in _OPTIONS_WITH_ARGUMENT:
             raise UsageError(f'Invalid option "{name}"{_suggestion(name)}')
         elif not words:
             raise UsageError(f"Option {name} requires a value")
@@ -351,7 +353,7 @@ def parse(argv: list[str]) -> Options:
                 text = words.pop(0)
                 while name == "-t" and text.endswith(",") and _starts_with_test_name(words):
                     text += words.pop(0)  # `-t set, get`
-                _WITH_ARGUMENT[name](options, text)
+                _OPTIONS_WITH_ARGUMENT[name](options, text)
             except UsageError as error:
                 raise UsageError(f"Option {name} {error}") from None
         if options.action != "run":
@@ -363,8 +365,8 @@ def parse(argv: list[str]) -> Options:
 
 def _suggestion(name: str) -> str:
     """Return a hint with the likely intended spelling of an unknown option, or ""."""
-    known = _OTHER_NAMES.get(name.partition("=")[0])
-    if known is None and name[:2] in _WITH_ARGUMENT and name[2:]:
+    known = _OPTION_BY_FOREIGN_NAME.get(name.partition("=")[0])
+    if known is None and name[:2] in _OPTIONS_WITH_ARGUMENT and name[2:]:
         known = f"{name[:2]} {name[2:]}"
     return f": write {known}" if known else ""
 

@@ -11,7 +11,7 @@ import socket
 import threading
 from contextlib import suppress
 
-_PIECE_BYTES = 1 << 16
+_CHUNK_BYTES = 1 << 16
 
 
 class SelectablePipe:
@@ -27,7 +27,9 @@ class SelectablePipe:
         if os.name == "nt":
             self._socket, far = socket.socketpair()
             # Use a duplicate, since the pipe's owner may close it while the thread is reading.
-            threading.Thread(target=_forward, args=(os.dup(descriptor), far), daemon=True).start()
+            threading.Thread(
+                target=_copy_to_socket, args=(os.dup(descriptor), far), daemon=True
+            ).start()
 
     def fileno(self) -> int:
         """Return the file descriptor to wait on."""
@@ -40,8 +42,8 @@ class SelectablePipe:
         return self._socket.recv(size)
 
 
-def _forward(descriptor: int, far: socket.socket) -> None:
+def _copy_to_socket(descriptor: int, far: socket.socket) -> None:
     with far, suppress(OSError):  # the reader has closed its end
-        while piece := os.read(descriptor, _PIECE_BYTES):
+        while piece := os.read(descriptor, _CHUNK_BYTES):
             far.sendall(piece)
     os.close(descriptor)

@@ -38,7 +38,7 @@ from redislab.benchmark.settings import (
 
 STOP_TIMEOUT_S = 10.0
 POLL_SECONDS = 0.05  # the polling interval if the event loop has no `add_reader`
-_ERRORS = {
+_ERROR_CLASS_BY_NAME = {
     error.__name__: error
     for error in (BenchmarkError, ConnectError, ConnectionClosedError, ReplyError)
 }
@@ -309,7 +309,7 @@ class _Worker:
             self.windows.append(Window.from_dict(message["window"]))
         elif "error" in message:
             kind, text = message["error"]
-            self.error = _ERRORS.get(kind, BenchmarkError)(text)
+            self.error = _ERROR_CLASS_BY_NAME.get(kind, BenchmarkError)(text)
         else:
             result = Result.from_dict(message["result"])
             self.result = Result(

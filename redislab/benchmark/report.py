@@ -18,7 +18,7 @@ CSV_HEADER_7 = (
     '"p95_latency_ms","p99_latency_ms","max_latency_ms"'
 )
 BAR_WIDTH = 24
-BAR_AFTER_S = 1.0
+BAR_DELAY_S = 1.0
 
 
 @dataclass(frozen=True)
@@ -47,14 +47,14 @@ class ReportContext:
 
 def report_7(result: Result, context: ReportContext) -> str:
     """Format the full report of redis-benchmark 7.0."""
-    settings, histogram = result.settings, _coarse(result)
+    settings, histogram = result.settings, _report_histogram(result)
     lines = [
         f"====== {result.title} ======",
         f"  {result.requests} requests completed in {result.duration_s:.2f} seconds",
         f"  {settings.clients} parallel clients",
         f"  {settings.workload.payload_bytes} bytes payload",
         f"  keep alive: {int(settings.keepalive)}",
-        *_configuration(context),
+        *_config_lines(context),
         f"  multi-thread: {'yes' if context.processes else 'no'}",
     ]
     if context.processes:
@@ -64,7 +64,7 @@ def report_7(result: Result, context: ReportContext) -> str:
     lines += ["", "Cumulative distribution of latencies:"]
     lines += _format_steps(list(histogram.by_value(100, 2000, 1000)), histogram.total)
     names = ("avg", "min", "p50", "p95", "p99", "max")
-    figures = _latencies(histogram)
+    figures = _latency_summary_ms(histogram)
     lines += [
         "",
         "Summary:",
@@ -97,7 +97,7 @@ def report_4(result: Result, context: ReportContext) -> str:
 
 def quiet_7(result: Result) -> str:
     """Format the -q line of redis-benchmark 7.0."""
-    p50 = _coarse(result).percentile_us(50.0) / 1000.0
+    p50 = _report_histogram(result).percentile_us(50.0) / 1000.0
     return f"{result.title}: {result.throughput:.2f} requests per second, p50={p50:.3f} msec"
 
 
@@ -108,7 +108,9 @@ def quiet_4(result: Result) -> str:
 
 def csv_7(result: Result) -> str:
     """Format a --csv row of redis-benchmark 7.0."""
-    figures = ",".join(f'"{figure:.3f}"' for figure in _latencies(_coarse(result)))
+    figures = ",".join(
+        f'"{figure:.3f}"' for figure in _latency_summary_ms(_report_histogram(result))
+    )
     return f'"{result.title}","{result.throughput:.2f}",{figures}'
 
 
@@ -145,8 +147,8 @@ class ProgressLine:
             f"{self._title}: rps={window.throughput:.1f} (overall: {overall:.1f}) "
             f"avg_msec={window.mean_ms:.3f} (overall: {mean:.3f})"
         )
-        if elapsed_s >= BAR_AFTER_S:
-            line += self._bar(elapsed_s)
+        if elapsed_s >= BAR_DELAY_S:
+            line += self._progress_bar(elapsed_s)
         clean = self.clear()
         self._width = len(line)
         return f"{clean}{line}\r"
@@ -155,7 +157,7 @@ class ProgressLine:
         """Return the terminal text that erases the line."""
         return " " * self._width + "\r" if self._width else ""
 
-    def _bar(self, elapsed_s: float) -> str:
+    def _progress_bar(self, elapsed_s: float) -> str:
         shares = [0.0]
         if self._requests:
             shares.append(self._done / self._requests)
@@ -170,11 +172,11 @@ class ProgressLine:
         return f" [{bar}] {share:4.0%} {left_s:.0f} s left"
 
 
-def _coarse(result: Result) -> Histogram:
+def _report_histogram(result: Result) -> Histogram:
     return result.histogram.rebinned(result.settings.digits, LOWEST_US)
 
 
-def _latencies(histogram: Histogram) -> tuple[float, ...]:
+def _latency_summary_ms(histogram: Histogram) -> tuple[float, ...]:
     return (
         histogram.mean_us / 1000.0,
         histogram.min_us / 1000.0,
@@ -183,7 +185,7 @@ def _latencies(histogram: Histogram) -> tuple[float, ...]:
     )
 
 
-def _configuration(context: ReportContext) -> list[str]:
+def _config_lines(context: ReportContext) -> list[str]:
     if not context.cluster:
         config = context.config[0]
         if config is None:

@@ -197,8 +197,8 @@ def split_settings(settings: Settings, processes: int) -> list[Settings]:
     parts = []
     for index in range(min(processes, settings.clients)):
         count = min(processes, settings.clients)
-        clients = _part(settings.clients, count, index)
-        requests = settings.requests and max(1, _part(settings.requests, count, index))
+        clients = _even_share(settings.clients, count, index)
+        requests = settings.requests and max(1, _even_share(settings.requests, count, index))
         rate = settings.rate and settings.rate * clients / settings.clients
         nodes = settings.nodes
         rotated = nodes[index % len(nodes) :] + nodes[: index % len(nodes)] if nodes else ()
@@ -215,7 +215,7 @@ def split_settings(settings: Settings, processes: int) -> list[Settings]:
     return parts
 
 
-def _part(whole: int, count: int, index: int) -> int:
+def _even_share(whole: int, count: int, index: int) -> int:
     return whole // count + (1 if index < whole % count else 0)
 
 

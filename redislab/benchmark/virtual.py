@@ -28,7 +28,7 @@ from redislab.benchmark.workload import RequestMaker, new_random
 from redislab.wire.replies import PUSH, ReplyParser
 
 RECONNECT_DELAY_S = 0.05
-WINDOW_DIGITS = 2
+WINDOW_HISTOGRAM_DIGITS = 2
 NEVER = float("inf")
 
 
@@ -98,7 +98,7 @@ class _Load:
         if settings.rate is not None:
             tasks.append(asyncio.ensure_future(self._generate_arrivals()))
         stopping = asyncio.ensure_future(self._stop.wait())
-        ticking = asyncio.ensure_future(self._tick())
+        ticking = asyncio.ensure_future(self._end_windows_periodically())
         everything: asyncio.Future[Any] = asyncio.gather(*tasks)
         limit = settings.duration_s if settings.rate is None else None
         try:
@@ -127,7 +127,7 @@ class _Load:
             self._left -= batch
             begin = self._loop.time()
             if await self._exchange(connection, batch):
-                self._record([begin] * batch)
+                self._record_latencies([begin] * batch)
             else:
                 self._left += batch
 
@@ -144,7 +144,7 @@ class _Load:
                 answered = await self._exchange(connection, size)
             finally:
                 self._unanswered += 0 if answered else size
-            self._record(due)
+            self._record_latencies(due)
 
     async def _generate_arrivals(self) -> None:
         """Queue requests as they come due, then signal the clients to finish."""
@@ -216,7 +216,7 @@ class _Load:
 
     # -- windows and the result -------------------------------------------------------------------
 
-    def _record(self, begins: list[float]) -> None:
+    def _record_latencies(self, begins: list[float]) -> None:
         now = self._loop.time()
         for begin in begins:
             latency = max(0, round((now - begin) * 1e6))
@@ -224,7 +224,7 @@ class _Load:
         self._finished += len(begins)
         self._last = now
 
-    async def _tick(self) -> None:
+    async def _end_windows_periodically(self) -> None:
         width, index = self._settings.window_s, 0
         while True:
             index += 1
@@ -236,7 +236,7 @@ class _Load:
             start_s=self._window_begin - self._begin,
             duration_s=now - self._window_begin,
             requests=self._finished - self._window_finished,
-            histogram=Histogram.from_counts(self._counts, WINDOW_DIGITS),
+            histogram=Histogram.from_counts(self._counts, WINDOW_HISTOGRAM_DIGITS),
             errors=self._window_errors,
             waiting=len(self._due),
         )

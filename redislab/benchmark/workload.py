@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-PLACEHOLDER = b"__rand_int__"
-TAG = b"{tag}"
+RANDOM_INT_PLACEHOLDER = b"__rand_int__"
+HASH_TAG_PLACEHOLDER = b"{tag}"
 
 
 @dataclass(frozen=True)
@@ -73,7 +73,7 @@ class _DefaultTest:
     words: Callable[[bytes, bytes, bytes], list[bytes] | bytes]
 
 
-def _lrange(length: int) -> _DefaultTest:
+def _lrange_test(length: int) -> _DefaultTest:
     return _DefaultTest(
         ("lrange", f"lrange_{length}"),
         f"LRANGE_{length} (first {length} elements)",
@@ -86,29 +86,47 @@ _DEFAULTS: tuple[_DefaultTest, ...] = (
     _DefaultTest(("ping_inline", "ping"), "PING_INLINE", lambda _t, _d, _s: b"PING\r\n"),
     _DefaultTest(("ping_mbulk", "ping"), "PING_MBULK", lambda _t, _d, _s: [b"PING"]),
     _DefaultTest(
-        ("set",), "SET", lambda tag, data, _s: [b"SET", b"key%b:%b" % (tag, PLACEHOLDER), data]
+        ("set",),
+        "SET",
+        lambda tag, data, _s: [b"SET", b"key%b:%b" % (tag, RANDOM_INT_PLACEHOLDER), data],
     ),
-    _DefaultTest(("get",), "GET", lambda tag, _d, _s: [b"GET", b"key%b:%b" % (tag, PLACEHOLDER)]),
     _DefaultTest(
-        ("incr",), "INCR", lambda tag, _d, _s: [b"INCR", b"counter%b:%b" % (tag, PLACEHOLDER)]
+        ("get",), "GET", lambda tag, _d, _s: [b"GET", b"key%b:%b" % (tag, RANDOM_INT_PLACEHOLDER)]
+    ),
+    _DefaultTest(
+        ("incr",),
+        "INCR",
+        lambda tag, _d, _s: [b"INCR", b"counter%b:%b" % (tag, RANDOM_INT_PLACEHOLDER)],
     ),
     _DefaultTest(("lpush",), "LPUSH", lambda tag, data, _s: [b"LPUSH", b"mylist" + tag, data]),
     _DefaultTest(("rpush",), "RPUSH", lambda tag, data, _s: [b"RPUSH", b"mylist" + tag, data]),
     _DefaultTest(("lpop",), "LPOP", lambda tag, _d, _s: [b"LPOP", b"mylist" + tag]),
     _DefaultTest(("rpop",), "RPOP", lambda tag, _d, _s: [b"RPOP", b"mylist" + tag]),
     _DefaultTest(
-        ("sadd",), "SADD", lambda tag, _d, _s: [b"SADD", b"myset" + tag, b"element:" + PLACEHOLDER]
+        ("sadd",),
+        "SADD",
+        lambda tag, _d, _s: [b"SADD", b"myset" + tag, b"element:" + RANDOM_INT_PLACEHOLDER],
     ),
     _DefaultTest(
         ("hset",),
         "HSET",
-        lambda tag, data, _s: [b"HSET", b"myhash" + tag, b"element:" + PLACEHOLDER, data],
+        lambda tag, data, _s: [
+            b"HSET",
+            b"myhash" + tag,
+            b"element:" + RANDOM_INT_PLACEHOLDER,
+            data,
+        ],
     ),
     _DefaultTest(("spop",), "SPOP", lambda tag, _d, _s: [b"SPOP", b"myset" + tag]),
     _DefaultTest(
         ("zadd",),
         "ZADD",
-        lambda tag, _d, score: [b"ZADD", b"myzset" + tag, score, b"element:" + PLACEHOLDER],
+        lambda tag, _d, score: [
+            b"ZADD",
+            b"myzset" + tag,
+            score,
+            b"element:" + RANDOM_INT_PLACEHOLDER,
+        ],
     ),
     _DefaultTest(("zpopmin",), "ZPOPMIN", lambda tag, _d, _s: [b"ZPOPMIN", b"myzset" + tag]),
     _DefaultTest(
@@ -116,14 +134,17 @@ _DEFAULTS: tuple[_DefaultTest, ...] = (
         "LPUSH (needed to benchmark LRANGE)",
         lambda tag, data, _s: [b"LPUSH", b"mylist" + tag, data],
     ),
-    _lrange(100),
-    _lrange(300),
-    _lrange(500),
-    _lrange(600),
+    _lrange_test(100),
+    _lrange_test(300),
+    _lrange_test(500),
+    _lrange_test(600),
     _DefaultTest(
         ("mset",),
         "MSET (10 keys)",
-        lambda tag, data, _s: [b"MSET", *([b"key%b:%b" % (tag, PLACEHOLDER), data] * 10)],
+        lambda tag, data, _s: [
+            b"MSET",
+            *([b"key%b:%b" % (tag, RANDOM_INT_PLACEHOLDER), data] * 10),
+        ],
     ),
 )
 
@@ -164,8 +185,8 @@ def default_tests(
         cluster: Whether keys include a `{tag}`.
     """
     chosen = None if names is None else {name.lower() for name in names}
-    tag = b":" + TAG if cluster else b""
-    score = PLACEHOLDER if random_keys else b"0"
+    tag = b":" + HASH_TAG_PLACEHOLDER if cluster else b""
+    score = RANDOM_INT_PLACEHOLDER if random_keys else b"0"
     for test in _DEFAULTS:
         if chosen is not None and chosen.isdisjoint(test.names):
             continue
@@ -199,8 +220,8 @@ class RequestMaker:
     def __init__(
         self, request: bytes, keyspace: int | None, random: Random, tag: bytes | None = None
     ) -> None:
-        self._request = request if tag is None else request.replace(TAG, tag)
-        self._placeholders = 0 if keyspace is None else self._request.count(PLACEHOLDER)
+        self._request = request if tag is None else request.replace(HASH_TAG_PLACEHOLDER, tag)
+        self._placeholders = 0 if keyspace is None else self._request.count(RANDOM_INT_PLACEHOLDER)
         self._keyspace = keyspace or 0
         self._random = random.random
         self._batches: dict[int, bytes] = {}
@@ -224,4 +245,4 @@ class RequestMaker:
     def _template(self, size: int) -> bytes:
         if not self._placeholders:
             return self._request * size
-        return self._request.replace(b"%", b"%%").replace(PLACEHOLDER, b"%012d") * size
+        return self._request.replace(b"%", b"%%").replace(RANDOM_INT_PLACEHOLDER, b"%012d") * size

@@ -34,10 +34,10 @@ from redislab.labs.sentinel.snapshot import parse_sentinel_event
 from redislab.sentinel.model import Master, Replica, SentinelState
 from redislab.worlds.base import LogLine
 
-_CHOSEN = re.compile(r"slave (\S+) ")
+_SELECTED_REPLICA_PATTERN = re.compile(r"slave (\S+) ")
 # As in Redis: a PING is sent every second and must be answered within five; INFO is sent every ten.
-_ANSWER_MS_MAX = 5_000
-_INFO_MS_MAX = 30_000
+_MAX_PING_SILENCE_MS = 5_000
+_MAX_INFO_AGE_MS = 30_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +105,7 @@ class SentinelChecks:
             leader, epoch = event.detail.split()
             self.vote(line.time, name, leader, int(epoch))
         elif event.kind == "+elected-leader":
-            self._elect(line.time, name, self._failover_epochs.get(name, 0))
+            self._check_election(line.time, name, self._failover_epochs.get(name, 0))
         elif event.kind == "+switch-master":
             self.switches += 1
         elif event.kind == "+tilt":
@@ -118,7 +118,7 @@ class SentinelChecks:
         if before != leader:
             self._fail(time, f"{voter} votes for {leader} in epoch {epoch}, after {before}")
 
-    def _elect(self, time: float, leader: str, epoch: int) -> None:
+    def _check_election(self, time: float, leader: str, epoch: int) -> None:
         before = self.leaders.setdefault(epoch, leader)
         if before == leader:
             return
@@ -146,7 +146,7 @@ class SentinelChecks:
                 continue
             self._seen[now.name] = now
             if before is not None:
-                self._compare(time, before, now)
+                self._check_transition(time, before, now)
             if now.config_epoch and now.master:
                 self._check_one_master_per_epoch(time, now)
 
@@ -173,7 +173,7 @@ class SentinelChecks:
                     f" in which {first[1]} named {first[0]}",
                 )
 
-    def _compare(
+    def _check_transition(
         self, time: float, before: SentinelObservation, after: SentinelObservation
     ) -> None:
         ended = self._ended.pop(after.name, self) is None
@@ -204,7 +204,7 @@ class SentinelChecks:
             state: The leader's state.
             now: The time on the leader's clock, in milliseconds since the Unix epoch.
         """
-        found = _CHOSEN.match(detail)
+        found = _SELECTED_REPLICA_PATTERN.match(detail)
         for master in state.masters.values():
             chosen = master.replicas.get(found[1]) if found is not None else None
             if chosen is None:
@@ -226,13 +226,16 @@ def ineligibility_reason(master: Master, replica: Replica, now: int) -> str:
     This follows "Replica selection and priority" in Sentinel's documentation, and
     `sentinelSelectSlave` in `src/sentinel.c` of Redis 7.0 for the values that it does not give.
     """
-    info_age_max, link_down_max = _INFO_MS_MAX, 10 * master.down_after
+    info_age_max, link_down_max = _MAX_INFO_AGE_MS, 10 * master.down_after
     if master.s_down:
-        info_age_max, link_down_max = _ANSWER_MS_MAX, link_down_max + now - master.s_down_since
+        info_age_max, link_down_max = (
+            _MAX_PING_SILENCE_MS,
+            link_down_max + now - master.s_down_since,
+        )
     reasons = {
         "which is down": replica.s_down,
         "which is disconnected": not replica.link.has_commands,
-        "which did not answer for 5 s": now - replica.link.last_available > _ANSWER_MS_MAX,
+        "which did not answer for 5 s": now - replica.link.last_available > _MAX_PING_SILENCE_MS,
         "which has priority 0": replica.priority == 0,
         f"whose INFO is older than {info_age_max} ms": now - replica.info_time > info_age_max,
         f"whose master link was down for {link_down_max} ms": replica.master_link_down

@@ -28,9 +28,9 @@ from redislab.cluster.model import Cluster
 from redislab.cluster.slots import iter_slots, lowest
 from redislab.worlds.base import LogLine
 
-_WON = re.compile(r"configEpoch set to (\d+) after successful failover")
-_TAKEN = re.compile(r"New configEpoch set to (\d+)")
-_VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
+_ELECTION_WON_LOG = re.compile(r"configEpoch set to (\d+) after successful failover")
+_NEW_CONFIG_EPOCH_LOG = re.compile(r"New configEpoch set to (\d+)")
+_VOTE_GRANTED_LOG = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 
 
 class NodeObservation(NamedTuple):
@@ -90,7 +90,7 @@ class ClusterChecks:
 
     def on_log_line(self, name: str, line: LogLine) -> None:
         """Process a node's log line, checking election wins and votes."""
-        if won := _WON.search(line.text):
+        if won := _ELECTION_WON_LOG.search(line.text):
             self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
             description = f"{name} is elected in epoch {won[1]}, which {first} already won"
@@ -102,9 +102,9 @@ class ClusterChecks:
                 self.notes.append(Failure(line.time, known))
             elif first != name:
                 self._fail(line.time, description)
-        elif taken := _TAKEN.search(line.text):
+        elif taken := _NEW_CONFIG_EPOCH_LOG.search(line.text):
             self._bumped.add((name, int(taken[1])))
-        elif voted := _VOTED.search(line.text):
+        elif voted := _VOTE_GRANTED_LOG.search(line.text):
             if self.winners.get(int(voted[2])) == name:
                 self._shared.add(int(voted[2]))
             first = self._votes.setdefault((name, int(voted[2])), voted[1])
@@ -131,7 +131,7 @@ class ClusterChecks:
             before = self._seen.get(each.name)
             self._seen[each.name] = each
             if before is not None:
-                self._compare(time, before, each)
+                self._check_transition(time, before, each)
             slots = each.slots & ~(before.slots if before is not None else 0)
             if slots:
                 gained.append((each, slots))
@@ -139,7 +139,9 @@ class ClusterChecks:
             self._check_unique_epochs(time, [each for each in now.values() if each.slots])
         return gained
 
-    def _compare(self, time: float, before: NodeObservation, after: NodeObservation) -> None:
+    def _check_transition(
+        self, time: float, before: NodeObservation, after: NodeObservation
+    ) -> None:
         ended = self._ended.pop(after.name, self) is None
         kept = {"vote_epoch": True, "epoch": not ended}
         kept["config_epoch"] = not ended and before.is_master and after.is_master

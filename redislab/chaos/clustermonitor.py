@@ -30,19 +30,19 @@ from redislab.cluster.node import ClusterNode
 from redislab.cluster.slots import key_slot, lowest
 from redislab.worlds.base import LogLine
 
-_DELAYED = re.compile(r"Start of election delayed for (\d+) milliseconds")
-_ELECTION_STARTED = re.compile(r"Starting a failover election for epoch (\d+)")
-_VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
-_FAILING = re.compile(r"Marking node (\w{40}) as failing")
-_PAUSED_AT = re.compile(r"replication offset for paused master manual failover: (\d+)")
-_DELAY_MS, _RANK_MS = 500, 1000
+_ELECTION_DELAYED_LOG = re.compile(r"Start of election delayed for (\d+) milliseconds")
+_ELECTION_STARTED_LOG = re.compile(r"Starting a failover election for epoch (\d+)")
+_VOTE_GRANTED_LOG = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
+_MARKED_FAILING_LOG = re.compile(r"Marking node (\w{40}) as failing")
+_PAUSED_OFFSET_LOG = re.compile(r"replication offset for paused master manual failover: (\d+)")
+_ELECTION_DELAY_MS, _RANK_DELAY_MS = 500, 1000
 # Slightly less than Redis's 5 s and 2 s, because its timers start just before we observe them.
-_HANDOVER_SECONDS, _START_SECONDS = 4.9, 1.8
+_MANUAL_FAILOVER_SECONDS, _WRITABLE_DELAY_SECONDS = 4.9, 1.8
 # A source deletes a key as soon as it runs and has the reply, which a slow link delays.
-_REPLY_SECONDS = 0.5
+_MIGRATE_REPLY_SECONDS = 0.5
 # A master pings after half a timeout and suspects after a full one. The remainder allows for its
 # timer, a drifting clock, and messages still in flight on a slow link.
-_MINORITY_TIMEOUTS, _MINORITY_SECONDS = 2.0, 3.5
+_MINORITY_TIMEOUTS, _MINORITY_SLACK_SECONDS = 2.0, 3.5
 
 
 class ClusterMonitor(Monitor):
@@ -93,11 +93,14 @@ class ClusterMonitor(Monitor):
         elif slot in cluster.migrating and key not in self.key_checker.records[name].copies:
             self.fail(name, "slot", f"{accepts}, a new key in slot {slot}, which it is migrating")
         minority_seconds = self.lab.now - self._minority_since.get(name, self.lab.now)
-        if minority_seconds > _MINORITY_TIMEOUTS * _timeout(node) + _MINORITY_SECONDS:
+        if minority_seconds > _MINORITY_TIMEOUTS * _node_timeout_s(node) + _MINORITY_SLACK_SECONDS:
             self.fail(name, "minority", f"{accepts} after {minority_seconds:.1f} s in a minority")
-        if node not in self._were_replicas and 0 <= node.clock() - node.started < _START_SECONDS:
+        if (
+            node not in self._were_replicas
+            and 0 <= node.clock() - node.started < _WRITABLE_DELAY_SECONDS
+        ):
             self.fail(name, "start", f"{accepts} before it can know whether it was replaced")
-        if 0 <= node.clock() - self._handovers.get(node, float("inf")) < _HANDOVER_SECONDS:
+        if 0 <= node.clock() - self._handovers.get(node, float("inf")) < _MANUAL_FAILOVER_SECONDS:
             self.fail(name, "handover", f"{accepts} while it hands over to a replica")
 
     def _is_in_minority(self, name: str, node: ClusterNode, cuts: set[tuple[str, str]]) -> bool:
@@ -124,7 +127,7 @@ class ClusterMonitor(Monitor):
         copy = account.copies.get(key)
         if copy is not None and copy.sent_to is not None:
             target, uptime = copy.sent_to
-            if target.removal is None or account.uptime - uptime <= _REPLY_SECONDS:
+            if target.removal is None or account.uptime - uptime <= _MIGRATE_REPLY_SECONDS:
                 return Removal("migrated", target.node)
         return self._claim_on(name, node, key)
 
@@ -187,15 +190,15 @@ class ClusterMonitor(Monitor):
         node, text = self.lab.backend.running(name), line.text
         if node is None:
             return
-        if found := _DELAYED.search(text):
+        if found := _ELECTION_DELAYED_LOG.search(text):
             self._check_delay(name, node, int(found[1]))
-        elif found := _ELECTION_STARTED.search(text):
+        elif found := _ELECTION_STARTED_LOG.search(text):
             self._check_candidate(name, node, int(found[1]))
-        elif found := _VOTED.search(text):
+        elif found := _VOTE_GRANTED_LOG.search(text):
             self._check_vote(name, node, found[1], int(found[2]))
         elif "Failover election won" in text:
             self._check_win(name, node.cluster)
-        elif found := _FAILING.search(text):
+        elif found := _MARKED_FAILING_LOG.search(text):
             self._check_failing(name, node.cluster, node.cluster.members[found[1]])
         else:
             self._track_manual_failover(name, node, text)
@@ -206,7 +209,7 @@ class ClusterMonitor(Monitor):
         if cluster.manual_failover.deadline or master is None:
             return
         ahead = sum(each is not cluster.myself and each.offset > offset for each in master.replicas)
-        if delay_ms < _DELAY_MS + ahead * _RANK_MS:
+        if delay_ms < _ELECTION_DELAY_MS + ahead * _RANK_DELAY_MS:
             message = f"starts an election after {delay_ms} ms, with {ahead} better replicas"
             self.fail(name, "rank", message)
 
@@ -220,7 +223,9 @@ class ClusterMonitor(Monitor):
         if not master.has_failed:
             self.fail(name, "stands", f"runs in epoch {epoch}, but its master has not failed")
         factor, silence = config.cluster_replica_validity_factor, node.master_silence_ms() / 1000
-        if factor and silence > config.repl_ping_replica_period + (factor + 1) * _timeout(node):
+        if factor and silence > config.repl_ping_replica_period + (factor + 1) * _node_timeout_s(
+            node
+        ):
             self.fail(name, "stands", f"runs for election in epoch {epoch} with stale data")
 
     def _check_vote(self, name: str, node: ClusterNode, candidate: str, epoch: int) -> None:
@@ -244,7 +249,7 @@ class ClusterMonitor(Monitor):
         about = (node, member.master.name)
         waited = node.clock() - self._voted_at.get(about, float("-inf"))
         self._voted_at[about] = node.clock()
-        if waited < 2 * _timeout(node) - 0.01:
+        if waited < 2 * _node_timeout_s(node) - 0.01:
             self.fail(name, "again", f"{votes}, {waited:.1f} s after a vote about the same master")
 
     def _check_win(self, name: str, cluster: Cluster) -> None:
@@ -268,7 +273,7 @@ class ClusterMonitor(Monitor):
             self._handovers[node] = node.clock()
         elif "Reconfiguring myself" in text or "Manual failover timed out" in text:
             self._handovers.pop(node, None)
-        elif found := _PAUSED_AT.search(text):
+        elif found := _PAUSED_OFFSET_LOG.search(text):
             self._paused_at[name] = int(found[1])
         elif "All master replication stream processed" in text:
             missing = self._paused_at.get(name, 0) - node.replication.history.offset
@@ -281,5 +286,5 @@ def _voters(cluster: Cluster) -> list[Member]:
     return [each for each in cluster.members.values() if each.slots and each.is_master]
 
 
-def _timeout(node: ClusterNode) -> float:
+def _node_timeout_s(node: ClusterNode) -> float:
     return node.membership.timeout / 1000

@@ -18,7 +18,7 @@ from redislab.chaos.checks import Failure
 from redislab.chaos.clusterchecks import ClusterChecks, NodeObservation, observe_node
 from redislab.chaos.clustermonitor import ClusterMonitor
 from redislab.chaos.monitor import Monitor
-from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
+from redislab.chaos.run import SERVER_CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
 from redislab.cluster.model import Cluster
 from redislab.cluster.slots import iter_slots, key_slot, lowest
@@ -60,7 +60,7 @@ class ClusterRun(Run):
             node_timeout_ms=setup.node_timeout_ms,
             world=cast("WorldName", self._world),
             seed=self.schedule.seed,
-            config=CONFIG,
+            config=SERVER_CONFIG,
             **options,
         )
 
@@ -101,7 +101,7 @@ class ClusterRun(Run):
         for each, _ in self.checks.check_states(now, seen.values()):
             if each.name in self._replicas:
                 self._elections.append(MasterTerm(now, each.name))
-                self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
+                self._inherited[each.name] = _slot_bitmap(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
             self._track_unclaimed(now, seen[name], node.cluster)
             if not seen[name].is_master:
@@ -115,9 +115,9 @@ class ClusterRun(Run):
                 foreign = {
                     slot for slot in map(key_slot, keys) if owners[slot] is not cluster.myself
                 }
-                importing, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
+                importing, inherited = _slot_bitmap(cluster.importing), self._inherited.get(name, 0)
                 self.checks.check_keys(
-                    now, seen[name], _bits(foreign), importing, inherited=inherited
+                    now, seen[name], _slot_bitmap(foreign), importing, inherited=inherited
                 )
 
     def _track_unclaimed(self, now: float, observation: NodeObservation, cluster: Cluster) -> None:
@@ -180,7 +180,7 @@ class ClusterRun(Run):
         target = own.master or action.a if own is not None else action.a
         slots = [slot for slot in action.options["slots"] if now.owner(slot) not in {"", target}]
         if isinstance(self._monitor, ClusterMonitor):
-            self._monitor.moved |= _bits(set(slots))
+            self._monitor.moved |= _slot_bitmap(set(slots))
         if slots:
             replace(action, a=target, options={**action.options, "slots": slots}).apply(self.lab)
 
@@ -211,7 +211,7 @@ class ClusterRun(Run):
             return f"masters have the same epoch: {epochs}"
         return self._stalled_writer(since)
 
-    def _lost(self) -> list[LostWrite]:
+    def _lost_writes(self) -> list[LostWrite]:
         found: list[LostWrite] = []
         try:
             for writer in self.writers:
@@ -300,7 +300,7 @@ def _is_fully_connected(now: ClusterSnapshot) -> bool:
     return not is_down and all(each == roles[0] for each in roles)
 
 
-def _bits(slots: Iterable[int]) -> int:
+def _slot_bitmap(slots: Iterable[int]) -> int:
     return sum(1 << slot for slot in slots)
 
 

@@ -28,7 +28,7 @@ from redislab.chaos.stackrun import StackRun
 from redislab.worlds import WORLDS
 from redislab.worlds.base import ProgramMissingError
 
-_ABOUT = """\
+_DESCRIPTION = """\
 Inject random faults into a lab while clients write and read, and check invariants at each step.
 
 A seed generates a schedule: nodes are killed, paused, restarted and powered off; links are cut
@@ -66,7 +66,7 @@ clocks) are skipped in the other worlds. The exit code is 1 if a schedule has fa
 """
 
 _FAILURES_SHOWN = 12
-RUNS: dict[str, type[Run]] = {
+RUN_CLASS_BY_LAB: dict[str, type[Run]] = {
     "sentinel": SentinelRun,
     "stack": StackRun,
     "cluster": ClusterRun,
@@ -91,7 +91,7 @@ def main(argv: list[str]) -> int:
             sys.stdout.writelines(each.code() for each in schedules)
             return 0
         if options.shrink:
-            schedules = [_shrunk(each, options.world) for each in schedules]
+            schedules = [_shrink_if_failing(each, options.world) for each in schedules]
         if options.export is not None:
             options.export.write_text(schedules[0].to_json(), encoding="utf-8")
         return _Runner(options, sys.stdout).run(schedules)
@@ -105,7 +105,7 @@ def main(argv: list[str]) -> int:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="redislab chaos",
-        description=_ABOUT,
+        description=_DESCRIPTION,
         epilog=_EXAMPLES,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -187,7 +187,9 @@ def run_schedule(schedule: Schedule, world: str = "sim", journal: Path | None = 
     run: Run | None = None
     began = time.perf_counter()
     try:
-        run = RUNS[schedule.setup.lab](schedule, world, keep_journal=journal is not None)
+        run = RUN_CLASS_BY_LAB[schedule.setup.lab](
+            schedule, world, keep_journal=journal is not None
+        )
         report = run.run()
     except ProgramMissingError:
         raise
@@ -233,7 +235,7 @@ def _write_artifacts(directory: Path, report: Report, run: Run | None) -> None:
         stem.with_suffix(".html").write_text(page_html(view.recording), encoding="utf-8")
 
 
-def _shrunk(schedule: Schedule, world: str) -> Schedule:
+def _shrink_if_failing(schedule: Schedule, world: str) -> Schedule:
     def fails(shorter: Schedule) -> bool:
         return not run_schedule(shorter, world).is_good
 

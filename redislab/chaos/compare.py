@@ -68,9 +68,9 @@ class Comparison:
         one, other = self.one, self.other
         verdict = "; ".join(self.differences)
         figures = (
-            f"acknowledged {_share(one)} / {_share(other)}",
+            f"acknowledged {_format_acknowledged_share(one)} / {_format_acknowledged_share(other)}",
             f"lost {len(one.lost)} / {len(other.lost)}",
-            f"well after {_settled(one)} / {_settled(other)}",
+            f"well after {_format_recovery_time(one)} / {_format_recovery_time(other)}",
         )
         return [
             f"  {one.world} / {other.world}: {'other in ' + verdict if verdict else 'alike'}",
@@ -101,9 +101,9 @@ def _loss_causes(outcome: Outcome) -> str:
     return ", ".join(sorted(outcome.losses)) or "none"
 
 
-def _share(report: Report) -> str:
+def _format_acknowledged_share(report: Report) -> str:
     return f"{report.acknowledged / report.writes:.1%}" if report.writes else "nothing"
 
 
-def _settled(report: Report) -> str:
+def _format_recovery_time(report: Report) -> str:
     return "never" if report.settled_s is None else f"{report.settled_s:.1f} s"

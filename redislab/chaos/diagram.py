@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from redislab.views.diagrams.spacetime import Label, SpaceTimeView
     from redislab.worlds.sim.journal import Message
 
-BEFORE_SECONDS = 8.0
-AFTER_SECONDS = 2.0
-_TRIES = 12
+WINDOW_BEFORE_SECONDS = 8.0
+WINDOW_AFTER_SECONDS = 2.0
+_MAX_WINDOW_SHRINKS = 12
 # Periodic commands and connection handshakes.
-_NOISE = (
+_BACKGROUND_COMMANDS = (
     b"PING",
     b"INFO",
     b"REPLCONF",
@@ -42,11 +42,11 @@ def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
     """
     from redislab.views.diagrams.spacetime import ENTRIES_MAX, SpaceTimeView, entries, merge_chunks
 
-    hosts = [*lab.nodes, *dict.fromkeys(_clients(lab))]
+    hosts = [*lab.nodes, *dict.fromkeys(_client_hosts(lab))]
     journal: Any = lab.journal
-    timeline = sorted([*journal, *lab.log_events()], key=_when)
-    before, after = BEFORE_SECONDS, AFTER_SECONDS
-    for _ in range(_TRIES):
+    timeline = sorted([*journal, *lab.log_events()], key=_timestamp)
+    before, after = WINDOW_BEFORE_SECONDS, WINDOW_AFTER_SECONDS
+    for _ in range(_MAX_WINDOW_SHRINKS):
         shown = list(
             merge_chunks(
                 entries(
@@ -69,7 +69,7 @@ def default_moment(lab: SentinelLab) -> float:
     for event in lab.events:
         if event.kind == "+switch-master":
             return event.time
-    return min(lab.now, BEFORE_SECONDS)
+    return min(lab.now, WINDOW_BEFORE_SECONDS)
 
 
 def _describe(message: Message) -> Label | None:
@@ -79,7 +79,9 @@ def _describe(message: Message) -> Label | None:
     if message.kind != "data":
         return None
     data = message.data
-    if data.startswith(b"*") and any(b"\r\n%b\r\n" % word in data[:40].upper() for word in _NOISE):
+    if data.startswith(b"*") and any(
+        b"\r\n%b\r\n" % word in data[:40].upper() for word in _BACKGROUND_COMMANDS
+    ):
         return None
     if data.startswith((b"+PONG", b"$")) or (data[:1] in b"*:" and len(data) < 5):
         return None
@@ -89,12 +91,12 @@ def _describe(message: Message) -> Label | None:
     return None if label.tone == "data" else label
 
 
-def _clients(lab: SentinelLab) -> Iterator[str]:
+def _client_hosts(lab: SentinelLab) -> Iterator[str]:
     world: Any = lab.backend
     for name in world.network.hosts:
         if name.startswith("client-"):
             yield name
 
 
-def _when(entry: Message | Event) -> float:
+def _timestamp(entry: Message | Event) -> float:
     return entry.time if isinstance(entry, Event) else entry.sent

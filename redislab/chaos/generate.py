@@ -125,7 +125,7 @@ class _IncidentGenerator:
         while now < self.seconds:
             _, incident = self.random.choices(kinds, weights)[0]
             self.incidents.append((now, incident.__name__.lstrip("_")))
-            incident(now, min(self.seconds, now + self._span()))
+            incident(now, min(self.seconds, now + self._random_duration()))
             now += self.random.expovariate(1 / GAP_SECONDS)
         return sorted(self.actions, key=lambda action: action.at)
 
@@ -153,8 +153,8 @@ class _IncidentGenerator:
         if free:
             name = self.random.choice(free)
             self._busy[name] = end
-            self._act(begin, fault, name)
-            self._act(end, repair, name)
+            self._add_action(begin, fault, name)
+            self._add_action(end, repair, name)
 
     # -- links -----------------------------------------------------------------------------------
 
@@ -162,8 +162,8 @@ class _IncidentGenerator:
         """Cut one link, in one or both directions."""
         a, b = self.random.sample(self.hosts, 2)
         direction = self.random.choice((BOTH, "a->b", "b->a"))
-        self.actions.append(Action(_round(begin), "cut", a, b, direction))
-        self._act(end, "heal", a, b)
+        self.actions.append(Action(_round_to_ms(begin), "cut", a, b, direction))
+        self._add_action(end, "heal", a, b)
 
     def _isolate(self, begin: float, end: float) -> None:
         """Cut every link of one node, sometimes in only one direction."""
@@ -171,8 +171,8 @@ class _IncidentGenerator:
         direction = self.random.choice((BOTH, BOTH, "a->b", "b->a"))
         for other in self.hosts:
             if other != lone:
-                self.actions.append(Action(_round(begin), "cut", lone, other, direction))
-                self._act(end, "heal", lone, other)
+                self.actions.append(Action(_round_to_ms(begin), "cut", lone, other, direction))
+                self._add_action(end, "heal", lone, other)
 
     def _split(self, begin: float, end: float) -> None:
         """Partition all hosts into two groups."""
@@ -180,19 +180,19 @@ class _IncidentGenerator:
         size = self.random.randint(1, len(hosts) - 1)
         for a in hosts[:size]:
             for b in hosts[size:]:
-                self._act(begin, "cut", a, b)
-                self._act(end, "heal", a, b)
+                self._add_action(begin, "cut", a, b)
+                self._add_action(end, "heal", a, b)
 
     def _slow(self, begin: float, end: float) -> None:
         """Delay some links of one host."""
         lone = self.random.choice(self.hosts)
         others = [host for host in self.hosts if host != lone]
         for other in self.random.sample(others, self.random.randint(1, len(others))):
-            seconds = _round(self.random.uniform(0.01, DELAY_SECONDS_MAX))
-            jitter = _round(self.random.uniform(0.0, seconds))
-            slow = Action(_round(begin), "delay", lone, other, seconds=seconds, jitter=jitter)
+            seconds = _round_to_ms(self.random.uniform(0.01, DELAY_SECONDS_MAX))
+            jitter = _round_to_ms(self.random.uniform(0.0, seconds))
+            slow = Action(_round_to_ms(begin), "delay", lone, other, seconds=seconds, jitter=jitter)
             self.actions.append(slow)
-            self._act(end, "heal", lone, other)
+            self._add_action(end, "heal", lone, other)
 
     def _swizzle(self, begin: float, end: float) -> None:
         """Cut several links in sequence, and heal them in a different order."""
@@ -200,21 +200,21 @@ class _IncidentGenerator:
         chosen = self.random.sample(links, self.random.randint(3, min(10, len(links))))
         middle = (begin + end) / 2
         for a, b in chosen:
-            self._act(self.random.uniform(begin, middle), "cut", a, b)
-            self._act(self.random.uniform(middle, end), "heal", a, b)
+            self._add_action(self.random.uniform(begin, middle), "cut", a, b)
+            self._add_action(self.random.uniform(middle, end), "heal", a, b)
 
     # -- clocks ----------------------------------------------------------------------------------
 
     def _drift(self, begin: float, end: float) -> None:
         name = self.random.choice(self.nodes)
         rate = round(1 + self.random.uniform(-DRIFT_MAX, DRIFT_MAX), 4)
-        self.actions.append(Action(_round(begin), "drift", name, rate=rate))
-        self._act(end, "drift", name)
+        self.actions.append(Action(_round_to_ms(begin), "drift", name, rate=rate))
+        self._add_action(end, "drift", name)
 
     def _jump(self, begin: float, end: float) -> None:
-        seconds = _round(self.random.uniform(-JUMP_SECONDS_MAX, JUMP_SECONDS_MAX))
+        seconds = _round_to_ms(self.random.uniform(-JUMP_SECONDS_MAX, JUMP_SECONDS_MAX))
         name = self.random.choice(self.nodes)
-        self.actions.append(Action(_round(begin), "jump", name, seconds=seconds))
+        self.actions.append(Action(_round_to_ms(begin), "jump", name, seconds=seconds))
 
     # -- clusters --------------------------------------------------------------------------------
 
@@ -232,14 +232,14 @@ class _IncidentGenerator:
             )
         }
         all_options = {"slots": sorted(slots), **options}
-        self.actions.append(Action(_round(at), "reshard", name, options=all_options))
+        self.actions.append(Action(_round_to_ms(at), "reshard", name, options=all_options))
 
     def _fail_over(self, begin: float, end: float) -> None:
         """Request a manual failover on a random node, which works if it is a replica by then."""
         how = self.random.choice(("", "", "", "force"))
         options = {"how": how} if how else {}
         name = self.random.choice(self.setup.servers)
-        self.actions.append(Action(_round(begin), "failover", name, options=options))
+        self.actions.append(Action(_round_to_ms(begin), "failover", name, options=options))
 
     # -- races -----------------------------------------------------------------------------------
     # Independent faults rarely line up like this. Roles are guessed, because they change in a run.
@@ -255,7 +255,9 @@ class _IncidentGenerator:
         self._move_slots(begin, target, timeout=MIGRATE_TIMEOUT_SECONDS)
         if self.random.random() < 0.6:
             direction = self.random.choice((BOTH, "a->b", "b->a"))
-            self.actions += [Action(_round(strikes), "cut", target, b, direction) for b in others]
+            self.actions += [
+                Action(_round_to_ms(strikes), "cut", target, b, direction) for b in others
+            ]
         else:
             self._take_down(strikes, end, self.random.choice((target, self._shard()[0])))
 
@@ -265,8 +267,8 @@ class _IncidentGenerator:
         fails = min(self.seconds, begin + self.random.uniform(1.0, 4.0))
         end = self._after_failover(fails, end)
         for replica in self.random.sample(replicas, min(1, len(replicas))):
-            self._act(begin, "cut", master, replica)
-            self._act(end, "heal", master, replica)
+            self._add_action(begin, "cut", master, replica)
+            self._add_action(end, "heal", master, replica)
         self._take_down(fails, end, master)
 
     def _lone_master(self, begin: float, end: float) -> None:
@@ -275,8 +277,8 @@ class _IncidentGenerator:
         end = self._after_failover(begin, end)
         for a in side:
             for b in [host for host in self.hosts if host not in side]:
-                self._act(begin, "cut", a, b)
-                self._act(end, "heal", a, b)
+                self._add_action(begin, "cut", a, b)
+                self._add_action(end, "heal", a, b)
 
     def _rival_sentinels(self, begin: float, end: float) -> None:
         """Take down a master while Sentinel links are slow, so that several become candidates."""
@@ -289,20 +291,22 @@ class _IncidentGenerator:
         """Make two replicas that cannot reach each other start elections at the same moment."""
         replicas = [name for group in self.setup.groups for name in group[1:]]
         a, b = self.random.sample(replicas, 2)
-        self._act(begin, "cut", a, b)
+        self._add_action(begin, "cut", a, b)
         for name in (a, b):
             for master, *_ in self.setup.groups:
                 self._delay(begin, end, name, master, self.random.uniform(0.1, 0.2))
         for name in (a, b):
-            self.actions.append(Action(_round(begin), "failover", name, options={"how": "force"}))
-        self._act(end, "heal", a, b)
+            self.actions.append(
+                Action(_round_to_ms(begin), "failover", name, options={"how": "force"})
+            )
+        self._add_action(end, "heal", a, b)
 
     def _lagging_handover(self, begin: float, end: float) -> None:
         """Ask for a manual failover while the replica's link to its master is slow."""
         master, replica, *_ = self._shard()
         asks = min(self.seconds, begin + 1.0)
         self._delay(begin, min(self.seconds, end + 3.0), master, replica, 0.4)
-        self.actions.append(Action(_round(asks), "failover", replica))
+        self.actions.append(Action(_round_to_ms(asks), "failover", replica))
 
     def _shard(self) -> list[str]:
         """Return the servers of a random shard, starting with a guess at its master."""
@@ -324,24 +328,26 @@ class _IncidentGenerator:
         fault, repair = self.random.choice([*fault_pairs, ("pause", "resume")])
         if self._busy.get(name, 0.0) < begin:
             self._busy[name] = end
-            self._act(begin, fault, name)
-            self._act(end, repair, name)
+            self._add_action(begin, fault, name)
+            self._add_action(end, repair, name)
 
     def _delay(self, begin: float, end: float, a: str, b: str, seconds: float) -> None:
-        seconds = _round(seconds)
-        self.actions.append(Action(_round(begin), "delay", a, b, seconds=seconds, jitter=seconds))
-        self._act(end, "heal", a, b)
+        seconds = _round_to_ms(seconds)
+        self.actions.append(
+            Action(_round_to_ms(begin), "delay", a, b, seconds=seconds, jitter=seconds)
+        )
+        self._add_action(end, "heal", a, b)
 
     # -- helpers ---------------------------------------------------------------------------------
 
-    def _act(self, at: float, do: ActionName, a: str, b: str = "") -> None:
-        self.actions.append(Action(_round(at), do, a, b))
+    def _add_action(self, at: float, do: ActionName, a: str, b: str = "") -> None:
+        self.actions.append(Action(_round_to_ms(at), do, a, b))
 
-    def _span(self) -> float:
+    def _random_duration(self) -> float:
         shortest, longest = SPAN_SECONDS
         span: float = shortest * (longest / shortest) ** self.random.random()
         return span
 
 
-def _round(seconds: float) -> float:
+def _round_to_ms(seconds: float) -> float:
     return round(seconds, 3)

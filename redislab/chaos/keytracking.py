@@ -27,7 +27,7 @@ from redislab.chaos.checks import Failure
 
 UNSYNCED_SECONDS = 2.5
 """The longest time that a running server with `appendfsync everysec` may leave a write unsynced."""
-_REWRITE_SECONDS = 5.0
+_MAX_SECONDS_WITHOUT_AOF = 5.0
 
 StreamPosition = tuple[str, int]
 """A replication ID and an offset."""
@@ -291,9 +291,11 @@ class KeyLossChecker:
             record.flushed_at = time
         if now.is_durable:
             record.durable_at = record.uptime
-        elif record.uptime - record.durable_at > _REWRITE_SECONDS:
+        elif record.uptime - record.durable_at > _MAX_SECONDS_WITHOUT_AOF:
             record.durable_at = float("inf")
-            self._fail(time, f"{now.name} has had no append-only file for {_REWRITE_SECONDS:g} s")
+            self._fail(
+                time, f"{now.name} has had no append-only file for {_MAX_SECONDS_WITHOUT_AOF:g} s"
+            )
 
     def _compare(self, time: float, record: ServerRecord, place: StreamPosition) -> None:
         """Check a server's keys against those of the last server at the same stream position."""

@@ -28,14 +28,16 @@ from redislab.server.persistence.appendfile import State
 from redislab.worlds.base import LogLine
 
 # Log lines at which a server's role or history changes, which cannot wait for the next check.
-_TURNING_POINT = re.compile(
+_ROLE_CHANGE_LOG = re.compile(
     r"Setting secondary replication ID|Before turning into a replica|Connecting to MASTER"
     r"|Loading DB in memory|Master accepted a Partial Resynchronization"
     r"|Replication backlog created"
 )
-_RESYNCED = "MASTER <-> REPLICA sync: Finished with success"
-_RESUMED = re.compile(r"Master replication ID changed to (\w{40})")
-_MALFORMED = re.compile(r"Protocol error \(|This replica is sending an error to its master")
+_FULL_RESYNC_LOG = "MASTER <-> REPLICA sync: Finished with success"
+_PARTIAL_RESYNC_LOG = re.compile(r"Master replication ID changed to (\w{40})")
+_MALFORMED_STREAM_LOG = re.compile(
+    r"Protocol error \(|This replica is sending an error to its master"
+)
 # After a fault, TCP may wait this long to retransmit before the replica gives up on the link.
 _LAG_SECONDS_MAX = REPL_TIMEOUT_S + 2.0
 
@@ -134,14 +136,14 @@ class Monitor:
     def _changed(self, name: str, node: Node, database: Keyspace, event: bytes, key: bytes) -> None:
         """Record a change of a key, in the middle of the command that makes it."""
         if event == b"del":
-            self._deleted(name, node, key)
+            self._on_key_deleted(name, node, key)
         elif event in {b"set", b"restore"} and key in database.values:
             if node.engine.obeys_master:
                 self.key_checker.add(self.lab.now, name, key, database.values[key])
             else:
-                self._received(name, node, key, is_written=event == b"set")
+                self._on_key_received(name, node, key, is_written=event == b"set")
 
-    def _received(self, name: str, node: Node, key: bytes, *, is_written: bool) -> None:
+    def _on_key_received(self, name: str, node: Node, key: bytes, *, is_written: bool) -> None:
         key_checker, replication = self.key_checker, node.replication
         if replication.is_replica:
             self.fail(name, "read-only", f"is a replica, and accepts a write of {key.decode()}")
@@ -156,7 +158,7 @@ class Monitor:
                 if other is not copy and other.removal is None:
                     other.sent_to = (copy, key_checker.records[other.node].uptime)
 
-    def _deleted(self, name: str, node: Node, key: bytes) -> None:
+    def _on_key_deleted(self, name: str, node: Node, key: bytes) -> None:
         removal: Removal | None = Removal("replicated")
         if not node.engine.obeys_master:
             removal = None if node.replication.is_replica else self._deletion_cause(name, node, key)
@@ -174,17 +176,17 @@ class Monitor:
 
     def _on_log_line(self, name: str, line: LogLine) -> None:
         text = line.text
-        if _MALFORMED.search(text):
+        if _MALFORMED_STREAM_LOG.search(text):
             self.fail(name, "stream", "reads a malformed replication stream")
-        elif resumed := _RESUMED.search(text):
+        elif resumed := _PARTIAL_RESYNC_LOG.search(text):
             self._check_resume(name, resumed[1])
-        elif _RESYNCED in text or _TURNING_POINT.search(text):
+        elif _FULL_RESYNC_LOG in text or _ROLE_CHANGE_LOG.search(text):
             # Check the other servers first, so that a master's history is known before its
             # replica's.
             nodes = sorted(self.servers().items(), key=lambda each: each[0] == name)
             seen = [self._node_keys(*each) for each in nodes]
             self.key_checker.check_servers(
-                line.time, seen, resynced=name if _RESYNCED in text else ""
+                line.time, seen, resynced=name if _FULL_RESYNC_LOG in text else ""
             )
 
     def _check_resume(self, name: str, replication_id: str) -> None:

@@ -21,7 +21,7 @@ from redislab.cluster.slots import key_slot
 from redislab.worlds.base import OBSERVER
 from redislab.worlds.tasks import cancel_task
 
-_WAIT_MS = 200
+_WAIT_TIMEOUT_MS = 200
 _TIMEOUT_SECONDS = 0.5
 _KEYS_TRIED_MAX = 100  # to find one in a master's slots
 
@@ -78,7 +78,7 @@ class Probe:
                 name, OBSERVER, socket_timeout=_TIMEOUT_SECONDS, retry=Retry(NoBackoff(), 0)
             )
         async with self._clients[name].pipeline(transaction=False) as pipe:
-            _, claimed = await pipe.set(key, 1).wait(replicas, _WAIT_MS).execute()
+            _, claimed = await pipe.set(key, 1).wait(replicas, _WAIT_TIMEOUT_MS).execute()
         copies = self._monitor.key_checker.copies.get(key, [])
         # Without a backlog, the write has no offset to wait for; the same is true in Redis.
         if any(each.position for each in copies):

@@ -31,7 +31,7 @@ SETTLE_STEP_SECONDS = 1.0
 # The journal size for a run whose journal is not kept.
 _MESSAGES_KEPT = 10_000
 
-CONFIG = {
+SERVER_CONFIG = {
     "save": "",
     "appendonly": "yes",
     "appendfsync": "everysec",
@@ -180,7 +180,7 @@ class Run(ABC):
         """Return why the lab has not recovered since the faults ended, or "" if it has."""
 
     @abstractmethod
-    def _lost(self) -> list[LostWrite]:
+    def _lost_writes(self) -> list[LostWrite]:
         """Return the lost acknowledged writes, recording a failure for each unexplained one."""
 
     @abstractmethod
@@ -218,7 +218,7 @@ class Run(ABC):
         settled = self._settle()
         for client in (*self.writers, *self.readers, *self._probes):
             client.stop()
-        lost = self._lost() if settled is not None else []
+        lost = self._lost_writes() if settled is not None else []
         if settled is not None:
             self._check_replicas()
         for reader in self.readers:

@@ -21,7 +21,7 @@ from redislab.labs.scenarios.actions import (
     actions_json,
     code_with_delays,
 )
-from redislab.labs.scenarios.kinds import KINDS, NODES_MAX
+from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME, NODES_MAX
 from redislab.labs.scenarios.validation import (
     check_size,
     dataclass_from_json,
@@ -41,9 +41,9 @@ REPL_TIMEOUT_S = 10
 
 _DISRUPTIVE_ACTIONS = frozenset(FAULTS) - {"restart", "resume", "heal"}
 _TILT_SECONDS = 30.0
-_RECONNECT_SECONDS = 16.0
-_ROUNDS = 3
-_INFO_SECONDS = 20.0
+_RECONNECT_ALLOWANCE_SECONDS = 16.0
+_MAX_ELECTION_ROUNDS = 3
+_INFO_REFRESH_SECONDS = 20.0
 _REJOIN_SECONDS = 5.0
 
 
@@ -120,11 +120,11 @@ class Setup:
         timeout = self.failover_timeout_ms / 1000
         return (
             _TILT_SECONDS
-            + max(_RECONNECT_SECONDS, REPL_TIMEOUT_S + 1)
+            + max(_RECONNECT_ALLOWANCE_SECONDS, REPL_TIMEOUT_S + 1)
             + self.down_after_ms / 1000
-            + _ROUNDS * (2 * timeout + 1)
+            + _MAX_ELECTION_ROUNDS * (2 * timeout + 1)
             + timeout
-            + _INFO_SECONDS
+            + _INFO_REFRESH_SECONDS
             + REPL_TIMEOUT_S
         )
 
@@ -198,9 +198,9 @@ class ClusterSetup:
         """
         timeout = self.node_timeout_ms / 1000
         return (
-            max(_RECONNECT_SECONDS, REPL_TIMEOUT_S + 1)
+            max(_RECONNECT_ALLOWANCE_SECONDS, REPL_TIMEOUT_S + 1)
             + 2 * timeout
-            + _ROUNDS * 4 * timeout
+            + _MAX_ELECTION_ROUNDS * 4 * timeout
             + _REJOIN_SECONDS
             + REPL_TIMEOUT_S
         )
@@ -303,7 +303,7 @@ def _check_setup(setup: Setup | ClusterSetup) -> None:
     is_known = isinstance(setup.lab, str) and setup.lab in LABS
     require(is_known, f"unknown lab {setup.lab!r}; available: {', '.join(LABS)}")
     is_cluster = isinstance(setup, ClusterSetup)
-    bounds = KINDS["cluster" if is_cluster else "stack"].bounds
+    bounds = LAB_KIND_BY_NAME["cluster" if is_cluster else "stack"].bounds
     for name, value in asdict(setup).items():
         if name.endswith("_rate"):
             require_number(value, name)

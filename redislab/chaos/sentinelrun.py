@@ -13,7 +13,7 @@ import redis
 
 from redislab.chaos.checks import SentinelChecks
 from redislab.chaos.observations import query_sentinels
-from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
+from redislab.chaos.run import SERVER_CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
@@ -43,7 +43,7 @@ class SentinelRun(Run):
             parallel_syncs=setup.parallel_syncs,
             world=cast("WorldName", self._world),
             seed=schedule.seed,
-            config=CONFIG,
+            config=SERVER_CONFIG,
             **options,
         )
         self._sentinels = [handle.name for handle in self.lab.sentinels]
@@ -97,7 +97,7 @@ class SentinelRun(Run):
             return "a replica is not in its master's replication history"
         return self._stalled_writer(since)
 
-    def _lost(self) -> list[LostWrite]:
+    def _lost_writes(self) -> list[LostWrite]:
         terms = self.lab.master_history()
         found: list[LostWrite] = []
         try:

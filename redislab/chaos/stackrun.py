@@ -18,7 +18,7 @@ import redis
 
 from redislab.chaos.checks import SentinelChecks
 from redislab.chaos.monitor import Monitor
-from redislab.chaos.run import CONFIG, Run
+from redislab.chaos.run import SERVER_CONFIG, Run
 from redislab.chaos.schedule import Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
@@ -30,14 +30,14 @@ from redislab.worlds.floating_ip import ARP_TIMEOUT_SECONDS
 from redislab.worlds.sim.journal import BYTES_MAX
 
 # Allows for delayed VRRP advertisements and for one that is lost.
-_CLAIMED_SECONDS_MAX = 8.0
+_MAX_DUPLICATE_IP_SECONDS = 8.0
 # A Sentinel retries its script after 30 s, then after 60 and 120 more.
-_SCRIPT_SECONDS = 210.0
+_SCRIPT_RETRY_SECONDS = 210.0
 
 
 def stack_settle_seconds(setup: Setup) -> float:
     """Return the time limit for recovery after the last fault, in seconds."""
-    return setup.settle_seconds + _SCRIPT_SECONDS + ARP_TIMEOUT_SECONDS
+    return setup.settle_seconds + _SCRIPT_RETRY_SECONDS + ARP_TIMEOUT_SECONDS
 
 
 class StackRun(Run):
@@ -70,7 +70,7 @@ class StackRun(Run):
             garp_refresh_s=10,
             world=cast("WorldName", self._world),
             seed=self.schedule.seed,
-            config=CONFIG,
+            config=SERVER_CONFIG,
             **options,
         )
 
@@ -119,7 +119,7 @@ class StackRun(Run):
             self._claimed_since = None
         elif self._claimed_since is None:
             self._claimed_since = lab.now
-        elif lab.now - self._claimed_since > _CLAIMED_SECONDS_MAX:
+        elif lab.now - self._claimed_since > _MAX_DUPLICATE_IP_SECONDS:
             self._fail(f"{' and '.join(holders)} are connected, but both hold the address")
             self._claimed_since = float("inf")
 
@@ -137,7 +137,7 @@ class StackRun(Run):
             f" address at {', '.join(now.holders) or 'nobody'}"
         )
 
-    def _lost(self) -> list[LostWrite]:
+    def _lost_writes(self) -> list[LostWrite]:
         terms = {shard: self.lab.master_history(shard) for shard in self.lab.shards}
         found = []
         for load in self.loads:

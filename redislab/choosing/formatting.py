@@ -11,19 +11,19 @@ import math
 ANY = 1e12
 """A lost-write limit of this size or more means that any loss is acceptable, as for a cache."""
 
-_TIMES = ((86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second"))
-_LARGE = ((1e12, "trillion"), (1e9, "billion"), (1e6, "million"))
+_TIME_UNITS = ((86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second"))
+_LARGE_NUMBER_WORDS = ((1e12, "trillion"), (1e9, "billion"), (1e6, "million"))
 
 
 def format_number(value: float) -> str:
     """Format a number with at most three significant digits, or as an integer from 100 up."""
     if math.isinf(value):
         return "endlessly many"
-    for size, name in _LARGE:
+    for size, name in _LARGE_NUMBER_WORDS:
         if value >= size:
             return f"{format_number(value / size)} {name}"
     digits = 0 if value >= 99.95 else 1 if value >= 9.995 else 2
-    rounded = _half_up(value * 10**digits) / 10**digits
+    rounded = _round_half_up(value * 10**digits) / 10**digits
     if digits == 0:
         return f"{rounded:,.0f}"
     return f"{rounded:.{digits}f}".rstrip("0").rstrip(".")
@@ -53,23 +53,23 @@ def format_figure(value: float, unit: str) -> str:
     return (
         f"{format_number(value)} {unit}".strip()
         if value != 1
-        else f"1 {_SINGULAR.get(unit, unit[:-1])}"
+        else f"1 {_SINGULAR_UNITS.get(unit, unit[:-1])}"
     )
 
 
-_SINGULAR = {"people": "person", "": ""}
+_SINGULAR_UNITS = {"people": "person", "": ""}
 
 
-def _half_up(value: float) -> float:
+def _round_half_up(value: float) -> float:
     return math.floor(value + 0.5) if math.isfinite(value) else value
 
 
 def _time(seconds: float) -> str:
     """Format a duration in the largest unit that fits at least twice, or in seconds."""
-    for size, name in _TIMES:
+    for size, name in _TIME_UNITS:
         if seconds >= 2 * size or size == 1:
             amount = format_number(
-                seconds / size if seconds < 10 * size else _half_up(seconds / size)
+                seconds / size if seconds < 10 * size else _round_half_up(seconds / size)
             )
             return f"{amount} {name}" + ("" if amount == "1" else "s")
     raise AssertionError("the last unit is the second")

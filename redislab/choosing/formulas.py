@@ -28,7 +28,7 @@ def _divide(a: float, b: float) -> float:
     return a / b
 
 
-def _rounding(rounded: Callable[[float], int]) -> Callable[[float], float]:
+def _infinity_safe_rounder(rounded: Callable[[float], int]) -> Callable[[float], float]:
     return lambda value: value if math.isinf(value) else float(rounded(value))
 
 
@@ -41,8 +41,8 @@ _OPERATIONS: dict[str, Callable[..., float]] = {
     "<": lambda a, b: float(a < b),
     "min": min,
     "max": max,
-    "ceil": _rounding(math.ceil),
-    "floor": _rounding(math.floor),
+    "ceil": _infinity_safe_rounder(math.ceil),
+    "floor": _infinity_safe_rounder(math.floor),
 }
 _OPERATORS: dict[type[ast.AST], str] = {
     ast.Add: "+",
@@ -53,17 +53,19 @@ _OPERATORS: dict[type[ast.AST], str] = {
     ast.Lt: "<",
 }
 _ARITY = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # the minimum; exact for ceil and floor
-_HELP = "use only numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
+_SYNTAX_HINT = (
+    "use only numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
+)
 
 
 def parse_formula(formula: str | float) -> Tree:
     """Parse a formula into a tree; raise FormulaError if it is invalid."""
     if not isinstance(formula, str):
-        return _number(formula, str(formula))
+        return _require_number(formula, str(formula))
     try:
         parsed = ast.parse(formula.strip(), mode="eval")
     except (SyntaxError, ValueError) as error:
-        raise FormulaError(f"cannot parse the formula {formula!r}: {_HELP}") from error
+        raise FormulaError(f"cannot parse the formula {formula!r}: {_SYNTAX_HINT}") from error
     return _convert_node(parsed.body, formula)
 
 
@@ -89,9 +91,9 @@ def evaluate(branch: Tree, variables: Mapping[str, float]) -> float:
     return _OPERATIONS[str(operation)](*(evaluate(each, variables) for each in arguments))
 
 
-def _number(number: object, formula: str) -> float:
+def _require_number(number: object, formula: str) -> float:
     if isinstance(number, bool) or not isinstance(number, int | float) or not math.isfinite(number):
-        raise FormulaError(f"{number!r} in {formula!r} is not a number: {_HELP}")
+        raise FormulaError(f"{number!r} in {formula!r} is not a number: {_SYNTAX_HINT}")
     return number
 
 
@@ -101,7 +103,7 @@ def _convert_node(node: ast.expr, formula: str) -> Tree:
 
     match node:
         case ast.Constant(value=number):
-            return _number(number, formula)
+            return _require_number(number, formula)
         case ast.Name(id=name):
             return name
         case ast.UnaryOp(op=ast.USub(), operand=operand):
@@ -116,4 +118,4 @@ def _convert_node(node: ast.expr, formula: str) -> Tree:
             arity = _ARITY[name]
             if len(arguments) >= arity and (arity > 1 or len(arguments) == 1):
                 return [name, *convert_all(*arguments)]
-    raise FormulaError(f"{ast.unparse(node)!r} in {formula!r} is not allowed: {_HELP}")
+    raise FormulaError(f"{ast.unparse(node)!r} in {formula!r} is not allowed: {_SYNTAX_HINT}")

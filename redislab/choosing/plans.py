@@ -94,8 +94,8 @@ class Choice:
         ]
 
     def __str__(self) -> str:
-        lines = [HEAD, *self.rows]
-        widths = [max(len(line[at]) for line in lines) for at in range(len(HEAD))]
+        lines = [TABLE_HEADINGS, *self.rows]
+        widths = [max(len(line[at]) for line in lines) for at in range(len(TABLE_HEADINGS))]
         return "\n".join(
             "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
             for line in lines
@@ -104,7 +104,7 @@ class Choice:
     __repr__ = __str__
 
     def _repr_html_(self) -> str:
-        head = "".join(f"<th>{name}</th>" for name in HEAD)
+        head = "".join(f"<th>{name}</th>" for name in TABLE_HEADINGS)
         rows = "".join(
             f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in row)}</tr>" for row in self.rows
         )
@@ -114,10 +114,10 @@ class Choice:
         )
 
 
-_ROUNDING = 1e-9
+_RELATIVE_TOLERANCE = 1e-9
 """The relative tolerance that keeps float rounding from pushing a figure over its limit."""
 
-HEAD = ("mode", "servers", "memory of each", "cost a month", "outage", "verdict")
+TABLE_HEADINGS = ("mode", "servers", "memory of each", "cost a month", "outage", "verdict")
 
 
 def choose(
@@ -138,12 +138,12 @@ def choose(
     """
     given = {name: each["is"] for name, each in rules.needs.items()}
     for name, amount in {**(needs or {}), **more}.items():
-        given[name] = _checked(name, amount, rules)
+        given[name] = _validate_need(name, amount, rules)
     plans = tuple(_plan(mode, given, rules) for mode in rules.modes)
     return Choice({name: float(each) for name, each in given.items()}, plans, rules)
 
 
-def _checked(name: str, amount: object, rules: Rules) -> float:
+def _validate_need(name: str, amount: object, rules: Rules) -> float:
     if name not in rules.needs:
         raise TypeError(f"unknown requirement {name!r}{did_you_mean(name, rules.needs)}")
     if isinstance(amount, bool) or not isinstance(amount, Real) or math.isnan(amount):
@@ -164,7 +164,7 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
     ruled_out = lesson = ""
     for name, limit in rules.sheet["limits"].items():
         figure, maximum = limit["figure"], evaluate(rules.limit_tree(name), figures)
-        if figure in figures and figures[figure] > maximum * (1 + _ROUNDING):
+        if figure in figures and figures[figure] > maximum * (1 + _RELATIVE_TOLERANCE):
             unit = units[figure]
             ruled_out = limit["says"].format(
                 figure=formatted[figure], most=format_figure(maximum, unit)

@@ -19,7 +19,7 @@ from redislab.choosing.formulas import FormulaError, Tree, parse_formula, variab
 
 Rule = dict[str, Any]
 
-_SHARED = ("needs", "assume", "figures")  # sections that apply to every mode, in order
+_SHARED_SECTIONS = ("needs", "assume", "figures")  # sections that apply to every mode, in order
 
 
 class Rules:
@@ -35,7 +35,9 @@ class Rules:
 
     def __init__(self, sheet: Mapping[str, Any]) -> None:
         self.sheet: dict[str, Any] = copy.deepcopy(dict(sheet))
-        missing = [name for name in (*_SHARED, "modes", "limits") if name not in self.sheet]
+        missing = [
+            name for name in (*_SHARED_SECTIONS, "modes", "limits") if name not in self.sheet
+        ]
         if missing:
             raise ValueError(f"rules need a section [{missing[0]}.…]")
         self._trees = self._parse_steps()
@@ -96,7 +98,7 @@ class Rules:
 
     def units(self, mode: str) -> dict[str, str]:
         """Return the unit of each need and figure of a mode, by name."""
-        shared = [self.sheet[name] for name in _SHARED]
+        shared = [self.sheet[name] for name in _SHARED_SECTIONS]
         sections = (*shared, self.modes[mode]["figures"], self.sheet.get("totals", {}))
         return {
             name: rule.get("unit", "") for section in sections for name, rule in section.items()
@@ -165,15 +167,19 @@ class Rules:
         for mode, parts in self.modes.items():
             known = set(self.needs)
             steps: list[tuple[str, Tree]] = []
-            shared = [self.sheet[name] for name in _SHARED[1:]]
+            shared = [self.sheet[name] for name in _SHARED_SECTIONS[1:]]
             for section in (*shared, parts["figures"], self.sheet.get("totals", {})):
                 for name, rule in section.items():
                     branch = parse_formula(rule["is"])
-                    _check(variable_names(branch) - known, f"{mode}: {name} = {rule['is']}", known)
+                    _reject_unknown_names(
+                        variable_names(branch) - known, f"{mode}: {name} = {rule['is']}", known
+                    )
                     known.add(name)
                     steps.append((name, branch))
             for name in self.sheet["limits"]:
-                _check(variable_names(self.limit_tree(name)) - known, f"the limit {name!r}", known)
+                _reject_unknown_names(
+                    variable_names(self.limit_tree(name)) - known, f"the limit {name!r}", known
+                )
             steps_by_mode[mode] = steps
         return steps_by_mode
 
@@ -188,7 +194,7 @@ def did_you_mean(name: str, candidates: Mapping[str, object] | set[str]) -> str:
     )
 
 
-def _check(unknown: set[str], where: str, known: set[str]) -> None:
+def _reject_unknown_names(unknown: set[str], where: str, known: set[str]) -> None:
     if unknown:
         name = min(unknown)
         raise FormulaError(f"{where}: undefined name {name!r}{did_you_mean(name, known)}")
@@ -196,7 +202,7 @@ def _check(unknown: set[str], where: str, known: set[str]) -> None:
 
 def _named_rules(sheet: dict[str, Any]) -> Iterator[tuple[str, Rule]]:
     """Yield every rule with its qualified name."""
-    for section in (*_SHARED, "totals"):
+    for section in (*_SHARED_SECTIONS, "totals"):
         yield from sheet.get(section, {}).items()
     for mode, parts in sheet["modes"].items():
         for name, rule in parts["figures"].items():

@@ -19,7 +19,7 @@ from redislab.wire.resp import OK, integer
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-_OTHER_DATABASE = "ERR Copying to another database is not allowed in cluster mode"
+_OTHER_DATABASE_ERROR = "ERR Copying to another database is not allowed in cluster mode"
 
 _SORT_OPTION_LENGTHS = {
     b"asc": 1,
@@ -52,7 +52,7 @@ def copy(c: Client, args: list[bytes]) -> Reply:
         database = 0  # the regular handler rejects this argument
         break
     if database:
-        raise CommandError(_OTHER_DATABASE)
+        raise CommandError(_OTHER_DATABASE_ERROR)
     return SERVER[b"copy"](c, args)
 
 

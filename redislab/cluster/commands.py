@@ -259,7 +259,7 @@ def reset(c: Client, args: list[bytes]) -> Reply:
         node.flush_data()
     slots.close_all(cluster)
     manual_failover.reset(membership)
-    membership.unassign_slots(slots.ALL)
+    membership.unassign_slots(slots.ALL_SLOTS_MASK)
     for member in [each for each in cluster.members.values() if each is not myself]:
         membership.remove(member)
     if mode == b"hard":

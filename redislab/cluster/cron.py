@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 _TIMER_DRIFT_S = 0.0005
 _PERIOD_MS = 1000 // CRON_HZ
 _MIN_HANDSHAKE_TIMEOUT_MS = 1000
-_DOWN = Flag.FAIL | Flag.PFAIL
+_DOWN_FLAGS = Flag.FAIL | Flag.PFAIL
 _PFAIL_OR_HANDSHAKE = Flag.PFAIL | Flag.HANDSHAKE
-_NO_LINK_NEEDED = Flag.MYSELF | Flag.NOADDR
+_NO_LINK_FLAGS = Flag.MYSELF | Flag.NOADDR
 
 
 @cache
@@ -101,7 +101,7 @@ def _reconnect(membership: Membership, now: int) -> None:
         if limit:
             _enforce_sendbuf_limit(membership, member, limit)
         flags = member.flags
-        if (member.link is not None and not flags & _PFAIL_OR_HANDSHAKE) or flags & _NO_LINK_NEEDED:
+        if (member.link is not None and not flags & _PFAIL_OR_HANDSHAKE) or flags & _NO_LINK_FLAGS:
             continue
         if flags & Flag.PFAIL:
             cluster.suspects += 1
@@ -165,7 +165,7 @@ def _check_member(membership: Membership, member: Member, now: int) -> bool:
         if is_due or takes_over:
             gossip.send_ping(membership, member.link, Kind.PING)
             return False
-    if not member.ping_sent or min(waited, silent) <= timeout or member.flags & _DOWN:
+    if not member.ping_sent or min(waited, silent) <= timeout or member.flags & _DOWN_FLAGS:
         return False
     membership.host.log.debug(f"*** NODE {member.name} possibly failing")
     member.flags |= Flag.PFAIL

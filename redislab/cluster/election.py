@@ -73,7 +73,7 @@ STATES: dict[ElectionState, StateSpec] = {
         "Failover attempt expired.",
     ),
 }
-_DATA_TOO_OLD = (
+_DATA_TOO_OLD_REASON = (
     "Disconnected from master for longer than allowed. Please check the "
     "'cluster-replica-validity-factor' configuration option."
 )
@@ -92,7 +92,7 @@ def handle_replica_failover(membership: Membership) -> None:
         election.stall_reason = ""
         return
     if not is_manual and _is_data_too_old(membership):
-        _log_stall_reason(membership, _DATA_TOO_OLD)
+        _log_stall_reason(membership, _DATA_TOO_OLD_REASON)
         return
     now = host.now_ms()
     waited, limit = now - election.starts_at, timeout_ms(membership.timeout)

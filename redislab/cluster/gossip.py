@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 _ATTEMPTS_PER_ENTRY = 3
 _MAX_CLOCK_SKEW_MS = 500  # how far in the future a reported pong time may be
-_DOWN = Flag.FAIL | Flag.PFAIL
-_NEVER_SAMPLED = Flag.MYSELF | Flag.PFAIL
-_UNKNOWN = Flag.HANDSHAKE | Flag.NOADDR
+_DOWN_FLAGS = Flag.FAIL | Flag.PFAIL
+_NEVER_SAMPLED_FLAGS = Flag.MYSELF | Flag.PFAIL
+_UNCONFIRMED_FLAGS = Flag.HANDSHAKE | Flag.NOADDR
 
 
 def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
@@ -34,7 +34,7 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     # A ping counts as sent even while the link is still connecting, so dead nodes time out.
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
-    gossip = tuple(map(_entry, _select_gossip_members(membership)))
+    gossip = tuple(map(_gossip_entry, _select_gossip_members(membership)))
     message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
     membership.links.send(link, message)
 
@@ -59,19 +59,21 @@ def _select_gossip_members(membership: Membership) -> list[Member]:
     found: list[Member] = []
     for _ in range(wanted * _ATTEMPTS_PER_ENTRY):
         member = members[int(random() * known)]
-        if member.flags & _NEVER_SAMPLED or member in found:
+        if member.flags & _NEVER_SAMPLED_FLAGS or member in found:
             continue
         fresh -= 1
-        if not member.flags & _UNKNOWN and (member.link is not None or member.slots):
+        if not member.flags & _UNCONFIRMED_FLAGS and (member.link is not None or member.slots):
             found.append(member)
         if not fresh or len(found) == wanted:
             break
     if cluster.suspects:
-        found += [each for each in members if each.flags & (Flag.PFAIL | _UNKNOWN) == Flag.PFAIL]
+        found += [
+            each for each in members if each.flags & (Flag.PFAIL | _UNCONFIRMED_FLAGS) == Flag.PFAIL
+        ]
     return found
 
 
-def _entry(member: Member) -> Gossip:
+def _gossip_entry(member: Member) -> Gossip:
     return Gossip(
         member.name,
         member.ping_sent // 1000,
@@ -106,7 +108,7 @@ def _process_entry(
     membership: Membership, sender: Member | None, member: Member, entry: Gossip
 ) -> None:
     """Process one gossip entry about a known member."""
-    is_down = bool(entry.flags & _DOWN)
+    is_down = bool(entry.flags & _DOWN_FLAGS)
     affects_reports = is_down or member.reports
     if affects_reports and sender and sender.is_master and member is not membership.cluster.myself:
         failure_detection.update_report(membership, sender, member, is_down=is_down)
@@ -121,7 +123,7 @@ def _process_entry(
     ):
         member.pong_received = pong
     if (
-        member.flags & _DOWN
+        member.flags & _DOWN_FLAGS
         and not entry.flags & Flag.NOADDR
         and (member.host.lower(), member.port, member.bus_port)
         != (entry.host.lower(), entry.port, entry.bus_port)

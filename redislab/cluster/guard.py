@@ -28,15 +28,15 @@ if TYPE_CHECKING:
 _SHARD_CHANNEL_COMMANDS = frozenset({"ssubscribe", "sunsubscribe", "spublish"})
 _SCRIPT_COMMANDS = frozenset({"eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"})
 _MAY_RUN_SCRIPTS = _SCRIPT_COMMANDS | {"exec"}
-_KEEP_ASKING = frozenset({"asking", "multi"})
+_COMMANDS_KEEPING_ASKING = frozenset({"asking", "multi"})
 _SCRIPT_ERRORS = {
     routing.DOWN_FOR_WRITES: (
         "ERR Script attempted to execute a write command while the cluster is down and readonly"
     ),
     routing.DOWN: "ERR Script attempted to execute a command while the cluster is down",
 }
-_OTHER_SLOT = "ERR Script attempted to access keys that do not hash to the same slot"
-_NOT_LOCAL = "ERR Script attempted to access a non local key in a cluster node"
+_OTHER_SLOT_ERROR = "ERR Script attempted to access keys that do not hash to the same slot"
+_NON_LOCAL_KEY_ERROR = "ERR Script attempted to access a non local key in a cluster node"
 
 
 def _writes(client: Client, entry: Command, args: list[bytes]) -> bool:
@@ -86,7 +86,9 @@ class Guard:
             if entry.name in _MAY_RUN_SCRIPTS and node.scripts.slow.client is None:
                 self.asking_active = asking
                 self._slot = key_slot(request.keys[0]) if request.keys else None
-        consumes_asking = asking and entry.name not in _KEEP_ASKING and not in_transaction
+        consumes_asking = (
+            asking and entry.name not in _COMMANDS_KEEPING_ASKING and not in_transaction
+        )
         # A request that is postponed by a pause will be checked again.
         if consumes_asking and (redirect is not None or not is_postponed(client, entry, args)):
             del node.asking[client]
@@ -127,15 +129,15 @@ class Guard:
         redirect = self._route(request)
         if redirect is not None:
             raise CommandError(
-                _SCRIPT_ERRORS.get(redirect, _NOT_LOCAL)
+                _SCRIPT_ERRORS.get(redirect, _NON_LOCAL_KEY_ERROR)
                 if isinstance(redirect, str)
-                else _NOT_LOCAL
+                else _NON_LOCAL_KEY_ERROR
             )
         if running.may_cross_slots or not request.keys:
             return
         slot = key_slot(request.keys[0])
         if self._slot not in {None, slot}:
-            raise CommandError(_OTHER_SLOT)
+            raise CommandError(_OTHER_SLOT_ERROR)
         self._slot = slot
 
     def _request(

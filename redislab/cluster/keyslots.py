@@ -11,7 +11,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from redislab.cluster.slots import key_slot
-from redislab.engine.keyspace import REPLACED
+from redislab.engine.keyspace import REPLACED_EVENT
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
@@ -48,17 +48,17 @@ class KeySlots:
         self._last_used_at = self._node.loop_time()
         if self._slots is None or self._values is not database.values:
             if self._slots is None:
-                self._node.engine.observers.append(self._changed)
+                self._node.engine.observers.append(self._on_key_changed)
                 self._node.call_later(INDEX_TTL_SECONDS, self._drop_if_idle)
             self._slots, self._values = defaultdict(dict), database.values
             for key in database.values:
                 self._slots[key_slot(key)][key] = None
         return self._slots
 
-    def _changed(self, database: Keyspace, event: bytes, key: bytes) -> None:
+    def _on_key_changed(self, database: Keyspace, event: bytes, key: bytes) -> None:
         if self._slots is None or database.index:
             return
-        if event == REPLACED:
+        if event == REPLACED_EVENT:
             self._values = None  # the whole database changed, so rebuild on next use
         elif key in database.values:
             self._slots[key_slot(key)][key] = None
@@ -72,4 +72,4 @@ class KeySlots:
             self._node.call_later(remaining, self._drop_if_idle)
             return
         self._slots = self._values = None
-        self._node.engine.observers.remove(self._changed)
+        self._node.engine.observers.remove(self._on_key_changed)

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Member
 
-_KINDS = frozenset(Kind)
+_MESSAGE_KINDS = frozenset(Kind)
 
 
 class Links:
@@ -227,7 +227,7 @@ class Link(asyncio.Protocol):
         """Count and process one message; an invalid one is logged and closes the link."""
         membership = self.links.membership
         kind, received = kind_of(raw), membership.cluster.received
-        if kind in _KINDS:
+        if kind in _MESSAGE_KINDS:
             received[kind] = received.get(kind, 0) + 1
         if kind == membership.drop_packet_filter:
             membership.host.log.warning("Dropping packet that matches debug drop filter")

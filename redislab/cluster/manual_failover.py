@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 TIMEOUT_MS = 5000
-_RECHECK_S = 0.001  # Redis checks after every read
+_OFFSET_RECHECK_S = 0.001  # Redis checks after every read
 _PAUSE_MULTIPLIER = 2  # a master pauses writes for at most this many timeouts
 
 
@@ -84,7 +84,7 @@ def handle_manual_failover(membership: Membership) -> None:
                 membership.do_before_sleep(Todo.MANUAL_FAILOVER)
 
         handover.recheck_scheduled = True
-        membership.host.call_later(_RECHECK_S, recheck)
+        membership.host.call_later(_OFFSET_RECHECK_S, recheck)
 
 
 def check_timeout(membership: Membership) -> None:

@@ -74,7 +74,7 @@ CLIENT_BEHAVIOR = {
 }
 """A description of how clients are served in each state; `routing.py` implements it."""
 
-_REFUSALS = {
+_SETSLOT_ERRORS = {
     SetSlot.MIGRATING: "ERR I'm not the owner of hash slot {}",
     SetSlot.IMPORTING: "ERR I'm already the owner of hash slot {}",
 }
@@ -89,4 +89,6 @@ def state_of(cluster: Cluster, slot: int) -> SlotState:
 
 def setslot_error(cluster: Cluster, slot: int, form: SetSlot) -> str:
     """Return the error if the slot's state does not allow this SETSLOT form, else ""."""
-    return "" if form in TRANSITIONS[state_of(cluster, slot)] else _REFUSALS[form].format(slot)
+    return (
+        "" if form in TRANSITIONS[state_of(cluster, slot)] else _SETSLOT_ERRORS[form].format(slot)
+    )

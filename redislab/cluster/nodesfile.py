@@ -29,9 +29,9 @@ FLAG_NAMES = {
     Flag.NOADDR: "noaddr",
     Flag.NOFAILOVER: "nofailover",
 }
-_FLAGS = {name: flag for flag, name in FLAG_NAMES.items()} | {"noflags": 0}
-_FIXED_FIELDS = 8
-_OPEN_SLOT = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
+_FLAG_BY_NAME = {name: flag for flag, name in FLAG_NAMES.items()} | {"noflags": 0}
+_FIELDS_BEFORE_SLOTS = 8
+_MIGRATION_MARKER = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
 
 
 class CorruptError(Exception):
@@ -59,7 +59,7 @@ def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
         "connected" if is_linked else "disconnected",
     ]
     if member.slots:
-        words.append(_ranges(member.slots))
+        words.append(_format_ranges(member.slots))
     if member is cluster.myself:
         open_slots = [(slot, f"[{slot}->-{to.name}]") for slot, to in cluster.migrating.items()]
         open_slots += [
@@ -77,7 +77,7 @@ def _flag_names(flags: int) -> str:
 
 
 @lru_cache(maxsize=64)
-def _ranges(slot_mask: int) -> str:
+def _format_ranges(slot_mask: int) -> str:
     return " ".join(
         str(first) if first == last else f"{first}-{last}"
         for first, last in slots.ranges(slot_mask)
@@ -129,7 +129,7 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
                 else:
                     warn(f"Skipping unknown cluster config variable '{name}'")
         elif fields:
-            if len(fields) < _FIXED_FIELDS:
+            if len(fields) < _FIELDS_BEFORE_SLOTS:
                 raise CorruptError
             _read_member(members, fields, now)
             lines.append(fields)
@@ -140,7 +140,7 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
     taken = 0
     for fields in lines:
         slot_mask = 0
-        for word in fields[_FIXED_FIELDS:]:
+        for word in fields[_FIELDS_BEFORE_SLOTS:]:
             slot_mask |= _read_slots(cluster, word, now)
         if slot_mask & ~taken:
             slots.assign(cluster, members[fields[0]], slot_mask & ~taken)
@@ -170,7 +170,7 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
     member.port = atoi(port) & 0xFFFF
     member.bus_port = (atoi(bus_port) if at else member.port + BUS_PORT_OFFSET) & 0xFFFF
     for word in flags.split(","):
-        flag = _FLAGS.get(word.lower())
+        flag = _FLAG_BY_NAME.get(word.lower())
         if flag is None:
             raise CorruptError
         member.flags |= flag
@@ -186,7 +186,7 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
 
 def _read_slots(cluster: Cluster, word: str, now: int) -> int:
     """Parse a slot or range into a bitmap; record a migrating or importing slot and return 0."""
-    open_slot = _OPEN_SLOT.fullmatch(word)
+    open_slot = _MIGRATION_MARKER.fullmatch(word)
     if open_slot is not None:
         slot, other = atoi(open_slot[1]), _get_or_create_member(cluster.members, open_slot[3], now)
         if not 0 <= slot < SLOTS:

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Member
 
-_ROLES = Flag.MASTER | Flag.REPLICA
-_PINGS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
+_ROLE_FLAGS = Flag.MASTER | Flag.REPLICA
+_HEARTBEAT_KINDS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
 
 
 def receive(membership: Membership, link: Link, message: Message) -> None:
@@ -31,7 +31,7 @@ def receive(membership: Membership, link: Link, message: Message) -> None:
         sender.data_received = host.now_ms()
         if not sender.in_handshake:
             _process_header(membership, sender, message)
-    if message.kind in _PINGS:
+    if message.kind in _HEARTBEAT_KINDS:
         _on_ping(membership, link, sender, message)
         return
     handler = _HANDLERS.get(message.kind)
@@ -147,7 +147,7 @@ def _verify_peer(
             return False
         membership.rename(member, header.sender)
         log.debug(f"Handshake with node {member.name} completed.")
-        member.flags = member.flags & ~Flag.HANDSHAKE | header.flags & _ROLES
+        member.flags = member.flags & ~Flag.HANDSHAKE | header.flags & _ROLE_FLAGS
         membership.do_before_sleep(Todo.SAVE)
     elif member.name != header.sender:
         # A different node is at this member's address.

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Cluster, Member
 
 MIGRATION_DELAY_MS = 5000
-_WANTS_REPLICAS = Flag.MASTER | Flag.MIGRATE_TO
+_MIGRATION_TARGET_FLAGS = Flag.MASTER | Flag.MIGRATE_TO
 
 
 def working_replicas(master: Member) -> int:
@@ -26,7 +26,7 @@ def working_replicas(master: Member) -> int:
 
 def is_orphan(member: Member) -> bool:
     """Return whether a member is a healthy master that needs replicas and has no working one."""
-    if member.flags & (_WANTS_REPLICAS | Flag.FAIL) != _WANTS_REPLICAS:
+    if member.flags & (_MIGRATION_TARGET_FLAGS | Flag.FAIL) != _MIGRATION_TARGET_FLAGS:
         return False
     return all(each.flags & Flag.FAIL for each in member.replicas)
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
 _BAD_SLOT = "ERR Invalid or out of range slot"
-_NO_MASTER = "ERR Target node is not a master"
+_NOT_MASTER_ERROR = "ERR Target node is not a master"
 
 
 def _parse_slot(word: bytes) -> int:
@@ -142,7 +142,7 @@ def _migration_peer(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> 
         raise CommandError(refusal)
     member = member_named(cluster, name, "ERR I don't know about node {}")
     if member.is_replica:
-        raise CommandError(_NO_MASTER)
+        raise CommandError(_NOT_MASTER_ERROR)
     return member
 
 
@@ -151,7 +151,7 @@ def _set_slot_node(membership: Membership, slot: int, member: Member) -> None:
     cluster, host = membership.cluster, membership.host
     myself = cluster.myself
     if member.is_replica:
-        raise CommandError(_NO_MASTER)
+        raise CommandError(_NOT_MASTER_ERROR)
     was_mine, keys = cluster.owners[slot] is myself, host.count_keys(slot)
     if was_mine and member is not myself and keys:
         raise CommandError(
@@ -219,13 +219,13 @@ def list_slots(c: Client, args: list[bytes]) -> Reply:
     return array([row for _, row in sorted(rows)])
 
 
-def _offset(node: ClusterNode, member: Member) -> int:
+def _replication_offset(node: ClusterNode, member: Member) -> int:
     return node.stream_offset() if member is node.cluster.myself else member.offset
 
 
 def _is_available(node: ClusterNode, replica: Member) -> bool:
     """Return whether a replica has synced with its master and is not flagged FAIL."""
-    return not replica.has_failed and _offset(node, replica) != 0
+    return not replica.has_failed and _replication_offset(node, replica) != 0
 
 
 def endpoint(node: ClusterNode, member: Member) -> str | None:
@@ -265,7 +265,7 @@ def shards(c: Client, args: list[bytes]) -> Reply:
 
 
 def _shards_node_entry(node: ClusterNode, member: Member, resp: int) -> bytes:
-    offset = _offset(node, member)
+    offset = _replication_offset(node, member)
     health = "loading" if member.is_replica and not offset else "online"
     fields: list[tuple[str, str | int]] = [("id", member.name)]
     plain, encrypted = member.port, 0

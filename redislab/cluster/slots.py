@@ -15,11 +15,11 @@ from itertools import compress, count
 from redislab.cluster.model import Cluster, Member
 from redislab.wire.bus import SLOTS, Flag
 
-ALL = (1 << SLOTS) - 1
+ALL_SLOTS_MASK = (1 << SLOTS) - 1
 _LAST_SLOT = SLOTS - 1  # all bits set
 _OPEN_BRACE = ord("{")  # searching for an int is ten times faster than for bytes
-_SPARSE_MAX = 256
-_BITS = bytes.maketrans(b"01", b"\0\1")
+_SPARSE_BITMAP_MAX_SLOTS = 256
+_BINARY_DIGIT_TO_BYTE = bytes.maketrans(b"01", b"\0\1")
 
 
 def key_slot(key: bytes) -> int:
@@ -33,8 +33,10 @@ def key_slot(key: bytes) -> int:
 
 def iter_slots(slots: int) -> Iterator[int]:
     """Yield the slot numbers of a bitmap in ascending order."""
-    if slots.bit_count() > _SPARSE_MAX:  # each step of the loop below is linear in the bitmap size
-        yield from compress(count(), f"{slots:b}".encode()[::-1].translate(_BITS))
+    if (
+        slots.bit_count() > _SPARSE_BITMAP_MAX_SLOTS
+    ):  # each step of the loop below is linear in the bitmap size
+        yield from compress(count(), f"{slots:b}".encode()[::-1].translate(_BINARY_DIGIT_TO_BYTE))
         return
     descending = []
     while slots:

@@ -29,7 +29,7 @@ def covers_all(cluster: Cluster) -> bool:
     for member in cluster.members.values():
         if member.slots and not member.has_failed:
             covered |= member.slots
-    return covered == slots.ALL
+    return covered == slots.ALL_SLOTS_MASK
 
 
 def update_state(membership: Membership) -> None:

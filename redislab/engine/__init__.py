@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from importlib import import_module
 
-FAMILIES = (
+COMMAND_MODULES = (
     "strings",
     "lcs",
     "bitmaps",
@@ -50,5 +50,5 @@ FAMILIES = (
 
 def load_commands() -> None:
     """Register the handlers of all data commands."""
-    for family in FAMILIES:
+    for family in COMMAND_MODULES:
         import_module(f"redislab.engine.{family}")

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 NEW_KEY_FREQUENCY = 5  # LFU_INIT_VAL: a new key is not the first to go
 FREQUENCY_MAX = 255
-_MINUTES = 2**16  # the minute of the last update is kept in 16 bits
+_MINUTE_CLOCK_MODULUS = 2**16  # the minute of the last update is kept in 16 bits
 _IDLE_MAX_S = 2**24 - 1  # LRU_CLOCK_MAX
 
 
@@ -53,7 +53,7 @@ class AccessTracker:
 
     def initial_value(self, at_ms: int) -> int:
         """Return the LRU or LFU number of a key created at this time."""
-        return _minute(at_ms) << 8 | NEW_KEY_FREQUENCY if self.is_lfu else at_ms
+        return _minute_clock(at_ms) << 8 | NEW_KEY_FREQUENCY if self.is_lfu else at_ms
 
     def count(self, database: Keyspace, key: bytes) -> None:
         """Count one use of a key (LFU)."""
@@ -63,7 +63,7 @@ class AccessTracker:
             steps = max(counter - NEW_KEY_FREQUENCY, 0)
             if engine.random.random() < 1 / (steps * self.log_factor + 1):
                 counter += 1
-        database.accessed[key] = _minute(engine.lru_clock) << 8 | counter
+        database.accessed[key] = _minute_clock(engine.lru_clock) << 8 | counter
 
     def idle_ms(self, database: Keyspace, key: bytes) -> int:
         """Return a key's idle time, or 0 under LFU.
@@ -86,7 +86,7 @@ class AccessTracker:
         counter = stored & FREQUENCY_MAX
         if not self.decay_minutes:
             return counter
-        periods = (_minute(now) - (stored >> 8)) % _MINUTES // self.decay_minutes
+        periods = (_minute_clock(now) - (stored >> 8)) % _MINUTE_CLOCK_MODULUS // self.decay_minutes
         return counter - periods if periods < counter else 0
 
     def restore(
@@ -95,7 +95,7 @@ class AccessTracker:
         """Apply the idle time or frequency from RESTORE or an RDB file (`objectSetLRUOrLFU`)."""
         now = self._engine.lru_clock
         if self.is_lfu and frequency is not None:
-            database.accessed[key] = _minute(now) << 8 | frequency
+            database.accessed[key] = _minute_clock(now) << 8 | frequency
         elif not self.is_lfu and idle_s is not None:
             used_ms = now - 1000 * min(idle_s, _IDLE_MAX_S)
             database.accessed[key] = database.unsettled[key] = used_ms
@@ -106,5 +106,5 @@ class AccessTracker:
             target.accessed[new_key] = source.accessed[key]
 
 
-def _minute(at_ms: int) -> int:
-    return at_ms // 60_000 % _MINUTES
+def _minute_clock(at_ms: int) -> int:
+    return at_ms // 60_000 % _MINUTE_CLOCK_MODULUS

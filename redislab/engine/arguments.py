@@ -8,9 +8,9 @@ from math import inf, isinf, isnan
 from redislab.engine.errors import NOT_FLOAT, NOT_INTEGER, CommandError
 from redislab.engine.values import INT64_MAX, INT64_MIN
 
-_DIGITS = re.compile(rb"[+-]?[\d.]")  # a number spelled out, not `inf`
-_NOT_ZERO = re.compile(rb"[+-]?[0.]*[1-9]")
-_HEXADECIMAL = re.compile(rb"[+-]?0[xX]")
+_NUMERIC_PREFIX = re.compile(rb"[+-]?[\d.]")  # a number spelled out, not `inf`
+_NONZERO_PREFIX = re.compile(rb"[+-]?[0.]*[1-9]")
+_HEX_PREFIX = re.compile(rb"[+-]?0[xX]")
 
 
 def parse_int(text: bytes | bytearray, message: str = NOT_INTEGER) -> int:
@@ -47,7 +47,9 @@ def parse_float(text: bytes | bytearray, message: str = NOT_FLOAT) -> float:
     number = strtod(text)
     if number is None or isnan(number):
         raise CommandError(message)
-    if (isinf(number) and _DIGITS.match(text)) or (not number and _NOT_ZERO.match(text)):
+    if (isinf(number) and _NUMERIC_PREFIX.match(text)) or (
+        not number and _NONZERO_PREFIX.match(text)
+    ):
         raise CommandError(message)
     return number
 
@@ -63,7 +65,7 @@ def strtod(text: bytes | bytearray) -> float | None:
         return float(text)
     except ValueError:
         pass
-    if _HEXADECIMAL.match(text) is None:
+    if _HEX_PREFIX.match(text) is None:
         return None
     try:
         return float.fromhex(text.decode("ascii"))

@@ -21,7 +21,7 @@ _BAD_TYPE = (
     "Note that u64 is not supported but i64 is."
 )
 _BAD_OVERFLOW = "ERR Invalid OVERFLOW type specified"
-_READ_ONLY = "ERR BITFIELD_RO only supports the GET subcommand"
+_READ_ONLY_ERROR = "ERR BITFIELD_RO only supports the GET subcommand"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,15 +51,15 @@ class Field:
 
     def read(self, value: String) -> int:
         """The number in a string; bits beyond its end are zero."""
-        piece = bytes(value[self._bytes]).ljust(self._length, b"\0")
-        return self.wrap(int.from_bytes(piece, "big") >> self._shift)
+        piece = bytes(value[self._byte_slice]).ljust(self._byte_count, b"\0")
+        return self.wrap(int.from_bytes(piece, "big") >> self._trailing_bits)
 
     def write(self, string: bytearray, number: int) -> None:
         """Put a number into a string that is long enough."""
-        mask = ((1 << self.width) - 1) << self._shift
-        whole = int.from_bytes(string[self._bytes], "big") & ~mask
-        whole |= (number << self._shift) & mask
-        string[self._bytes] = whole.to_bytes(self._length, "big")
+        mask = ((1 << self.width) - 1) << self._trailing_bits
+        whole = int.from_bytes(string[self._byte_slice], "big") & ~mask
+        whole |= (number << self._trailing_bits) & mask
+        string[self._byte_slice] = whole.to_bytes(self._byte_count, "big")
 
     @property
     def last_bit(self) -> int:
@@ -67,15 +67,15 @@ class Field:
         return self.offset + self.width - 1
 
     @property
-    def _length(self) -> int:
+    def _byte_count(self) -> int:
         return (self.last_bit >> 3) - (self.offset >> 3) + 1
 
     @property
-    def _bytes(self) -> slice:
+    def _byte_slice(self) -> slice:
         return slice(self.offset >> 3, (self.last_bit >> 3) + 1)
 
     @property
-    def _shift(self) -> int:
+    def _trailing_bits(self) -> int:
         return 7 - (self.last_bit & 7)
 
 
@@ -140,7 +140,7 @@ def bitfield_ro(c: Caller, args: list[bytes]) -> Reply:
     """BITFIELD_RO key [GET type offset] ..."""
     operations = list(_parse(c, args))
     if any(operation.name != b"get" for operation in operations):
-        raise CommandError(_READ_ONLY)
+        raise CommandError(_READ_ONLY_ERROR)
     return _read(c, args[1], operations)
 
 

@@ -19,8 +19,8 @@ from redislab.wire.resp import ONE, ZERO, integer
 
 BAD_OFFSET = "ERR bit offset is not an integer or out of range"
 _BAD_BIT = "ERR bit is not an integer or out of range"
-_NOT_TAKES_ONE = "ERR BITOP NOT must be called with a single source key."
-_BLOCK_BYTES = 4096  # compared at once
+_BITOP_NOT_ARITY_ERROR = "ERR BITOP NOT must be called with a single source key."
+_COMPARE_BLOCK_BYTES = 4096  # compared at once
 _OPERATIONS: dict[bytes, Callable[[int, int], int]] = {b"and": and_, b"or": or_, b"xor": xor}
 
 
@@ -65,7 +65,7 @@ def bitcount(c: Caller, args: list[bytes]) -> Reply:
     start, end = parse_int(args[2]), parse_int(args[3])
     if start < 0 and end < 0 and start > end:
         return ZERO
-    in_bits = len(args) == 5 and _in_bits(args[4])
+    in_bits = len(args) == 5 and _is_bit_unit(args[4])
     first, last = _bit_range(value, start, end, in_bits=in_bits)
     if first > last:
         return ZERO
@@ -84,7 +84,7 @@ def bitpos(c: Caller, args: list[bytes]) -> Reply:
     if len(args) > 6:
         raise syntax_error()
     start = parse_int(args[3]) if len(args) > 3 else 0
-    in_bits = len(args) == 6 and _in_bits(args[5])
+    in_bits = len(args) == 6 and _is_bit_unit(args[5])
     end = parse_int(args[4]) if len(args) > 4 else len(value) - 1
     first, last = _bit_range(value, start, end, in_bits=in_bits)
     if first > last:
@@ -104,7 +104,7 @@ def bitop(c: Caller, args: list[bytes]) -> Reply:
     if name not in _OPERATIONS and name != b"not":
         raise syntax_error()
     if name == b"not" and len(args) != 4:
-        raise CommandError(_NOT_TAKES_ONE)
+        raise CommandError(_BITOP_NOT_ARITY_ERROR)
     db, target = c.db, args[2]
     strings = [db.string_read(key) or b"" for key in args[3:]]
     length = max(len(string) for string in strings)
@@ -154,7 +154,7 @@ def grow_for_bit(c: Caller, key: bytes, last_bit: int) -> tuple[bytearray, bool]
 # -- helpers ------------------------------------------------------------------------------------
 
 
-def _in_bits(unit: bytes) -> bool:
+def _is_bit_unit(unit: bytes) -> bool:
     name = unit.lower()
     if name not in {b"bit", b"byte"}:
         raise syntax_error()
@@ -188,9 +188,9 @@ def _popcount(value: String) -> int:
 
 def _first_other(value: String, byte: bytes) -> int:
     """Return the index of the first byte that differs from `byte`, or the string's length."""
-    block = byte * _BLOCK_BYTES
-    for start in range(0, len(value), _BLOCK_BYTES):
-        piece = value[start : start + _BLOCK_BYTES]
+    block = byte * _COMPARE_BLOCK_BYTES
+    for start in range(0, len(value), _COMPARE_BLOCK_BYTES):
+        piece = value[start : start + _COMPARE_BLOCK_BYTES]
         if piece != block:
             found = len(piece) - len(piece.lstrip(byte))
             if found < len(piece):

@@ -25,7 +25,7 @@ BUSY_KEY = "BUSYKEY Target key name already exists."
 BAD_FOOTER = "ERR DUMP payload version or checksum are wrong"
 BAD_FORMAT = "ERR Bad data format"
 _FREQUENCY_MAX = 255
-_STRING = bytes((Type.STRING,))
+_STRING_TYPE_BYTE = bytes((Type.STRING,))
 
 
 # -- payloads -----------------------------------------------------------------------------------
@@ -34,7 +34,7 @@ _STRING = bytes((Type.STRING,))
 def dump_value(engine: Engine, value: Any) -> bytes:
     """The payload of a value, as DUMP answers it and MIGRATE sends it."""
     if type(value) is bytes:
-        return add_footer(_STRING + make_string_writer(engine.compress)(value))
+        return add_footer(_STRING_TYPE_BYTE + make_string_writer(engine.compress)(value))
     kind, body = encode(value, make_string_writer(engine.compress), engine.limits)
     return add_footer(bytes((kind,)) + b"".join(body))
 
@@ -120,11 +120,11 @@ def _parse_options(args: list[bytes]) -> _Options:
             case b"absttl":
                 options = options._replace(absolute=True)
             case b"idletime" if options.frequency is None:
-                options = options._replace(idle_s=_number(words))
+                options = options._replace(idle_s=_next_integer(words))
                 if (options.idle_s or 0) < 0:
                     raise CommandError("ERR Invalid IDLETIME value, must be >= 0")
             case b"freq" if options.idle_s is None:
-                options = options._replace(frequency=_number(words))
+                options = options._replace(frequency=_next_integer(words))
                 if not 0 <= (options.frequency or 0) <= _FREQUENCY_MAX:
                     raise CommandError("ERR Invalid FREQ value, must be >= 0 and <= 255")
             case _:
@@ -132,7 +132,7 @@ def _parse_options(args: list[bytes]) -> _Options:
     return options
 
 
-def _number(words: Iterator[bytes]) -> int:
+def _next_integer(words: Iterator[bytes]) -> int:
     word = next(words, None)
     if word is None:
         raise syntax_error()

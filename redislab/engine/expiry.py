@@ -22,8 +22,8 @@ _DATABASES_PER_CALL = 16
 _REPLICA_UNEXPIRED_MAX = 3
 
 _NO_KEY, _NO_EXPIRY = -2, -1
-_NX_EXCLUDES = "ERR NX and XX, GT or LT options at the same time are not compatible"
-_GT_EXCLUDES_LT = "ERR GT and LT options at the same time are not compatible"
+_NX_CONFLICT_ERROR = "ERR NX and XX, GT or LT options at the same time are not compatible"
+_GT_LT_CONFLICT_ERROR = "ERR GT and LT options at the same time are not compatible"
 
 
 # -- commands -----------------------------------------------------------------------------------
@@ -56,13 +56,13 @@ def pexpireat(c: Caller, args: list[bytes]) -> Reply:
 @command("ttl")
 def ttl(c: Caller, args: list[bytes]) -> Reply:
     """TTL key: seconds left, to the nearest; -1 without expiry, -2 without key."""
-    return integer(_in_seconds(_left_ms(c, args[1])))
+    return integer(_in_seconds(_ttl_ms(c, args[1])))
 
 
 @command("pttl")
 def pttl(c: Caller, args: list[bytes]) -> Reply:
     """PTTL key: milliseconds left."""
-    return integer(_left_ms(c, args[1]))
+    return integer(_ttl_ms(c, args[1]))
 
 
 @command("expiretime")
@@ -184,7 +184,7 @@ def _expire(c: Caller, args: list[bytes], base_ms: int, unit_ms: int) -> Reply:
     """Run an EXPIRE-family command (`expireGenericCommand`); a past time deletes the key."""
     db = c.db
     key = args[1]
-    conditions = _conditions(args)
+    conditions = _parse_conditions(args)
     at_ms = _at_ms(args, base_ms, unit_ms)
     if db.lookup(key) is None or not _may_change(db.expires.get(key), at_ms, conditions):
         return ZERO
@@ -199,7 +199,7 @@ def _expire(c: Caller, args: list[bytes], base_ms: int, unit_ms: int) -> Reply:
     return ONE
 
 
-def _conditions(args: list[bytes]) -> set[bytes]:
+def _parse_conditions(args: list[bytes]) -> set[bytes]:
     conditions = set()
     for word in args[3:]:
         name = word.lower()
@@ -207,9 +207,9 @@ def _conditions(args: list[bytes]) -> set[bytes]:
             raise CommandError(f"ERR Unsupported option {trailing_error_text(word)}")
         conditions.add(name)
     if b"nx" in conditions and len(conditions) > 1:
-        raise CommandError(_NX_EXCLUDES)
+        raise CommandError(_NX_CONFLICT_ERROR)
     if {b"gt", b"lt"} <= conditions:
-        raise CommandError(_GT_EXCLUDES_LT)
+        raise CommandError(_GT_LT_CONFLICT_ERROR)
     return conditions
 
 
@@ -239,7 +239,7 @@ def _expires_at_ms(c: Caller, key: bytes) -> int:
     return c.db.expires.get(key, _NO_EXPIRY)
 
 
-def _left_ms(c: Caller, key: bytes) -> int:
+def _ttl_ms(c: Caller, key: bytes) -> int:
     at_ms = _expires_at_ms(c, key)
     return at_ms if at_ms < 0 else max(at_ms - c.engine.now_ms(), 0)
 

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 from redislab.engine.groups import Group
 from redislab.engine.sizes import allocated
 from redislab.engine.stream_ids import MAX_ID, MIN_ID, StreamId
-from redislab.engine.values import UNWEIGHED, EncodingLimits, type_names
+from redislab.engine.values import UNKNOWN_WEIGHT, EncodingLimits, type_names
 
 if TYPE_CHECKING:
     from fakeredis.model._stream import StreamEntryKey, XStream, _StreamNode
@@ -74,7 +74,7 @@ class Stream(XStream):
     def __init__(self) -> None:
         super().__init__()
         self.tombstones: dict[StreamId, dict[StreamId, list[bytes]]] = {}
-        self.weight = UNWEIGHED
+        self.weight = UNKNOWN_WEIGHT
 
 
 type_names[Stream] = b"stream"
@@ -113,21 +113,21 @@ def entries(
 def append(stream: Stream, entry: StreamId, words: list[bytes], limits: EncodingLimits) -> None:
     """Add an entry whose id is greater than all before."""
     last = max(node_count(stream) - 1, 0)
-    stream.weight -= _weight(stream._nodes[last:])
+    stream.weight -= _allocated_bytes(stream._nodes[last:])
     stream.add(
         words,
         StreamEntryKey(*entry),
         limits.stream_node_max_entries,
         limits.stream_node_max_bytes,
     )
-    stream.weight += _weight(stream._nodes[last:])
+    stream.weight += _allocated_bytes(stream._nodes[last:])
 
 
 def delete(stream: Stream, entry: StreamId) -> bool:
     """Delete an entry and return whether it existed."""
     if entry not in _contents(stream):
         return False
-    node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_of) - 1]
+    node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_id_of) - 1]
     _add_tombstones(stream, node, [entry])
     count = node_count(stream)
     stream.weight -= allocated(node.lp_bytes)
@@ -151,9 +151,9 @@ def trim(
     if exactly:
         _add_trim_tombstones(stream, length, min_id)
     head = _trimmable(stream, length, min_id, limit)
-    stream.weight -= _weight(head)
+    stream.weight -= _allocated_bytes(head)
     removed = stream.trim(length, threshold, approx=not exactly, limit=limit)
-    stream.weight += _weight(head[count - node_count(stream) :])
+    stream.weight += _allocated_bytes(head[count - node_count(stream) :])
     if node_count(stream) < count:
         _prune_tombstones(stream)
     return removed
@@ -166,7 +166,7 @@ def node_count(stream: Stream) -> int:
 
 def weigh(stream: Stream) -> int:
     """Compute the bytes of all nodes."""
-    return _weight(stream._nodes)
+    return _allocated_bytes(stream._nodes)
 
 
 def last_node_bytes(stream: Stream) -> int:
@@ -282,7 +282,7 @@ def duplicate(stream: Stream) -> Stream:
     return twin
 
 
-def _weight(some: list[_StreamNode]) -> int:
+def _allocated_bytes(some: list[_StreamNode]) -> int:
     return sum([allocated(node.lp_bytes) for node in some])
 
 
@@ -291,12 +291,12 @@ def _trimmable(
 ) -> list[_StreamNode]:
     """The first nodes, as far as a trim can reach."""
     if length is None:
-        reach = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_of)
+        reach = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_id_of)
     else:
         excess = len(stream) - length
         if excess <= 0:
             return []
-        reach = bisect_left(stream._nodes, ids(stream)[excess - 1], key=_last_of)
+        reach = bisect_left(stream._nodes, ids(stream)[excess - 1], key=_last_id_of)
     # Every node has at least one entry, so a limit on entries is also one on nodes.
     return stream._nodes[: min(reach, limit or reach) + 1]
 
@@ -313,12 +313,12 @@ def _add_trim_tombstones(stream: Stream, length: int | None, min_id: StreamId | 
     all_ids = ids(stream)
     if length is None:
         end = bisect_left(all_ids, min_id or MIN_ID)
-        at = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_of)
+        at = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_id_of)
     else:
         end = len(all_ids) - length
         if not 0 < end < len(all_ids):
             return
-        at = bisect_right(stream._nodes, all_ids[end], key=_master_of) - 1
+        at = bisect_right(stream._nodes, all_ids[end], key=_master_id_of) - 1
     if at < node_count(stream):
         node = stream._nodes[at]
         if taken := all_ids[bisect_left(all_ids, node.master_id) : end]:
@@ -334,12 +334,12 @@ def _prune_tombstones(stream: Stream) -> None:
         }
 
 
-def _master_of(node: _StreamNode) -> StreamId:
+def _master_id_of(node: _StreamNode) -> StreamId:
     master: StreamId = node.master_id
     return master
 
 
-def _last_of(node: _StreamNode) -> StreamId:
+def _last_id_of(node: _StreamNode) -> StreamId:
     last: StreamId = node.last_id
     return last
 

@@ -12,11 +12,11 @@ from typing import Any
 
 from redislab.engine import fake
 from redislab.engine.sizes import (
-    DICT_ENTRY,
-    LARGE_ELEMENT,
+    DICT_ENTRY_BYTES,
+    LARGE_ELEMENT_BYTES,
     LIST_NODE_BYTES,
-    LISTPACK_HEADER,
-    TABULATED,
+    LISTPACK_HEADER_BYTES,
+    SIZE_TABLE_LENGTH,
     allocated,
     sds_bytes,
     string_bytes,
@@ -31,21 +31,23 @@ from redislab.engine.values import (
     is_integer,
 )
 
-_OBJECT = 16  # redisObject
-_DICT = 56
-_QUICKLIST, _QUICKLIST_NODE = 40, 40
-_ZSET, _SKIPLIST, _SKIPLIST_HEADER = 16, 32, 640
-_SKIPLIST_NODE = 24 + 16 * 4 / 3  # a node has 4/3 levels on average
-_INTSET = 8
-_STREAM, _STREAM_NODE_INDEX = 600, 32
+_OBJECT_BYTES = 16  # redisObject
+_DICT_BYTES = 56
+_QUICKLIST_BYTES, _QUICKLIST_NODE_BYTES = 40, 40
+_ZSET_BYTES, _SKIPLIST_BYTES, _SKIPLIST_HEADER_BYTES = 16, 32, 640
+_SKIPLIST_NODE_BYTES = 24 + 16 * 4 / 3  # a node has 4/3 levels on average
+_INTSET_BYTES = 8
+_STREAM_BYTES, _STREAM_NODE_INDEX_BYTES = 600, 32
 _STREAM_NODE_RESERVED = 4096  # the last node is allocated in advance
-_GROUP, _CONSUMER, _PENDING_ENTRY = 160, 128, 72
-_LIST_SAMPLE = 32  # Redis samples whole nodes, each of which holds many elements
+_GROUP_BYTES, _CONSUMER_BYTES, _PENDING_ENTRY_BYTES = 160, 128, 72
+_LIST_SAMPLE_SIZE = 32  # Redis samples whole nodes, each of which holds many elements
 
 # By length: a string value that is not an integer.
 STRING_OBJECT_BYTES = [
-    allocated(_OBJECT + 3 + length + 1) if length <= EMBSTR_MAX else _OBJECT + sds_bytes(length)
-    for length in range(TABULATED)
+    allocated(_OBJECT_BYTES + 3 + length + 1)
+    if length <= EMBSTR_MAX
+    else _OBJECT_BYTES + sds_bytes(length)
+    for length in range(SIZE_TABLE_LENGTH)
 ]
 
 
@@ -53,10 +55,10 @@ def key_bytes(key: bytes, value: Any) -> int:
     """Bytes for a key, its value and its entry in the keyspace."""
     kind = type(value)
     if kind is bytes or kind is bytearray:
-        return string_bytes(key) + DICT_ENTRY + _string_object(value)
+        return string_bytes(key) + DICT_ENTRY_BYTES + _string_object_bytes(value)
     if value.weight < 0:
         value.weight = weigh(value)
-    return string_bytes(key) + DICT_ENTRY + _collection(value, value.weight)
+    return string_bytes(key) + DICT_ENTRY_BYTES + _collection_bytes(value, value.weight)
 
 
 def sampled_key_bytes(key: bytes, value: Any, samples: int) -> int:
@@ -64,7 +66,7 @@ def sampled_key_bytes(key: bytes, value: Any, samples: int) -> int:
     kind = type(value)
     if kind is bytes or kind is bytearray:
         return key_bytes(key, value)
-    return string_bytes(key) + DICT_ENTRY + _collection(value, weigh(value, samples))
+    return string_bytes(key) + DICT_ENTRY_BYTES + _collection_bytes(value, weigh(value, samples))
 
 
 def weigh(value: Any, samples: int = 0) -> int:
@@ -75,7 +77,7 @@ def weigh(value: Any, samples: int = 0) -> int:
     if kind is SetValue and value.integers:
         return int(max(value.weight, 2, *value.weights()))  # an intset never gets narrower
     if kind is ListValue:
-        samples *= _LIST_SAMPLE
+        samples *= _LIST_SAMPLE_SIZE
     elif kind is not SetValue and value.packed:
         samples = 0
     if not 0 < samples < len(value):
@@ -83,44 +85,50 @@ def weigh(value: Any, samples: int = 0) -> int:
     return int(sum(islice(value.weights(), samples))) * len(value) // samples
 
 
-def _string_object(value: bytes | bytearray) -> int:
+def _string_object_bytes(value: bytes | bytearray) -> int:
     if type(value) is bytes and len(value) <= EMBSTR_MAX:
         is_number = value[-1:].isdigit() and is_integer(value)
-        return _OBJECT if is_number else STRING_OBJECT_BYTES[len(value)]
-    return _OBJECT + string_bytes(value)
+        return _OBJECT_BYTES if is_number else STRING_OBJECT_BYTES[len(value)]
+    return _OBJECT_BYTES + string_bytes(value)
 
 
-def _collection(value: Any, weight: int) -> int:
+def _collection_bytes(value: Any, weight: int) -> int:
     kind, count = type(value), len(value)
     if kind is ListValue:
-        return _OBJECT + _QUICKLIST + _list_nodes(count, weight)
+        return _OBJECT_BYTES + _QUICKLIST_BYTES + _list_nodes_bytes(count, weight)
     if kind is fake.Stream:
-        return _OBJECT + _stream(value, weight)
+        return _OBJECT_BYTES + _stream_bytes(value, weight)
     if kind is SetValue:
         if value.integers:
-            return _OBJECT + allocated(_INTSET + weight * count)
+            return _OBJECT_BYTES + allocated(_INTSET_BYTES + weight * count)
     elif value.packed:
-        return _OBJECT + allocated(LISTPACK_HEADER + weight)
-    size = _OBJECT + _DICT + table_bytes(count) + DICT_ENTRY * count + weight
+        return _OBJECT_BYTES + allocated(LISTPACK_HEADER_BYTES + weight)
+    size = _OBJECT_BYTES + _DICT_BYTES + table_bytes(count) + DICT_ENTRY_BYTES * count + weight
     if kind is SortedSetValue:
-        return size + _ZSET + _SKIPLIST + _SKIPLIST_HEADER + int(_SKIPLIST_NODE * count)
+        return (
+            size
+            + _ZSET_BYTES
+            + _SKIPLIST_BYTES
+            + _SKIPLIST_HEADER_BYTES
+            + int(_SKIPLIST_NODE_BYTES * count)
+        )
     assert kind is HashValue or kind is SetValue
     return size
 
 
-def _list_nodes(count: int, weight: int) -> int:
+def _list_nodes_bytes(count: int, weight: int) -> int:
     full, rest = divmod(weight, LIST_NODE_BYTES)
-    if weight >= count * LARGE_ELEMENT:  # the slack is in the weight already
-        return weight + _QUICKLIST_NODE * min(full + 1, count)
-    last = _QUICKLIST_NODE + allocated(LISTPACK_HEADER + rest)
-    return full * (_QUICKLIST_NODE + LIST_NODE_BYTES) + last
+    if weight >= count * LARGE_ELEMENT_BYTES:  # the slack is in the weight already
+        return weight + _QUICKLIST_NODE_BYTES * min(full + 1, count)
+    last = _QUICKLIST_NODE_BYTES + allocated(LISTPACK_HEADER_BYTES + rest)
+    return full * (_QUICKLIST_NODE_BYTES + LIST_NODE_BYTES) + last
 
 
-def _stream(stream: fake.Stream, weight: int) -> int:
-    size = _STREAM + weight + _STREAM_NODE_INDEX * fake.node_count(stream)
+def _stream_bytes(stream: fake.Stream, weight: int) -> int:
+    size = _STREAM_BYTES + weight + _STREAM_NODE_INDEX_BYTES * fake.node_count(stream)
     if fake.node_count(stream):
         size += max(_STREAM_NODE_RESERVED - fake.last_node_bytes(stream), 0)
     for name, group in fake.groups(stream).items():
-        size += _GROUP + len(name) + group.name_bytes
-        size += _CONSUMER * len(group.consumers) + _PENDING_ENTRY * len(group.pending)
+        size += _GROUP_BYTES + len(name) + group.name_bytes
+        size += _CONSUMER_BYTES * len(group.consumers) + _PENDING_ENTRY_BYTES * len(group.pending)
     return size

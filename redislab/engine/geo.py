@@ -27,8 +27,8 @@ from redislab.wire.resp import (
     nullable_bulks,
 )
 
-_UNITS_M = {b"m": 1.0, b"km": 1000.0, b"ft": 0.3048, b"mi": 1609.34}
-_NOT_DECODED = "ERR could not decode requested zset member"
+_METERS_PER_UNIT = {b"m": 1.0, b"km": 1000.0, b"ft": 0.3048, b"mi": 1609.34}
+_UNDECODABLE_MEMBER_ERROR = "ERR could not decode requested zset member"
 
 
 class Found(NamedTuple):
@@ -372,7 +372,7 @@ def _member_coordinates(members: SortedSetValue, member: bytes) -> tuple[float, 
     """Return a member's longitude and latitude."""
     score = members.scores.get(member)
     if score is None:
-        raise CommandError(_NOT_DECODED)
+        raise CommandError(_UNDECODABLE_MEMBER_ERROR)
     return geohash.coordinates(score)
 
 
@@ -395,7 +395,7 @@ def _parse_box(area: Area, width: bytes, height: bytes, unit: bytes) -> None:
 
 def _parse_unit(text: bytes) -> float:
     """The length of a unit in meters."""
-    meters = _UNITS_M.get(text.lower())
+    meters = _METERS_PER_UNIT.get(text.lower())
     if meters is None:
         raise CommandError("ERR unsupported unit provided. please use M, KM, FT, MI")
     return meters
@@ -403,13 +403,13 @@ def _parse_unit(text: bytes) -> float:
 
 def _coordinates_reply(score: float, resp: int) -> bytes:
     """Longitude and latitude as a reply: doubles in RESP3, with up to 17 decimals in both."""
-    texts = [_seventeen_decimals(degrees) for degrees in geohash.coordinates(score)]
+    texts = [_format_degrees(degrees) for degrees in geohash.coordinates(score)]
     if resp == 3:
         return array([b",%b\r\n" % text for text in texts])
     return bulks(texts)
 
 
-def _seventeen_decimals(degrees: float) -> bytes:
+def _format_degrees(degrees: float) -> bytes:
     text = (b"%.17f" % degrees).rstrip(b"0").rstrip(b".")
     return b"0" if text == b"-0" else text
 

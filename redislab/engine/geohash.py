@@ -18,17 +18,17 @@ STEP_MAX = 26  # 52 bits: what a double holds exactly
 EARTH_RADIUS_M = 6372797.560856
 
 _ALPHABET = b"0123456789bcdefghjkmnpqrstuvwxyz"
-_DEGREE = pi / 180.0
+_RADIANS_PER_DEGREE = pi / 180.0
 _MERCATOR_MAX_M = 20037726.37
 # The (shift, mask) steps that interleave and deinterleave bits.
-_SPREADING = (
+_INTERLEAVE_STEPS = (
     (16, 0x0000FFFF0000FFFF),
     (8, 0x00FF00FF00FF00FF),
     (4, 0x0F0F0F0F0F0F0F0F),
     (2, 0x3333333333333333),
     (1, 0x5555555555555555),
 )
-_GATHERING = (
+_DEINTERLEAVE_STEPS = (
     (0, 0x5555555555555555),
     (1, 0x3333333333333333),
     (2, 0x0F0F0F0F0F0F0F0F),
@@ -126,10 +126,10 @@ def text(score: float) -> bytes:
 
 def distance(longitude1: float, latitude1: float, longitude2: float, latitude2: float) -> float:
     """Return the distance in meters between two points, by the haversine formula."""
-    v = sin((longitude2 * _DEGREE - longitude1 * _DEGREE) / 2)
+    v = sin((longitude2 * _RADIANS_PER_DEGREE - longitude1 * _RADIANS_PER_DEGREE) / 2)
     if v == 0.0:
         return _north_south(latitude1, latitude2)
-    radians1, radians2 = latitude1 * _DEGREE, latitude2 * _DEGREE
+    radians1, radians2 = latitude1 * _RADIANS_PER_DEGREE, latitude2 * _RADIANS_PER_DEGREE
     u = sin((radians2 - radians1) / 2)
     a = u * u + cos(radians1) * cos(radians2) * v * v
     return 2.0 * EARTH_RADIUS_M * asin(min(1.0, sqrt(a)))
@@ -194,12 +194,12 @@ def _bounds(shape: Shape) -> tuple[float, float, float, float]:
     width, height = shape.width / 2, shape.height / 2
     if shape.radius is not None:
         width = height = shape.radius
-    tall = shape.unit_m * height / EARTH_RADIUS_M / _DEGREE
+    tall = shape.unit_m * height / EARTH_RADIUS_M / _RADIANS_PER_DEGREE
     # The side farther from the equator, where a degree of longitude is shorter.
     farther = shape.latitude - tall if shape.latitude < 0 else shape.latitude + tall
-    shrunk = cos(farther * _DEGREE) if isfinite(farther) else nan
+    shrunk = cos(farther * _RADIANS_PER_DEGREE) if isfinite(farther) else nan
     meters = shape.unit_m * width / EARTH_RADIUS_M
-    wide = (meters / shrunk if shrunk else inf) / _DEGREE
+    wide = (meters / shrunk if shrunk else inf) / _RADIANS_PER_DEGREE
     longitude, latitude = shape.longitude, shape.latitude
     return longitude - wide, longitude + wide, latitude - tall, latitude + tall
 
@@ -232,19 +232,19 @@ def _neighbor(geohash: int, step: int, to_east: int, to_north: int) -> int:
 
 def _north_south(latitude1: float, latitude2: float) -> float:
     """Meters between two latitudes on one meridian."""
-    return EARTH_RADIUS_M * abs(latitude2 * _DEGREE - latitude1 * _DEGREE)
+    return EARTH_RADIUS_M * abs(latitude2 * _RADIANS_PER_DEGREE - latitude1 * _RADIANS_PER_DEGREE)
 
 
 def _spread(bits: int) -> int:
     """Spread 32 bits to the even bit positions of a 64-bit integer."""
-    for shift, mask in _SPREADING:
+    for shift, mask in _INTERLEAVE_STEPS:
         bits = (bits | bits << shift) & mask
     return bits
 
 
 def _gather(bits: int) -> int:
     """Collect the 32 bits at the even bit positions of a 64-bit integer."""
-    for shift, mask in _GATHERING:
+    for shift, mask in _DEINTERLEAVE_STEPS:
         bits = (bits | bits >> shift) & mask
     return bits
 

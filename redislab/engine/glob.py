@@ -11,7 +11,7 @@ import re
 from functools import lru_cache
 
 _STARS_MAX = 1000  # Redis gives up on a pattern that needs more of them
-_NEVER = re.compile(b"(?!)")
+_MATCH_NOTHING = re.compile(b"(?!)")
 
 
 def matches(pattern: bytes, text: bytes) -> bool:
@@ -38,7 +38,7 @@ def compiled(pattern: bytes, *, ignore_case: bool = False) -> re.Pattern[bytes]:
     parts[0] = b"(?=.)" + parts[0]
     middle = [b"(?>.*?%b)" % part for part in parts[1:-1] if part]
     if len(middle) + bool(parts[-1]) > _STARS_MAX:
-        return _NEVER
+        return _MATCH_NOTHING
     return re.compile(parts[0] + b"".join(middle) + b".*" + parts[-1], flags)
 
 

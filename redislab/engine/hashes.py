@@ -14,7 +14,7 @@ from redislab.engine.errors import NOT_FLOAT, WOULD_OVERFLOW, CommandError, wron
 from redislab.engine.scan_index import draw, draw_distinct
 from redislab.engine.sizes import packed_bytes, string_bytes
 from redislab.engine.table import Caller, Reply, command
-from redislab.engine.values import INT64_MAX, INT64_MIN, UNWEIGHED, HashValue
+from redislab.engine.values import INT64_MAX, INT64_MIN, UNKNOWN_WEIGHT, HashValue
 from redislab.wire.resp import (
     EMPTY_ARRAY,
     EMPTY_MAP,
@@ -49,7 +49,7 @@ def hset(c: Caller, args: list[bytes]) -> Reply:
                 or len(field) > longest
                 or len(value) > longest
             ):
-                fields.packed, fields.weight = False, UNWEIGHED
+                fields.packed, fields.weight = False, UNKNOWN_WEIGHT
         if before != value and fields.weight >= 0:
             size = packed_bytes if fields.packed else string_bytes
             fields.weight += size(value) + (size(field) if before is None else -size(before))

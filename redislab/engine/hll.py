@@ -27,21 +27,21 @@ from math import inf, sqrt
 from typing import NamedTuple
 
 REGISTERS = 16384
-HEADER = 16
+HEADER_BYTES = 16
 DENSE, SPARSE = 0, 1
-DENSE_SIZE = HEADER + REGISTERS * 6 // 8
+DENSE_SIZE = HEADER_BYTES + REGISTERS * 6 // 8
 
 _INDEX_BITS = 14
 _RANK_BITS = 64 - _INDEX_BITS
 _SEED = 0xADC83B19
-_U64 = 2**64 - 1
-_MURMUR = 0xC6A4A7935BD1E995
+_UINT64_MASK = 2**64 - 1
+_MURMUR_MULTIPLIER = 0xC6A4A7935BD1E995
 _ALPHA_INFINITE = 0.721347520444481703680  # 0.5 / ln 2
 _RUN_VALUE_MAX = 32
 _RUN_LENGTH_MAX = 4
 _SHORT_ZEROS_MAX = 64
-_TOP_BITS = int.from_bytes(b"\x80" * REGISTERS, "little")
-_OUT_OF_DATE = 0x80  # in the last byte of the cached cardinality
+_REGISTER_HIGH_BITS_MASK = int.from_bytes(b"\x80" * REGISTERS, "little")
+_STALE_CACHE_BIT = 0x80  # in the last byte of the cached cardinality
 
 
 class CorruptedError(Exception):
@@ -53,19 +53,19 @@ class CorruptedError(Exception):
 
 def empty() -> bytearray:
     """Return an empty HyperLogLog: sparse, with one run of zeros."""
-    return bytearray(b"HYLL" + bytes((SPARSE,)) + bytes(11) + _zeros(REGISTERS))
+    return bytearray(b"HYLL" + bytes((SPARSE,)) + bytes(11) + _zero_run(REGISTERS))
 
 
 def is_valid(string: bytes | bytearray) -> bool:
     """Whether a string looks like a HyperLogLog: header and, if dense, length."""
-    if len(string) < HEADER or string[:4] != b"HYLL" or string[4] > SPARSE:
+    if len(string) < HEADER_BYTES or string[:4] != b"HYLL" or string[4] > SPARSE:
         return False
     return string[4] == SPARSE or len(string) == DENSE_SIZE
 
 
 def cached_count(string: bytes | bytearray) -> int | None:
     """The cached cardinality, None if it is out of date."""
-    if string[15] & _OUT_OF_DATE:
+    if string[15] & _STALE_CACHE_BIT:
         return None
     return int.from_bytes(string[8:16], "little")
 
@@ -77,7 +77,7 @@ def cache_count(string: bytearray, count: int) -> None:
 
 def invalidate_count(string: bytearray) -> None:
     """Mark the cached cardinality as out of date."""
-    string[15] |= _OUT_OF_DATE
+    string[15] |= _STALE_CACHE_BIT
 
 
 def registers(string: bytes | bytearray) -> bytes:
@@ -87,7 +87,7 @@ def registers(string: bytes | bytearray) -> bytes:
         CorruptedError: the runs of a sparse one are not 16384 registers.
     """
     if string[4] == DENSE:
-        return _unpack(bytes(string[HEADER:]))
+        return _unpack(bytes(string[HEADER_BYTES:]))
     found = bytearray()
     for run in runs(string):
         if run.first + run.length > REGISTERS:
@@ -118,15 +118,15 @@ def register_for(element: bytes) -> tuple[int, int]:
 
 def hash64(data: bytes) -> int:
     """MurmurHash64A with the seed that Redis uses."""
-    h = _SEED ^ (len(data) * _MURMUR & _U64)
+    h = _SEED ^ (len(data) * _MURMUR_MULTIPLIER & _UINT64_MASK)
     whole = len(data) & ~7
     for at in range(0, whole, 8):
-        k = int.from_bytes(data[at : at + 8], "little") * _MURMUR & _U64
-        k = (k ^ k >> 47) * _MURMUR & _U64
-        h = (h ^ k) * _MURMUR & _U64
+        k = int.from_bytes(data[at : at + 8], "little") * _MURMUR_MULTIPLIER & _UINT64_MASK
+        k = (k ^ k >> 47) * _MURMUR_MULTIPLIER & _UINT64_MASK
+        h = (h ^ k) * _MURMUR_MULTIPLIER & _UINT64_MASK
     if len(data) > whole:
-        h = (h ^ int.from_bytes(data[whole:], "little")) * _MURMUR & _U64
-    h = (h ^ h >> 47) * _MURMUR & _U64
+        h = (h ^ int.from_bytes(data[whole:], "little")) * _MURMUR_MULTIPLIER & _UINT64_MASK
+    h = (h ^ h >> 47) * _MURMUR_MULTIPLIER & _UINT64_MASK
     return h ^ h >> 47
 
 
@@ -182,13 +182,13 @@ def raise_registers(
         for index, value in rest:
             changed = decoded.raise_register(index, value, sparse_max_bytes)
             if changed is None:
-                string[HEADER:] = b"".join(decoded.codes)
+                string[HEADER_BYTES:] = b"".join(decoded.codes)
                 make_dense(string)
                 raised += _raise_dense(string, index, value)
                 break
             raised += changed
         else:
-            string[HEADER:] = b"".join(decoded.codes)
+            string[HEADER_BYTES:] = b"".join(decoded.codes)
     for index, value in rest:
         raised += _raise_dense(string, index, value)
     if raised:
@@ -198,7 +198,7 @@ def raise_registers(
 
 def set_registers(string: bytearray, values: bytes) -> None:
     """Give all registers of a dense HyperLogLog their values."""
-    string[HEADER:] = _pack(values)
+    string[HEADER_BYTES:] = _pack(values)
 
 
 def max_registers(left: bytes, right: bytes) -> bytes:
@@ -206,7 +206,7 @@ def max_registers(left: bytes, right: bytes) -> bytes:
     # All bytes are below 128, so that a difference with the top bit set in front borrows from no
     # neighbor, and keeps that bit where the left byte is not the smaller one.
     one, other = int.from_bytes(left, "little"), int.from_bytes(right, "little")
-    not_smaller = ((one | _TOP_BITS) - other) & _TOP_BITS
+    not_smaller = ((one | _REGISTER_HIGH_BITS_MASK) - other) & _REGISTER_HIGH_BITS_MASK
     chosen = other ^ ((one ^ other) & (not_smaller >> 7) * 0xFF)
     return chosen.to_bytes(len(left), "little")
 
@@ -220,7 +220,7 @@ def make_dense(string: bytearray) -> None:
     if string[4] == SPARSE:
         packed = _pack(registers(string))
         string[4] = DENSE
-        string[HEADER:] = packed
+        string[HEADER_BYTES:] = packed
 
 
 class Run(NamedTuple):
@@ -241,7 +241,7 @@ class Run(NamedTuple):
 
 def runs(string: bytes | bytearray) -> Iterator[Run]:
     """The runs of a sparse HyperLogLog in order, whether they add up or not."""
-    at, first = HEADER, 0
+    at, first = HEADER_BYTES, 0
     end = len(string)
     while at < end:
         byte = string[at]
@@ -290,7 +290,7 @@ class _Runs:
         current = (code[0] >> 2 & 0x1F) + 1 if code[0] & 0x80 else 0
         if current >= value:
             return False
-        fill = _zeros if not current else partial(_value_run, current)
+        fill = _zero_run if not current else partial(_value_run, current)
         pieces = [
             (first, fill(index - first)),
             (index, _value_run(value, 1)),
@@ -327,7 +327,7 @@ def _locate(string: bytearray, index: int) -> tuple[Run, int]:
 
     This is PFADD's hot loop, so it creates no objects for the runs that it skips.
     """
-    before_at = at = HEADER
+    before_at = at = HEADER_BYTES
     first, end = 0, len(string)
     while at < end:
         byte = string[at]
@@ -348,7 +348,7 @@ def _locate(string: bytearray, index: int) -> tuple[Run, int]:
     raise CorruptedError
 
 
-def _zeros(length: int) -> bytes:
+def _zero_run(length: int) -> bytes:
     if length > _SHORT_ZEROS_MAX:
         return bytes((0x40 | (length - 1) >> 8, (length - 1) & 0xFF))
     return bytes((length - 1,)) if length else b""
@@ -365,7 +365,7 @@ def _split(run: Run, index: int, value: int) -> bytes:
     middle = _value_run(value, 1)
     if run.value:
         return _value_run(run.value, left) + middle + _value_run(run.value, right)
-    return _zeros(left) + middle + _zeros(right)
+    return _zero_run(left) + middle + _zero_run(right)
 
 
 def _merge(string: bytearray, at: int) -> None:
@@ -386,7 +386,7 @@ def _merge(string: bytearray, at: int) -> None:
 
 
 def _raise_dense(string: bytearray, index: int, value: int) -> bool:
-    at, shift = HEADER + index * 6 // 8, index * 6 & 7
+    at, shift = HEADER_BYTES + index * 6 // 8, index * 6 & 7
     pair = int.from_bytes(string[at : at + 2], "little")
     if value <= pair >> shift & 63:
         return False

@@ -12,10 +12,10 @@ from redislab.engine.strings import String, writable_string
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import OK, ONE, ZERO, array, bulk, integer, simple
 
-_CORRUPTED = "INVALIDOBJ Corrupted HLL object detected"
+_CORRUPTED_ERROR = "INVALIDOBJ Corrupted HLL object detected"
 _NOT_HLL = "WRONGTYPE Key is not a valid HyperLogLog string value."
-_NO_KEY = "ERR The specified key does not exist"
-_FEW_ELEMENTS = 8  # for fewer, decoding all runs does not pay off
+_NO_KEY_ERROR = "ERR The specified key does not exist"
+_BULK_UPDATE_MIN_ELEMENTS = 8  # for fewer, decoding all runs does not pay off
 _NOT_SPARSE = "ERR HLL encoding is not sparse"
 _SELF_TEST_ELEMENTS = 1000
 
@@ -33,13 +33,13 @@ def pfadd(c: Caller, args: list[bytes]) -> Reply:
         string = writable_string(c, key, value)
     sparse_max = c.engine.limits.hll_sparse_max_bytes
     try:
-        if len(args) > _FEW_ELEMENTS:
+        if len(args) > _BULK_UPDATE_MIN_ELEMENTS:
             changes += hll.raise_registers(string, map(hll.register_for, args[2:]), sparse_max)
         else:
             for element in args[2:]:
                 changes += hll.raise_register(string, *hll.register_for(element), sparse_max)
     except hll.CorruptedError:
-        raise CommandError(_CORRUPTED) from None
+        raise CommandError(_CORRUPTED_ERROR) from None
     if not changes:
         return ZERO
     hll.invalidate_count(string)
@@ -83,7 +83,7 @@ def pfmerge(c: Caller, args: list[bytes]) -> Reply:
             updates = (pair for pair in enumerate(values) if pair[1])
             hll.raise_registers(string, updates, sparse_max)
     except hll.CorruptedError:
-        raise CommandError(_CORRUPTED) from None
+        raise CommandError(_CORRUPTED_ERROR) from None
     hll.invalidate_count(string)
     db.changed(key, b"pfadd")
     return OK
@@ -95,7 +95,7 @@ def pfdebug(c: Caller, args: list[bytes]) -> Reply:
     name, key = args[1].lower(), args[2]
     value = _check_hll(c.db.lookup(key))
     if value is None:
-        raise CommandError(_NO_KEY)
+        raise CommandError(_NO_KEY_ERROR)
     string = writable_string(c, key, value)
     is_sparse = string[4] == hll.SPARSE
     if name == b"encoding":
@@ -103,7 +103,7 @@ def pfdebug(c: Caller, args: list[bytes]) -> Reply:
     if name == b"decode":
         if not is_sparse:
             raise CommandError(_NOT_SPARSE)
-        return bulk(" ".join(_describe(run) for run in hll.runs(string)).encode())
+        return bulk(" ".join(_format_run(run) for run in hll.runs(string)).encode())
     if name in {b"getreg", b"todense"}:
         values = _registers(string)
         if is_sparse:
@@ -158,7 +158,7 @@ def _registers(string: String) -> bytes:
     try:
         return hll.registers(string)
     except hll.CorruptedError:
-        raise CommandError(_CORRUPTED) from None
+        raise CommandError(_CORRUPTED_ERROR) from None
 
 
 def _union(c: Caller, keys: list[bytes]) -> tuple[bytes, bool]:
@@ -173,7 +173,7 @@ def _union(c: Caller, keys: list[bytes]) -> tuple[bytes, bool]:
     return union, is_dense
 
 
-def _describe(run: hll.Run) -> str:
+def _format_run(run: hll.Run) -> str:
     if run.value:
         return f"v:{run.value},{run.length}"
     return f"{'z' if run.size == 1 else 'Z'}:{run.length}"

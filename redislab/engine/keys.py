@@ -26,21 +26,21 @@ from redislab.engine.values import (
 )
 from redislab.wire.resp import NULL, OK, ONE, ZERO, array, bulk, bulks, integer, simple
 
-SAME_OBJECT = "ERR source and destination objects are the same"
+SAME_OBJECT_ERROR = "ERR source and destination objects are the same"
 NO_SUCH_DATABASE = "ERR DB index is out of range"
 _INT32_MIN, _INT32_MAX = -(2**31), 2**31 - 1
 _OUT_OF_INT32 = f"ERR value is out of range, value must between {_INT32_MIN} and {_INT32_MAX}"
-_POLICY_CHANGE = (
+_POLICY_CHANGE_NOTE = (
     "Please note that when switching between policies at runtime LRU and LFU data will take some "
     "time to adjust."
 )
-_NO_IDLE_TIME = f"ERR An LFU maxmemory policy is selected, idle time not tracked. {_POLICY_CHANGE}"
-_NO_FREQUENCY = (
-    f"ERR An LFU maxmemory policy is not selected, access frequency not tracked. {_POLICY_CHANGE}"
+_NO_IDLE_TIME_ERROR = (
+    f"ERR An LFU maxmemory policy is selected, idle time not tracked. {_POLICY_CHANGE_NOTE}"
 )
+_NO_FREQUENCY_ERROR = f"ERR An LFU maxmemory policy is not selected, access frequency not tracked. {_POLICY_CHANGE_NOTE}"
 _LAZYFREE_THRESHOLD = 64  # Redis frees a value with more allocations in another thread
 _SHARED_INTEGERS = 10_000  # Redis keeps one object for each integer below this
-_SHARED_REFERENCES = 2**31 - 1  # the reference count such an object shows
+_SHARED_REFCOUNT = 2**31 - 1  # the reference count such an object shows
 
 _OBJECT_HELP = (
     b"OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -122,9 +122,9 @@ def renamenx(c: Caller, args: list[bytes]) -> Reply:
 def move(c: Caller, args: list[bytes]) -> Reply:
     """MOVE key db."""
     source, key = c.db, args[1]
-    target = _database(c.engine, args[2])
+    target = _parse_database(c.engine, args[2])
     if source is target:
-        raise CommandError(SAME_OBJECT)
+        raise CommandError(SAME_OBJECT_ERROR)
     value = source.lookup(key)
     if value is None or target.lookup(key) is not None:
         return ZERO
@@ -142,7 +142,7 @@ def copy(c: Caller, args: list[bytes]) -> Reply:
     target, replace = _parse_copy(c, args)
     key, new_key = args[1:3]
     if c.db is target and key == new_key:
-        raise CommandError(SAME_OBJECT)
+        raise CommandError(SAME_OBJECT_ERROR)
     value = c.db.lookup_read(key)
     if value is None:
         return ZERO
@@ -256,7 +256,7 @@ def object_refcount(c: Caller, args: list[bytes]) -> Reply:
         and 0 <= int(value) < _SHARED_INTEGERS
         and not _has_own_integers(c.engine)
     )
-    return integer(_SHARED_REFERENCES if shared else 1)
+    return integer(_SHARED_REFCOUNT if shared else 1)
 
 
 @command("object|idletime")
@@ -265,7 +265,7 @@ def object_idletime(c: Caller, args: list[bytes]) -> Reply:
     if c.db.inspect(args[2]) is None:
         return NULL[c.resp]
     if "lfu" in c.engine.maxmemory_policy:
-        raise CommandError(_NO_IDLE_TIME)
+        raise CommandError(_NO_IDLE_TIME_ERROR)
     return integer(c.engine.access_tracker.idle_ms(c.db, args[2]) // 1000)
 
 
@@ -275,7 +275,7 @@ def object_freq(c: Caller, args: list[bytes]) -> Reply:
     if c.db.inspect(args[2]) is None:
         return NULL[c.resp]
     if "lfu" not in c.engine.maxmemory_policy:
-        raise CommandError(_NO_FREQUENCY)
+        raise CommandError(_NO_FREQUENCY_ERROR)
     return integer(c.engine.access_tracker.frequency(c.db, args[2]))
 
 
@@ -347,13 +347,13 @@ def _parse_copy(c: Caller, args: list[bytes]) -> tuple[Keyspace, bool]:
         if name == b"replace":
             replace = True
         elif name == b"db" and (number := next(words, None)) is not None:
-            target = _database(c.engine, number)
+            target = _parse_database(c.engine, number)
         else:
             raise syntax_error()
     return target, replace
 
 
-def _database(engine: Engine, text: bytes) -> Keyspace:
+def _parse_database(engine: Engine, text: bytes) -> Keyspace:
     number = _int32(text, None)
     if not 0 <= number < len(engine.databases):
         raise CommandError(NO_SUCH_DATABASE)

@@ -34,7 +34,7 @@ V = TypeVar("V")
 
 _BLOCKING_TYPES = frozenset({b"list", b"zset", b"stream"})  # the types that clients can block on
 # The event for a change caused by replacing a whole database (FLUSHALL, SWAPDB).
-REPLACED = b"\0replaced"
+REPLACED_EVENT = b"\0replaced"
 
 
 class Engine:
@@ -419,7 +419,7 @@ class Keyspace:
             self.engine.before_clear()
         if self.engine.observers:
             for key in list(self.values):
-                self.notify(key, REPLACED)
+                self.notify(key, REPLACED_EVENT)
         for key in self.blocking_keys:
             self.signal_deleted(key)
         self.values.clear()
@@ -437,7 +437,7 @@ class Keyspace:
         if self.engine.observers:
             for database in (self, other):
                 for key in {**self.values, **other.values}:
-                    database.notify(key, REPLACED)
+                    database.notify(key, REPLACED_EVENT)
         self.values, other.values = other.values, self.values
         for database in (self, other):
             if isinstance(database.values, ObservedDict):

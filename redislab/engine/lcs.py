@@ -16,9 +16,9 @@ from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import array, bulk, integer, map_
 
-_NOT_STRINGS = "ERR The specified keys must contain string values"
-_LEN_AND_IDX = "ERR If you want both the length and indexes, please just use IDX."
-_TOO_LARGE = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
+_NOT_STRINGS_ERROR = "ERR The specified keys must contain string values"
+_LEN_AND_IDX_ERROR = "ERR If you want both the length and indexes, please just use IDX."
+_TOO_LARGE_ERROR = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
 _CELL_BYTES = 4  # of Redis' table, whose size decides whether it refuses
 
 
@@ -27,13 +27,13 @@ def lcs(c: Caller, args: list[bytes]) -> Reply:
     """LCS key1 key2 [LEN] [IDX] [MINMATCHLEN len] [WITHMATCHLEN]."""
     values = [c.db.lookup_read(key) for key in args[1:3]]
     if any(type(value) not in {bytes, bytearray, type(None)} for value in values):
-        raise CommandError(_NOT_STRINGS)
+        raise CommandError(_NOT_STRINGS_ERROR)
     left, right = (bytes(value or b"") for value in values)
     options = _parse(args)
     if options.length_only and options.positions:
-        raise CommandError(_LEN_AND_IDX)
+        raise CommandError(_LEN_AND_IDX_ERROR)
     if (len(left) + 1) * (len(right) + 1) * _CELL_BYTES > c.engine.proto_max_bulk_len:
-        raise CommandError(_TOO_LARGE)
+        raise CommandError(_TOO_LARGE_ERROR)
     rows = _rows(left, right)
     length = len(right) - rows[-1].bit_count()
     if options.positions:

@@ -13,13 +13,13 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from redislab.engine.footprint import STRING_OBJECT_BYTES, key_bytes
-from redislab.engine.sizes import DICT_ENTRY, SDS_BYTES, TABULATED, table_bytes
+from redislab.engine.sizes import DICT_ENTRY_BYTES, SDS_BYTES, SIZE_TABLE_LENGTH, table_bytes
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
 
-_NINE = ord("9")
-_INTEGER_DIGITS = 20
+_ASCII_NINE = ord("9")
+_MAX_INTEGER_DIGITS = 20
 _KEYS_PER_BUCKET_BYTE = 1.618 / 8  # HASHTABLE_MAX_LOAD_FACTOR: a fuller table grows in any case
 
 
@@ -65,11 +65,11 @@ class Ledger:
                 continue
             if (  # `key_bytes` of a short string that is clearly no integer, without the calls
                 type(value) is bytes
-                and 0 < (length := len(value)) < TABULATED
-                and (length > _INTEGER_DIGITS or value[0] > _NINE)
-                and len(key) < TABULATED
+                and 0 < (length := len(value)) < SIZE_TABLE_LENGTH
+                and (length > _MAX_INTEGER_DIGITS or value[0] > _ASCII_NINE)
+                and len(key) < SIZE_TABLE_LENGTH
             ):
-                size = SDS_BYTES[len(key)] + DICT_ENTRY + STRING_OBJECT_BYTES[length]
+                size = SDS_BYTES[len(key)] + DICT_ENTRY_BYTES + STRING_OBJECT_BYTES[length]
             else:
                 size = key_bytes(key, value)
             total += size - sizes.get(key, 0)
@@ -83,7 +83,7 @@ class Ledger:
             unsettled.clear()  # an emptied dictionary keeps its table
         expiring = len(db.expires)
         self._keys_bytes = total
-        self.total = total + DICT_ENTRY * expiring + self._buckets + self._expiry_buckets
+        self.total = total + DICT_ENTRY_BYTES * expiring + self._buckets + self._expiry_buckets
         self._buckets = self._resize(db, self._buckets, len(values))
         if expiring or self._expiry_buckets:
             self._expiry_buckets = self._resize(db, self._expiry_buckets, expiring)

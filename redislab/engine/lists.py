@@ -20,7 +20,7 @@ from redislab.engine.errors import (
 from redislab.engine.keyspace import Keyspace
 from redislab.engine.sizes import element_bytes
 from redislab.engine.table import Caller, Reply, command
-from redislab.engine.values import INT64_MAX, INT64_MIN, UNWEIGHED, ListValue
+from redislab.engine.values import INT64_MAX, INT64_MIN, UNKNOWN_WEIGHT, ListValue
 from redislab.wire.resp import (
     EMPTY_ARRAY,
     NULL,
@@ -34,7 +34,7 @@ from redislab.wire.resp import (
 )
 
 NOT_POSITIVE = "ERR value is out of range, must be positive"
-ENDS = (b"left", b"right")
+LIST_END_NAMES = (b"left", b"right")
 BAD_NUMKEYS = "ERR numkeys should be greater than 0"
 BAD_COUNT = "ERR count should be greater than 0"
 RANK_IS_ZERO = (
@@ -214,7 +214,7 @@ def pop_with_key(c: Caller, key: bytes, values: ListValue, count: int, *, left: 
 
 
 def parse_pop_options(
-    args: list[bytes], at: int, ends: tuple[bytes, bytes] = ENDS
+    args: list[bytes], at: int, ends: tuple[bytes, bytes] = LIST_END_NAMES
 ) -> tuple[list[bytes], bool, int]:
     """Parse LMPOP-style arguments; return the keys, whether to use the first end, and the count.
 
@@ -251,7 +251,7 @@ def ltrim(c: Caller, args: list[bytes]) -> Reply:
         rest = elements(values, start, stop)
         values.clear()
         values.extend(rest)
-        values.weight = UNWEIGHED
+        values.weight = UNKNOWN_WEIGHT
     else:
         for _ in range(before - stop):
             values.weight -= element_bytes(values.pop())
@@ -353,7 +353,7 @@ def move(
     return bulk(value)
 
 
-def parse_end(text: bytes, ends: tuple[bytes, bytes] = ENDS) -> bool:
+def parse_end(text: bytes, ends: tuple[bytes, bytes] = LIST_END_NAMES) -> bool:
     """Return whether the text names the first of two ends: LEFT rather than RIGHT.
 
     Raises:

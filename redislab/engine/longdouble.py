@@ -17,9 +17,9 @@ LongDouble = Fraction | float  # a float only for the two infinities
 _MANTISSA_BITS = 64
 _MIN_EXPONENT = -16445  # of the last bit of the smallest subnormal number
 _MAX_EXPONENT = 16384 - _MANTISSA_BITS
-_LONGEST_TEXT = 5 * 1024 - 1
+_MAX_TEXT_LENGTH = 5 * 1024 - 1
 _MAX_DIGITS = 4000  # Python converts up to 4300 digits at once
-_FAR_EXPONENT = 6000  # a decimal exponent far beyond every finite value
+_DECIMAL_EXPONENT_LIMIT = 6000  # a decimal exponent far beyond every finite value
 
 _DECIMAL = re.compile(rb"([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?", re.ASCII)
 _HEXADECIMAL = re.compile(
@@ -33,7 +33,7 @@ def parse(text: bytes | bytearray) -> LongDouble | None:
 
     Numbers too large or too small to be held are refused as well; `inf` is a number.
     """
-    if not 0 < len(text) <= _LONGEST_TEXT:
+    if not 0 < len(text) <= _MAX_TEXT_LENGTH:
         return None
     infinity = _INFINITY.fullmatch(text)
     if infinity is not None:
@@ -89,10 +89,10 @@ def format_human(value: LongDouble) -> bytes:
 def _exact(text: bytes | bytearray) -> Fraction | None:
     """The exact value of decimal or hexadecimal digits; None if the text is something else."""
     match = _DECIMAL.fullmatch(text)
-    base, exponent_base, limit = 10, 10, _FAR_EXPONENT
+    base, exponent_base, limit = 10, 10, _DECIMAL_EXPONENT_LIMIT
     if match is None:
         match = _HEXADECIMAL.fullmatch(text)
-        base, exponent_base, limit = 16, 2, 4 * _FAR_EXPONENT
+        base, exponent_base, limit = 16, 2, 4 * _DECIMAL_EXPONENT_LIMIT
     if match is None:
         return None
     sign, whole, decimals, exponent = match.groups(default=b"")

@@ -21,7 +21,7 @@ from redislab.wire.resp import NULL, integer
 __all__ = ["MemoryMeter", "allocated", "free_effort", "key_bytes"]
 
 DEFAULT_SAMPLES = 5
-STEP_KEYS = 1000  # measuring this many keys takes about a millisecond
+KEYS_MEASURED_PER_STEP = 1000  # measuring this many keys takes about a millisecond
 
 
 @command("memory|usage")
@@ -57,7 +57,7 @@ class MemoryMeter:
             total += db.ledger.total
         return total
 
-    def catch_up(self, keys: int = STEP_KEYS) -> bool:
+    def catch_up(self, keys: int = KEYS_MEASURED_PER_STEP) -> bool:
         """Measure up to `keys` changed keys per database; return whether there were any."""
         behind = [db for db in self._engine.databases if db.unsettled]
         for db in behind:

@@ -14,7 +14,7 @@ from typing import Any
 
 from redislab.engine.rdbvalues import decode
 from redislab.engine.values import (
-    UNWEIGHED,
+    UNKNOWN_WEIGHT,
     EncodingLimits,
     HashValue,
     ListValue,
@@ -86,7 +86,7 @@ def _set_of(limits: EncodingLimits, members: list[bytes]) -> SetValue:
     if len(indexes) != count:
         raise NeedData(0, 0)
     found = _new_set(SetValue)
-    found.weight = UNWEIGHED
+    found.weight = UNKNOWN_WEIGHT
     found.members = members
     found.indexes = indexes
     found.integers = count <= limits.set_max_intset_entries and all(map(is_integer, members))
@@ -99,7 +99,7 @@ def _parse_intset(limits: EncodingLimits, data: bytes, at: int) -> tuple[SetValu
     if members is None:
         raise NeedData(at, at)
     found = _new_set(SetValue)
-    found.weight = UNWEIGHED
+    found.weight = UNKNOWN_WEIGHT
     found.members = members
     found.indexes = {member: index for index, member in enumerate(members)}
     found.integers = len(members) <= limits.set_max_intset_entries
@@ -109,7 +109,7 @@ def _parse_intset(limits: EncodingLimits, data: bytes, at: int) -> tuple[SetValu
 def _parse_hash(limits: EncodingLimits, data: bytes, at: int) -> tuple[HashValue, int]:
     words, end = _parse_pairs(data, at)
     found = _new_hash(HashValue)
-    found.weight = UNWEIGHED
+    found.weight = UNKNOWN_WEIGHT
     found.packed = len(words) >> 1 <= limits.hash_max_listpack_entries
     found.update(zip(words[::2], words[1::2], strict=True))
     if len(found) << 1 != len(words):
@@ -130,7 +130,7 @@ def _parse_sorted_set(limits: EncodingLimits, data: bytes, at: int) -> tuple[Sor
     if len(scores) << 1 != len(words) or any(map(isnan, scores.values())):
         raise NeedData(at, at)
     found = _new_sorted_set(SortedSetValue)  # its order can wait until it is asked for
-    found.packed, found.weight = True, UNWEIGHED
+    found.packed, found.weight = True, UNKNOWN_WEIGHT
     found.scores = scores
     return found, end
 

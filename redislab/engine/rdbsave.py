@@ -61,7 +61,7 @@ class RdbImage:
 
     def __iter__(self) -> Iterator[bytes]:
         """Yield the file in chunks that take a millisecond or two each. Iterate only once."""
-        yield from writer.in_chunks(self._pieces(), checksum=self._checksum)
+        yield from writer.in_chunks(self._iter_chunks(), checksum=self._checksum)
         self.close()
 
     def close(self) -> None:
@@ -69,7 +69,7 @@ class RdbImage:
         if self._snapshot is not None:
             self._snapshot.close()
 
-    def _pieces(self) -> Iterator[bytes]:
+    def _iter_chunks(self) -> Iterator[bytes]:
         yield writer.header()
         for name, value in self._aux_fields.items():
             yield writer.aux(name.encode(), str(value).encode(), self._write)
@@ -77,9 +77,9 @@ class RdbImage:
             yield write_library(source, self._write)
         if self._snapshot is not None:
             for part in self._snapshot.databases:
-                yield from self._database(part)
+                yield from self._database_chunks(part)
 
-    def _database(self, part: DatabaseSnapshot) -> Iterator[bytes]:
+    def _database_chunks(self, part: DatabaseSnapshot) -> Iterator[bytes]:
         yield writer.database_head(part.database.index, part.keys, part.expiring)
         tracker, policy = self._engine.access_tracker, self._engine.maxmemory_policy
         write = self._write

@@ -18,7 +18,7 @@ from sortedcontainers import SortedList
 from redislab.engine import fake
 from redislab.engine.groups import Counters, Group, Pending
 from redislab.engine.values import (
-    UNWEIGHED,
+    UNKNOWN_WEIGHT,
     EncodingLimits,
     HashValue,
     ListValue,
@@ -32,10 +32,10 @@ from redislab.wire.rdb.packing import element, intset_of, listpack_of, score, wr
 from redislab.wire.rdb.streams import ConsumerData, GroupData, NodeData, StreamData, write_stream
 from redislab.wire.rdb.strings import WriteString
 
-_HASHES_BY_COUNT = frozenset({Type.HASH_ZIPLIST, Type.HASH_LISTPACK})
-_SETS = frozenset({Type.SET, Type.SET_INTSET, Type.SET_LISTPACK})
-_SORTED_SETS = frozenset({Type.ZSET, Type.ZSET_2, Type.ZSET_ZIPLIST, Type.ZSET_LISTPACK})
-_SORTED_SETS_BY_COUNT = frozenset({Type.ZSET_ZIPLIST, Type.ZSET_LISTPACK})
+_PACKED_HASH_TYPES = frozenset({Type.HASH_ZIPLIST, Type.HASH_LISTPACK})
+_SET_TYPES = frozenset({Type.SET, Type.SET_INTSET, Type.SET_LISTPACK})
+_SORTED_SET_TYPES = frozenset({Type.ZSET, Type.ZSET_2, Type.ZSET_ZIPLIST, Type.ZSET_LISTPACK})
+_PACKED_SORTED_SET_TYPES = frozenset({Type.ZSET_ZIPLIST, Type.ZSET_LISTPACK})
 
 
 def encode(value: Any, write: WriteString, limits: EncodingLimits) -> tuple[int, Iterator[bytes]]:
@@ -74,15 +74,15 @@ def decode(kind: int, value: Any, limits: EncodingLimits) -> Any:
         return value
     if type(value) is list:
         return ListValue(value)
-    if kind in _SETS:
+    if kind in _SET_TYPES:
         return _decode_set(kind, value, limits)
-    if kind in _SORTED_SETS:
+    if kind in _SORTED_SET_TYPES:
         return _decode_sorted_set(kind, value, limits)
     if type(value) is StreamData:
         return _decode_stream(value, counts_reads=kind != Type.STREAM_LISTPACKS)
     pairs = HashValue(value)
     pairs.packed = len(pairs) <= limits.hash_max_listpack_entries and (
-        kind in _HASHES_BY_COUNT
+        kind in _PACKED_HASH_TYPES
         or (
             max(map(len, pairs)) <= limits.hash_max_listpack_value
             and max(map(len, pairs.values())) <= limits.hash_max_listpack_value
@@ -93,7 +93,7 @@ def decode(kind: int, value: Any, limits: EncodingLimits) -> Any:
 
 def _decode_set(kind: int, indexes: dict[bytes, int], limits: EncodingLimits) -> SetValue:
     members = SetValue.__new__(SetValue)
-    members.weight = UNWEIGHED
+    members.weight = UNKNOWN_WEIGHT
     members.members = list(indexes)
     members.indexes = indexes
     members.integers = len(indexes) <= limits.set_max_intset_entries and (
@@ -106,9 +106,9 @@ def _decode_sorted_set(
     kind: int, scores: dict[bytes, float], limits: EncodingLimits
 ) -> SortedSetValue:
     members = SortedSetValue.__new__(SortedSetValue)
-    members.weight = UNWEIGHED
+    members.weight = UNKNOWN_WEIGHT
     members.packed = len(scores) <= limits.zset_max_listpack_entries and (
-        kind in _SORTED_SETS_BY_COUNT or max(map(len, scores)) <= limits.zset_max_listpack_value
+        kind in _PACKED_SORTED_SET_TYPES or max(map(len, scores)) <= limits.zset_max_listpack_value
     )
     if members.packed:  # a listpack holds -0 as the integer 0
         scores = {member: score or 0.0 for member, score in scores.items()}

@@ -27,7 +27,7 @@ from redislab.wire.resp import array, bulk, bulks
 _CURSOR_MAX = 2**64 - 1
 _INTEGER_SCORE_MAX = 2.0**62  # beyond this Redis does not try to see a score as an integer
 _DEFAULT_COUNT = 10
-_EMPTY = array([bulk(b"0"), bulks([])])
+_EMPTY_SCAN_REPLY = array([bulk(b"0"), bulks([])])
 
 
 # -- commands -----------------------------------------------------------------------------------
@@ -56,7 +56,7 @@ def sscan(c: Caller, args: list[bytes]) -> Reply:
     """SSCAN key cursor [MATCH pattern] [COUNT count]."""
     cursor, value, options = _prepare(c, args, SetValue)
     if value is None:
-        return _EMPTY
+        return _EMPTY_SCAN_REPLY
     if value.integers:
         cursor, found = 0, sorted(value, key=int)
     else:
@@ -69,7 +69,7 @@ def hscan(c: Caller, args: list[bytes]) -> Reply:
     """HSCAN key cursor [MATCH pattern] [COUNT count]: fields and values."""
     cursor, value, options = _prepare(c, args, HashValue)
     if value is None:
-        return _EMPTY
+        return _EMPTY_SCAN_REPLY
     if value.packed:
         cursor, found = 0, list(value)
     else:
@@ -86,7 +86,7 @@ def zscan(c: Caller, args: list[bytes]) -> Reply:
     """ZSCAN key cursor [MATCH pattern] [COUNT count]: members and scores."""
     cursor, value, options = _prepare(c, args, SortedSetValue)
     if value is None:
-        return _EMPTY
+        return _EMPTY_SCAN_REPLY
     format_score: Callable[[float], bytes]
     if value.packed:
         cursor, found, format_score = 0, list(value), _listpack_format

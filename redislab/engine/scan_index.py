@@ -18,7 +18,7 @@ from zlib import crc32
 
 from redislab.engine.keyspace import Engine
 
-INDEXES_KEPT = 16
+MAX_CACHED_INDEXES = 16
 INDEXED_KEYS_MIN = 1024  # with fewer keys, random draws use a plain list
 KEYS_PER_BUCKET = 4
 BUCKETS_PER_KEY_MAX = 10  # buckets that a step visits per requested key
@@ -44,7 +44,7 @@ def index_of(engine: Engine, keys: Keys, *, fresh: bool) -> Index:
         index.refresh(changes)
     # The dictionary lives as long as its index, so there is no other one with this identity.
     indexes[id(keys)] = index
-    if len(indexes) > INDEXES_KEPT:
+    if len(indexes) > MAX_CACHED_INDEXES:
         del indexes[next(iter(indexes))]
     return index
 
@@ -133,7 +133,7 @@ class Index:
     def _sorted(self, position: int) -> list[bytes]:
         """The keys of a bucket by their checksum, without those that are gone."""
         bucket = [key for key in self._buckets[position] if key in self.keys]
-        bucket.sort(key=_order)
+        bucket.sort(key=_sort_key)
         self._buckets[position] = bucket
         return bucket
 
@@ -150,5 +150,5 @@ class Index:
             del bucket[position]
 
 
-def _order(key: bytes) -> tuple[int, bytes]:
+def _sort_key(key: bytes) -> tuple[int, bytes]:
     return crc32(key), key

@@ -26,7 +26,7 @@ from redislab.wire.resp import (
 )
 
 # An SPOP that leaves less than a fifth of the members moves those into a new set (SPOP's case 3).
-_MOVE_STRATEGY = 5
+_SPOP_MOVE_STRATEGY_MUL = 5
 
 # -- one set -------------------------------------------------------------------------------------
 
@@ -147,7 +147,7 @@ def _pop_count(c: Caller, args: list[bytes]) -> bytes:
     for member in taken:
         members.discard(member)
         c.rewrite(b"SREM", key, member)
-    if left * _MOVE_STRATEGY <= count:
+    if left * _SPOP_MOVE_STRATEGY_MUL <= count:
         # Redis makes a new set of what is left, which may be fit to be an intset again.
         c.db.values[key] = _collect(members, c.engine.limits)
     return _members(taken, c.resp)

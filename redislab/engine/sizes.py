@@ -6,18 +6,22 @@ come and go (`values.py`), so the common lengths are looked up in tables.
 
 from __future__ import annotations
 
-DICT_ENTRY = 24
-LISTPACK_HEADER = 7
+DICT_ENTRY_BYTES = 24
+LISTPACK_HEADER_BYTES = 7
 LIST_NODE_BYTES = 8192  # list-max-listpack-size -2
-LARGE_ELEMENT = 512  # from here on, so few elements fit into a list node that its slack matters
-TABULATED = 1024  # lengths below this are in the tables
+LARGE_ELEMENT_BYTES = (
+    512  # from here on, so few elements fit into a list node that its slack matters
+)
+SIZE_TABLE_LENGTH = 1024  # lengths below this are in the tables
 
-_POINTER = 8
-_INTEGER_DIGITS = 20
-_NINE = ord("9")
-_PACKED_INTEGERS = ((13, 3), (16, 4), (24, 5), (32, 6), (64, 10))  # bits at most, bytes
+_POINTER_BYTES = 8
+_MAX_INTEGER_DIGITS = 20
+_ASCII_NINE = ord("9")
+_LISTPACK_INTEGER_SIZES = ((13, 3), (16, 4), (24, 5), (32, 6), (64, 10))  # bits at most, bytes
 # By the bits of a signed integer: its bytes in a listpack.
-_BY_BITS = [next(size for most, size in _PACKED_INTEGERS if bits <= most) for bits in range(65)]
+_LISTPACK_BYTES_BY_BITS = [
+    next(size for most, size in _LISTPACK_INTEGER_SIZES if bits <= most) for bits in range(65)
+]
 
 
 def allocated(size: int) -> int:
@@ -31,8 +35,8 @@ def allocated(size: int) -> int:
 def table_bytes(entries: int) -> int:
     """Return the bytes of a hash table's buckets."""
     if entries > 4:
-        return _POINTER << (entries - 1).bit_length()
-    return 4 * _POINTER if entries else 0
+        return _POINTER_BYTES << (entries - 1).bit_length()
+    return 4 * _POINTER_BYTES if entries else 0
 
 
 def sds_bytes(length: int) -> int:
@@ -41,21 +45,21 @@ def sds_bytes(length: int) -> int:
     return allocated(header + length + 1)
 
 
-SDS_BYTES = [sds_bytes(length) for length in range(TABULATED)]
+SDS_BYTES = [sds_bytes(length) for length in range(SIZE_TABLE_LENGTH)]
 
 
 def string_bytes(text: bytes | bytearray) -> int:
     """`sds_bytes` of a text."""
     length = len(text)
-    return SDS_BYTES[length] if length < TABULATED else sds_bytes(length)
+    return SDS_BYTES[length] if length < SIZE_TABLE_LENGTH else sds_bytes(length)
 
 
 def packed_bytes(text: bytes) -> int:
     """Return the bytes of a listpack element: its encoding, its data and its back length."""
     length = len(text)
-    if length > _INTEGER_DIGITS:
+    if length > _MAX_INTEGER_DIGITS:
         return length + (2 if length < 64 else 4 if length < 4096 else 8)
-    if length and text[-1] <= _NINE and text.removeprefix(b"-").isdigit():
+    if length and text[-1] <= _ASCII_NINE and text.removeprefix(b"-").isdigit():
         number = int(text)
         if b"%d" % number == text:
             return _packed_integer(number) or length + 2
@@ -72,13 +76,13 @@ def score_bytes(score: float) -> int:
 def element_bytes(text: bytes) -> int:
     """Return the bytes of a list element. A large one includes its share of its node's slack."""
     length = len(text)
-    if 0 < length < 64 and text[-1] > _NINE:  # the most frequent case, without another call
+    if 0 < length < 64 and text[-1] > _ASCII_NINE:  # the most frequent case, without another call
         return length + 2
-    if length < LARGE_ELEMENT:
+    if length < LARGE_ELEMENT_BYTES:
         return packed_bytes(text)
     size = packed_bytes(text)
-    per_node = max((LIST_NODE_BYTES - LISTPACK_HEADER) // size, 1)
-    return allocated(LISTPACK_HEADER + per_node * size) // per_node
+    per_node = max((LIST_NODE_BYTES - LISTPACK_HEADER_BYTES) // size, 1)
+    return allocated(LISTPACK_HEADER_BYTES + per_node * size) // per_node
 
 
 def integer_width(text: bytes) -> int:
@@ -92,7 +96,7 @@ def _packed_integer(number: int) -> int:
     if 0 <= number < 128:
         return 2
     bits = _signed_bits(number)
-    return _BY_BITS[bits] if bits <= 64 else 0
+    return _LISTPACK_BYTES_BY_BITS[bits] if bits <= 64 else 0
 
 
 def _signed_bits(number: int) -> int:

@@ -22,7 +22,7 @@ from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValu
 from redislab.wire.resp import integer, nullable_bulks
 
 _PLAIN_NUMBER = re.compile(rb"-?[0-9]{1,15}(?:\.[0-9]{1,15})?").fullmatch
-_NOT_NUMBERS = "ERR One or more scores can't be converted into double"
+_NOT_NUMBERS_ERROR = "ERR One or more scores can't be converted into double"
 
 
 @command("sort")
@@ -182,16 +182,16 @@ def _parse_score(text: bytes | None) -> float:
     digits = before.lstrip()
     if not digits:
         if before:
-            raise CommandError(_NOT_NUMBERS)
+            raise CommandError(_NOT_NUMBERS_ERROR)
         return 0.0
     try:
         is_hexadecimal = b"x" in digits.lower()
         number = float.fromhex(digits.decode("ascii")) if is_hexadecimal else float(digits)
     except (ValueError, OverflowError):
-        raise CommandError(_NOT_NUMBERS) from None
+        raise CommandError(_NOT_NUMBERS_ERROR) from None
     is_malformed = b"_" in digits or digits[-1:].isspace()
     if is_malformed or isnan(number) or _is_out_of_range(number, digits.lower()):
-        raise CommandError(_NOT_NUMBERS)
+        raise CommandError(_NOT_NUMBERS_ERROR)
     return number
 
 

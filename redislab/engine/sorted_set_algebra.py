@@ -15,7 +15,7 @@ from math import isnan
 from redislab.engine.arguments import parse_float, parse_int, parse_ranged
 from redislab.engine.errors import CommandError, syntax_error, wrong_type
 from redislab.engine.sorted_set_ranges import store
-from redislab.engine.sorted_sets import Scored, with_scores
+from redislab.engine.sorted_sets import ScoredMember, with_scores
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import INT64_MAX, SetValue, SortedSetValue
 from redislab.wire.resp import bulks, integer
@@ -50,7 +50,7 @@ class Request:
 def zunion(c: Caller, args: list[bytes]) -> Reply:
     """ZUNION numkeys key [key ...] [WEIGHTS ...] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]."""
     request = _parse(c, args, "zunion", 1)
-    return _answer(c, _union(request), request)
+    return _result_reply(c, _union(request), request)
 
 
 @command("zunionstore")
@@ -64,7 +64,7 @@ def zunionstore(c: Caller, args: list[bytes]) -> Reply:
 def zinter(c: Caller, args: list[bytes]) -> Reply:
     """ZINTER numkeys key [key ...] [WEIGHTS ...] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]."""
     request = _parse(c, args, "zinter", 1)
-    return _answer(c, _intersection(request), request)
+    return _result_reply(c, _intersection(request), request)
 
 
 @command("zinterstore")
@@ -87,7 +87,7 @@ def zintercard(c: Caller, args: list[bytes]) -> Reply:
 def zdiff(c: Caller, args: list[bytes]) -> Reply:
     """ZDIFF numkeys key [key ...] [WITHSCORES]."""
     request = _parse(c, args, "zdiff", 1)
-    return _answer(c, _difference(request), request)
+    return _result_reply(c, _difference(request), request)
 
 
 @command("zdiffstore")
@@ -97,7 +97,7 @@ def zdiffstore(c: Caller, args: list[bytes]) -> Reply:
     return store(c, args[1], _difference(request), b"zdiffstore")
 
 
-def _answer(c: Caller, pairs: list[Scored], request: Request) -> bytes:
+def _result_reply(c: Caller, pairs: list[ScoredMember], request: Request) -> bytes:
     if request.with_scores:
         return with_scores(pairs, c.resp)
     return bulks([member for _, member in pairs])
@@ -106,7 +106,7 @@ def _answer(c: Caller, pairs: list[Scored], request: Request) -> bytes:
 # -- the operations ------------------------------------------------------------------------------
 
 
-def _union(request: Request) -> list[Scored]:
+def _union(request: Request) -> list[ScoredMember]:
     """Every member of every source, its scores aggregated."""
     result: dict[bytes, float] = {}
     for source in sorted(request.sources, key=lambda source: len(source.scores)):
@@ -118,10 +118,10 @@ def _union(request: Request) -> list[Scored]:
     return sorted((score, member) for member, score in result.items())
 
 
-def _intersection(request: Request) -> list[Scored]:
+def _intersection(request: Request) -> list[ScoredMember]:
     """The members that every source has, their scores aggregated."""
     first, *others = sorted(request.sources, key=lambda source: len(source.scores))
-    result: list[Scored] = []
+    result: list[ScoredMember] = []
     for member in first.scores:
         if all(member in other.scores for other in others):
             score = first.weighted(member)
@@ -131,7 +131,7 @@ def _intersection(request: Request) -> list[Scored]:
     return sorted(result)
 
 
-def _difference(request: Request) -> list[Scored]:
+def _difference(request: Request) -> list[ScoredMember]:
     """The members of the first source that no other has, with their scores."""
     first, *others = request.sources
     return sorted(

@@ -14,7 +14,7 @@ from math import inf, isnan, nextafter
 from redislab.engine.arguments import parse_int, strtod
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.lists import clamp
-from redislab.engine.sorted_sets import Scored, with_scores
+from redislab.engine.sorted_sets import ScoredMember, with_scores
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import SortedSetValue
 from redislab.wire.resp import EMPTY_ARRAY, ZERO, bulks, integer
@@ -22,8 +22,8 @@ from redislab.wire.resp import EMPTY_ARRAY, ZERO, bulks, integer
 Slice = tuple[int, int]  # half-open, of indexes from the lowest member on
 Slicer = Callable[[SortedSetValue], Slice]
 
-_NOT_LEX = "ERR min or max not valid string range item"
-_NOT_SCORES = "ERR min or max is not a float"
+_BAD_LEX_RANGE_ERROR = "ERR min or max not valid string range item"
+_BAD_SCORE_RANGE_ERROR = "ERR min or max is not a float"
 _SPACES = b" \t\n\v\f\r"
 
 
@@ -132,7 +132,7 @@ def _answer(c: Caller, key: bytes, request: Request) -> bytes:
     return bulks([member for _, member in pairs])
 
 
-def _select(members: SortedSetValue, request: Request) -> list[Scored]:
+def _select(members: SortedSetValue, request: Request) -> list[ScoredMember]:
     """The scored members of a slice, in the order that was asked for."""
     start, stop = request.slicer(members)
     if request.offset < 0:
@@ -175,7 +175,7 @@ def _remove(c: Caller, key: bytes, slicer: Slicer, event: bytes) -> bytes:
     return integer(stop - start)
 
 
-def store(c: Caller, key: bytes, pairs: list[Scored], event: bytes, count: int = 1) -> bytes:
+def store(c: Caller, key: bytes, pairs: list[ScoredMember], event: bytes, count: int = 1) -> bytes:
     """Set a key to these members, or remove it if there are none; reply how many there are.
 
     Args:
@@ -297,7 +297,7 @@ def _parse_score(text: bytes) -> tuple[float, bool]:
     digits = text[exclusive:].split(b"\0", 1)[0]
     score = strtod(digits.lstrip(_SPACES)) if digits else 0.0
     if score is None or isnan(score):
-        raise CommandError(_NOT_SCORES)
+        raise CommandError(_BAD_SCORE_RANGE_ERROR)
     return score, exclusive
 
 
@@ -390,5 +390,5 @@ def _parse_lex(text: bytes) -> Bound:
     if whole == b"+":
         return Bound(beyond=1)
     if text[:1] not in {b"[", b"("}:
-        raise CommandError(_NOT_LEX)
+        raise CommandError(_BAD_LEX_RANGE_ERROR)
     return Bound(text[1:], text[:1] == b"(")

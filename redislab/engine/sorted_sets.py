@@ -32,11 +32,11 @@ from redislab.wire.resp import (
     integer,
 )
 
-Scored = tuple[float, bytes]
-Take = Callable[[Caller, bytes, SortedSetValue], bytes]
+ScoredMember = tuple[float, bytes]
+PopStep = Callable[[Caller, bytes, SortedSetValue], bytes]
 
 _ADD_OPTIONS = frozenset({b"nx", b"xx", b"gt", b"lt", b"ch", b"incr"})
-_ENDS = (b"min", b"max")
+_POP_END_NAMES = (b"min", b"max")
 _SAFE_DIGITS = 16  # a double holds every number of fewer digits exactly
 
 # -- adding and removing -------------------------------------------------------------------------
@@ -82,7 +82,7 @@ def _add_with_options(c: Caller, args: list[bytes], given: frozenset[bytes]) -> 
     return add(c, args[1], list(zip(scores, args[at + 1 :: 2], strict=True)), options)
 
 
-def add(c: Caller, key: bytes, pairs: Iterable[Scored], options: frozenset[bytes]) -> bytes:
+def add(c: Caller, key: bytes, pairs: Iterable[ScoredMember], options: frozenset[bytes]) -> bytes:
     """Add members or change their scores as ZADD's options say, and return ZADD's reply.
 
     Raises:
@@ -167,10 +167,10 @@ def _pop(c: Caller, args: list[bytes], *, lowest: bool) -> bytes:
 
 def _take(
     db: Keyspace, key: bytes, members: SortedSetValue, count: int, *, lowest: bool
-) -> list[Scored]:
+) -> list[ScoredMember]:
     """Remove up to `count` members from one end, and report it."""
     order, scores = members.order, members.scores
-    taken: list[Scored] = []
+    taken: list[ScoredMember] = []
     for _ in range(min(count, len(scores))):
         pair = order.pop(0 if lowest else -1)
         members.forget(pair[1])
@@ -184,7 +184,7 @@ def _take(
 @command("zmpop")
 def zmpop(c: Caller, args: list[bytes]) -> Reply:
     """ZMPOP numkeys key [key ...] MIN|MAX [COUNT count]."""
-    keys, lowest, count = parse_pop_options(args, 1, _ENDS)
+    keys, lowest, count = parse_pop_options(args, 1, _POP_END_NAMES)
     for key in keys:
         members = c.db.typed(key, SortedSetValue)
         if members is not None:
@@ -195,7 +195,7 @@ def zmpop(c: Caller, args: list[bytes]) -> Reply:
 @command("bzmpop")
 def bzmpop(c: Caller, args: list[bytes]) -> Reply:
     """BZMPOP timeout numkeys key [key ...] MIN|MAX [COUNT count]."""
-    keys, lowest, count = parse_pop_options(args, 2, _ENDS)
+    keys, lowest, count = parse_pop_options(args, 2, _POP_END_NAMES)
     take = _take_many(lowest=lowest, count=count)
     return take_or_wait(c, keys, parse_timeout(args[1]), SortedSetValue, take)
 
@@ -214,7 +214,7 @@ def bzpopmax(c: Caller, args: list[bytes]) -> Reply:
     return take_or_wait(c, args[1:-1], parse_timeout(args[-1]), SortedSetValue, take)
 
 
-def _take_one(*, lowest: bool) -> Take:
+def _take_one(*, lowest: bool) -> PopStep:
     """Return the pop step of BZPOPMIN and BZPOPMAX, which replies with key, member and score."""
 
     def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
@@ -225,7 +225,7 @@ def _take_one(*, lowest: bool) -> Take:
     return take
 
 
-def _take_many(*, lowest: bool, count: int) -> Take:
+def _take_many(*, lowest: bool, count: int) -> PopStep:
     """Return the pop step of ZMPOP and BZMPOP, which replies with the key and an array of pairs."""
 
     def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
@@ -240,7 +240,7 @@ def _take_many(*, lowest: bool, count: int) -> Take:
 # -- reading -------------------------------------------------------------------------------------
 
 
-def with_scores(pairs: list[Scored], resp: int) -> bytes:
+def with_scores(pairs: list[ScoredMember], resp: int) -> bytes:
     """Members with their scores: one flat array in RESP2, an array of pairs in RESP3."""
     if resp == 3:
         return array([array([bulk(member), double(score, 3)]) for score, member in pairs])

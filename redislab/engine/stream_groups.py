@@ -23,7 +23,7 @@ AUTOCLAIM_COUNT_DEFAULT = 100
 AUTOCLAIM_COUNT_MAX = (2**63 - 1) // 16
 AUTOCLAIM_ATTEMPTS_FACTOR = 10  # entries that XAUTOCLAIM examines per entry it may claim
 
-_NO_KEY = (
+_NO_KEY_ERROR = (
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use "
     "the MKSTREAM option to create an empty stream automatically."
 )
@@ -39,7 +39,7 @@ def xgroup_create(c: Caller, args: list[bytes]) -> Reply:
     db, key = c.db, args[2]
     stream = db.typed(key, Stream)
     if stream is None and not make:
-        raise CommandError(_NO_KEY)
+        raise CommandError(_NO_KEY_ERROR)
     if len(args) > 8:
         raise _subcommand_syntax_error(args)
     last_id = _parse_last_id(args[4], stream)
@@ -107,7 +107,7 @@ def xgroup_destroy(c: Caller, args: list[bytes]) -> Reply:
     """XGROUP DESTROY key group: wakes the clients that are blocked on the group."""
     stream = c.db.typed(args[2], Stream)
     if stream is None:
-        raise CommandError(_NO_KEY)
+        raise CommandError(_NO_KEY_ERROR)
     if fake.groups(stream).pop(args[3], None) is None:
         return ZERO
     c.db.announce(args[2], b"xgroup-destroy")
@@ -140,7 +140,7 @@ def _existing_group(c: Caller, args: list[bytes]) -> tuple[Stream, Group]:
     """The stream and the group that XGROUP names; both have to be there."""
     stream = c.db.typed(args[2], Stream)
     if stream is None:
-        raise CommandError(_NO_KEY)
+        raise CommandError(_NO_KEY_ERROR)
     group = fake.groups(stream).get(args[3])
     if group is None:
         raise CommandError(

@@ -11,12 +11,12 @@ from redislab.engine.errors import CommandError
 
 StreamId = tuple[int, int]
 
-PART_MAX = 2**64 - 1
+ID_PART_MAX = 2**64 - 1
 MIN_ID: StreamId = (0, 0)
-MAX_ID: StreamId = (PART_MAX, PART_MAX)
-INVALID = "ERR Invalid stream ID specified as stream command argument"
+MAX_ID: StreamId = (ID_PART_MAX, ID_PART_MAX)
+INVALID_ID_ERROR = "ERR Invalid stream ID specified as stream command argument"
 
-_LONGEST_TEXT = 127
+_MAX_ID_LENGTH = 127
 _DIGITS = re.compile(rb"[ \t\n\v\f\r]*([+-]?)(\d+)", re.ASCII)  # as C's strtoull takes them
 
 
@@ -61,7 +61,7 @@ def parse_bound(text: bytes, *, is_end: bool) -> StreamId:
     Raises:
         CommandError: The text is not a valid ID, or it excludes the last possible one.
     """
-    missing_seq = PART_MAX if is_end else 0
+    missing_seq = ID_PART_MAX if is_end else 0
     if text[:1] != b"(" or len(text) == 1:
         return parse(text, missing_seq, allow_min_max=True)
     excluded = parse(text[1:], missing_seq)
@@ -74,26 +74,26 @@ def parse_bound(text: bytes, *, is_end: bool) -> StreamId:
 def following(entry: StreamId) -> StreamId:
     """The next id; after the greatest one comes the least."""
     milliseconds, number = entry
-    if number < PART_MAX:
+    if number < ID_PART_MAX:
         return milliseconds, number + 1
-    return (milliseconds + 1, 0) if milliseconds < PART_MAX else MIN_ID
+    return (milliseconds + 1, 0) if milliseconds < ID_PART_MAX else MIN_ID
 
 
 def preceding(entry: StreamId) -> StreamId:
     """The id before one that is not the least."""
     milliseconds, number = entry
-    return (milliseconds, number - 1) if number else (milliseconds - 1, PART_MAX)
+    return (milliseconds, number - 1) if number else (milliseconds - 1, ID_PART_MAX)
 
 
 def _parse(
     text: bytes, missing_seq: int, *, allow_min_max: bool, star: bool
 ) -> tuple[StreamId, bool]:
-    if len(text) > _LONGEST_TEXT:
-        raise CommandError(INVALID)
+    if len(text) > _MAX_ID_LENGTH:
+        raise CommandError(INVALID_ID_ERROR)
     text = text.partition(b"\0")[0]
     if text in {b"-", b"+"}:
         if not allow_min_max:
-            raise CommandError(INVALID)
+            raise CommandError(INVALID_ID_ERROR)
         return (MIN_ID if text == b"-" else MAX_ID), True
     milliseconds, dash, number = text.partition(b"-")
     if star and number == b"*":
@@ -105,9 +105,9 @@ def _unsigned(text: bytes) -> int:
     """An integer of 64 bits without a sign; `-01` counts from the top, as strtoull has it."""
     found = _DIGITS.fullmatch(text)
     if found is None:
-        raise CommandError(INVALID)
+        raise CommandError(INVALID_ID_ERROR)
     number = int(found[2])
     is_plain_negative = text[:1] == b"-" and text[1:2] not in {b"", b"0"} and number <= 2**63
-    if number > PART_MAX or is_plain_negative:
-        raise CommandError(INVALID)
+    if number > ID_PART_MAX or is_plain_negative:
+        raise CommandError(INVALID_ID_ERROR)
     return -number % 2**64 if found[1] == b"-" else number

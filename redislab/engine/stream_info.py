@@ -23,7 +23,7 @@ FULL_COUNT_DEFAULT = 10
 @command("xinfo|stream")
 def xinfo_stream(c: Caller, args: list[bytes]) -> Reply:
     """XINFO STREAM key [FULL [COUNT count]]."""
-    stream = _stream(c, args[2])
+    stream = _require_stream(c, args[2])
     count = _full_count(args)
     known = counters(stream)
     nodes = fake.node_count(stream)
@@ -41,13 +41,13 @@ def xinfo_stream(c: Caller, args: list[bytes]) -> Reply:
         shown_groups = [_full_group(known, name, group, count, c.resp) for name, group in groups]
         fields.append(("entries", encode(fake.entries(stream, count=count))))
         fields.append(("groups", array(shown_groups)))
-        return _fields(fields, c.resp)
+        return _map_reply(fields, c.resp)
     first = fake.entries(stream, count=1)
     last = fake.entries(stream, count=1, backwards=True)
     fields.append(("groups", integer(len(groups))))
     fields.append(("first-entry", encode_entry(first[0]) if first else NULL[c.resp]))
     fields.append(("last-entry", encode_entry(last[0]) if last else NULL[c.resp]))
-    return _fields(fields, c.resp)
+    return _map_reply(fields, c.resp)
 
 
 def _full_count(args: list[bytes]) -> int | None:
@@ -72,11 +72,11 @@ def _full_count(args: list[bytes]) -> int | None:
 @command("xinfo|groups")
 def xinfo_groups(c: Caller, args: list[bytes]) -> Reply:
     """XINFO GROUPS key."""
-    stream = _stream(c, args[2])
+    stream = _require_stream(c, args[2])
     known = counters(stream)
     return array(
         [
-            _fields(
+            _map_reply(
                 [
                     ("name", bulk(name)),
                     ("consumers", integer(len(group.consumers))),
@@ -93,7 +93,7 @@ def xinfo_groups(c: Caller, args: list[bytes]) -> Reply:
 @command("xinfo|consumers")
 def xinfo_consumers(c: Caller, args: list[bytes]) -> Reply:
     """XINFO CONSUMERS key group."""
-    group = fake.groups(_stream(c, args[2])).get(args[3])
+    group = fake.groups(_require_stream(c, args[2])).get(args[3])
     if group is None:
         raise CommandError(
             f"NOGROUP No such consumer group '{error_arg(args[3])}' "
@@ -102,7 +102,7 @@ def xinfo_consumers(c: Caller, args: list[bytes]) -> Reply:
     now_ms = c.engine.now_ms()
     return array(
         [
-            _fields(
+            _map_reply(
                 [
                     ("name", bulk(name)),
                     ("pending", integer(len(consumer.pending))),
@@ -115,18 +115,18 @@ def xinfo_consumers(c: Caller, args: list[bytes]) -> Reply:
     )
 
 
-def _stream(c: Caller, key: bytes) -> Stream:
+def _require_stream(c: Caller, key: bytes) -> Stream:
     stream = c.db.typed_read(key, Stream)
     if stream is None:
         raise CommandError(NO_SUCH_KEY)
     return stream
 
 
-def _fields(fields: list[tuple[str, bytes]], resp: int) -> bytes:
+def _map_reply(fields: list[tuple[str, bytes]], resp: int) -> bytes:
     return map_([part for name, value in fields for part in (bulk(name.encode()), value)], resp)
 
 
-def _optional(number: int | None, resp: int) -> bytes:
+def _integer_or_null(number: int | None, resp: int) -> bytes:
     return NULL[resp] if number is None else integer(number)
 
 
@@ -134,8 +134,8 @@ def _progress_fields(known: Counters, group: Group, resp: int) -> list[tuple[str
     """Return the fields that show how far a group has read."""
     return [
         ("last-delivered-id", bulk(stream_ids.format_id(group.last_id))),
-        ("entries-read", _optional(group.entries_read, resp)),
-        ("lag", _optional(known.lag_of(group), resp)),
+        ("entries-read", _integer_or_null(group.entries_read, resp)),
+        ("lag", _integer_or_null(known.lag_of(group), resp)),
     ]
 
 
@@ -154,7 +154,7 @@ def _full_group(known: Counters, name: bytes, group: Group, count: int, resp: in
     consumers = [
         _full_consumer(consumer, count, resp) for _, consumer in sorted(group.consumers.items())
     ]
-    return _fields(
+    return _map_reply(
         [
             ("name", bulk(name)),
             *_progress_fields(known, group, resp),
@@ -177,7 +177,7 @@ def _full_consumer(consumer: Consumer, count: int, resp: int) -> bytes:
         )
         for entry, pending_entry in islice(consumer.pending.items(), count or None)
     ]
-    return _fields(
+    return _map_reply(
         [
             ("name", bulk(consumer.name)),
             ("seen-time", integer(consumer.seen_ms)),

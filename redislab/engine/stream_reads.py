@@ -20,17 +20,17 @@ from redislab.engine.table import Block, Caller, Reply, command
 from redislab.wire.resp import NULL_ARRAY, array, bulk, map_
 
 BLOCKED_COUNT_DEFAULT = 1000  # entries that a client gets at once after it had to wait
-NEW = stream_ids.MAX_ID  # the pseudo-ID that stands for `>`
+NEW_ENTRIES_ID = stream_ids.MAX_ID  # the pseudo-ID that stands for `>`
 
-_UNBALANCED = (
+_UNBALANCED_STREAMS_ERROR = (
     "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
 )
-_NO_DOLLAR = (
+_DOLLAR_ID_ERROR = (
     "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of "
     "this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would "
     "just return an empty result set."
 )
-_ONLY_GROUPS = (
+_NEW_ID_NEEDS_GROUP_ERROR = (
     "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> "
     "option."
 )
@@ -104,16 +104,16 @@ def _parse(args: list[bytes]) -> _Read:
         elif word == b"streams" and more:
             names = tuple(args[at + 1 :])
             if len(names) % 2:
-                raise CommandError(_UNBALANCED)
+                raise CommandError(_UNBALANCED_STREAMS_ERROR)
             half = len(names) // 2
             read = replace(read, keys=names[:half], after=names[half:])
             break
         elif word == b"group" and more >= 2:
-            _only_for_groups(grouped, "GROUP")
+            _require_xreadgroup(grouped, "GROUP")
             read = replace(read, group=args[at + 1], consumer=args[at + 2])
             at += 3
         elif word == b"noack":
-            _only_for_groups(grouped, "NOACK")
+            _require_xreadgroup(grouped, "NOACK")
             read = replace(read, noack=True)
             at += 1
         else:
@@ -125,7 +125,7 @@ def _parse(args: list[bytes]) -> _Read:
     return read
 
 
-def _only_for_groups(grouped: bool, option: str) -> None:
+def _require_xreadgroup(grouped: bool, option: str) -> None:
     if not grouped:
         raise CommandError(
             f"ERR The {option} option is only supported by XREADGROUP. You called XREAD instead."
@@ -133,7 +133,7 @@ def _only_for_groups(grouped: bool, option: str) -> None:
 
 
 def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
-    """Return the ID to read after, or `NEW` for `>`.
+    """Return the ID to read after, or `NEW_ENTRIES_ID` for `>`.
 
     Raises:
         CommandError: The group does not exist, or the ID is invalid or not allowed here.
@@ -150,12 +150,12 @@ def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
     text = text.partition(b"\0")[0] if text[:1] in {b"$", b">"} else text
     if text == b"$":
         if grouped:
-            raise CommandError(_NO_DOLLAR)
+            raise CommandError(_DOLLAR_ID_ERROR)
         return stream_ids.MIN_ID if stream is None else fake.last_id(stream)
     if text == b">":
         if not grouped:
-            raise CommandError(_ONLY_GROUPS)
-        return NEW
+            raise CommandError(_NEW_ID_NEEDS_GROUP_ERROR)
+        return NEW_ENTRIES_ID
     return stream_ids.parse(text)
 
 
@@ -173,11 +173,11 @@ def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
             return None
         return encode(fake.entries(stream, stream_ids.following(after), count=read.count))
     group = fake.groups(stream)[read.group]
-    if after == NEW and (not len(stream) or last <= group.last_id):
+    if after == NEW_ENTRIES_ID and (not len(stream) or last <= group.last_id):
         return None
     consumer = _consumer(c, read, key, group)
     c.engine.dirty += 1
-    if after != NEW:
+    if after != NEW_ENTRIES_ID:
         return _history(c, stream, consumer, stream_ids.following(after), read.count)
     return _deliver(c, read, key, stream, group, consumer)
 

@@ -12,17 +12,19 @@ from redislab.engine.arguments import parse_int
 from redislab.engine.errors import NO_SUCH_KEY, CommandError, syntax_error, wrong_arity
 from redislab.engine.fake import Stream
 from redislab.engine.groups import Counters
-from redislab.engine.stream_ids import PART_MAX, StreamId
+from redislab.engine.stream_ids import ID_PART_MAX, StreamId
 from redislab.engine.table import Caller, Reply, command
 from redislab.wire.resp import EMPTY_ARRAY, NULL, NULL_ARRAY, OK, ZERO, array, bulk, bulks, integer
 
 NODES_PER_TRIM = 100  # an approximate trimming without LIMIT looks at no more of them
-LIMIT_WITHOUT_NODES = 10_000
-LIMIT_MAX = 1_000_000
+FALLBACK_TRIM_LIMIT = 10_000
+TRIM_LIMIT_MAX = 1_000_000
 
 _MAXLEN_AND_MINID = "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"
-_NOT_GREATER = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
-_EXHAUSTED = "ERR The stream has exhausted the last possible ID, unable to add more items"
+_ID_TOO_SMALL_ERROR = (
+    "ERR The ID specified in XADD is equal or smaller than the target stream top item"
+)
+_IDS_EXHAUSTED_ERROR = "ERR The stream has exhausted the last possible ID, unable to add more items"
 
 
 # -- adding and removing -------------------------------------------------------------------------
@@ -66,17 +68,17 @@ def _new_id(c: Caller, stream: Stream, options: _Options) -> StreamId:
     """
     last = fake.last_id(stream)
     if last == stream_ids.MAX_ID:
-        raise CommandError(_EXHAUSTED)
+        raise CommandError(_IDS_EXHAUSTED_ERROR)
     if options.id is None:
         now = c.engine.now_ms()
         return (now, 0) if now > last[0] else stream_ids.following(last)
     entry = options.id
     if not options.number_given and entry[0] == last[0]:
-        if last[1] == PART_MAX:
-            raise CommandError(_NOT_GREATER)
+        if last[1] == ID_PART_MAX:
+            raise CommandError(_ID_TOO_SMALL_ERROR)
         entry = stream_ids.following(last)
     if entry <= last:
-        raise CommandError(_NOT_GREATER)
+        raise CommandError(_ID_TOO_SMALL_ERROR)
     return entry
 
 
@@ -149,7 +151,7 @@ class _Options:
         self._limit = 0 if self._is_exact else limit
         if self._limit is None:
             default_limit = NODES_PER_TRIM * c.engine.limits.stream_node_max_entries
-            self._limit = min(default_limit or LIMIT_WITHOUT_NODES, LIMIT_MAX)
+            self._limit = min(default_limit or FALLBACK_TRIM_LIMIT, TRIM_LIMIT_MAX)
 
     @property
     def trims(self) -> bool:

@@ -26,14 +26,14 @@ from redislab.wire.resp import EMPTY_BULK, NULL, OK, ONE, ZERO, bulk, integer
 
 String = bytes | bytearray
 
-TOO_LONG = "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
+TOO_LONG_ERROR = "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
 _NOT_FINITE = "ERR increment would produce NaN or Infinity"
-_MILLISECONDS = {b"ex": 1000, b"exat": 1000, b"px": 1, b"pxat": 1}
+_MS_PER_EXPIRY_UNIT = {b"ex": 1000, b"exat": 1000, b"px": 1, b"pxat": 1}
 _SAFE_DIGITS = 19  # a positive number of fewer digits fits into 64 bits, and so does the next
 _ZERO_DIGIT = ord("0")
-_SHORT = 1024
-_HEADS = [b"$%d\r\n" % length for length in range(_SHORT)]
-_RELATIVE = frozenset({b"ex", b"px"})
+_BULK_HEADER_COUNT = 1024
+_BULK_HEADERS = [b"$%d\r\n" % length for length in range(_BULK_HEADER_COUNT)]
+_RELATIVE_EXPIRY_UNITS = frozenset({b"ex", b"px"})
 
 
 # -- one whole value ----------------------------------------------------------------------------
@@ -54,8 +54,8 @@ def get(c: Caller, args: list[bytes]) -> Reply:
             engine = db.engine
             engine.hits += 1
             db.accessed[key] = engine.lru_clock
-    if type(value) is bytes and (length := len(value)) < _SHORT:
-        return _HEADS[length] + value + b"\r\n"  # `bulk`, without the call
+    if type(value) is bytes and (length := len(value)) < _BULK_HEADER_COUNT:
+        return _BULK_HEADERS[length] + value + b"\r\n"  # `bulk`, without the call
     if type(value) is bytes or type(value) is bytearray:
         return bulk(value)
     if value is None:
@@ -136,7 +136,7 @@ def getex(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     if options.time is not None:
         at_ms = _deadline(c.engine, "getex", options.unit, options.time)
-        is_past = options.unit not in _RELATIVE and at_ms <= c.engine.now_ms()
+        is_past = options.unit not in _RELATIVE_EXPIRY_UNITS and at_ms <= c.engine.now_ms()
         if is_past and c.engine.expires_by_itself:
             db.remove(key)
             db.changed(key, b"del")
@@ -335,7 +335,7 @@ def check_length(engine: Engine, length: int) -> int:
         CommandError: when it is above `proto-max-bulk-len`.
     """
     if length > engine.proto_max_bulk_len and not engine.must_obey:
-        raise CommandError(TOO_LONG)
+        raise CommandError(TOO_LONG_ERROR)
     return length
 
 
@@ -360,7 +360,7 @@ class _Options:
         while at < len(args):
             word = args[at].lower()
             at += 1
-            if word in _MILLISECONDS and at < len(args) and self._may_expire(word):
+            if word in _MS_PER_EXPIRY_UNIT and at < len(args) and self._accepts_expiry_option(word):
                 self.unit, self.time = word, args[at]
                 at += 1
             elif word == b"persist" and not is_set and not self.unit:
@@ -376,7 +376,7 @@ class _Options:
             else:
                 raise syntax_error()
 
-    def _may_expire(self, unit: bytes) -> bool:
+    def _accepts_expiry_option(self, unit: bytes) -> bool:
         return self.unit in {b"", unit} and not self.keep_ttl and not self.persist
 
 
@@ -448,8 +448,8 @@ def _deadline(engine: Engine, name: str, unit: bytes, text: bytes) -> int:
     Raises:
         CommandError: the time is no integer, not positive, or too far away.
     """
-    at_ms = parse_int(text) * _MILLISECONDS[unit]
-    if unit in _RELATIVE and 0 < at_ms <= INT64_MAX:
+    at_ms = parse_int(text) * _MS_PER_EXPIRY_UNIT[unit]
+    if unit in _RELATIVE_EXPIRY_UNITS and 0 < at_ms <= INT64_MAX:
         at_ms += engine.now_ms()
     if not 0 < at_ms <= INT64_MAX:
         raise CommandError(f"ERR invalid expire time in '{name}' command")

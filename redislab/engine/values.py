@@ -14,7 +14,7 @@ a limit of the configuration (`t_hash.c`, `t_set.c`, `t_zset.c`, `object.c` of R
 values here use one representation each, and remember whether the conversion has happened.
 
 A collection also keeps its `weight`: the bytes that its elements take in Redis, in its present
-encoding (`sizes.py`). Code that adds or removes an element adjusts it, or sets it to `UNWEIGHED` to
+encoding (`sizes.py`). Code that adds or removes an element adjusts it, or sets it to `UNKNOWN_WEIGHT` to
 have it computed again when it is next needed (`footprint.py`).
 
 All of them iterate in an order that depends on their history alone, never on a hash seed: the same
@@ -42,7 +42,7 @@ from redislab.engine.sizes import (
 INT64_MIN = -(2**63)
 INT64_MAX = 2**63 - 1
 EMBSTR_MAX = 44  # bytes: OBJ_ENCODING_EMBSTR_SIZE_LIMIT
-UNWEIGHED = -(2**59)  # stays negative whatever is added to it
+UNKNOWN_WEIGHT = -(2**59)  # stays negative whatever is added to it
 
 
 @dataclass(slots=True)
@@ -69,7 +69,7 @@ class ListValue(deque[bytes]):
     __slots__ = ("weight",)
 
     def __init__(self, elements: Iterable[bytes] = ()) -> None:
-        self.weight = UNWEIGHED
+        self.weight = UNKNOWN_WEIGHT
         if elements:
             self.extend(elements)
 
@@ -86,7 +86,7 @@ class HashValue(dict[bytes, bytes]):
     def __init__(self, *args: Any) -> None:
         super().__init__(*args)
         self.packed = True
-        self.weight = UNWEIGHED
+        self.weight = UNKNOWN_WEIGHT
 
     def weights(self) -> Iterator[int]:
         """The weight of each field with its value."""
@@ -116,7 +116,7 @@ class HashValue(dict[bytes, bytes]):
             len(self) > limits.hash_max_listpack_entries
             or max(map(len, texts), default=0) > limits.hash_max_listpack_value
         ):
-            self.packed, self.weight = False, UNWEIGHED
+            self.packed, self.weight = False, UNKNOWN_WEIGHT
 
 
 class SetValue:
@@ -133,7 +133,7 @@ class SetValue:
         self.members: list[bytes] = []
         self.indexes: dict[bytes, int] = {}
         self.integers = True  # an intset, in Redis
-        self.weight = UNWEIGHED
+        self.weight = UNKNOWN_WEIGHT
 
     def __len__(self) -> int:
         return len(self.members)
@@ -158,7 +158,7 @@ class SetValue:
         if not self.integers:
             self.weight += string_bytes(member)
         elif len(self.members) > limits.set_max_intset_entries or not is_integer(member):
-            self.integers, self.weight = False, UNWEIGHED
+            self.integers, self.weight = False, UNKNOWN_WEIGHT
         elif self.weight >= 0:
             self.weight = max(self.weight, integer_width(member))
         return True
@@ -202,7 +202,7 @@ class SortedSetValue:
         self.scores: dict[bytes, float] = {}
         self.order: SortedList = SortedList()  # of (score, member)
         self.packed = True
-        self.weight = UNWEIGHED
+        self.weight = UNKNOWN_WEIGHT
 
     if not TYPE_CHECKING:  # hidden from type checkers, so that they still catch misspelled names
 
@@ -231,7 +231,7 @@ class SortedSetValue:
     def unpack(self) -> None:
         """Give up the listpack."""
         if self.packed:
-            self.packed, self.weight = False, UNWEIGHED
+            self.packed, self.weight = False, UNKNOWN_WEIGHT
 
     def put(self, member: bytes, score: float, limits: EncodingLimits) -> bool:
         """Set a member's score; return whether the member was new."""

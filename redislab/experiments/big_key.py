@@ -21,7 +21,7 @@ from redislab.labs.single import SingleLab
 
 ValueType = Literal["list", "sorted set"]
 
-KEY = "big"
+BIG_KEY_NAME = "big"
 ELEMENT_BYTES = 20
 _ELEMENTS_PER_COMMAND = 10_000
 _TIMEOUT_SECONDS = 60
@@ -99,13 +99,13 @@ class ServerPair:
         client: Any = source.client(socket_timeout=_TIMEOUT_SECONDS)
         for words in _fill_commands(kind, elements):
             client.execute_command(*words)
-        payload = len(client.dump(KEY))
+        payload = len(client.dump(BIG_KEY_NAME))
         runs = []
         for _ in range(times):
             timings = _time_migration(source, target)
             runs.append(MigrationStall(self.world, kind, elements, payload, *timings))
             source, target = target, source
-        source.client(socket_timeout=_TIMEOUT_SECONDS).unlink(KEY)
+        source.client(socket_timeout=_TIMEOUT_SECONDS).unlink(BIG_KEY_NAME)
         return sorted(runs, key=lambda run: run.source)[times // 2]
 
 
@@ -116,7 +116,9 @@ def _time_migration(source_lab: SingleLab, target_lab: SingleLab) -> tuple[float
         time.sleep(_SETTLE_SECONDS)
         source.worst = target.worst = 0.0
         began = time.perf_counter()
-        client.migrate(target_lab.node.host, target_lab.node.port, KEY, 0, _TIMEOUT_SECONDS * 1000)
+        client.migrate(
+            target_lab.node.host, target_lab.node.port, BIG_KEY_NAME, 0, _TIMEOUT_SECONDS * 1000
+        )
         took = time.perf_counter() - began
         time.sleep(_SETTLE_SECONDS)
     return took, source.worst, target.worst
@@ -128,10 +130,10 @@ def _fill_commands(kind: ValueType, elements: int) -> Iterator[list[Any]]:
         numbers = range(begin, min(elements, begin + _ELEMENTS_PER_COMMAND))
         names = [f"{number:0{ELEMENT_BYTES}d}" for number in numbers]
         if kind == "list":
-            yield ["RPUSH", KEY, *names]
+            yield ["RPUSH", BIG_KEY_NAME, *names]
         else:
             scored = [word for pair in zip(numbers, names, strict=True) for word in pair]
-            yield ["ZADD", KEY, *scored]
+            yield ["ZADD", BIG_KEY_NAME, *scored]
 
 
 class _LatencyProbe:

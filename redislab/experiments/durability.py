@@ -26,15 +26,15 @@ from redislab.worlds.base import check_rate, check_seconds
 
 Fault = Literal["kill -9", "power failure"]
 
-COUNTER = b"writes"
-_INCR_COMMAND = bulks((b"INCRBY", COUNTER, b"1"))
+COUNTER_KEY = b"writes"
+_INCR_COMMAND = bulks((b"INCRBY", COUNTER_KEY, b"1"))
 _SAMPLE_SECONDS = 0.25
 # Every five seconds, the kernel writes back pages that have been dirty for thirty.
 _WRITEBACK_SECONDS = 35.0
 # `appendfsync everysec`: up to a second, plus the next cron tick, plus the fsync itself.
 _EVERYSEC_SECONDS = 1.2
 # While an fsync is in progress, Redis postpones the write this long but still acknowledges.
-_POSTPONED_SECONDS = 2.0
+_WRITE_POSTPONE_SECONDS = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ def persistence_modes(save_seconds: int = 10) -> tuple[PersistenceMode, ...]:
             "RDB", {"save": f"{save_seconds} 1", "appendonly": "no"}, snapshot, snapshot
         ),
         aof_mode("no", _WRITEBACK_SECONDS),
-        aof_mode("everysec", _EVERYSEC_SECONDS, _POSTPONED_SECONDS),
+        aof_mode("everysec", _EVERYSEC_SECONDS, _WRITE_POSTPONE_SECONDS),
         aof_mode("always", 0.0),
     )
 
@@ -173,7 +173,7 @@ def measure_crash_loss(
         else:
             lab.power_off(unsynced_fraction=unsynced_fraction)
         lab.restart()
-        recovered = int(lab.client().get(COUNTER) or 0)
+        recovered = int(lab.client().get(COUNTER_KEY) or 0)
         if on_sample is not None:
             on_sample(lab, DurabilityOffsets(recovered, recovered, recovered))
     lost = max(0, len(times) - recovered)
@@ -202,7 +202,7 @@ async def _write(
     try:
         while (due := len(times) / rate) < seconds:
             await asyncio.sleep(max(0.0, begun + due - loop.time()))
-            await client.incr(COUNTER)
+            await client.incr(COUNTER_KEY)
             times.append(lab.now)
         await asyncio.sleep(max(0.0, begun + seconds - loop.time()))
     finally:
@@ -271,7 +271,7 @@ class _CounterFinder:
 
     def key(self, key: bytes, kind: int, value: Any, *_: Any, **__: Any) -> None:
         """Store the value if the key is the counter."""
-        if key == COUNTER:
+        if key == COUNTER_KEY:
             self.value = int(value)
 
     def empty(self, key: bytes) -> None:

@@ -22,7 +22,7 @@ for number = 0, ARGV[1] - 1 do
   if number % 10 > 0 then redis.call("DEL", string.format("user:%07d", number)) end
 end
 """
-_CRON_SECONDS = 0.3  # the server samples its resident memory ten times per second
+_RSS_SAMPLE_WAIT_SECONDS = 0.3  # the server samples its resident memory ten times per second
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class MemoryStep:
     ratio: float
 
 
-RECORDED = (
+RECORDED_STEPS = (
     MemoryStep("no keys", 1.0, 12.3, 12.8),
     MemoryStep("100,000 keys", 19.7, 31.3, 1.6),
     MemoryStep("nine in ten deleted", 3.0, 31.6, 10.7),
@@ -56,16 +56,16 @@ def measure_memory_release(
 ) -> tuple[MemoryStep, ...]:
     """Fill a real server, delete 90% of the keys, then all, and return the memory per step.
 
-    Lua scripts write and delete the keys on the server. Returns `RECORDED` if no real server is
+    Lua scripts write and delete the keys on the server. Returns `RECORDED_STEPS` if no real server is
     installed.
     """
     if server_here() is None:
-        return RECORDED
+        return RECORDED_STEPS
     with SingleLab("redis", config={"save": ""}) as lab:
         client = lab.client(socket_timeout=60)
 
         def step(after: str) -> MemoryStep:
-            lab.run_for(_CRON_SECONDS)
+            lab.run_for(_RSS_SAMPLE_WAIT_SECONDS)
             info = client.info("memory")
             used, resident = int(info["used_memory"]), int(info["used_memory_rss"])
             return MemoryStep(

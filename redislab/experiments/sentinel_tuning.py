@@ -37,7 +37,7 @@ STALL_SECONDS = 1.5
 STALL_INTERVAL_SECONDS = 12.0
 WRITES_PER_SECOND = 20.0
 _POLL_SECONDS = 0.05
-_MASTER = "the master"
+_MASTER_TARGET = "the master"
 # Cron work on idle servers and an unread journal only slow the simulation down. (A journal that
 # evicts on every message scans all of its events each time.)
 _LOW_OVERHEAD_OPTIONS: dict[str, Any] = {
@@ -412,12 +412,14 @@ def _serves_reads(client: redis.Redis) -> bool:
 def _fault_targets(lab: SentinelLab, trouble: TransientFault) -> list[str]:
     """Return the targets of a fault: the master, or the Sentinels whose link to it is cut."""
     links = [each.name for each in lab.sentinels]
-    return {"none": [], "stalls": [_MASTER], "one link": links[:1], "all links": links}[trouble]
+    return {"none": [], "stalls": [_MASTER_TARGET], "one link": links[:1], "all links": links}[
+        trouble
+    ]
 
 
 def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -> None:
     """Start or end a pause of the master, or a cut between the master and a Sentinel."""
-    if target == _MASTER:
+    if target == _MASTER_TARGET:
         (lab.pause if begins else lab.resume)(master)
     elif begins:
         lab.cut(target, master)

@@ -34,7 +34,7 @@ __all__ = [
     "StackLab",
 ]
 
-_MODULES = {
+_MODULE_BY_EXPORT = {
     "CacheLab": "caches",
     "ClusterLab": "cluster.lab",
     "ReplicationLab": "replication.lab",
@@ -47,6 +47,6 @@ _MODULES = {
 
 def __getattr__(name: str) -> Any:
     """Import a lab class on first use; raise AttributeError for any other name."""
-    if name not in _MODULES:
+    if name not in _MODULE_BY_EXPORT:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
+    return getattr(import_module(f"{__name__}.{_MODULE_BY_EXPORT[name]}"), name)

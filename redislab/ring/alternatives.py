@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import cast
 
 from redislab.ring import vectors
-from redislab.ring.distributions import CIRCLE, Slots
-from redislab.ring.hashes import DEFAULT_HASH, MASK, Word, murmur
+from redislab.ring.distributions import CIRCLE_SIZE, Slots
+from redislab.ring.hashes import DEFAULT_HASH, MASK_32, Word, murmur
 from redislab.ring.sharding import Sharding
 
 LCG_FACTOR = 2862933555777941757
@@ -97,7 +97,7 @@ class RendezvousTable:
         scores: list[float] = [_fmix32(value ^ seed) for seed, _ in self._seeds]
         if not self._has_equal_weights:
             scores = [
-                -weight / math.log((score + 0.5) / CIRCLE)
+                -weight / math.log((score + 0.5) / CIRCLE_SIZE)
                 for score, (_, weight) in zip(scores, self._seeds, strict=True)
             ]
         return scores.index(max(scores))
@@ -114,7 +114,7 @@ class RendezvousTable:
         for index, (seed, weight) in enumerate(self._seeds):
             scores = _fmix32(hashes ^ seed)
             if not self._has_equal_weights:
-                scores = -weight / np.log((scores + 0.5) / CIRCLE)
+                scores = -weight / np.log((scores + 0.5) / CIRCLE_SIZE)
             best[scores > highest] = index
             highest = np.maximum(highest, scores)
         return cast("Sequence[int]", best)
@@ -165,6 +165,6 @@ def _compiled_jump() -> Callable[[int, int], int] | None:
 
 def _fmix32(value: Word) -> Word:
     """Apply the MurmurHash3 finalizer, which makes every output bit depend on all input bits."""
-    value = (value ^ value >> 16) * 0x85EBCA6B & MASK
-    value = (value ^ value >> 13) * 0xC2B2AE35 & MASK
+    value = (value ^ value >> 16) * 0x85EBCA6B & MASK_32
+    value = (value ^ value >> 13) * 0xC2B2AE35 & MASK_32
     return value ^ value >> 16

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-KEYS_MAX = 131_072
+CACHED_KEYS_MAX = 131_072
 # In bytes or characters.
 KEY_LENGTH_MAX = 128
-LISTS_MAX = 4
+CACHED_LISTS_MAX = 4
 
 K = TypeVar("K", bound=str | bytes)
 V = TypeVar("V")
@@ -35,7 +35,7 @@ class KeyCache(dict[K, V]):
     def __missing__(self, key: K) -> V:
         value = self._compute(key)
         if len(key) <= KEY_LENGTH_MAX:
-            if len(self) >= KEYS_MAX:
+            if len(self) >= CACHED_KEYS_MAX:
                 self.clear()
             self[key] = value
         return value
@@ -61,8 +61,8 @@ class KeyListCache:
             if known_name == name and known_keys == keys:
                 return found
         values = self._compute(name, keys)
-        if len(keys) <= KEYS_MAX:
-            self._recent = ((name, keys, values), *self._recent[: LISTS_MAX - 1])
+        if len(keys) <= CACHED_KEYS_MAX:
+            self._recent = ((name, keys, values), *self._recent[: CACHED_LISTS_MAX - 1])
         return values
 
     def clear(self) -> None:

@@ -21,7 +21,7 @@ from redislab.ring import vectors
 
 DISTRIBUTIONS = ("ketama", "modula", "random")
 DEFAULT_DISTRIBUTION = "ketama"
-CIRCLE = 2**32
+CIRCLE_SIZE = 2**32
 # Each MD5 digest yields this many points.
 POINTS_PER_HASH = 4
 POINTS_PER_SERVER = 160
@@ -34,7 +34,7 @@ OWNER_MASK = (1 << OWNER_BITS) - 1
 # The circle is split into 256 arcs: the top 8 of a hash's 32 bits select the arc.
 ARC_SHIFT = 24
 
-_FLOAT = struct.Struct("f")
+_FLOAT32_STRUCT = struct.Struct("f")
 
 
 class OwnerTable(Protocol):
@@ -64,10 +64,12 @@ class Continuum:
         self._points = [place << OWNER_BITS | owner for owner, places in points for place in places]
         self._points.sort()
         # Repeat the first point at the end of the circle, for hashes beyond the last point.
-        self._points += [CIRCLE << OWNER_BITS | first & OWNER_MASK for first in self._points[:1]]
+        self._points += [
+            CIRCLE_SIZE << OWNER_BITS | first & OWNER_MASK for first in self._points[:1]
+        ]
         # Each arc holds its own points plus the next one. Searching one arc takes a third fewer
         # steps and has better memory locality.
-        arc_starts = range(0, (CIRCLE << OWNER_BITS) + 1, 1 << ARC_SHIFT + OWNER_BITS)
+        arc_starts = range(0, (CIRCLE_SIZE << OWNER_BITS) + 1, 1 << ARC_SHIFT + OWNER_BITS)
         bounds = [bisect_left(self._points, begin) for begin in arc_starts]
         self._arcs = [self._points[begin : end + 1] for begin, end in pairwise(bounds)]
         self._circle: vectors.ArrayContinuum | None = None
@@ -170,5 +172,5 @@ def ketama_counts(weights: Sequence[int]) -> list[int]:
 
 def _float32(value: float) -> float:
     """Round to the nearest 32-bit float; one double operation, rounded, gives the float result."""
-    (nearest,) = _FLOAT.unpack(_FLOAT.pack(value))
+    (nearest,) = _FLOAT32_STRUCT.unpack(_FLOAT32_STRUCT.pack(value))
     return float(nearest)

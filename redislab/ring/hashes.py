@@ -33,14 +33,14 @@ Word = Any
 Hash = Callable[[bytes], int]
 
 DEFAULT_HASH = "fnv1a_64"
-MASK = 0xFFFFFFFF
-FNV_64_START = 0xCBF29CE484222325 & MASK
-FNV_64_PRIME = 0x100000001B3 & MASK
-FNV_32_START = 2166136261
+MASK_32 = 0xFFFFFFFF
+FNV_64_OFFSET_BASIS = 0xCBF29CE484222325 & MASK_32
+FNV_64_PRIME = 0x100000001B3 & MASK_32
+FNV_32_OFFSET_BASIS = 2166136261
 FNV_32_PRIME = 16777619
 MURMUR_FACTOR = 0x5BD1E995
 SEED = 0xDEADBEEF
-JENKINS_START = 13
+JENKINS_INITVAL = 13
 SHORT_KEY_LENGTH = 16
 
 
@@ -72,7 +72,7 @@ def crc32a(key: bytes) -> int:
 
 def fnv1_64(key: bytes) -> int:
     """The low half of 64-bit FNV-1."""
-    return int(_fnv1(FNV_64_START, FNV_64_PRIME, signed_chars(key)))
+    return int(_fnv1(FNV_64_OFFSET_BASIS, FNV_64_PRIME, signed_chars(key)))
 
 
 def fnv1a_64(key: bytes) -> int:
@@ -83,18 +83,18 @@ def fnv1a_64(key: bytes) -> int:
             # Most keys end in a number and many share the prefix, so the prefix's hash is cached.
             a, b, c, d = last
             value = (_prefix_hashes[key[:-4]] ^ a) * FNV_64_PRIME
-            return (((value ^ b) * FNV_64_PRIME ^ c) * FNV_64_PRIME ^ d) * FNV_64_PRIME & MASK
+            return (((value ^ b) * FNV_64_PRIME ^ c) * FNV_64_PRIME ^ d) * FNV_64_PRIME & MASK_32
         if len(key) <= SHORT_KEY_LENGTH:
             # Mask only once at the end: for a short key the integer stays small enough.
-            value = FNV_64_START
+            value = FNV_64_OFFSET_BASIS
             for byte in key:
                 value = (value ^ byte) * FNV_64_PRIME
-            return value & MASK
+            return value & MASK_32
     return _fnv1a_64(signed_chars(key))
 
 
 def _fnv1a_64(characters: Iterable[int]) -> int:
-    return int(_fnv1a(FNV_64_START, FNV_64_PRIME, characters))
+    return int(_fnv1a(FNV_64_OFFSET_BASIS, FNV_64_PRIME, characters))
 
 
 _prefix_hashes: KeyCache[bytes, int] = KeyCache(_fnv1a_64)
@@ -102,12 +102,12 @@ _prefix_hashes: KeyCache[bytes, int] = KeyCache(_fnv1a_64)
 
 def fnv1_32(key: bytes) -> int:
     """32-bit FNV-1."""
-    return int(_fnv1(FNV_32_START, FNV_32_PRIME, signed_chars(key)))
+    return int(_fnv1(FNV_32_OFFSET_BASIS, FNV_32_PRIME, signed_chars(key)))
 
 
 def fnv1a_32(key: bytes) -> int:
     """32-bit FNV-1a."""
-    return int(_fnv1a(FNV_32_START, FNV_32_PRIME, signed_chars(key)))
+    return int(_fnv1a(FNV_32_OFFSET_BASIS, FNV_32_PRIME, signed_chars(key)))
 
 
 def hsieh(key: bytes) -> int:
@@ -173,31 +173,31 @@ def _crc16(value: Word, characters: Iterable[Word]) -> Word:
         index = (value >> 8 ^ byte) & 0xFF
         index = index ^ index >> 4
         # The polynomial x^16 + x^12 + x^5 + 1, applied to both nibbles at once.
-        value = value << 8 & MASK ^ (index << 12 ^ index << 5 ^ index) & 0xFFFF
+        value = value << 8 & MASK_32 ^ (index << 12 ^ index << 5 ^ index) & 0xFFFF
     return value
 
 
 def _fnv1(value: Word, prime: int, characters: Iterable[Word]) -> Word:
     for byte in characters:
-        value = (value * prime & MASK ^ byte) & MASK
+        value = (value * prime & MASK_32 ^ byte) & MASK_32
     return value
 
 
 def _fnv1a(value: Word, prime: int, characters: Iterable[Word]) -> Word:
     for byte in characters:
-        value = (value ^ byte) * prime & MASK
+        value = (value ^ byte) * prime & MASK_32
     return value
 
 
 def _one_at_a_time(characters: Iterable[Word]) -> Word:
     value: Word = 0
     for byte in characters:
-        value = value + byte & MASK
-        value = value + (value << 10) & MASK
+        value = value + byte & MASK_32
+        value = value + (value << 10) & MASK_32
         value = value ^ value >> 6
-    value = value + (value << 3) & MASK
+    value = value + (value << 3) & MASK_32
     value = value ^ value >> 11
-    return value + (value << 15) & MASK
+    return value + (value << 15) & MASK_32
 
 
 def _hsieh(key: Sequence[Word], length: int) -> Word:
@@ -205,45 +205,45 @@ def _hsieh(key: Sequence[Word], length: int) -> Word:
     if not length:
         return value
     for word in key[: length >> 2]:
-        value = value + (word & 0xFFFF) & MASK
-        value = value << 16 & MASK ^ (word >> 16) << 11 ^ value
-        value = value + (value >> 11) & MASK
+        value = value + (word & 0xFFFF) & MASK_32
+        value = value << 16 & MASK_32 ^ (word >> 16) << 11 ^ value
+        value = value + (value >> 11) & MASK_32
     if tail := length & 3:
         last = key[-1]
-        value = value + (last & 0xFFFF) & MASK
+        value = value + (last & 0xFFFF) & MASK_32
         if tail == 3:
-            value = value ^ value << 16 & MASK
+            value = value ^ value << 16 & MASK_32
             third = (last >> 16 ^ 0x80) - 0x80  # a signed character
-            value = (value ^ third << 18) & MASK
-            value = value + (value >> 11) & MASK
+            value = (value ^ third << 18) & MASK_32
+            value = value + (value >> 11) & MASK_32
         elif tail == 2:
-            value = value ^ value << 11 & MASK
-            value = value + (value >> 17) & MASK
+            value = value ^ value << 11 & MASK_32
+            value = value + (value >> 17) & MASK_32
         else:
-            value = value ^ value << 10 & MASK
-            value = value + (value >> 1) & MASK
-    value = value ^ value << 3 & MASK
-    value = value + (value >> 5) & MASK
-    value = value ^ value << 4 & MASK
-    value = value + (value >> 17) & MASK
-    value = value ^ value << 25 & MASK
-    return value + (value >> 6) & MASK
+            value = value ^ value << 10 & MASK_32
+            value = value + (value >> 1) & MASK_32
+    value = value ^ value << 3 & MASK_32
+    value = value + (value >> 5) & MASK_32
+    value = value ^ value << 4 & MASK_32
+    value = value + (value >> 17) & MASK_32
+    value = value ^ value << 25 & MASK_32
+    return value + (value >> 6) & MASK_32
 
 
 def _murmur(key: Sequence[Word], length: int) -> Word:
-    value: Word = SEED * length & MASK ^ length
+    value: Word = SEED * length & MASK_32 ^ length
     for word in key[: length >> 2]:
-        mixed = word * MURMUR_FACTOR & MASK
-        mixed = (mixed ^ mixed >> 24) * MURMUR_FACTOR & MASK
-        value = value * MURMUR_FACTOR & MASK ^ mixed
+        mixed = word * MURMUR_FACTOR & MASK_32
+        mixed = (mixed ^ mixed >> 24) * MURMUR_FACTOR & MASK_32
+        value = value * MURMUR_FACTOR & MASK_32 ^ mixed
     if length & 3:
-        value = (value ^ key[-1]) * MURMUR_FACTOR & MASK
-    value = (value ^ value >> 13) * MURMUR_FACTOR & MASK
+        value = (value ^ key[-1]) * MURMUR_FACTOR & MASK_32
+    value = (value ^ value >> 13) * MURMUR_FACTOR & MASK_32
     return value ^ value >> 15
 
 
 def _jenkins(key: Sequence[Word], length: int) -> Word:
-    a: Word = SEED + length + JENKINS_START & MASK
+    a: Word = SEED + length + JENKINS_INITVAL & MASK_32
     b: Word = a
     c: Word = a
     if not length:
@@ -251,38 +251,38 @@ def _jenkins(key: Sequence[Word], length: int) -> Word:
     # Mix three words at a time. The last one to three words (1 to 12 bytes) get the final mix.
     whole = (length - 1) // 12 * 3
     for at in range(0, whole, 3):
-        a, b, c = a + key[at] & MASK, b + key[at + 1] & MASK, c + key[at + 2] & MASK
-        a, c = a - c & MASK ^ _rotate_left(c, 4), c + b & MASK
-        b, a = b - a & MASK ^ _rotate_left(a, 6), a + c & MASK
-        c, b = c - b & MASK ^ _rotate_left(b, 8), b + a & MASK
-        a, c = a - c & MASK ^ _rotate_left(c, 16), c + b & MASK
-        b, a = b - a & MASK ^ _rotate_left(a, 19), a + c & MASK
-        c, b = c - b & MASK ^ _rotate_left(b, 4), b + a & MASK
+        a, b, c = a + key[at] & MASK_32, b + key[at + 1] & MASK_32, c + key[at + 2] & MASK_32
+        a, c = a - c & MASK_32 ^ _rotate_left(c, 4), c + b & MASK_32
+        b, a = b - a & MASK_32 ^ _rotate_left(a, 6), a + c & MASK_32
+        c, b = c - b & MASK_32 ^ _rotate_left(b, 8), b + a & MASK_32
+        a, c = a - c & MASK_32 ^ _rotate_left(c, 16), c + b & MASK_32
+        b, a = b - a & MASK_32 ^ _rotate_left(a, 19), a + c & MASK_32
+        c, b = c - b & MASK_32 ^ _rotate_left(b, 4), b + a & MASK_32
     rest = key[whole:]
-    a = a + rest[0] & MASK
-    b = b + rest[1] & MASK if len(rest) > 1 else b
-    c = c + rest[2] & MASK if len(rest) > 2 else c
-    c = (c ^ b) - _rotate_left(b, 14) & MASK
-    a = (a ^ c) - _rotate_left(c, 11) & MASK
-    b = (b ^ a) - _rotate_left(a, 25) & MASK
-    c = (c ^ b) - _rotate_left(b, 16) & MASK
-    a = (a ^ c) - _rotate_left(c, 4) & MASK
-    b = (b ^ a) - _rotate_left(a, 14) & MASK
-    return (c ^ b) - _rotate_left(b, 24) & MASK
+    a = a + rest[0] & MASK_32
+    b = b + rest[1] & MASK_32 if len(rest) > 1 else b
+    c = c + rest[2] & MASK_32 if len(rest) > 2 else c
+    c = (c ^ b) - _rotate_left(b, 14) & MASK_32
+    a = (a ^ c) - _rotate_left(c, 11) & MASK_32
+    b = (b ^ a) - _rotate_left(a, 25) & MASK_32
+    c = (c ^ b) - _rotate_left(b, 16) & MASK_32
+    a = (a ^ c) - _rotate_left(c, 4) & MASK_32
+    b = (b ^ a) - _rotate_left(a, 14) & MASK_32
+    return (c ^ b) - _rotate_left(b, 24) & MASK_32
 
 
 def _rotate_left(value: Word, bits: int) -> Word:
     """Rotate a 32-bit word to the left."""
-    return value << bits & MASK | value >> 32 - bits
+    return value << bits & MASK_32 | value >> 32 - bits
 
 
 CHARACTER_HASHES: dict[str, Callable[[Iterable[Word]], Word]] = {
     "one_at_a_time": _one_at_a_time,
     "crc16": partial(_crc16, 0),
-    "fnv1_64": partial(_fnv1, FNV_64_START, FNV_64_PRIME),
-    "fnv1a_64": partial(_fnv1a, FNV_64_START, FNV_64_PRIME),
-    "fnv1_32": partial(_fnv1, FNV_32_START, FNV_32_PRIME),
-    "fnv1a_32": partial(_fnv1a, FNV_32_START, FNV_32_PRIME),
+    "fnv1_64": partial(_fnv1, FNV_64_OFFSET_BASIS, FNV_64_PRIME),
+    "fnv1a_64": partial(_fnv1a, FNV_64_OFFSET_BASIS, FNV_64_PRIME),
+    "fnv1_32": partial(_fnv1, FNV_32_OFFSET_BASIS, FNV_32_PRIME),
+    "fnv1a_32": partial(_fnv1a, FNV_32_OFFSET_BASIS, FNV_32_PRIME),
 }
 """The arithmetic of the hashes that read a key as signed chars."""
 

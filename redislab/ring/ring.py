@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple, Self
 
-from redislab.ring.distributions import CIRCLE, POINTS_PER_SERVER, Continuum, points_of
+from redislab.ring.distributions import CIRCLE_SIZE, POINTS_PER_SERVER, Continuum, points_of
 from redislab.ring.hashes import DEFAULT_HASH
 from redislab.ring.sharding import Key, Sharding, check_range, encode_key
 
@@ -87,7 +87,10 @@ class Ring(Sharding):
         ring = cls(list(given), hash=hash, points_per_weight=1)
         ring._has_manual_points = True
         ring._assign_points(
-            {n: tuple(int(place * CIRCLE) for place in positions) for n, positions in given.items()}
+            {
+                n: tuple(int(place * CIRCLE_SIZE) for place in positions)
+                for n, positions in given.items()
+            }
         )
         return ring
 
@@ -115,8 +118,8 @@ class Ring(Sharding):
         # around.
         for (before, here), owner in zip(pairwise(places), owners[1:], strict=True):
             lengths[owner] += here - before
-        lengths[owners[0]] += places[0] + CIRCLE - places[-1]
-        return {node: lengths[index] / CIRCLE for index, node in enumerate(self.nodes)}
+        lengths[owners[0]] += places[0] + CIRCLE_SIZE - places[-1]
+        return {node: lengths[index] / CIRCLE_SIZE for index, node in enumerate(self.nodes)}
 
     def successors(self, key: Key, count: int) -> list[str]:
         """Return the first `count` distinct nodes after a key, starting with its owner.
@@ -134,7 +137,7 @@ class Ring(Sharding):
         if not self._has_manual_points:
             return super().__repr__()
         places = {
-            node: [place / CIRCLE for place in positions]
+            node: [place / CIRCLE_SIZE for place in positions]
             for node, positions in self._places.items()
         }
         return f"Ring.placed({places!r}, hash={self.hash!r})"

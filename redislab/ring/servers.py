@@ -17,11 +17,11 @@ PORT_MAX = 65535
 INT_MAX = 2**31 - 1  # the largest C int
 WEIGHT_MAX = INT_MAX
 
-_FORMAT = '"hostname:port:weight [name]"'
-BAD_FORMAT = f'has an invalid {_FORMAT}or "/path/unix_socket:weight [name]" format string'
-BAD_WEIGHT = f"has an invalid weight in {_FORMAT} format string"
-ZERO_WEIGHT = f"has a zero weight in {_FORMAT} format string"
-BAD_PORT = f"has an invalid port in {_FORMAT} format string"
+_SERVER_SYNTAX = '"hostname:port:weight [name]"'
+BAD_FORMAT = f'has an invalid {_SERVER_SYNTAX}or "/path/unix_socket:weight [name]" format string'
+BAD_WEIGHT = f"has an invalid weight in {_SERVER_SYNTAX} format string"
+ZERO_WEIGHT = f"has a zero weight in {_SERVER_SYNTAX} format string"
+BAD_PORT = f"has an invalid port in {_SERVER_SYNTAX} format string"
 
 
 @dataclass(frozen=True, slots=True)

@@ -83,7 +83,7 @@ class Sharding:
         self.nodes: tuple[str, ...] = tuple(self.weights)
         self.hash = hash
         self._hash = get_hash_function(hash)
-        self._owners: KeyCache[Key, str] = KeyCache(self._search)
+        self._owners: KeyCache[Key, str] = KeyCache(self._owner_uncached)
 
     def owner(self, key: Key) -> str:
         """Return the node that owns a key. Strings are hashed as UTF-8.
@@ -176,7 +176,7 @@ class Sharding:
         """Return a sharding with the same settings and the given nodes."""
         return type(self)(weights, **self._settings())
 
-    def _search(self, key: Key) -> str:
+    def _owner_uncached(self, key: Key) -> str:
         data = encode_key(key)
         return self.nodes[self._table.owner(self._hash(data) if data else 0)]
 

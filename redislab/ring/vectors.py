@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 BLOCK_KEYS = 16_384
 KEY_BYTES_MAX = 256
 # With fewer keys of one length than this, hashing them individually is faster.
-GROUP_MIN = 24
+VECTORIZE_MIN_KEYS = 24
 # The number of top hash bits that index a circle's table.
 TABLE_BITS = 16
 # If more points than this share their top bits, binary search is used instead.
-STEPS_MAX = 16
+LINEAR_SEARCH_STEPS_MAX = 16
 HASH_BITS = 32
 
 
@@ -85,13 +85,13 @@ def hashes_of(name: str, keys: Sequence[bytes]) -> Sequence[int]:
 def _hashes_of_block(name: str, keys: Sequence[bytes]) -> NDArray[np.uint32]:
     import numpy as np
 
-    if len(keys) >= GROUP_MIN and 0 < len(keys[0]) == len(keys[-1]) <= KEY_BYTES_MAX:
+    if len(keys) >= VECTORIZE_MIN_KEYS and 0 < len(keys[0]) == len(keys[-1]) <= KEY_BYTES_MAX:
         matrix = _rows_of_one_length(keys)
         if matrix is not None:
             return _hashes_of_length(name, matrix, len(keys[0]))
     lengths = np.fromiter(map(len, keys), np.int64, len(keys))
     counts = np.bincount(np.minimum(lengths, KEY_BYTES_MAX + 1), minlength=KEY_BYTES_MAX + 2)
-    groups = np.flatnonzero(counts[1 : KEY_BYTES_MAX + 1] >= GROUP_MIN) + 1
+    groups = np.flatnonzero(counts[1 : KEY_BYTES_MAX + 1] >= VECTORIZE_MIN_KEYS) + 1
     values = np.zeros(len(keys), np.uint32)
     is_unhashed = lengths > 0
     if len(groups):
@@ -170,7 +170,7 @@ class ArrayContinuum:
         owners = np.empty(len(hashes), np.int32)
         for begin in range(0, len(hashes), BLOCK_KEYS):
             block = hashes[begin : begin + BLOCK_KEYS]
-            if self._steps > STEPS_MAX:
+            if self._steps > LINEAR_SEARCH_STEPS_MAX:
                 at = np.searchsorted(self._places[:-1], block)
             else:
                 at = self._first[block >> (HASH_BITS - TABLE_BITS)]

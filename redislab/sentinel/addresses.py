@@ -15,10 +15,10 @@ from functools import lru_cache
 from redislab.sentinel.model import Address, SentinelState
 
 PORT_MAX = 65535
-_NUMBERS = re.compile(r"[0-9a-fA-FxX.]+")
+_NUMERIC_HOST = re.compile(r"[0-9a-fA-FxX.]+")
 # A label has at most 63 characters, and resolvers accept at most 253 in total.
-_LABEL = r"[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?"
-_HOST_NAME = re.compile(rf"(?=.{{1,253}}$){_LABEL}(?:\.{_LABEL})*\.?")
+_DNS_LABEL = r"[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?"
+_HOST_NAME = re.compile(rf"(?=.{{1,253}}$){_DNS_LABEL}(?:\.{_DNS_LABEL})*\.?")
 
 
 @lru_cache(maxsize=4096)
@@ -30,7 +30,7 @@ def normalize_ip(host: str) -> str:
     try:
         if ":" in host:
             return socket.inet_ntop(socket.AF_INET6, socket.inet_pton(socket.AF_INET6, host))
-        return socket.inet_ntoa(socket.inet_aton(host)) if _NUMBERS.fullmatch(host) else ""
+        return socket.inet_ntoa(socket.inet_aton(host)) if _NUMERIC_HOST.fullmatch(host) else ""
     except (OSError, ValueError):
         return ""
 

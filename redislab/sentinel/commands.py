@@ -249,8 +249,8 @@ def help_(c: Client, args: list[bytes]) -> Reply:
 def monitor(c: Client, args: list[bytes]) -> Reply:
     """SENTINEL MONITOR name ip port quorum."""
     node = node_of(c)
-    quorum = _number(args[5], "ERR Invalid quorum")
-    port = _number(args[4], "ERR Invalid port")
+    quorum = _parse_integer(args[5], "ERR Invalid quorum")
+    port = _parse_integer(args[4], "ERR Invalid port")
     if quorum <= 0:
         raise CommandError("ERR Quorum must be 1 or greater.")
     address = Address(to_text(args[3]), port)
@@ -266,7 +266,7 @@ def monitor(c: Client, args: list[bytes]) -> Reply:
     return reply_after_save(is_saved)
 
 
-def _number(word: bytes, message: str) -> int:
+def _parse_integer(word: bytes, message: str) -> int:
     try:
         return integer_argument(word)
     except CommandError:

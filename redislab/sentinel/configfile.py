@@ -28,11 +28,11 @@ from redislab.server.configuration.file import ConfigError, SentinelLine, fatal
 from redislab.server.configuration.value_types import ConfigValueError, to_text
 from redislab.wire.cnumbers import atoi, strtoull
 
-PORT = 26379
+DEFAULT_PORT = 26379
 ID_LENGTH = 40
-_NO_FILE = "Sentinel needs config file on disk to save state. Exiting..."
-_UNKNOWN = "Unrecognized sentinel configuration statement."
-_NO_MASTER = "No such master with specified name."
+_NO_CONFIG_FILE_ERROR = "Sentinel needs config file on disk to save state. Exiting..."
+_UNKNOWN_STATEMENT_ERROR = "Unrecognized sentinel configuration statement."
+_NO_SUCH_MASTER_ERROR = "No such master with specified name."
 NOTIFICATION_SCRIPT_ERROR = "Notification script seems non existing or non executable"
 RECONFIG_SCRIPT_ERROR = "Client reconfiguration script seems non existing or non executable"
 
@@ -78,7 +78,7 @@ class SentinelConfig(Config):
 
     def __init__(self, *, directory: str = "") -> None:
         super().__init__(directory=directory)
-        self.port = PORT
+        self.port = DEFAULT_PORT
         self.protected_mode = False
         self.sentinel_lines: list[SentinelLine] = []
         self.programs: Collection[str] = ()
@@ -96,7 +96,7 @@ class SentinelConfig(Config):
         config = super().from_args(argv, stdin=stdin, directory=directory)
         config.initial_state(0)
         if not config.file:
-            raise ConfigError(1, log=_NO_FILE)
+            raise ConfigError(1, log=_NO_CONFIG_FILE_ERROR)
         if not os.access(config.file, os.W_OK):
             reason = os.strerror(_write_error(config.file))
             message = f"Sentinel config file {config.file} is not writable: {reason}. Exiting..."
@@ -177,14 +177,14 @@ class _StateBuilder:
         name = name.lower()
         known = _OPTIONS.get(name)
         if known is None or len(values) not in known[1]:
-            raise ConfigValueError(_UNKNOWN)
+            raise ConfigValueError(_UNKNOWN_STATEMENT_ERROR)
         known[0](self, values)
 
     def master(self, name: str) -> Master:
         """Return the master with this name; raise RefusedError if there is none."""
         master = self.state.masters.get(name)
         if master is None:
-            raise ConfigValueError(_NO_MASTER)
+            raise ConfigValueError(_NO_SUCH_MASTER_ERROR)
         return master
 
     def address(self, host: str, port: str) -> Address:
@@ -241,15 +241,15 @@ def _monitor(builder: _StateBuilder, values: list[str]) -> None:
 
 def _down_after(builder: _StateBuilder, values: list[str]) -> None:
     master = builder.master(values[0])
-    master.down_after = _positive(values[1])
+    master.down_after = _parse_positive_ms(values[1])
     propagate_down_after(master)
 
 
 def _failover_timeout(builder: _StateBuilder, values: list[str]) -> None:
-    builder.master(values[0]).failover_timeout = _positive(values[1])
+    builder.master(values[0]).failover_timeout = _parse_positive_ms(values[1])
 
 
-def _positive(word: str) -> int:
+def _parse_positive_ms(word: str) -> int:
     milliseconds = to_int(word)
     if milliseconds <= 0:
         raise ConfigValueError("negative or zero time parameter.")

@@ -56,7 +56,7 @@ def rewritten(config: Config, users: Iterable[bytes], state: SentinelState, old:
     put_settings(draft, config, users, without={"save"})
     for name, value, needed in lines(state):
         draft.put(f"sentinel {name}", [(to_bytes(value), needed)])
-    for name in (*_MASTER_OPTIONS, *_OPTIONAL):
+    for name in (*_MASTER_OPTIONS, *_OPTIONAL_GLOBAL_OPTIONS):
         draft.put(f"sentinel {name}", [])
     return draft.content()
 
@@ -86,7 +86,7 @@ def _yes_no(value: bool) -> str:
     return "yes" if value else "no"
 
 
-_OPTIONAL = ("announce-ip", "announce-port", "sentinel-user", "sentinel-pass")
+_OPTIONAL_GLOBAL_OPTIONS = ("announce-ip", "announce-port", "sentinel-user", "sentinel-pass")
 
 
 def _optional(state: SentinelState) -> Iterator[tuple[str, str]]:

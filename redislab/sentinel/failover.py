@@ -283,16 +283,16 @@ def _send_replicaof_noone(watch: Watch, master: Master, now: int) -> Outcome | N
     chosen = master.promoted
     assert chosen is not None
     if chosen.link.is_disconnected:
-        return _timeout(master, now)
+        return _timeout_outcome(master, now)
     return Outcome.SENT if send_replicaof(watch, chosen, None) else None
 
 
 def _wait_promotion(watch: Watch, master: Master, now: int) -> Outcome | None:
     """Check only for the timeout; `on_promoted` advances the state when INFO arrives."""
-    return _timeout(master, now)
+    return _timeout_outcome(master, now)
 
 
-def _timeout(master: Master, now: int) -> Outcome | None:
+def _timeout_outcome(master: Master, now: int) -> Outcome | None:
     return Outcome.TIMEOUT if now - master.state_since > master.failover_timeout else None
 
 

@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
 # IDs are usually hexadecimal, but `sentinel myid` accepts other characters.
-_ID = re.compile(r"[!-~]{40}")
-_NUMBER = re.compile(r"[0-9]{1,19}")
+_RUN_ID_PATTERN = re.compile(r"[!-~]{40}")
+_DECIMAL_PATTERN = re.compile(r"[0-9]{1,19}")
 _MAX_LOGGED_CHARS = 200  # of a malformed hello
 
 
@@ -64,7 +64,10 @@ def parse(state: SentinelState, text: str) -> Hello | None:
         return None
     host, port, run_id, epoch, name, master_host, master_port, config_epoch = words
     numbers = (port, epoch, master_port, config_epoch)
-    if not all(map(_NUMBER.fullmatch, numbers)) or _ID.fullmatch(run_id) is None:
+    if (
+        not all(map(_DECIMAL_PATTERN.fullmatch, numbers))
+        or _RUN_ID_PATTERN.fullmatch(run_id) is None
+    ):
         return None
     hello = Hello(
         Address(host, int(port)),

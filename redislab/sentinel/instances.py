@@ -215,12 +215,12 @@ def switch_master(watch: Watch, master: Master, address: Address) -> None:
 
 def current_address(master: Master) -> Address:
     """Return the master's address, or the promoted replica's once its promotion is confirmed."""
-    if master.promoted is not None and master.state in _PROMOTED:
+    if master.promoted is not None and master.state in _STATES_AFTER_PROMOTION:
         return master.promoted.address
     return master.address
 
 
-_PROMOTED = frozenset({FailoverState.RECONF_REPLICAS, FailoverState.UPDATE_CONFIG})
+_STATES_AFTER_PROMOTION = frozenset({FailoverState.RECONF_REPLICAS, FailoverState.UPDATE_CONFIG})
 
 
 def _forget_all(watch: Watch, master: Master, *, keep_peers: bool) -> None:

@@ -274,7 +274,7 @@ class Connection(asyncio.Protocol):
             reason = os.strerror(failure.errno) if failure.errno else str(failure)
             if not self._is_closed:
                 events.emit_for(watch, events.DEBUG, kind, self.instance, f" #{reason}")
-            self._end()
+            self._mark_closed()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Send the data that was queued while connecting."""
@@ -286,7 +286,7 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Unregister the connection, whatever the cause of the disconnect."""
-        self._end()
+        self._mark_closed()
 
     def queue(self, data: bytes) -> None:
         """Queue bytes for the next `flush`."""
@@ -316,7 +316,7 @@ class Connection(asyncio.Protocol):
         else:
             self.transport.abort()
 
-    def _end(self) -> None:
+    def _mark_closed(self) -> None:
         if not self._is_closed:
             self._is_closed = True
             self.links.unregister(self)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from redislab.server.environment import ChildProcess
 
 _POLL_S = 0.1
-_CANNOT_EXECUTE = 2
+_EXEC_FAILED_EXIT_CODE = 2
 _FORK_ERRNOS = frozenset({errno.EAGAIN, errno.ENOMEM})
 
 # Called with the process ID, exit code and signal.
@@ -49,7 +49,7 @@ class Programs:
         except OSError as failure:
             if failure.errno in _FORK_ERRNOS:
                 raise
-            node.call_later(0, lambda: ended(0, _CANNOT_EXECUTE, 0))
+            node.call_later(0, lambda: ended(0, _EXEC_FAILED_EXIT_CODE, 0))
             return 0
         if not self._running:
             node.call_later(_POLL_S, self._poll)

@@ -96,10 +96,12 @@ def instance(state: SentinelState, found: Instance, now: int, resp: int) -> byte
         now: The Unix time in milliseconds.
         resp: The protocol version of the reply, 2 or 3.
     """
-    return map_([bulk(part) for field in _fields(state, found, now) for part in _pair(field)], resp)
+    return map_(
+        [bulk(part) for field in _fields(state, found, now) for part in _encode_field(field)], resp
+    )
 
 
-def _pair(field: tuple[str, object]) -> tuple[bytes, bytes]:
+def _encode_field(field: tuple[str, object]) -> tuple[bytes, bytes]:
     name, value = field
     return name.encode(), str(value).encode("utf-8", "surrogateescape")
 

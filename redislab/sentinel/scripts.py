@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 QUEUE_MAX = 256
 RUNNING_MAX = 16
-TRIES_MAX = 10
+ATTEMPTS_MAX = 10
 _RETRY_EXIT_CODE = 1
 # Reported in the event instead of a signal number when the process could not be created.
 _FORK_FAILED_SIGNAL = 99
@@ -107,7 +107,7 @@ class Scripts:
         job.is_killed = False
 
         def ended(process_id: int, exit_code: int, signal: int) -> None:
-            self._ended(job, process_id, exit_code, signal)
+            self._on_script_exit(job, process_id, exit_code, signal)
 
         try:
             process_id = self.watch.host.run_script(job.arguments, ended)
@@ -123,14 +123,14 @@ class Scripts:
         self.running += 1
         events.emit(self.watch, events.DEBUG, "+script-child", str(process_id))
 
-    def _ended(self, job: Job, process_id: int, exit_code: int, signal: int) -> None:
+    def _on_script_exit(self, job: Job, process_id: int, exit_code: int, signal: int) -> None:
         if not self.watch.is_running:
             return
         words = f"{process_id} {exit_code} {signal}"
         events.emit(self.watch, events.DEBUG, "-script-child", words)
         self.running -= 1
         job.is_running, job.process_id = False, 0
-        if (signal or exit_code == _RETRY_EXIT_CODE) and job.tries < TRIES_MAX:
+        if (signal or exit_code == _RETRY_EXIT_CODE) and job.tries < ATTEMPTS_MAX:
             self._try_again(job)
             return
         if signal or exit_code:

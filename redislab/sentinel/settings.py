@@ -42,11 +42,11 @@ __all__ = [
     "to_text",
 ]
 
-_DENIED = (
+_SCRIPT_RECONFIG_DENIED_ERROR = (
     "ERR Reconfiguration of scripts path is denied for security reasons. Check the "
     "deny-scripts-reconfig configuration directive in your Sentinel configuration"
 )
-_CONFIG_FORMS = "ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported."
+_CONFIG_USAGE_ERROR = "ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported."
 
 
 class BadValueError(Exception):
@@ -156,16 +156,16 @@ def _set_reboot_down_after(node: SentinelNode, master: Master, values: list[byte
 
 
 def _set_notification_script(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.notification_script = _script(node, values[0], NOTIFICATION_SCRIPT_ERROR)
+    master.notification_script = _parse_script_path(node, values[0], NOTIFICATION_SCRIPT_ERROR)
 
 
 def _set_reconfig_script(node: SentinelNode, master: Master, values: list[bytes]) -> None:
-    master.client_reconfig_script = _script(node, values[0], RECONFIG_SCRIPT_ERROR)
+    master.client_reconfig_script = _parse_script_path(node, values[0], RECONFIG_SCRIPT_ERROR)
 
 
-def _script(node: SentinelNode, word: bytes, refusal: str) -> str:
+def _parse_script_path(node: SentinelNode, word: bytes, refusal: str) -> str:
     if node.state.deny_scripts_reconfig:
-        raise CommandError(_DENIED)
+        raise CommandError(_SCRIPT_RECONFIG_DENIED_ERROR)
     path = to_text(word)
     if path and not can_run(node.config, path):
         raise CommandError(f"ERR {refusal}")
@@ -235,7 +235,7 @@ def config(c: Client, args: list[bytes]) -> Reply:
         )
     if form == (b"set", 5):
         return _config_set(node, args[3], args[4])
-    raise CommandError(_CONFIG_FORMS)
+    raise CommandError(_CONFIG_USAGE_ERROR)
 
 
 def _settings(state: SentinelState) -> dict[str, str]:
@@ -261,7 +261,7 @@ def _config_set(node: SentinelNode, name: bytes, value: bytes) -> bytes:
             case b"announce-ip":
                 state.announce_ip = text
             case b"announce-port":
-                state.announce_port = _port(value)
+                state.announce_port = _parse_port(value)
             case b"sentinel-user":
                 state.auth_user = text
             case b"sentinel-pass":
@@ -288,7 +288,7 @@ def _parse_yes_no(word: bytes) -> bool:
     return value
 
 
-def _port(word: bytes) -> int:
+def _parse_port(word: bytes) -> int:
     port = _parse_at_least(word, 0)
     if port > 65535:
         raise BadValueError(error_arg(word))
@@ -297,14 +297,14 @@ def _port(word: bytes) -> int:
 
 # -- SENTINEL DEBUG ------------------------------------------------------------------------------
 
-_TIMING = tuple(field.name.replace("_", "-") for field in fields(Timing))
+_TIMING_PARAMETERS = tuple(field.name.replace("_", "-") for field in fields(Timing))
 
 
 def debug(c: Client, args: list[bytes]) -> Reply:
     """SENTINEL DEBUG [name milliseconds ...]."""
     timing = cast("SentinelNode", c.node).state.timing
     if len(args) == 2:
-        values = {name: getattr(timing, name.replace("-", "_")) for name in _TIMING}
+        values = {name: getattr(timing, name.replace("-", "_")) for name in _TIMING_PARAMETERS}
         return map_(
             [
                 bulk(part)
@@ -315,7 +315,7 @@ def debug(c: Client, args: list[bytes]) -> Reply:
         )
     for at in range(2, len(args), 2):
         name = to_text(args[at])
-        if name.lower() not in _TIMING or at + 1 == len(args):
+        if name.lower() not in _TIMING_PARAMETERS or at + 1 == len(args):
             message = (
                 f"ERR Unknown option or number of arguments "
                 f"for SENTINEL DEBUG '{error_arg(args[at])}'"

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 # The highest epoch that another Sentinel can still parse and increment.
 EPOCH_MAX = 2**63 - 2
 NO_CANDIDATE = "*"
-_CANDIDATE = re.compile(r"[!-~]{1,40}")
+_CANDIDATE_ID_PATTERN = re.compile(r"[!-~]{1,40}")
 
 
 class MasterDownReply(NamedTuple):
@@ -68,7 +68,7 @@ def winner(counted: dict[str, int], voters: int, quorum: int) -> str:
 
 def is_valid_vote(candidate: str, epoch: int) -> bool:
     """Return whether a candidate ID and an epoch are well formed."""
-    return 0 <= epoch <= EPOCH_MAX and _CANDIDATE.fullmatch(candidate) is not None
+    return 0 <= epoch <= EPOCH_MAX and _CANDIDATE_ID_PATTERN.fullmatch(candidate) is not None
 
 
 def vote(watch: Watch, master: Master, epoch: int, candidate: str) -> tuple[str, int]:

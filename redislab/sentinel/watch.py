@@ -19,7 +19,7 @@ from redislab.sentinel.model import SentinelState
 from redislab.sentinel.scripts import Scripts
 from redislab.server.timers import call_later
 
-_FIRST_RUN_SECONDS = 0.001
+_FIRST_TIMER_DELAY_S = 0.001
 _CRASH_EXIT_CODE = 99
 # The number of recent warnings to remember for rate limiting.
 _MAX_RECENT_WARNINGS = 100
@@ -60,15 +60,15 @@ class Watch:
             self.host.flush_config()
         self.host.log.warning(f"Sentinel ID is {state.my_id}")
         if self.ensure_resolved(
-            tuple(each.address.host for each in state.masters.values()), self._begin
+            tuple(each.address.host for each in state.masters.values()), self._start_monitoring
         ):
-            self._begin()
+            self._start_monitoring()
 
-    def _begin(self) -> None:
+    def _start_monitoring(self) -> None:
         for master in self.state.masters.values():
             events.emit_for(self, events.WARNING, "+monitor", master, f" quorum {master.quorum}")
         self.state.previous_time = self.host.now_ms()
-        self._timer = call_later(self.host.loop, _FIRST_RUN_SECONDS, self._run)
+        self._timer = call_later(self.host.loop, _FIRST_TIMER_DELAY_S, self._run)
 
     def stop(self) -> None:
         """Close all connections and cancel all timers immediately."""

@@ -93,7 +93,7 @@ def command_list(c: Client, args: list[bytes]) -> bytes:
 @command("command|getkeys")
 def command_getkeys(c: Client, args: list[bytes]) -> bytes:
     """COMMAND GETKEYS command [arg ...]: return the keys of a command without running it."""
-    return bulks([args[2 + at] for at, _ in _keys(c, args[2:])])
+    return bulks([args[2 + at] for at, _ in _find_request_keys(c, args[2:])])
 
 
 @command("command|getkeysandflags")
@@ -102,7 +102,7 @@ def command_getkeysandflags(c: Client, args: list[bytes]) -> bytes:
     return array(
         [
             array([bulk(args[2 + at]), _simple_string_set(flags, c.resp)])
-            for at, flags in _keys(c, args[2:])
+            for at, flags in _find_request_keys(c, args[2:])
         ]
     )
 
@@ -126,7 +126,7 @@ def _lookup(c: Client, name: bytes) -> Command | None:
     return entry.subcommands.get(subcommand) if entry and bar else entry
 
 
-def _keys(c: Client, argv: list[bytes]) -> list[tuple[int, tuple[str, ...]]]:
+def _find_request_keys(c: Client, argv: list[bytes]) -> list[tuple[int, tuple[str, ...]]]:
     entry = c.node.commands.get(argv[0].lower())
     if entry is not None and entry.subcommands and len(argv) > 1:
         entry = entry.subcommands.get(argv[1].lower())
@@ -142,7 +142,7 @@ def _keys(c: Client, argv: list[bytes]) -> list[tuple[int, tuple[str, ...]]]:
     return found
 
 
-def _text(value: str) -> bytes:
+def _text_reply(value: str) -> bytes:
     return bulk(value.encode())
 
 
@@ -156,7 +156,7 @@ def _info(entry: Command, resp: int) -> bytes:
     docs = details(command_spec)
     children = [_info(child, resp) for child in entry.subcommands.values()]
     specs = [
-        _key_spec(spec, docs.notes.get(index), resp)
+        _key_spec_reply(spec, docs.notes.get(index), resp)
         for index, spec in enumerate(command_spec.key_specs)
     ]
     return array(
@@ -168,19 +168,19 @@ def _info(entry: Command, resp: int) -> bytes:
             integer(command_spec.last_key),
             integer(command_spec.step),
             _simple_string_set(command_spec.categories, resp),
-            set_([_text(tip) for tip in docs.tips], resp),
+            set_([_text_reply(tip) for tip in docs.tips], resp),
             set_(specs, resp),
             array(children) if children else set_([], resp),
         ]
     )
 
 
-def _key_spec(spec: KeySpec, note: str | None, resp: int) -> bytes:
+def _key_spec_reply(spec: KeySpec, note: str | None, resp: int) -> bytes:
     begin: dict[str, bytes] = {}
     if spec.begin == "index":
         begin["index"] = integer(spec.index)
     elif spec.begin == "keyword":
-        begin["keyword"] = _text(spec.keyword)
+        begin["keyword"] = _text_reply(spec.keyword)
         begin["startfrom"] = integer(spec.start_from)
     find: dict[str, bytes] = {}
     if spec.find == "range":
@@ -191,15 +191,21 @@ def _key_spec(spec: KeySpec, note: str | None, resp: int) -> bytes:
         find["keynumidx"] = integer(0)
         find["firstkey"] = integer(1)
         find["keystep"] = integer(spec.step)
-    fields: dict[str, bytes] = {} if note is None else {"notes": _text(note)}
+    fields: dict[str, bytes] = {} if note is None else {"notes": _text_reply(note)}
     fields["flags"] = _simple_string_set(spec.flags, resp)
-    fields["begin_search"] = _map({"type": _text(spec.begin), "spec": _map(begin, resp)}, resp)
-    fields["find_keys"] = _map({"type": _text(spec.find), "spec": _map(find, resp)}, resp)
-    return _map(fields, resp)
+    fields["begin_search"] = _map_reply(
+        {"type": _text_reply(spec.begin), "spec": _map_reply(begin, resp)}, resp
+    )
+    fields["find_keys"] = _map_reply(
+        {"type": _text_reply(spec.find), "spec": _map_reply(find, resp)}, resp
+    )
+    return _map_reply(fields, resp)
 
 
-def _map(fields: dict[str, bytes], resp: int) -> bytes:
-    return map_([part for name, value in fields.items() for part in (_text(name), value)], resp)
+def _map_reply(fields: dict[str, bytes], resp: int) -> bytes:
+    return map_(
+        [part for name, value in fields.items() for part in (_text_reply(name), value)], resp
+    )
 
 
 def _named_docs(entry: Command, resp: int) -> tuple[bytes, bytes]:
@@ -211,46 +217,48 @@ def _docs(entry: Command, resp: int) -> bytes:
     spec = entry.spec
     docs = details(spec)
     fields = {
-        "summary": _text(docs.summary),
-        "since": _text(docs.since),
-        "group": _text(spec.group),
+        "summary": _text_reply(docs.summary),
+        "since": _text_reply(docs.since),
+        "group": _text_reply(spec.group),
     }
     if docs.complexity is not None:
-        fields["complexity"] = _text(docs.complexity)
+        fields["complexity"] = _text_reply(docs.complexity)
     if docs.deprecated_since or docs.system:
         flags = (("deprecated",) if docs.deprecated_since else ()) + (
             ("syscmd",) if docs.system else ()
         )
         fields["doc_flags"] = _simple_string_set(flags, resp)
     if docs.deprecated_since is not None:
-        fields["deprecated_since"] = _text(docs.deprecated_since)
+        fields["deprecated_since"] = _text_reply(docs.deprecated_since)
     if docs.replaced_by is not None:
-        fields["replaced_by"] = _text(docs.replaced_by)
+        fields["replaced_by"] = _text_reply(docs.replaced_by)
     if docs.history:
-        changes = [array([_text(version), _text(change)]) for version, change in docs.history]
+        changes = [
+            array([_text_reply(version), _text_reply(change)]) for version, change in docs.history
+        ]
         fields["history"] = set_(changes, resp)
     if docs.grammar:
-        fields["arguments"] = _arguments(spec, resp)
+        fields["arguments"] = _arguments_reply(spec, resp)
     if entry.subcommands:
         children = entry.subcommands.values()
         fields["subcommands"] = map_([p for e in children for p in _named_docs(e, resp)], resp)
-    return _map(fields, resp)
+    return _map_reply(fields, resp)
 
 
-def _arguments(spec: CommandSpec, resp: int) -> bytes:
-    return array([_argument(argument, resp) for argument in arguments(spec)])
+def _arguments_reply(spec: CommandSpec, resp: int) -> bytes:
+    return array([_argument_reply(argument, resp) for argument in arguments(spec)])
 
 
-def _argument(argument: Argument, resp: int) -> bytes:
-    fields = {"name": _text(argument.name), "type": _text(argument.type)}
+def _argument_reply(argument: Argument, resp: int) -> bytes:
+    fields = {"name": _text_reply(argument.name), "type": _text_reply(argument.type)}
     if argument.key_spec_index is not None:
         fields["key_spec_index"] = integer(argument.key_spec_index)
     for name in ("token", "since", "deprecated_since"):
         value = getattr(argument, name)
         if value is not None:
-            fields[name] = _text(value)
+            fields[name] = _text_reply(value)
     if argument.flags:
         fields["flags"] = _simple_string_set(argument.flags, resp)
     if argument.type in {"oneof", "block"}:
-        fields["arguments"] = array([_argument(inner, resp) for inner in argument.arguments])
-    return _map(fields, resp)
+        fields["arguments"] = array([_argument_reply(inner, resp) for inner in argument.arguments])
+    return _map_reply(fields, resp)

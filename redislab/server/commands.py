@@ -165,7 +165,7 @@ def _container(c: object, args: list[bytes]) -> bytes:
 
 
 # Modules that register commands on import; data commands are listed in redislab.engine.
-FAMILIES = (
+COMMAND_MODULES = (
     "clients.connection",
     "commandinfo",
     "clients.commands",
@@ -193,7 +193,7 @@ FAMILIES = (
 def load_commands() -> None:
     """Register the handlers of all commands."""
     load_data_commands()
-    for family in FAMILIES:
+    for family in COMMAND_MODULES:
         import_module(f"redislab.server.{family}")
 
 
@@ -243,8 +243,8 @@ _DATA_GROUPS = frozenset(
         "generic",
     }
 )
-_MAY_WAIT = frozenset({"wait", "migrate"})
-_SIMPLE = frozenset({"ping", "echo"})
+_WAITING_COMMANDS = frozenset({"wait", "migrate"})
+_KEYLESS_FAST_COMMANDS = frozenset({"ping", "echo"})
 
 
 def quick_commands(commands: dict[bytes, Command]) -> dict[bytes, Command]:
@@ -256,12 +256,12 @@ def quick_commands(commands: dict[bytes, Command]) -> dict[bytes, Command]:
     quick = {
         name: entry
         for name, entry in commands.items()
-        if entry.name in _SIMPLE
+        if entry.name in _KEYLESS_FAST_COMMANDS
         or (
             entry.spec.group in _DATA_GROUPS
             and not entry.subcommands
             and entry.flags.isdisjoint({"blocking", "admin", "no_multi"})
-            and entry.name not in _MAY_WAIT
+            and entry.name not in _WAITING_COMMANDS
         )
     }
     return quick | {name.upper(): entry for name, entry in quick.items()}

@@ -20,7 +20,7 @@ _SAMPLE_INTERVAL_S = 0.1
 _CLIENT_CHECK_INTERVAL_S = 1.0
 # Maximum keys examined per cycle. Redis limits the time instead, to a quarter of the period; a
 # count keeps simulations deterministic.
-_EXPIRE_KEYS = 2000
+_EXPIRE_KEYS_PER_CYCLE = 2000
 
 
 class Cron:
@@ -60,7 +60,7 @@ class Cron:
         now = node.loop_time()
         stalled = node.pause_mode() or node.scripts.slow.client is not None
         if self.active_expire and not stalled:
-            self._expire()
+            self._run_expire_cycle()
         if now - self._last_sample >= _SAMPLE_INTERVAL_S - 1e-9:
             self._last_sample = now
             if node.stats.activity != self._aggregated_activity:
@@ -75,10 +75,10 @@ class Cron:
         for task in self.tasks:
             task()
 
-    def _expire(self) -> None:
+    def _run_expire_cycle(self) -> None:
         node = self.node
         started = node.clock()
-        budget = _EXPIRE_KEYS * node.config.active_expire_effort
+        budget = _EXPIRE_KEYS_PER_CYCLE * node.config.active_expire_effort
         if node.engine.expires_by_itself:
             active_expire(node.engine, budget)
         elif node.engine.replica_expiring_keys:

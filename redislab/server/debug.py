@@ -72,7 +72,7 @@ def debug(c: Client, args: list[bytes]) -> Reply:
     return handler(c, args)
 
 
-def _sleep(c: Client, args: list[bytes]) -> Reply:
+def _debug_sleep(c: Client, args: list[bytes]) -> Reply:
     try:
         seconds = parse_float(args[2])
     except CommandError:
@@ -86,12 +86,12 @@ def _set_active_expire(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def _replicate(c: Client, args: list[bytes]) -> Reply:
+def _debug_replicate(c: Client, args: list[bytes]) -> Reply:
     c.node.replication.masterside.replicate(args[2:])
     return OK
 
 
-def _object(c: Client, args: list[bytes]) -> Reply:
+def _debug_object(c: Client, args: list[bytes]) -> Reply:
     value = c.db.values.get(args[2])
     if value is None:
         raise CommandError(NO_SUCH_KEY)
@@ -105,7 +105,7 @@ def _object(c: Client, args: list[bytes]) -> Reply:
     return simple(text.encode())
 
 
-def _populate(c: Client, args: list[bytes]) -> Reply:
+def _debug_populate(c: Client, args: list[bytes]) -> Reply:
     count = integer_argument(args[2])
     prefix = args[3] if len(args) > 3 else b"key"
     size = integer_argument(args[4]) if len(args) > 4 else 0
@@ -121,26 +121,26 @@ def _populate(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def _log(c: Client, args: list[bytes]) -> Reply:
+def _debug_log(c: Client, args: list[bytes]) -> Reply:
     c.node.log.warning(f"DEBUG LOG: {args[2].decode('utf-8', 'replace')}")
     return OK
 
 
-def _error(c: Client, args: list[bytes]) -> Reply:
+def _debug_error(c: Client, args: list[bytes]) -> Reply:
     message = args[2].decode("utf-8", "surrogateescape")
     c.node.count_error(message)
     return error(message)
 
 
-def _digest(c: Client, args: list[bytes]) -> Reply:
+def _debug_digest(c: Client, args: list[bytes]) -> Reply:
     return simple(dataset_digest(c.engine).hex().encode())
 
 
-def _digest_value(c: Client, args: list[bytes]) -> Reply:
+def _debug_digest_value(c: Client, args: list[bytes]) -> Reply:
     return array([simple(value_digest(c.db, key).hex().encode()) for key in args[2:]])
 
 
-def _change_id(c: Client, args: list[bytes]) -> Reply:
+def _debug_change_repl_id(c: Client, args: list[bytes]) -> Reply:
     c.node.log.notice("Changing replication IDs after receiving change-repl-id")
     c.node.replication.history.begin_new(c.node.random)
     return OK
@@ -171,13 +171,13 @@ def _noop(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def _drop_messages(c: Client, args: list[bytes]) -> Reply:
+def _debug_drop_cluster_packets(c: Client, args: list[bytes]) -> Reply:
     """Only validate the argument; a cluster node installs the real packet filter handler."""
     parse_int(args[2])
     return OK
 
 
-def _cut_link(c: Client, args: list[bytes]) -> Reply:
+def _debug_clusterlink(c: Client, args: list[bytes]) -> Reply:
     if args[2].lower() != b"kill":
         raise subcommand_syntax_error(args)
     raise CommandError("ERR Debug option only available for cluster mode enabled setup!")
@@ -187,7 +187,7 @@ def _help(c: Client, args: list[bytes]) -> Reply:
     return help_reply("DEBUG", _HELP)
 
 
-def _protocol(c: Client, args: list[bytes]) -> Reply:
+def _debug_protocol(c: Client, args: list[bytes]) -> Reply:
     values: dict[bytes, Callable[[], bytes]] = {
         b"string": lambda: bulk(b"Hello World"),
         b"integer": lambda: integer(12345),
@@ -236,30 +236,30 @@ def _example_bignum(resp: int) -> bytes:
     return b"(%b\r\n" % digits if resp == 3 else bulk(digits)
 
 
-_UNLIMITED = 1 << 20
+_UNLIMITED_ARITY = 1 << 20
 # Subcommand -> (minimum arity, maximum arity, handler).
 _SUBCOMMANDS: dict[bytes, tuple[int, int, Callable[[Client, list[bytes]], Reply]]] = {
-    b"sleep": (3, 3, _sleep),
+    b"sleep": (3, 3, _debug_sleep),
     b"set-active-expire": (3, 3, _set_active_expire),
-    b"object": (3, 4, _object),
-    b"reload": (2, _UNLIMITED, debug_reload),
+    b"object": (3, 4, _debug_object),
+    b"reload": (2, _UNLIMITED_ARITY, debug_reload),
     b"loadaof": (2, 2, debug_loadaof),
     b"aof-flush-sleep": (3, 3, debug_flush_sleep),
-    b"populate": (3, 5, _populate),
-    b"log": (3, 3, _log),
-    b"error": (3, 3, _error),
-    b"digest": (2, 2, _digest),
-    b"digest-value": (2, _UNLIMITED, _digest_value),
-    b"replicate": (3, _UNLIMITED, _replicate),
-    b"change-repl-id": (2, 2, _change_id),
-    b"protocol": (3, 3, _protocol),
+    b"populate": (3, 5, _debug_populate),
+    b"log": (3, 3, _debug_log),
+    b"error": (3, 3, _debug_error),
+    b"digest": (2, 2, _debug_digest),
+    b"digest-value": (2, _UNLIMITED_ARITY, _debug_digest_value),
+    b"replicate": (3, _UNLIMITED_ARITY, _debug_replicate),
+    b"change-repl-id": (2, 2, _debug_change_repl_id),
+    b"protocol": (3, 3, _debug_protocol),
     b"quicklist-packed-threshold": (3, 3, _noop),
     b"pause-cron": (3, 3, _pause_cron),
     b"config-rewrite-force-all": (2, 2, _config_rewrite),
     b"set-disable-deny-scripts": (3, 3, _disable_deny_scripts),
     b"replybuffer": (3, 4, _noop),
     b"stringmatch-len": (4, 4, _noop),
-    b"drop-cluster-packet-filter": (3, 3, _drop_messages),
-    b"clusterlink": (5, 5, _cut_link),
+    b"drop-cluster-packet-filter": (3, 3, _debug_drop_cluster_packets),
+    b"clusterlink": (5, 5, _debug_clusterlink),
     b"help": (2, 2, _help),
 }

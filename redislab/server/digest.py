@@ -14,29 +14,29 @@ from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
 from redislab.wire.resp import format_double
 
-_EMPTY = bytes(20)
+_ZERO_DIGEST = bytes(20)
 _STRING, _LIST, _SET, _SORTED_SET, _HASH, _STREAM = 0, 1, 2, 3, 4, 6
 
 
 def dataset_digest(engine: Engine) -> bytes:
     """Return the 20-byte digest of all databases; all zeros if they are empty."""
-    final = _EMPTY
+    final = _ZERO_DIGEST
     for db in engine.databases:
         if not len(db):
             continue
         final = _mix(final, db.index.to_bytes(4, "big"))
         for key, value in db.values.items():
-            final = _xor(final, _value(db, key, value, _mix(_EMPTY, key)))
+            final = _xor(final, _mix_value(db, key, value, _mix(_ZERO_DIGEST, key)))
     return final
 
 
 def value_digest(db: Keyspace, key: bytes) -> bytes:
     """Return the digest of a key's value; all zeros if the key does not exist."""
     value = db.values.get(key)
-    return _EMPTY if value is None else _value(db, key, value, _EMPTY)
+    return _ZERO_DIGEST if value is None else _mix_value(db, key, value, _ZERO_DIGEST)
 
 
-def _value(db: Keyspace, key: bytes, value: Any, digest: bytes) -> bytes:
+def _mix_value(db: Keyspace, key: bytes, value: Any, digest: bytes) -> bytes:
     kind = type(value)
     if kind is bytes or kind is bytearray:
         digest = _mix(_mix_type(digest, _STRING), value)
@@ -51,11 +51,11 @@ def _value(db: Keyspace, key: bytes, value: Any, digest: bytes) -> bytes:
     elif kind is SortedSetValue:
         digest = _mix_type(digest, _SORTED_SET)
         for member, score in value.scores.items():
-            digest = _xor(digest, _mix(_mix(_EMPTY, member), format_double(score)))
+            digest = _xor(digest, _mix(_mix(_ZERO_DIGEST, member), format_double(score)))
     elif kind is HashValue:
         digest = _mix_type(digest, _HASH)
         for field, content in value.items():
-            digest = _xor(digest, _mix(_mix(_EMPTY, field), content))
+            digest = _xor(digest, _mix(_mix(_ZERO_DIGEST, field), content))
     else:
         digest = _mix_type(digest, _STREAM)
         for entry_id, fields in fake.entries(value):

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.commands import Command
 
-_ECHO_BYTES_MAX = 128  # of an unknown command and its arguments, as in Redis
+_QUOTED_BYTES_MAX = 128  # of an unknown command and its arguments, as in Redis
 # Tracking records the keys of the commands that these scripts call instead (see `scripting/`).
-_SCRIPTS = frozenset({"eval_ro", "evalsha_ro", "fcall_ro"})
-_NEVER_QUEUED = frozenset({"exec", "discard", "multi", "watch", "quit", "reset"})
-_CROSS_PROTOCOL = frozenset({b"post", b"host:"})
+_READ_ONLY_SCRIPT_COMMANDS = frozenset({"eval_ro", "evalsha_ro", "fcall_ro"})
+_NEVER_QUEUED_COMMANDS = frozenset({"exec", "discard", "multi", "watch", "quit", "reset"})
+_HTTP_COMMAND_WORDS = frozenset({b"post", b"host:"})
 
 
 def dispatch(client: Client, args: list[bytes]) -> Reply:
@@ -47,7 +47,7 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
     node = client.node
     if node.asleep:
         return node.postpone(client, args)
-    if args[0].lower() in _CROSS_PROTOCOL:
+    if args[0].lower() in _HTTP_COMMAND_WORDS:
         node.refuse_cross_protocol(client)
         return b""
     client.executing = None
@@ -59,7 +59,7 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
         return _reject(client, refused)
     if prechecks.is_postponed(client, entry, args):
         return node.postpone(client, args)
-    if client.multi is not None and entry.name not in _NEVER_QUEUED:
+    if client.multi is not None and entry.name not in _NEVER_QUEUED_COMMANDS:
         client.multi.append((entry, args))
         client.multi_bytes += sum(map(len, args))
         return apply_reply_mode(client, QUEUED)
@@ -86,7 +86,7 @@ def find(client: Client, args: list[bytes]) -> Command:
         chosen = entry.subcommands.get(args[1].lower())
         if chosen is None:
             subcommand, typed = (
-                error_arg(args[1][:_ECHO_BYTES_MAX]),
+                error_arg(args[1][:_QUOTED_BYTES_MAX]),
                 error_arg(args[0].upper()),
             )
             raise CommandError(f"ERR unknown subcommand '{subcommand}'. Try {typed} HELP.")
@@ -113,7 +113,11 @@ def execute(client: Client, entry: Command, args: list[bytes]) -> Reply:
         reply.spent_s = elapsed  # reported to the slow log once the client is served
     elif elapsed >= node.slow_seconds:
         node.record_slow_command(client, args, elapsed)
-    if client.tracker is not None and "readonly" in entry.flags and entry.name not in _SCRIPTS:
+    if (
+        client.tracker is not None
+        and "readonly" in entry.flags
+        and entry.name not in _READ_ONLY_SCRIPT_COMMANDS
+    ):
         node.tracking.remember(client, entry, args)
     if node.monitors:
         node.feed_monitors(client, entry, args)
@@ -163,9 +167,9 @@ def _clear_one_shot_flags(client: Client, entry: Command | None) -> None:
 def _unknown_command(args: list[bytes]) -> str:
     words = b""
     for argument in args[1:]:
-        if len(words) >= _ECHO_BYTES_MAX:
+        if len(words) >= _QUOTED_BYTES_MAX:
             break
-        piece = argument.partition(b"\0")[0][: _ECHO_BYTES_MAX - len(words)]
+        piece = argument.partition(b"\0")[0][: _QUOTED_BYTES_MAX - len(words)]
         words += b"'%b' " % piece
-    name = error_arg(args[0][:_ECHO_BYTES_MAX])
+    name = error_arg(args[0][:_QUOTED_BYTES_MAX])
     return f"ERR unknown command '{name}', with args beginning with: {error_arg(words)}"

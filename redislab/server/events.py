@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.engine.keyspace import REPLACED, Keyspace
+from redislab.engine.keyspace import REPLACED_EVENT, Keyspace
 
 if TYPE_CHECKING:
     from redislab.server.node import Node
@@ -26,14 +26,14 @@ _EVENTS_BY_CLASS = {
     "m": "keymiss",
     "n": "new",
 }
-_CLASSES = {
+_CLASS_BY_EVENT = {
     name.encode(): letter for letter, names in _EVENTS_BY_CLASS.items() for name in names.split()
 }
 
 
 def class_of(event: bytes) -> str:
     """Return the class letter for an event name."""
-    known = _CLASSES.get(event)
+    known = _CLASS_BY_EVENT.get(event)
     if known is not None:
         return known
     for start, letter in ((b"x", "t"), (b"h", "h"), (b"z", "z"), (b"geo", "z"), (b"pf", "$")):
@@ -80,7 +80,7 @@ class Events:
 
     def notify(self, db: Keyspace, event: bytes, key: bytes) -> None:
         """Publish an event if its class is enabled."""
-        if not event or event == REPLACED or class_of(event) not in self.classes:
+        if not event or event == REPLACED_EVENT or class_of(event) not in self.classes:
             return
         publish = self.node.pubsub.publish
         if self.by_key:

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 POOL_SIZE = 16
 _MIN_KEYS_PER_CYCLE = 16  # Redis checks its time limit every 16 keys
 
-_BYTES_PER_WORD = 128
-_BYTES_PER_BYTE = 3  # the data, the allocator's rounding, the replication backlog
+_GROWTH_PER_ARGUMENT = 128
+_GROWTH_PER_INPUT_BYTE = 3  # the data, the allocator's rounding, the replication backlog
 SMALL_REPLY_BYTES = 64  # reply bytes already included in `growth_bound`
 
 # Commands that may add a fixed amount beyond `growth_bound`: a new stream and its first node, a
@@ -43,18 +43,20 @@ _FIXED_GROWTH = {
 # Commands that extend a string to any length, with the position of its key.
 _STRING_GROWTH = {"setbit": 1, "setrange": 1, "bitfield": 1, "bitop": 2}
 # Commands whose result has to be measured.
-_MEASURED_NAMES = """
+_MEASURED_COMMANDS = """
     copy restore sort georadius georadiusbymember geosearchstore sdiffstore sinterstore sunionstore
     zdiffstore zinterstore zrangestore zunionstore
 """
-UNBOUNDED = frozenset({*_FIXED_GROWTH, *_STRING_GROWTH, *_MEASURED_NAMES.split()})
+UNBOUNDED_GROWTH_COMMANDS = frozenset(
+    {*_FIXED_GROWTH, *_STRING_GROWTH, *_MEASURED_COMMANDS.split()}
+)
 # The blocking commands and subcommands of these groups add a list node at most, beyond their size.
 _PREDICTABLE_GROUPS = frozenset({"list", "sorted_set", "stream"})
 
 
 def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
     """Return an upper bound on the memory that a command just added beyond `growth_bound`."""
-    if name not in UNBOUNDED:
+    if name not in UNBOUNDED_GROWTH_COMMANDS:
         return 0
     if name in _FIXED_GROWTH:
         return _FIXED_GROWTH[name]
@@ -71,9 +73,11 @@ def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
 
 
 def growth_bound(commands: list[list[bytes]]) -> int:
-    """Return an upper bound on the memory these requests add, except for `UNBOUNDED` commands."""
+    """Return an upper bound on the memory these requests add, except for `UNBOUNDED_GROWTH_COMMANDS` commands."""
     words = sum(map(len, commands))
-    return _BYTES_PER_WORD * words + _BYTES_PER_BYTE * sum(map(len, chain.from_iterable(commands)))
+    return _GROWTH_PER_ARGUMENT * words + _GROWTH_PER_INPUT_BYTE * sum(
+        map(len, chain.from_iterable(commands))
+    )
 
 
 def keys_per_cycle(tenacity: int) -> float:
@@ -165,7 +169,9 @@ class Eviction:
 
     def admits(self, entry: Command, args: list[bytes]) -> bool:
         """Call `make_room` for a request, unless it is known to stay far below the limit."""
-        predictable = entry.spec.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED
+        predictable = (
+            entry.spec.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED_GROWTH_COMMANDS
+        )
         if predictable and self.has_room_for(growth_bound([args]) + _FIXED_GROWTH["lmove"]):
             return True
         return self.make_room(sum(map(len, args)))
@@ -196,7 +202,7 @@ class Eviction:
         """Schedule eviction to run after the current command, without waiting for another one."""
         if not self._cycle_scheduled:
             self._cycle_scheduled = True
-            self.node.call_later(0, self._continue)
+            self.node.call_later(0, self._run_scheduled_cycle)
 
     def has_room_for(self, growth: int) -> bool:
         """Reserve memory for requests that skip `make_room`; return False if there is too little.
@@ -228,7 +234,7 @@ class Eviction:
         """Force a memory check before the next request."""
         self._allowance = None
 
-    def _continue(self) -> None:
+    def _run_scheduled_cycle(self) -> None:
         self._cycle_scheduled = False
         node = self.node
         if node.config.maxmemory and not node.asleep:

@@ -24,20 +24,20 @@ from redislab.server.system import lock_file
 
 # Without this flag, Windows translates \n to \r\n.
 _BINARY: int = getattr(os, "O_BINARY", 0)
-FLAGS: dict[OpenMode, int] = {
+OPEN_FLAGS: dict[OpenMode, int] = {
     "read": os.O_RDONLY | _BINARY,
     "append": os.O_WRONLY | os.O_CREAT | os.O_APPEND | _BINARY,
     "create": os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_TRUNC | _BINARY,
 }
-_IN_PLACE = os.O_WRONLY | os.O_CREAT | _BINARY
-_MODE = 0o644
+_REWRITE_IN_PLACE_FLAGS = os.O_WRONLY | os.O_CREAT | _BINARY
+_FILE_PERMISSIONS = 0o644
 # Windows cannot open directories; it journals directory entries itself.
 _CAN_OPEN_DIRECTORIES = os.name != "nt"
 
 
 def open_file(path: str, mode: OpenMode) -> int:
     """Open a file and return its descriptor."""
-    return os.open(path, FLAGS[mode], _MODE)
+    return os.open(path, OPEN_FLAGS[mode], _FILE_PERMISSIONS)
 
 
 def open_text(path: str | Path, mode: Literal["a", "w"]) -> TextIO:
@@ -46,7 +46,7 @@ def open_text(path: str | Path, mode: Literal["a", "w"]) -> TextIO:
 
 
 def _opener(path: str, flags: int) -> int:
-    return os.open(path, flags, _MODE)
+    return os.open(path, flags, _FILE_PERMISSIONS)
 
 
 class FileSystem:
@@ -117,7 +117,7 @@ class FileSystem:
         self._about_to_write()
         temp_path = f"{path}.rewrite"
         try:
-            with open(os.open(temp_path, FLAGS["create"], _MODE), "wb") as sink:
+            with open(os.open(temp_path, OPEN_FLAGS["create"], _FILE_PERMISSIONS), "wb") as sink:
                 sink.write(data)
                 sink.flush()
                 _sync_and_close(os.dup(sink.fileno()))
@@ -208,7 +208,7 @@ class LocalLockedFile:
     def __init__(self, path: str, disk: FileSystem) -> None:
         self._path = path
         self._disk = disk
-        self._lock = os.open(path, _IN_PLACE, _MODE)
+        self._lock = os.open(path, _REWRITE_IN_PLACE_FLAGS, _FILE_PERMISSIONS)
         try:
             lock_file(self._lock)
         except OSError:
@@ -218,7 +218,7 @@ class LocalLockedFile:
     def rewrite(self, data: bytes, *, sync: bool) -> None:
         """Replace the file's content."""
         self._disk.check()
-        descriptor = os.open(self._path, _IN_PLACE, _MODE)
+        descriptor = os.open(self._path, _REWRITE_IN_PLACE_FLAGS, _FILE_PERMISSIONS)
         try:
             size = os.fstat(descriptor).st_size
             if os.write(descriptor, data.ljust(size, b"\n")) < max(size, len(data)):

@@ -13,7 +13,7 @@ import gc
 from collections.abc import Callable
 
 # The two young generations: objects allocated since the last collection.
-_YOUNG = 1
+_YOUNG_GENERATION = 1
 
 
 def use_manual_gc(hz: int) -> Callable[[], None]:
@@ -34,7 +34,7 @@ def use_manual_gc(hz: int) -> Callable[[], None]:
         nonlocal runs
         runs += 1
         if runs % max(hz, 1) == 0:
-            gc.collect(_YOUNG)
+            gc.collect(_YOUNG_GENERATION)
             gc.freeze()
 
     return run

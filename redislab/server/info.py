@@ -92,7 +92,7 @@ def bytes_to_human(size: float) -> str:
 # -- sections ----------------------------------------------------------------------------------
 
 
-def _server(node: Node) -> Fields:
+def _server_section(node: Node) -> Fields:
     now = node.environment.unix_time()
     uptime = int(node.loop_time() - node.started)
     system, _ = node.environment.machine
@@ -131,7 +131,7 @@ def _shutdown_fields(node: Node) -> Fields:
     return [] if left is None else [("shutdown_in_milliseconds", left)]
 
 
-def _clients(node: Node) -> Fields:
+def _clients_section(node: Node) -> Fields:
     sessions = [each.session for each in node.clients.values() if each.session is not None]
     received = [each.parser.buffered + each.pending_bytes for each in sessions]
     unread = [each.transport.get_write_buffer_size() for each in sessions]
@@ -147,7 +147,7 @@ def _clients(node: Node) -> Fields:
     ]
 
 
-def _memory(node: Node) -> Fields:
+def _memory_section(node: Node) -> Fields:
     stats = node.stats
     used = stats.used_memory()
     stats.peak_bytes = peak = max(stats.peak_bytes, used)
@@ -216,11 +216,11 @@ def _memory(node: Node) -> Fields:
     ]
 
 
-def _persistence(node: Node) -> Fields:
+def _persistence_section(node: Node) -> Fields:
     return persistence_report.fields(node)
 
 
-def _stats(node: Node) -> Fields:
+def _stats_section(node: Node) -> Fields:
     stats, engine, tracking, pubsub = node.stats, node.engine, node.tracking, node.pubsub
     masterside = node.replication.masterside
     current = int(stats.current_eviction_exceeded_s * 1000)  # first, or it could exceed the total
@@ -279,11 +279,11 @@ def _stats(node: Node) -> Fields:
     ]
 
 
-def _replication(node: Node) -> Fields:
+def _replication_section(node: Node) -> Fields:
     return replication_report.fields(node)
 
 
-def _cpu(node: Node) -> Fields:
+def _cpu_section(node: Node) -> Fields:
     system, user = node.environment.cpu_time()
     return [
         ("used_cpu_sys", f"{system:.6f}"),
@@ -295,11 +295,11 @@ def _cpu(node: Node) -> Fields:
     ]
 
 
-def _modules(node: Node) -> Fields:
+def _modules_section(node: Node) -> Fields:
     return []
 
 
-def _commandstats(node: Node) -> Fields:
+def _commandstats_section(node: Node) -> Fields:
     found: Fields = []
     for entry in node.entries:
         calls = entry.calls
@@ -318,13 +318,13 @@ def _commandstats(node: Node) -> Fields:
     return found
 
 
-def _errorstats(node: Node) -> Fields:
+def _errorstats_section(node: Node) -> Fields:
     return [
         (f"errorstat_{code}", f"count={count}") for code, count in sorted(node.stats.errors.items())
     ]
 
 
-def _latencystats(node: Node) -> Fields:
+def _latencystats_section(node: Node) -> Fields:
     if not node.config.latency_tracking:
         return []
     found: Fields = []
@@ -350,11 +350,11 @@ def percentile(durations: Sequence[tuple[int, int]], percent: float) -> int:
     return durations[-1][0]
 
 
-def _cluster(node: Node) -> Fields:
+def _cluster_section(node: Node) -> Fields:
     return [("cluster_enabled", node.mode == "cluster")]
 
 
-def _keyspace(node: Node) -> Fields:
+def _keyspace_section(node: Node) -> Fields:
     return [
         (
             f"db{db.index}",
@@ -366,17 +366,17 @@ def _keyspace(node: Node) -> Fields:
 
 
 SECTIONS: Sections = {
-    "server": ("Server", _server),
-    "clients": ("Clients", _clients),
-    "memory": ("Memory", _memory),
-    "persistence": ("Persistence", _persistence),
-    "stats": ("Stats", _stats),
-    "replication": ("Replication", _replication),
-    "cpu": ("CPU", _cpu),
-    "module_list": ("Modules", _modules),
-    "commandstats": ("Commandstats", _commandstats),
-    "errorstats": ("Errorstats", _errorstats),
-    "latencystats": ("Latencystats", _latencystats),
-    "cluster": ("Cluster", _cluster),
-    "keyspace": ("Keyspace", _keyspace),
+    "server": ("Server", _server_section),
+    "clients": ("Clients", _clients_section),
+    "memory": ("Memory", _memory_section),
+    "persistence": ("Persistence", _persistence_section),
+    "stats": ("Stats", _stats_section),
+    "replication": ("Replication", _replication_section),
+    "cpu": ("CPU", _cpu_section),
+    "module_list": ("Modules", _modules_section),
+    "commandstats": ("Commandstats", _commandstats_section),
+    "errorstats": ("Errorstats", _errorstats_section),
+    "latencystats": ("Latencystats", _latencystats_section),
+    "cluster": ("Cluster", _cluster_section),
+    "keyspace": ("Keyspace", _keyspace_section),
 }

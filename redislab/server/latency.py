@@ -29,7 +29,7 @@ _HELP = (
     ("RESET [<event> ...]", "Clear the samples of these events (default: all)."),
     ("HISTOGRAM [COMMAND ...]", "Show a cumulative latency histogram for each command."),
 )
-_DISABLED = (
+_MONITOR_DISABLED_REPORT = (
     "I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Redis instance. You "
     'may use "CONFIG SET latency-monitor-threshold <milliseconds>." in order to enable it.\n'
 )
@@ -120,7 +120,7 @@ def latency_doctor(c: Client, args: list[bytes]) -> Reply:
     """LATENCY DOCTOR: a one-line summary of each event."""
     monitor = c.node.latency
     if not c.node.config.latency_monitor_threshold and not monitor.events:
-        return verbatim(_DISABLED.encode(), c.resp)
+        return verbatim(_MONITOR_DISABLED_REPORT.encode(), c.resp)
     if not monitor.events:
         text = "Dave, no latency spike was observed during the lifetime of this Redis instance\n"
         return verbatim(text.encode(), c.resp)
@@ -142,7 +142,7 @@ def latency_histogram(c: Client, args: list[bytes]) -> Reply:
     else:
         chosen = []
         for word in args[2:]:
-            entry = _find(c.node, word.lower())
+            entry = _find_command(c.node, word.lower())
             if entry is not None:
                 chosen.append(entry)
                 if entry.name.encode() == word.lower():
@@ -180,7 +180,7 @@ def _cumulate(durations: list[tuple[int, int]]) -> list[tuple[int, int]]:
     return pairs
 
 
-def _find(node: Node, name: bytes) -> Command | None:
+def _find_command(node: Node, name: bytes) -> Command | None:
     container, bar, part = name.partition(b"|")
     entry = node.commands.get(container)
     return entry if entry is None or not bar else entry.subcommands.get(part)

@@ -22,7 +22,12 @@ if TYPE_CHECKING:
     from redislab.server.tls import Contexts
 
 # Protocol not available on this machine: ignored for any address, as in Redis.
-_UNSUPPORTED = {errno.ENOPROTOOPT, errno.EPROTONOSUPPORT, errno.EAFNOSUPPORT, errno.EPFNOSUPPORT}
+_UNSUPPORTED_ERRNOS = {
+    errno.ENOPROTOOPT,
+    errno.EPROTONOSUPPORT,
+    errno.EAFNOSUPPORT,
+    errno.EPFNOSUPPORT,
+}
 
 
 _BAD_PORT = "port", "Unable to listen on this port. Check server logs."
@@ -49,20 +54,20 @@ class Listeners:
         self.node = node
         self.session = session
         self.servers: list[asyncio.AbstractServer] = []
-        self._active = self._configured
+        self._active = self._current_listen_config
         self.rebinding: asyncio.Task[tuple[str, str] | None] | None = None
         for name in ("port", "bind"):
             node.config.on_change(name, self._on_config_change)
         node.tls.changed.append(self._on_config_change)
 
     @property
-    def _configured(self) -> ListenConfig:
+    def _current_listen_config(self) -> ListenConfig:
         config = self.node.config
         return ListenConfig(config.port, config.tls_port, config.bind, self.node.tls.contexts)
 
     def _on_config_change(self) -> None:
         """Rebind after CONFIG SET port, bind or tls-*. Existing connections stay open."""
-        changed = self._active != self._configured
+        changed = self._active != self._current_listen_config
         if changed and self.rebinding is None and not self.node.stopping:
             self.rebinding = self.node.loop.create_task(self._rebind())
 
@@ -75,11 +80,11 @@ class Listeners:
         config = self.node.config
         error = None
         try:
-            while self._active != self._configured and not self.node.stopping:
+            while self._active != self._current_listen_config and not self.node.stopping:
                 before = self._active
                 self.close()
                 if not (config.port or config.tls_port) or not config.bind:
-                    self._active = self._configured
+                    self._active = self._current_listen_config
                     continue
                 try:
                     await self.open()
@@ -101,7 +106,7 @@ class Listeners:
         Raises:
             OSError: An address cannot be bound; the message is the last line that Redis logs.
         """
-        config, configured = self.node.config, self._configured
+        config, configured = self.node.config, self._current_listen_config
         if config.port:
             await self._open(config.port, "TCP", None)
         if config.tls_port:
@@ -150,11 +155,11 @@ class Listeners:
         if code < 0:  # a name resolution error
             reason = failure.strerror or str(failure)
         else:
-            reason = f"{'socket' if code in _UNSUPPORTED else 'bind'}: {os.strerror(code)}"
+            reason = f"{'socket' if code in _UNSUPPORTED_ERRNOS else 'bind'}: {os.strerror(code)}"
         self.node.log.warning(
             f"Warning: Could not create server TCP listening socket {shown}:{port}: {reason}"
         )
-        if code in _UNSUPPORTED or (code == errno.EADDRNOTAVAIL and not required):
+        if code in _UNSUPPORTED_ERRNOS or (code == errno.EADDRNOTAVAIL and not required):
             return
         self._fail_on_port(port, kind, failure)
 
@@ -179,13 +184,13 @@ class Listeners:
         local = transport.get_extra_info("sockname")
         client.over_tls = transport.get_extra_info("ssl_object") is not None
         if isinstance(peer, tuple):
-            client.address = _address(peer)
-            client.local_address = _address(local) if isinstance(local, tuple) else ""
+            client.address = _format_address(peer)
+            client.local_address = _format_address(local) if isinstance(local, tuple) else ""
         else:
             client.unix_socket = True
             client.address = client.local_address = f"{self.node.config.unixsocket}:0"
 
 
-def _address(pair: tuple[object, ...]) -> str:
+def _format_address(pair: tuple[object, ...]) -> str:
     host, port = str(pair[0]), pair[1]
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

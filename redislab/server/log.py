@@ -38,7 +38,7 @@ class Log:
         """Log a message if its level is enabled."""
         if level >= self.level:
             self.environment.log(
-                f"{self.environment.process_id}:{self.role} {self._time()} "
+                f"{self.environment.process_id}:{self.role} {self._timestamp()} "
                 f"{_LEVEL_MARKS[level]} {message}"
             )
 
@@ -65,7 +65,7 @@ class Log:
         """Log a message at warning level."""
         self(WARNING, message)
 
-    def _time(self) -> str:
+    def _timestamp(self) -> str:
         seconds = self.environment.unix_time()
         zone = timedelta(seconds=self.environment.utc_offset)
         at = datetime.fromtimestamp(seconds, UTC) + zone

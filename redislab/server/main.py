@@ -83,7 +83,7 @@ def main(argv: list[str], kind: NodeKind = SERVER) -> int:
         log.warning("WARNING: this system has no daemons, so it goes on in the foreground")
     for line in config.notes:
         log.warning(line)
-    _announce(log, kind, argv)
+    _log_startup(log, kind, argv)
     for line in config.warnings():
         log.warning(line)
     return run(_serve(config, kind, sink))
@@ -116,7 +116,7 @@ def _startup_log(kind: NodeKind, sink: LogSink) -> Log:
     return log
 
 
-def _announce(log: Log, kind: NodeKind, argv: list[str]) -> None:
+def _log_startup(log: Log, kind: NodeKind, argv: list[str]) -> None:
     log.warning("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
     log.warning(
         f"Redis version={VERSION}, bits={64 if sys.maxsize > 2**32 else 32}, commit=00000000, "

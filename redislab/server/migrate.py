@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 _DEFAULT_TIMEOUT_MS = 1000
-_KEYS_AND_KEY = (
+_KEY_WITH_KEYS_ERROR = (
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
 )
 # Inside a transaction or script, waiting for the target's reply requires greenlet.
-_CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the greenlet package"
+_NEEDS_GREENLET_ERROR = "ERR MIGRATE inside a transaction or a script needs the greenlet package"
 _IO_ERROR = "IOERR error or timeout {}"
-_PAUSE = "migrate"
+_PAUSE_REASON = "migrate"
 # After this delay the node's timers and cluster bus stop too, so others may consider it failed. A
 # shorter wait leaves them running, because a timer that finds the node suspended skips its run.
 _SUSPEND_AFTER_S = 0.1
@@ -63,7 +63,7 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
     """MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH ..|AUTH2 ..] [KEYS key ...]."""
     migration = _parse(args)
     if c.deny_blocking and not c.node.scripts.slow.can_wait:
-        raise CommandError(_CANNOT_WAIT)
+        raise CommandError(_NEEDS_GREENLET_ERROR)
     node, now = c.node, c.engine.now_ms()
     restore = b"RESTORE-ASKING" if node.mode == "cluster" else b"RESTORE"
     head = b"*%d\r\n%b" % (4 + migration.replace, bulk(restore))
@@ -82,13 +82,13 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
     if not moving:
         return simple(b"NOKEY")
     # No time limit: a write between the copy and the deletion would be lost.
-    node.pause(math.inf, "all", _PAUSE)
+    node.pause(math.inf, "all", _PAUSE_REASON)
     work = _transfer(node, migration, moving, restores)
     if c.deny_blocking:
         try:
             return _finish(c, migration, node.scripts.slow.wait_for(work))
         finally:
-            node.unpause(_PAUSE)
+            node.unpause(_PAUSE_REASON)
     in_background(node, _reply_when_done(c, args, migration, work))
     return Block((), 0, lambda _c, _key: None, b"")
 
@@ -109,7 +109,7 @@ async def _reply_when_done(
         outcome = await work
     finally:
         timer.cancel()
-        node.unpause(_PAUSE)
+        node.unpause(_PAUSE_REASON)
         if suspended:
             node.loop.call_soon(node.resume)  # once the keys are deleted
     if was_master and node.role != "master":
@@ -142,7 +142,7 @@ def _parse(args: list[bytes]) -> Migration:
             at += 2
         elif word == b"keys":
             if args[3]:
-                raise CommandError(_KEYS_AND_KEY)
+                raise CommandError(_KEY_WITH_KEYS_ERROR)
             keys = tuple(args[at + 1 :])
             break
         else:

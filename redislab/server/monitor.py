@@ -55,10 +55,10 @@ def feed(node: Node, client: Client, args: Sequence[bytes]) -> None:
 
 def represent(word: bytes) -> str:
     """Quote an argument and escape its unprintable bytes (`sdscatrepr`)."""
-    return '"' + "".join(_character(byte) for byte in word) + '"'
+    return '"' + "".join(_escape_byte(byte) for byte in word) + '"'
 
 
-def _character(byte: int) -> str:
+def _escape_byte(byte: int) -> str:
     return _ESCAPES.get(byte) or (chr(byte) if 32 <= byte < 127 else f"\\x{byte:02x}")
 
 

@@ -58,7 +58,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Environment", "Node", "Router"]
 
-_CROSS_PROTOCOL = (
+_CROSS_PROTOCOL_WARNING = (
     "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands "
     "to Redis. This is likely due to an attacker attempting to use Cross Protocol Scripting to "
     "compromise your Redis instance. Connection aborted."
@@ -442,7 +442,7 @@ class Node:
         now = self.loop_time()
         if now - self._warned_cross_protocol > 60:
             self._warned_cross_protocol = now
-            self.log.warning(_CROSS_PROTOCOL)
+            self.log.warning(_CROSS_PROTOCOL_WARNING)
         self.close(client)
 
     def feed_monitors(self, client: Client, entry: Command, args: list[bytes]) -> None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 NOAUTH = "NOAUTH Authentication required."
 OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'."
-_PROTECTED = (
+_PROTECTED_COMMAND_ERROR = (
     'ERR {0} command not allowed. If the enable-{1}-command option is set to "local", you can run '
     "it from a local connection, otherwise you need to set this option in the configuration file, "
     "and then restart the server."
@@ -42,7 +42,7 @@ _ALLOWED_IN_SUBSCRIPTION = frozenset(
 # delays them.
 MAY_REPLICATE = frozenset({"eval", "evalsha", "fcall", "pfcount", "publish", "spublish"})
 _PROTECTED_COMMANDS = frozenset({"debug", "module|load", "module|loadex", "module|unload"})
-_PERMISSIVE_FLAGS = frozenset({"loading", "stale"})
+_LOADING_AND_STALE_FLAGS = frozenset({"loading", "stale"})
 ALLOWED_WITHOUT_MEMORY = frozenset({"exec", "discard", "quit", "reset"})
 
 
@@ -116,7 +116,7 @@ def effective_flags(client: Client, entry: Command, args: list[bytes]) -> frozen
     """
     if entry.name == "exec" and client.multi is not None:
         queued = [effective_flags(client, each, words) for each, words in client.multi]
-        lacking = _PERMISSIVE_FLAGS.difference(entry.flags.intersection(*queued))
+        lacking = _LOADING_AND_STALE_FLAGS.difference(entry.flags.intersection(*queued))
         return entry.flags.union(*queued) - lacking
     declared = client.node.scripts.declared_flags(entry, args)
     if declared is not None:
@@ -157,4 +157,4 @@ def _check_protected(client: Client, entry: Command) -> None:
     allowed = getattr(client.node.config, f"enable_{container}_command", "no")
     if allowed == "yes" or (allowed == "local" and client.local):
         return
-    raise CommandError(_PROTECTED.format(container.upper(), container))
+    raise CommandError(_PROTECTED_COMMAND_ERROR.format(container.upper(), container))

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 # Propagation targets: the append-only file, the replicas, or both (`redis.set_repl`).
-FILE, REPLICAS = 1, 2
-ALL_TARGETS = FILE | REPLICAS
+TARGET_AOF, TARGET_REPLICAS = 1, 2
+ALL_TARGETS = TARGET_AOF | TARGET_REPLICAS
 
 # These commands visit arbitrary keys, so they may expire several unrelated ones.
 _TOUCHES_ARBITRARY_KEYS = frozenset({b"randomkey", b"scan"})
@@ -60,7 +60,7 @@ class Propagation:
 
         Args:
             sink: Receives the commands.
-            target: The target that the sink represents, `FILE` or `REPLICAS`.
+            target: The target that the sink represents, `TARGET_AOF` or `TARGET_REPLICAS`.
             byte_sink: Used instead of `sink` when a command's raw bytes are available.
         """
         self.sinks[sink] = target

@@ -147,25 +147,25 @@ def spublish(c: Client, args: list[bytes]) -> Reply:
 @command("pubsub|channels")
 def pubsub_channels(c: Client, args: list[bytes]) -> Reply:
     """PUBSUB CHANNELS [pattern]."""
-    return _list(c, args, c.node.pubsub.channels)
+    return _channels_reply(c, args, c.node.pubsub.channels)
 
 
 @command("pubsub|shardchannels")
 def pubsub_shardchannels(c: Client, args: list[bytes]) -> Reply:
     """PUBSUB SHARDCHANNELS [pattern]."""
-    return _list(c, args, c.node.pubsub.shard_channels)
+    return _channels_reply(c, args, c.node.pubsub.shard_channels)
 
 
 @command("pubsub|numsub")
 def pubsub_numsub(c: Client, args: list[bytes]) -> Reply:
     """PUBSUB NUMSUB [channel ...]."""
-    return _count(args[2:], c.node.pubsub.channels)
+    return _numsub_reply(args[2:], c.node.pubsub.channels)
 
 
 @command("pubsub|shardnumsub")
 def pubsub_shardnumsub(c: Client, args: list[bytes]) -> Reply:
     """PUBSUB SHARDNUMSUB [shardchannel ...]."""
-    return _count(args[2:], c.node.pubsub.shard_channels)
+    return _numsub_reply(args[2:], c.node.pubsub.shard_channels)
 
 
 @command("pubsub|numpat")
@@ -243,13 +243,13 @@ def _remove_subscriber(subscribers: Subscribers, name: bytes, client: Client) ->
             del subscribers[name]
 
 
-def _list(c: Client, args: list[bytes], subscribers: Subscribers) -> bytes:
+def _channels_reply(c: Client, args: list[bytes], subscribers: Subscribers) -> bytes:
     if len(args) > 3:
         raise subcommand_syntax_error(args)
     return bulks([name for name in subscribers if len(args) == 2 or matches(args[2], name)])
 
 
-def _count(names: list[bytes], subscribers: Subscribers) -> bytes:
+def _numsub_reply(names: list[bytes], subscribers: Subscribers) -> bytes:
     parts = []
     for name in names:
         parts += [bulk(name), integer(len(subscribers.get(name, ())))]

@@ -18,7 +18,12 @@ from typing import TYPE_CHECKING, cast
 from redislab.engine.errors import CommandError
 from redislab.server.clients.client import Client
 from redislab.server.dispatch import dispatch
-from redislab.server.eviction import SMALL_REPLY_BYTES, UNBOUNDED, extra_growth, growth_bound
+from redislab.server.eviction import (
+    SMALL_REPLY_BYTES,
+    UNBOUNDED_GROWTH_COMMANDS,
+    extra_growth,
+    growth_bound,
+)
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.wire.resp import error
 
@@ -108,7 +113,7 @@ class Session(asyncio.Protocol):
             entry = node.bounded_commands.get(args[0])
             if entry is None or not node.eviction.has_room_for(growth_bound([args])):
                 return False
-            unbounded = entry.name in UNBOUNDED
+            unbounded = entry.name in UNBOUNDED_GROWTH_COMMANDS
         if not entry.min_arity <= len(args) <= entry.max_arity:
             return False
         if serves is not None and not serves(client, args):
@@ -224,7 +229,9 @@ class Session(asyncio.Protocol):
                     node.propagate(client, entry, args)
                 if ready:
                     node.blocking.serve_ready()
-                if growth and (len(out[-1]) > SMALL_REPLY_BYTES or entry.name in UNBOUNDED):
+                if growth and (
+                    len(out[-1]) > SMALL_REPLY_BYTES or entry.name in UNBOUNDED_GROWTH_COMMANDS
+                ):
                     extra = len(out[-1]) + extra_growth(entry.name, client.db, args)
                     if not eviction.charge(extra):
                         self._count_replies(client, out)

@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 _OPTIONS = frozenset({"nosave", "save", "now", "force", "abort"})
-_DENIED = "ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client"
-_FAILED = "ERR Errors trying to SHUTDOWN. Check logs."
-_PAUSE = "shutdown"
+_DENY_BLOCKING_ERROR = "ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client"
+_SHUTDOWN_FAILED_ERROR = "ERR Errors trying to SHUTDOWN. Check logs."
+_PAUSE_REASON = "shutdown"
 _SIGNALS = ("SIGTERM", "SIGINT")
 _POLL_INTERVAL_S = 0.01  # between checks of the replicas' offsets
 _FOREVER_S = 1e9
@@ -47,7 +47,7 @@ def shutdown(c: Client, args: list[bytes]) -> Reply:
             raise CommandError("ERR No shutdown in progress.")
         return OK
     if c.deny_blocking and "now" not in words:
-        raise CommandError(_DENIED)
+        raise CommandError(_DENY_BLOCKING_ERROR)
     slow = c.node.scripts.slow
     if slow.client is not None and "nosave" not in words:
         raise CommandError(slow.busy_message())
@@ -124,9 +124,9 @@ class Shutdown:
         waiting, self._waiting = self._waiting, {}
         for client, block in waiting.items():
             if client.blocked is block:
-                self.node.count_error(_FAILED)
-                self.node.blocking.release(client, error(_FAILED))
-        self.node.unpause(_PAUSE)
+                self.node.count_error(_SHUTDOWN_FAILED_ERROR)
+                self.node.blocking.release(client, error(_SHUTDOWN_FAILED_ERROR))
+        self.node.unpause(_PAUSE_REASON)
 
     async def _run(self, options: frozenset[str]) -> None:
         node = self.node
@@ -165,7 +165,7 @@ class Shutdown:
         node = self.node
         if not node.pause_mode():
             node.replication.masterside.request_acks()
-        node.pause(_FOREVER_S, "write", _PAUSE)
+        node.pause(_FOREVER_S, "write", _PAUSE_REASON)
         node.log.notice("Waiting for replicas before shutting down.")
         self._deadline = node.loop_time() + node.config.shutdown_timeout
         while self._lagging() and node.loop_time() < self._deadline:  # noqa: ASYNC110
@@ -240,9 +240,9 @@ class Signals:
     def listen(self) -> None:
         """Install the signal handlers."""
         ignore_signals("SIGHUP")
-        on_signals(self.loop, {name: partial(self._received, name) for name in _SIGNALS})
+        on_signals(self.loop, {name: partial(self._on_signal, name) for name in _SIGNALS})
 
-    def _received(self, name: str) -> None:
+    def _on_signal(self, name: str) -> None:
         node, node_shutdown = self.node, self.node.shutdown
         if node_shutdown.by_signal and name == "SIGINT":
             self._log("You insist... exiting now.")

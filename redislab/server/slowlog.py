@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from redislab.server.commands import Command
     from redislab.server.node import Node
 
-_WORDS_MAX = 32
-_WORD_BYTES_MAX = 128
+_LOGGED_ARGUMENTS_MAX = 32
+_ARGUMENT_BYTES_MAX = 128
 _HELP = (
     (
         "GET [<count>]",
@@ -84,12 +84,13 @@ class SlowLog:
 def _shorten(args: list[bytes]) -> tuple[bytes, ...]:
     words = [
         word
-        if len(word) <= _WORD_BYTES_MAX
-        else b"%b... (%d more bytes)" % (word[:_WORD_BYTES_MAX], len(word) - _WORD_BYTES_MAX)
-        for word in args[:_WORDS_MAX]
+        if len(word) <= _ARGUMENT_BYTES_MAX
+        else b"%b... (%d more bytes)"
+        % (word[:_ARGUMENT_BYTES_MAX], len(word) - _ARGUMENT_BYTES_MAX)
+        for word in args[:_LOGGED_ARGUMENTS_MAX]
     ]
-    if len(args) > _WORDS_MAX:
-        words[-1] = b"... (%d more arguments)" % (len(args) - _WORDS_MAX + 1)
+    if len(args) > _LOGGED_ARGUMENTS_MAX:
+        words[-1] = b"... (%d more arguments)" % (len(args) - _LOGGED_ARGUMENTS_MAX + 1)
     return tuple(words)
 
 

@@ -11,20 +11,22 @@ from collections import deque
 from functools import partial
 from typing import TYPE_CHECKING
 
-from redislab.engine.memory import STEP_KEYS, MemoryMeter
+from redislab.engine.memory import KEYS_MEASURED_PER_STEP, MemoryMeter
 
 if TYPE_CHECKING:
     from redislab.server.commands import Command
     from redislab.server.node import Node
 
-SAMPLES = 16
+RATE_SAMPLE_COUNT = 16
 STARTUP_BYTES = 876_192  # what an empty redis-server 7.0 reports
 # The buffers of a busy connection are larger than those of an idle one, so one such set is counted.
 # Exercise sheets show the resulting `used_memory` of a new server, which therefore must not change.
-_BUSY_BUFFER_BYTES = 18_200
+_ACTIVE_CLIENT_BUFFER_BYTES = 18_200
 # A node is idle if it received less than this within this time: about 10,000 requests a second.
 _IDLE_BYTES, _IDLE_S = 512, 0.001
-_CRON_KEYS = 5 * STEP_KEYS  # measured at every sample, however busy the node is
+_KEYS_MEASURED_PER_CRON = (
+    5 * KEYS_MEASURED_PER_STEP
+)  # measured at every sample, however busy the node is
 _ERROR_CODES_MAX = 128
 _TABLE_BYTES_PER_KEY = 32
 
@@ -33,7 +35,7 @@ class Rate:
     """The per-second rate of a growing counter."""
 
     def __init__(self) -> None:
-        self._samples: deque[float] = deque([0.0] * SAMPLES, SAMPLES)
+        self._samples: deque[float] = deque([0.0] * RATE_SAMPLE_COUNT, RATE_SAMPLE_COUNT)
         self._before = 0.0
         self._at: float | None = None
 
@@ -47,7 +49,7 @@ class Rate:
     @property
     def per_second(self) -> float:
         """The mean of the last samples."""
-        return sum(self._samples) / SAMPLES
+        return sum(self._samples) / RATE_SAMPLE_COUNT
 
 
 class Stats:
@@ -155,7 +157,7 @@ class Stats:
     def update_memory(self) -> None:
         """Advance the incremental memory count and the peak by one step; the cron calls this."""
         self.node.client_memory.poll()
-        self._catch_up(_CRON_KEYS)
+        self._catch_up(_KEYS_MEASURED_PER_CRON)
 
     def _catch_up(self, keys: int) -> None:
         if not self._memory.catch_up(keys):
@@ -174,19 +176,19 @@ class Stats:
         """
         if not self._awaits_idle:
             self._awaits_idle = True
-            self.node.call_later(_IDLE_S, partial(self._use_idle_time, self._received))
+            self.node.call_later(_IDLE_S, partial(self._use_idle_time, self._bytes_received))
 
     def _use_idle_time(self, received_before: int) -> None:
         self._awaits_idle = False
         if self.node.asleep:
             return  # the cron starts over
-        if self._received - received_before < _IDLE_BYTES:
-            self._catch_up(STEP_KEYS)
+        if self._bytes_received - received_before < _IDLE_BYTES:
+            self._catch_up(KEYS_MEASURED_PER_STEP)
         elif not self._memory.is_exact:
             self._await_idle()
 
     @property
-    def _received(self) -> int:
+    def _bytes_received(self) -> int:
         return self.node.bytes_in + self.node.replication.replicaside.bytes_in
 
     def note_memory(self, *, exceeded: bool) -> None:
@@ -211,7 +213,7 @@ class Stats:
     def _non_data_bytes(self, client_bytes: int) -> int:
         """Return the memory of the program itself, its clients and the replication buffer."""
         stream = self.node.replication.masterside.buffer_bytes
-        return STARTUP_BYTES + _BUSY_BUFFER_BYTES + client_bytes + stream
+        return STARTUP_BYTES + _ACTIVE_CLIENT_BUFFER_BYTES + client_bytes + stream
 
     def _not_counted_for_evict(self) -> int:
         """Return the replication buffer bytes beyond the backlog size.

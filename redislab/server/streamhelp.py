@@ -13,7 +13,7 @@ from redislab.server.help import help_reply
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-_XGROUP = (
+_XGROUP_HELP = (
     (
         "CREATE <key> <groupname> <id|$> [option]",
         (
@@ -32,7 +32,7 @@ _XGROUP = (
         "Set a group's last delivered ID.",
     ),
 )
-_XINFO = (
+_XINFO_HELP = (
     ("CONSUMERS <key> <groupname>", "List the consumers of a group."),
     ("GROUPS <key>", "List the groups of a stream."),
     ("STREAM <key> [FULL [COUNT <count>]]", "Describe a stream. FULL includes all details."),
@@ -42,10 +42,10 @@ _XINFO = (
 @command("xgroup|help")
 def xgroup_help(c: Client, args: list[bytes]) -> Reply:
     """XGROUP HELP."""
-    return help_reply("XGROUP", _XGROUP)
+    return help_reply("XGROUP", _XGROUP_HELP)
 
 
 @command("xinfo|help")
 def xinfo_help(c: Client, args: list[bytes]) -> Reply:
     """XINFO HELP."""
-    return help_reply("XINFO", _XINFO)
+    return help_reply("XINFO", _XINFO_HELP)

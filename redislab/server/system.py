@@ -31,7 +31,7 @@ except ImportError:
 _SELECT_MAX = 512
 _RESERVED_FDS = 32  # descriptors that a server needs besides its clients
 # On Windows, SIGTERM kills a process immediately, but SIGBREAK can be handled.
-_BREAK = "SIGBREAK"
+_WINDOWS_STOP_SIGNAL = "SIGBREAK"
 _LOCK_OFFSET = 1 << 30
 _PAGE_BYTES: int = 4096 if resource is None else resource.getpagesize()
 
@@ -206,8 +206,8 @@ def _install_fallback_handlers(
     signal.set_wakeup_fd(writer.fileno(), warn_on_full_buffer=False)
     # The arguments keep both ends open for as long as the loop lives.
     loop.add_reader(reader, lambda reader, _writer: reader.recv(4096), reader, writer)
-    if "SIGTERM" in calls and hasattr(signal, _BREAK):
-        calls = {**calls, _BREAK: calls["SIGTERM"]}
+    if "SIGTERM" in calls and hasattr(signal, _WINDOWS_STOP_SIGNAL):
+        calls = {**calls, _WINDOWS_STOP_SIGNAL: calls["SIGTERM"]}
     for name, call in calls.items():
         signal.signal(getattr(signal, name), partial(_schedule_handler, loop, call))
 

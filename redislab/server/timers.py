@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, Final
 
 # A timer that fires later than this indicates that the process was busy or stopped.
-_LATE_S: Final = 0.05
+_LATE_THRESHOLD_S: Final = 0.05
 # The first loop iterations read the sockets; the rest run the tasks that awaited the data.
 _DRAIN_ITERATIONS: Final = 5
 
@@ -51,7 +51,7 @@ def call_later(
         nonlocal handle
         fired = handle
         del handle  # it refers to this closure, so every timer would leave a reference cycle
-        if loop.time() - due < _LATE_S:
+        if loop.time() - due < _LATE_THRESHOLD_S:
             call()
         else:
             after_reading(loop, partial(_unless_cancelled, fired, call))

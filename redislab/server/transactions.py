@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError
-from redislab.engine.keyspace import REPLACED, Keyspace
+from redislab.engine.keyspace import REPLACED_EVENT, Keyspace
 from redislab.engine.table import Reply, command
 from redislab.server.access import users
 from redislab.server.dispatch import execute
@@ -21,14 +21,16 @@ if TYPE_CHECKING:
     from redislab.server.commands import Command
     from redislab.server.node import Node
 
-_ACL_CHANGED = (
+_ACL_CHANGED_ERROR = (
     "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC "
     "call. This command is no longer allowed for the following reason: "
 )
-_MAY_WAIT = frozenset({"eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro", "migrate"})
+_WAITING_COMMANDS = frozenset(
+    {"eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro", "migrate"}
+)
 # The CLIENT REPLY modes that suppress replies.
-_SILENT = frozenset({"off", "skip"})
-_REASONS = {
+_SILENT_REPLY_MODES = frozenset({"off", "skip"})
+_ACL_DENIAL_REASONS = {
     users.DENIED_COMMAND: "no permission to execute the command or subcommand",
     users.DENIED_KEY: "no permission to touch the specified keys",
     users.DENIED_CHANNEL: "no permission to access one of the channels used as arguments",
@@ -68,7 +70,7 @@ class Watches:
     def on_change(self, db: Keyspace, event: bytes, key: bytes) -> None:
         """Mark the transactions that watch a changed key as dirty."""
         clients = list(self.watchers.get((db.index, key), ()))
-        if event == REPLACED and clients and (key not in db.values or _is_expired(db, key)):
+        if event == REPLACED_EVENT and clients and (key not in db.values or _is_expired(db, key)):
             # The whole database is being replaced, and the key did not logically exist. EXEC checks
             # whether it exists afterward.
             for client in clients:
@@ -126,7 +128,7 @@ def exec_(c: Client, args: list[bytes]) -> Reply:
         return NULL_ARRAY[c.resp]
     c.node.watches.forget(c)
     c.deny_blocking = c.in_exec = True
-    if any(entry.name in _MAY_WAIT for entry, _ in queued):
+    if any(entry.name in _WAITING_COMMANDS for entry, _ in queued):
         return c.node.scripts.slow.run(c, args, lambda: _run_all(c, queued))
     return _run_all(c, queued)
 
@@ -139,7 +141,7 @@ def _run_all(c: Client, queued: list[tuple[Command, list[bytes]]]) -> bytes:
     """
     node = c.node
     session, exec_command = c.session, c.executing
-    parts = [] if c.reply_mode in _SILENT else [b"*%d\r\n" % len(queued)]
+    parts = [] if c.reply_mode in _SILENT_REPLY_MODES else [b"*%d\r\n" % len(queued)]
     # Out-of-band output for this client (other than SUBSCRIBE) goes among the replies.
     outer = None if session is None else session.out
     if session is not None:
@@ -152,7 +154,7 @@ def _run_all(c: Client, queued: list[tuple[Command, list[bytes]]]) -> bytes:
                 session.out = []
             reply = _run(c, entry, words)
             assert isinstance(reply, bytes), f"{entry.name} must not wait inside MULTI"
-            if not is_closing and c.reply_mode not in _SILENT:
+            if not is_closing and c.reply_mode not in _SILENT_REPLY_MODES:
                 parts.append(reply)
     finally:
         if session is not None:
@@ -203,7 +205,7 @@ def _run(c: Client, entry: Command, words: list[bytes]) -> Reply:
         if reason != users.ALLOWED:
             name = words[position] if position else entry.spec.name
             c.node.acl.log_denied(c, reason, name)
-            message = _ACL_CHANGED + _REASONS[reason]
+            message = _ACL_CHANGED_ERROR + _ACL_DENIAL_REASONS[reason]
             c.node.count_error(message)
             return error(message)
         refusal = users.sort_refusal(c.user, entry.spec, words)

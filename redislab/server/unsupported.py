@@ -17,7 +17,7 @@ from redislab.wire.resp import array
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
 
-_NO_CLUSTER = "ERR This instance has cluster support disabled"
+_CLUSTER_DISABLED_ERROR = "ERR This instance has cluster support disabled"
 _LOAD_ERROR = "ERR Error loading the extension. Please check the server logs."
 _UNLOAD_ERROR = "ERR Error unloading module: no such module with that name"
 _MODULE_HELP = (
@@ -35,7 +35,7 @@ _CLUSTER_SUBCOMMANDS = [name.decode() for name in COMMANDS if name.startswith(b"
 @command("asking", "readonly", "readwrite", *_CLUSTER_SUBCOMMANDS)
 def cluster_disabled(c: Client, args: list[bytes]) -> Reply:
     """Reject ASKING, READONLY, READWRITE and every CLUSTER subcommand."""
-    raise CommandError(_NO_CLUSTER)
+    raise CommandError(_CLUSTER_DISABLED_ERROR)
 
 
 @command("module|list")

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from weakref import WeakSet
 
 from redislab.server.environment import OpenMode
-from redislab.server.files import FLAGS, File, FileSystem, open_file
+from redislab.server.files import OPEN_FLAGS, File, FileSystem, open_file
 
 
 class WindowsFile(File):
@@ -30,7 +30,7 @@ class WindowsFile(File):
     def __init__(self, descriptor: int, path: str, mode: OpenMode, disk: FileSystem) -> None:
         super().__init__(descriptor, disk)
         self.path = os.path.abspath(path)
-        self._flags = FLAGS["read" if mode == "read" else "append"]
+        self._flags = OPEN_FLAGS["read" if mode == "read" else "append"]
         self._position = 0
 
     async def sync(self) -> None:

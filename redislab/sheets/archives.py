@@ -41,7 +41,7 @@ DOWNLOAD_MAX = Quota(20_000, 2_000)
 UPLOAD_MAX = Quota(1_000, 200)
 """The quota for one student's zip file, including the zip files inside it."""
 
-_OTHER_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
+_UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
 _SYSTEM_FILES = ("__macosx", "__pycache__", "thumbs.db", "desktop.ini")
 # A zip file does not record the code page of its names. The first is the format's own default.
 _CODE_PAGES = (
@@ -290,7 +290,7 @@ def _skip_if_hidden(parts: PathParts, names: PathParts) -> File | None:
 
 def _skip_if_wrong_type(parts: PathParts) -> File | None:
     suffix = _suffix(parts[-1])
-    if suffix in _OTHER_ARCHIVES:
+    if suffix in _UNSUPPORTED_ARCHIVES:
         return File(parts, reason="only zip archives are read: unpack this one by hand", lost=True)
     if suffix not in {*EXTENSIONS, ".zip"}:
         return File(parts, reason="it is not a notebook or a zip file")

@@ -15,19 +15,21 @@ from dataclasses import dataclass
 from redislab.sheets.messages import describe_error
 
 # Magics whose argument or body is Python.
-_WRAPPERS = frozenset({"time", "timeit", "prun", "capture", "memit"})
-_OPTIONS = re.compile(r"^(?:(?:-[nrplsTDv]\s*\S+|-[a-z]+|--[\w-]+)(?:\s+|$))*")
-_ASSIGNED = r"(?P<target>[\w.,\[\]()*'\" ]+?\s*=\s*)?"
-_ESCAPE = re.compile(rf"(?P<indent>\s*){_ASSIGNED}(?P<sign>%%|%|!)(?P<rest>(?!=).*)", re.DOTALL)
-_HELP = re.compile(r"(\s*)(?:\?.*|[\w.*%\[\]]+\?\??)\s*")
+_PYTHON_MAGICS = frozenset({"time", "timeit", "prun", "capture", "memit"})
+_MAGIC_OPTIONS = re.compile(r"^(?:(?:-[nrplsTDv]\s*\S+|-[a-z]+|--[\w-]+)(?:\s+|$))*")
+_ASSIGNMENT_PREFIX = r"(?P<target>[\w.,\[\]()*'\" ]+?\s*=\s*)?"
+_MAGIC_OR_SHELL_LINE = re.compile(
+    rf"(?P<indent>\s*){_ASSIGNMENT_PREFIX}(?P<sign>%%|%|!)(?P<rest>(?!=).*)", re.DOTALL
+)
+_HELP_QUERY_LINE = re.compile(r"(\s*)(?:\?.*|[\w.*%\[\]]+\?\??)\s*")
 _AUTOMAGIC = re.compile(r"(\s*)((?:pip3?|conda|mamba) +(?:-\S+ +)*[a-z]\w+(?: .*)?|ls|pwd)\s*")
-_EXPORTED = re.compile(r"(\s*)get_ipython\(\)\.run_(line|cell)_magic(\(.*\))\s*")
+_EXPORTED_MAGIC_CALL = re.compile(r"(\s*)get_ipython\(\)\.run_(line|cell)_magic(\(.*\))\s*")
 _TOKEN = re.compile(
     r"""\#[^\n]*|'''(?:\\.|[^\\])*?'''|\"\"\"(?:\\.|[^\\])*?\"\"\"|'(?:\\.|[^\\'\n])*'"""
     r"""|"(?:\\.|[^\\"\n])*"|\\\n|[][(){}\n]""",
     re.DOTALL,
 )
-_CONTINUES = re.compile(r"\s|#|$|(?:else|elif|except|finally)\b")
+_BLOCK_CONTINUATION = re.compile(r"\s|#|$|(?:else|elif|except|finally)\b")
 
 
 @dataclass(frozen=True)
@@ -69,7 +71,7 @@ def parse(text: str) -> ParsedCell:
         error = describe_error(failure).replace("<unknown>, ", "")
     blocks: list[str] = []
     for line in lines:
-        if blocks and (_CONTINUES.match(line) or re.fullmatch(r"(@.*\n)+", blocks[-1])):
+        if blocks and (_BLOCK_CONTINUATION.match(line) or re.fullmatch(r"(@.*\n)+", blocks[-1])):
             blocks[-1] += line
         else:
             blocks.append(line)
@@ -127,15 +129,17 @@ def _translated(text: str) -> Iterator[str]:
     while position < len(text):
         end = text.index("\n", position) + 1
         line = text[position : end - 1]
-        escape = _ESCAPE.fullmatch(line)
+        escape = _MAGIC_OR_SHELL_LINE.fullmatch(line)
         if escape and escape["sign"] == "%%":
             name, _, options = escape["rest"].partition(" ")
             yield from _cell_magic(name.strip(), options.strip(), text[end:])
             return
-        if found := _HELP.fullmatch(line) or _AUTOMAGIC.fullmatch(line):
+        if found := _HELP_QUERY_LINE.fullmatch(line) or _AUTOMAGIC.fullmatch(line):
             is_variable = line.strip() in {"ls", "pwd"} and bool(found[1])
             yield f"{line}\n" if is_variable else f"{found[1]}pass\n"
-        elif escape and not (escape["sign"] == "%" and _magic_name(escape["rest"]) in _WRAPPERS):
+        elif escape and not (
+            escape["sign"] == "%" and _magic_name(escape["rest"]) in _PYTHON_MAGICS
+        ):
             while text[end - 2 : end] == "\\\n" and end < len(text):
                 end = text.index("\n", end) + 1
             command = escape["rest"].strip()
@@ -155,25 +159,25 @@ def _magic_name(command: str) -> str:
 
 def _unwrapped(line: str) -> Iterator[str]:
     """Remove a `%time` from a line, also in the form that an export as a script gives it."""
-    if exported := _EXPORTED.fullmatch(line):
+    if exported := _EXPORTED_MAGIC_CALL.fullmatch(line):
         with suppress(SyntaxError, ValueError, TypeError):
             name, options, *body = map(str, ast.literal_eval(exported[3]))
-            if name in _WRAPPERS and body and not exported[1]:
+            if name in _PYTHON_MAGICS and body and not exported[1]:
                 yield from _cell_magic(name, options, body[0])
                 return
-            if name in _WRAPPERS:
+            if name in _PYTHON_MAGICS:
                 line = f"{exported[1]}%{name} {options}\n"
-    if escape := _ESCAPE.fullmatch(line):
-        code = _OPTIONS.sub("", escape["rest"].strip().partition(" ")[2].strip()) or "None"
+    if escape := _MAGIC_OR_SHELL_LINE.fullmatch(line):
+        code = _MAGIC_OPTIONS.sub("", escape["rest"].strip().partition(" ")[2].strip()) or "None"
         line = f"{escape['indent']}{escape['target'] or ''}{code}\n"
     yield line
 
 
 def _cell_magic(name: str, options: str, body: str) -> Iterator[str]:
-    if name not in _WRAPPERS:
+    if name not in _PYTHON_MAGICS:
         yield f"get_ipython().run_cell_magic({name!r}, {options!r}, {body[:-1]!r})\n"
         return
-    rest = _OPTIONS.sub("", options)
+    rest = _MAGIC_OPTIONS.sub("", options)
     if name == "capture" and rest.isidentifier():
         yield f"{rest} = get_ipython().run_line_magic('capture', '')\n"
     else:

@@ -29,7 +29,7 @@ from redislab.sheets.cellcode import Statement, assigned_names, code_in_prose, i
 from redislab.sheets.forms import TEXT_MAX
 from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
 from redislab.sheets.messages import (
-    ENDLESS_LOOP,
+    ENDLESS_LOOP_MESSAGE,
     ChannelError,
     JsonChannel,
     LimitExceededError,
@@ -76,7 +76,7 @@ IDLE_FACTOR = 4
 """The time that a cell may spend waiting, as a multiple of its CPU limit."""
 
 _GRACE_SECONDS = 1.0
-_CODE_MAX = 6000
+_MAX_SOURCE_CHARS = 6000
 
 
 class _RefusedError(PermissionError):
@@ -332,11 +332,11 @@ class _Notebook:
 
     def _source_of(self, function: Any, cell: int, statement: Statement) -> str:
         """Return the source to show for a function: its cell, after its helpers from others."""
-        own = self._texts[cell] if len(self._texts[cell]) <= _CODE_MAX else statement.text
+        own = self._texts[cell] if len(self._texts[cell]) <= _MAX_SOURCE_CHARS else statement.text
         used = [function, *map(self._python.names.get, self._globals_used(function))]
         helpers = [self._sources[id(each)][1] for each in used if id(each) in self._sources]
         parts = [text for text in dict.fromkeys(helpers) if text not in own]
-        return "\n\n\n".join([*parts, own.strip("\n")])[: 2 * _CODE_MAX]
+        return "\n\n\n".join([*parts, own.strip("\n")])[: 2 * _MAX_SOURCE_CHARS]
 
 
 def _is_environment_error(failure: BaseException | None) -> bool:
@@ -379,7 +379,9 @@ def _time_limit(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
     idle, before = 0, usage()
 
     def out_of_time(*_: Any) -> None:
-        raise LimitExceededError(f"{ENDLESS_LOOP} after more than {seconds:g} seconds of computing")
+        raise LimitExceededError(
+            f"{ENDLESS_LOOP_MESSAGE} after more than {seconds:g} seconds of computing"
+        )
 
     def tick(*_: Any) -> None:
         nonlocal idle, before
@@ -389,7 +391,7 @@ def _time_limit(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
         before = now
         if idle > seconds * IDLE_FACTOR:
             raise LimitExceededError(
-                f"{ENDLESS_LOOP} after waiting for {seconds * IDLE_FACTOR:g} seconds"
+                f"{ENDLESS_LOOP_MESSAGE} after waiting for {seconds * IDLE_FACTOR:g} seconds"
             )
 
     signal.signal(signal.SIGVTALRM, out_of_time)

@@ -63,7 +63,7 @@ def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
     return Verdict(1.0, f"Right. It fits, for {plan['cost']:,.0f} a month.")
 
 
-cheapest = Question(
+cheapest_mode_question = Question(
     name="cheapest",
     points=3,
     minutes=5,
@@ -95,7 +95,7 @@ def _solve_backup_loss(numbers: Numbers) -> Solution:
     )
 
 
-backups = Question(
+backup_loss_question = Question(
     name="backups",
     points=2,
     minutes=3,
@@ -130,7 +130,7 @@ def _solve_replica_count(numbers: Numbers) -> Solution:
     )
 
 
-copies = Question(
+replica_count_question = Question(
     name="copies",
     points=3,
     minutes=5,
@@ -184,7 +184,7 @@ def _solve_machine_failure(numbers: Numbers) -> Solution:
     )
 
 
-machine = Question(
+machine_failure_question = Question(
     name="machine",
     points=2,
     minutes=4,
@@ -205,7 +205,7 @@ def _draw_smallest_server(draw: Draw) -> Numbers:
 
 
 def fits(numbers: Numbers, server_gb: float) -> bool:
-    """Return whether the planner accepts servers of this size for the question `smallest`."""
+    """Return whether the planner accepts servers of this size for the question `smallest_server_question`."""
     plan = choose(
         data_gb=numbers["data_gb"],
         data_year_gb=numbers["data_gb"],
@@ -237,7 +237,7 @@ def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(1.0, "Right. It fits, and a much smaller one does not.")
 
 
-smallest = Question(
+smallest_server_question = Question(
     name="smallest",
     points=3,
     minutes=6,
@@ -270,7 +270,7 @@ def _solve_max_lag(numbers: Numbers) -> Solution:
     )
 
 
-limit = Question(
+max_lag_question = Question(
     name="limit",
     points=2,
     minutes=4,

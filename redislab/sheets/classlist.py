@@ -37,8 +37,8 @@ __all__ = [
     "students_in",
 ]
 
-_ZIP = b"PK\x03\x04"
-_PLACEHOLDERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
+_ZIP_SIGNATURE = b"PK\x03\x04"
+_EMPTY_CELL_MARKERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
 
 
@@ -122,7 +122,7 @@ def read_roster(
             f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit for a class list"
         )
     try:
-        if data.startswith(_ZIP):
+        if data.startswith(_ZIP_SIGNATURE):
             return _from_workbook(data, id_column, name_column)
         text = _text_of(data)
         roster = _from_rows(text_rows(text), id_column, name_column)
@@ -152,7 +152,7 @@ def separator_of(path: Path) -> str:
         OSError: The file cannot be read.
     """
     data = _read_capped(path)
-    return "," if data.startswith(_ZIP) else separator_in(decode(data))
+    return "," if data.startswith(_ZIP_SIGNATURE) else separator_in(decode(data))
 
 
 def _read_capped(path: Path) -> bytes:
@@ -211,7 +211,7 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
     for row in layout.rows:
         # Only the student with a blank ID falls back to another column. Switching columns for
         # the whole class would change every sheet as soon as one such student enrolls.
-        column = next((at for at in layout.ids if _value(row, at)), layout.ids[0])
+        column = next((at for at in layout.ids if _cell_value(row, at)), layout.ids[0])
         reason = _skip_reason(row, column, layout, patterns[column])
         if reason:
             skipped.append((row, reason))
@@ -246,17 +246,17 @@ def _skip_reason(row: Row, column: int, layout: Layout, pattern: ValuePattern) -
         return "the headings again"
     name = _name(row, layout) if set(layout.names) - {column} else None
     return added_by_platform(row, layout.headings) or non_student_reason(
-        row, _value(row, column), name, pattern
+        row, _cell_value(row, column), name, pattern
     )
 
 
-def _value(row: Row, column: int) -> str:
+def _cell_value(row: Row, column: int) -> str:
     cell = row.cell(column)
-    return "" if cell.casefold() in _PLACEHOLDERS else cell
+    return "" if cell.casefold() in _EMPTY_CELL_MARKERS else cell
 
 
 def _check_id(row: Row, column: int) -> None:
-    value = _value(row, column)
+    value = _cell_value(row, column)
     if not value:
         raise ClassListError(
             f"row {row.line} has no student number in column {column + 1}: {row}; fill it in, or"
@@ -277,12 +277,12 @@ def _check_id(row: Row, column: int) -> None:
 
 
 def _name(row: Row, layout: Layout) -> str:
-    parts = (_value(row, at) for at in layout.names)
+    parts = (_cell_value(row, at) for at in layout.names)
     return " ".join(part for part in parts if part and not _SPREADSHEET_ERROR.fullmatch(part))
 
 
 def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
-    values = [_value(row, at) for at in layout.identifiers]
+    values = [_cell_value(row, at) for at in layout.identifiers]
     if layout.format is Format.MOODLE_WORKSHEET:
         values[0] = participant_number(values[0])
     values += [each[:-2] for each in values if re.fullmatch(r"\d+\.0", each)]  # saved as floats

@@ -15,7 +15,7 @@ from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error
 from redislab.sheets.forms import Choice, Number, Program, Text
 from redislab.sheets.function_host import LimitExceededError, run_program
-from redislab.sheets.messages import ENDLESS_LOOP
+from redislab.sheets.messages import ENDLESS_LOOP_MESSAGE
 from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -60,7 +60,7 @@ def _solve_key_routing(numbers: Numbers) -> Solution:
     )
 
 
-served = Question(
+key_routing_question = Question(
     name="served",
     points=2,
     minutes=5,
@@ -110,7 +110,7 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     )
 
 
-together = Question(
+hash_tags_question = Question(
     name="together",
     points=3,
     minutes=6,
@@ -185,7 +185,7 @@ def _solve_node_failures(numbers: Numbers) -> Solution:
     )
 
 
-deaths = Question(
+node_failures_question = Question(
     name="deaths",
     points=3,
     minutes=5,
@@ -238,7 +238,7 @@ def _solve_minority_writes(numbers: Numbers) -> Solution:
     )
 
 
-stranded = Question(
+minority_writes_question = Question(
     name="stranded",
     points=3,
     minutes=5,
@@ -283,7 +283,7 @@ def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> V
             nonlocal sent
             sent += 1
             if sent > 20 * len(keys):
-                raise LimitExceededError(f"{ENDLESS_LOOP} after {sent} requests")
+                raise LimitExceededError(f"{ENDLESS_LOOP_MESSAGE} after {sent} requests")
             port = as_port(port)
             if port not in ports:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
@@ -302,7 +302,7 @@ def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> V
     return Verdict(1.0, f"Right. It took {sent} requests for {len(keys)} keys.")
 
 
-router = Question(
+moved_redirect_question = Question(
     name="router",
     points=4,
     minutes=8,
@@ -374,7 +374,7 @@ def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
     return Verdict(1.0, f"Right. The dead server was detected after {took:.1f} s.")
 
 
-partial = Question(
+partial_coverage_question = Question(
     name="partial",
     points=3,
     minutes=7,

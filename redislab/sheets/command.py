@@ -11,9 +11,9 @@ from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.command_grade import grade_class
 from redislab.sheets.command_make import answers, list_sheets, make
 from redislab.sheets.matching import VERSIONS_MAX
-from redislab.sheets.overrides import COLUMNS, DEFAULT_FILE, NOBODY
+from redislab.sheets.overrides import COLUMNS, DEFAULT_FILE, NO_STUDENT
 from redislab.sheets.printing import PrintingError
-from redislab.sheets.results import VERSION_RULE
+from redislab.sheets.results import VERSION_RULE_NOTE
 from redislab.sheets.sandbox import Limits
 from redislab.sheets.submission import BYTES_MAX
 
@@ -41,7 +41,7 @@ _GRADING_HELP = f"""\
 how files are matched to students:
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
-  {VERSION_RULE}
+  {VERSION_RULE_NOTE}
   A student who handed in nothing gets 0. A student with only an unreadable file or someone else's
   sheet is marked NEEDS REVIEW, and gets no grade in the gradebook until you decide.
 
@@ -51,7 +51,7 @@ overrides:
     4711,3,,20,,Oral exam                     sets the total
     4712,3,4,2.5,,Right idea                  sets question 4
     4713,3,,,late/x.ipynb,Sent by email       assigns a file or folder to a student
-    {NOBODY},3,,,demo.ipynb,My own test         leaves a file out
+    {NO_STUDENT},3,,,demo.ipynb,My own test         leaves a file out
 
 limits:
   a notebook: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
@@ -92,8 +92,8 @@ def _parser() -> argparse.ArgumentParser:
     parser.set_defaults(action=None)
     commands = parser.add_subparsers(title="commands", metavar="COMMAND")
     commands.add_parser("list", help="list the sheets").set_defaults(action=list_sheets)
-    _add_make(commands.add_parser("make", help="make a notebook for each student"))
-    _add_grade(
+    _add_make_arguments(commands.add_parser("make", help="make a notebook for each student"))
+    _add_grade_arguments(
         commands.add_parser(
             "grade",
             help="grade the notebooks that students handed in",
@@ -101,32 +101,34 @@ def _parser() -> argparse.ArgumentParser:
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
     )
-    _add_answers(commands.add_parser("answers", help="show the answers to one student's sheet"))
+    _add_answers_arguments(
+        commands.add_parser("answers", help="show the answers to one student's sheet")
+    )
     return parser
 
 
-def _add_make(parser: argparse.ArgumentParser) -> None:
+def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=make)
     add = parser.add_argument
     add("sheet", help="the sheet to make, such as 3")
     recipients = parser.add_mutually_exclusive_group(required=True)
     recipients.add_argument("--students", type=Path, metavar="FILE", help="the class list")
     recipients.add_argument("--student", metavar="ID", help="a single student")
-    _add_columns(parser)
-    _add_key(parser)
+    _add_column_arguments(parser)
+    _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
     add("--out", type=Path, default=Path(), metavar="DIR", help="the output folder (default: .)")
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
     add("--force", action="store_true", help="overwrite notebooks even if they have answers")
 
 
-def _add_grade(parser: argparse.ArgumentParser) -> None:
+def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=grade_class)
     add = parser.add_argument
     add("folder", type=Path, metavar="HAND-INS", help="a folder, a zip file or a single notebook")
     add("--students", type=Path, metavar="FILE", help="the class list")
-    _add_columns(parser)
-    _add_key(parser)
+    _add_column_arguments(parser)
+    _add_key_argument(parser)
     add("--sheet", help="grade only this sheet (default: every sheet that was handed in)")
     add(
         "--edition",
@@ -174,12 +176,12 @@ def _add_grade(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _add_answers(parser: argparse.ArgumentParser) -> None:
+def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=answers)
     add = parser.add_argument
     add("sheet", help="the sheet, such as 3")
     add("--student", metavar="ID", required=True, help="the student whose numbers to use")
-    _add_key(parser)
+    _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
     add(
         "--out",
@@ -190,7 +192,7 @@ def _add_answers(parser: argparse.ArgumentParser) -> None:
     add("--force", action="store_true", help="overwrite a notebook even if it has been edited")
 
 
-def _add_columns(parser: argparse.ArgumentParser) -> None:
+def _add_column_arguments(parser: argparse.ArgumentParser) -> None:
     for option, content in (("--id-column", "student IDs"), ("--name-column", "names")):
         parser.add_argument(
             option,
@@ -199,7 +201,7 @@ def _add_columns(parser: argparse.ArgumentParser) -> None:
         )
 
 
-def _add_key(parser: argparse.ArgumentParser) -> None:
+def _add_key_argument(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--key", help="the file with your course key, or the key itself (default: course.key)"
     )

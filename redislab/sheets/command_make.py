@@ -46,12 +46,12 @@ def make(options: argparse.Namespace) -> int:
     chosen.questions(options.edition)
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
-    key = _key(options, may_create=True)
+    key = _load_course_key(options, may_create=True)
     options.out.mkdir(parents=True, exist_ok=True)
     progress = Progress("made", len(students))
     written, not_replaced = [], []
     for student in students:
-        sheet = _sheet(chosen, key, student.id, options.edition)
+        sheet = _student_sheet(chosen, key, student.id, options.edition)
         notebook = notebooks.for_student(chosen, sheet)
         path = options.out / f"sheet-{chosen.name}-{safe_filename(student.id)}.ipynb"
         if options.force or _can_replace(path, notebook, notebooks.for_student):
@@ -79,8 +79,8 @@ def answers(options: argparse.Namespace) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
     chosen = find_sheet(options.sheet)
     student = _student_id(options)
-    key = _key(options, may_create=normalize_id(student) == SAMPLE)
-    sheet = _sheet(chosen, key, student, options.edition)
+    key = _load_course_key(options, may_create=normalize_id(student) == SAMPLE)
+    sheet = _student_sheet(chosen, key, student, options.edition)
     if options.out is None:
         _print_answers(sheet)
         return 0
@@ -106,14 +106,14 @@ def _student_id(options: argparse.Namespace) -> str:
     return student
 
 
-def _key(options: argparse.Namespace, *, may_create: bool) -> str:
+def _load_course_key(options: argparse.Namespace, *, may_create: bool) -> str:
     key, message = load_key(options.key, may_create=may_create)
     if message:
         print_line(message)
     return key
 
 
-def _sheet(chosen: CatalogEntry, key: str, student: str, edition: int | None) -> Sheet:
+def _student_sheet(chosen: CatalogEntry, key: str, student: str, edition: int | None) -> Sheet:
     seed = seed_of(key, chosen.name, student)
     return Sheet(chosen.name, student=student, seed=seed, edition=edition)
 
@@ -143,16 +143,16 @@ def _can_replace(
         return True
     try:
         old = json.loads(path.read_bytes())
-        if _texts(old) == _texts(new):
+        if _cell_texts(old) == _cell_texts(new):
             return True
         about = old["metadata"]["redislab"]
         sheet = Sheet(about["sheet"], **{k: about[k] for k in ("student", "seed", "edition")})
-        return _texts(old) == _texts(render(sheet.entry, sheet))
+        return _cell_texts(old) == _cell_texts(render(sheet.entry, sheet))
     except (ValueError, LookupError, TypeError, AttributeError):
         return False
 
 
-def _texts(notebook: notebooks.Notebook) -> list[str]:
+def _cell_texts(notebook: notebooks.Notebook) -> list[str]:
     return [text for cell in notebook["cells"] if (text := notebooks.text_of(cell).strip())]
 
 

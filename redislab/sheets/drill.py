@@ -146,7 +146,7 @@ def replay(
     return Verdict(1.0, f"Right. {summary}")
 
 
-drill = Question(
+failover_drill_question = Question(
     name="drill",
     points=4,
     minutes=8,

@@ -53,12 +53,12 @@ def page(grade: Grade) -> str:
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        parts.append(_section(mark, f"{number}. {heading}"))
+        parts.append(_question_section(mark, f"{number}. {heading}"))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 
 
-def _section(mark: Mark, title: str) -> str:
+def _question_section(mark: Mark, title: str) -> str:
     kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
@@ -66,9 +66,11 @@ def _section(mark: Mark, title: str) -> str:
         _paragraph(mark.words),
     ]
     if mark.answer:
-        lines.append(f"<h3>Your answer</h3>{_block(mark.answer)}")
+        lines.append(f"<h3>Your answer</h3>{_preformatted_block(mark.answer)}")
     if kind != "full" and mark.right:
-        lines.append(f"<h3>A correct solution</h3>{_block(mark.right)}{_paragraph(mark.why)}")
+        lines.append(
+            f"<h3>A correct solution</h3>{_preformatted_block(mark.right)}{_paragraph(mark.why)}"
+        )
     return "\n".join([*lines, "</section>"])
 
 
@@ -76,7 +78,7 @@ def _paragraph(text: str) -> str:
     return "<p>" + re.sub(r"`([^`]+)`", r"<code>\1</code>", html.escape(text)) + "</p>"
 
 
-def _block(text: str) -> str:
+def _preformatted_block(text: str) -> str:
     text = text.strip("\n").rstrip()
     # Wrapping would hide the indentation of code, so it scrolls, also from the keyboard.
     attributes = ' class="lines" tabindex="0"' if "\n" in text else ""

@@ -1,6 +1,6 @@
 """Questions of the final sheet, each of which draws on several chapters.
 
-`partition` is the question of sheet 3 with different numbers, since each sheet has its own seed.
+`partition_outcome_question` is the question of sheet 3 with different numbers, since each sheet has its own seed.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from redislab.sheets.forms import Choice, Number, Program, Text
 from redislab.sheets.function_host import run_program
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.sentinel import partition
+from redislab.sheets.sentinel import partition_outcome_question
 from redislab.worlds.base import CLIENT, WorldError
 
 # -- 1: diagnose an error reply --------------------------------------------------------------------
 
-_REMEDIES = {
+_REMEDY_CHOICES = {
     "memory": "Give the server more memory, or a policy that lets it drop keys.",
     "role": "Ask who the master is now, and write there.",
     "guard": "Bring a replica back, or ask for fewer of them.",
@@ -40,7 +40,7 @@ def _draw_error_diagnosis(draw: Draw) -> Numbers:
     return {
         "key": f"invoice:{draw.whole(10**5, 10**9)}",
         "moment": draw.time_of_day(),
-        "_cause": draw.pick(tuple(_REMEDIES)),
+        "_cause": draw.pick(tuple(_REMEDY_CHOICES)),
     }
 
 
@@ -69,18 +69,18 @@ def _solve_error_diagnosis(numbers: Numbers) -> Solution:
         why="The first word of an error is a code that names the cause.",
         mistakes=tuple(
             Mistake(each, "Read the first word of the error: it names the cause.")
-            for each in _REMEDIES
+            for each in _REMEDY_CHOICES
             if each != cause
         ),
         shown={"reply": _error_reply(cause, numbers["key"]).strip()},
     )
 
 
-symptom = Question(
+error_diagnosis_question = Question(
     name="symptom",
     points=2,
     minutes=3,
-    form=Choice(_REMEDIES),
+    form=Choice(_REMEDY_CHOICES),
     numbers=_draw_error_diagnosis,
     solve=_solve_error_diagnosis,
 )
@@ -125,7 +125,7 @@ def _solve_replication_lag(numbers: Numbers) -> Solution:
     )
 
 
-lag = Question(
+replication_lag_question = Question(
     name="lag",
     points=3,
     minutes=5,
@@ -170,7 +170,7 @@ def _solve_unreachable_keys(numbers: Numbers) -> Solution:
     )
 
 
-unreachable = Question(
+unreachable_keys_question = Question(
     name="unreachable",
     points=2,
     minutes=4,
@@ -250,7 +250,7 @@ def members_of(client: redis.Redis, key: str) -> list[str]:
     return [str(each).removeprefix(key).lstrip(":-_./") for each in found]
 
 
-payments = Question(
+idempotent_retry_question = Question(
     name="payments",
     points=4,
     minutes=9,
@@ -316,7 +316,7 @@ def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
     )
 
 
-durable = Question(
+durable_config_question = Question(
     name="durable",
     points=3,
     minutes=6,
@@ -326,4 +326,11 @@ durable = Question(
     trial=_judge_durable_config,
 )
 
-__all__ = ["durable", "lag", "partition", "payments", "symptom", "unreachable"]
+__all__ = [
+    "durable_config_question",
+    "error_diagnosis_question",
+    "idempotent_retry_question",
+    "partition_outcome_question",
+    "replication_lag_question",
+    "unreachable_keys_question",
+]

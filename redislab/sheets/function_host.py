@@ -20,7 +20,7 @@ from redis.backoff import NoBackoff
 
 from redislab import redis_adapter
 from redislab.sheets.messages import (
-    ENDLESS_LOOP,
+    ENDLESS_LOOP_MESSAGE,
     ChannelError,
     GraderError,
     JsonChannel,
@@ -54,7 +54,7 @@ FAILURE_SECONDS = 0.05
 """The simulated time that a network error takes, so that a retry loop moves the clock."""
 
 # Requests that use the grader's memory count as several.
-_CLIENT_COST = 10
+_CLIENT_COST_IN_REQUESTS = 10
 _BYTES_PER_REQUEST = 2000
 
 # So does a trial's LimitExceededError, since only a bare `except:` continues after one.
@@ -139,10 +139,12 @@ class Host:
         """Carry out a request, and return the reply."""
         self._requests += 1
         if self._requests > REQUESTS_MAX:
-            self.stopped = self.stopped or f"{ENDLESS_LOOP} after thousands of requests"
+            self.stopped = self.stopped or f"{ENDLESS_LOOP_MESSAGE} after thousands of requests"
         reply = {} if self.stopped else self._reply(request)
         if self._now() >= self._deadline and not self.stopped:
-            self.stopped = f"{ENDLESS_LOOP} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
+            self.stopped = (
+                f"{ENDLESS_LOOP_MESSAGE} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
+            )
         return {"stopped": self.stopped} if self.stopped else {**reply, "now": self._now()}
 
     def close(self) -> None:
@@ -210,7 +212,7 @@ class Host:
     def _describe(self, obj: Any) -> Message:
         """Keep one of the trial's objects, and describe the stand-in for it."""
         if isinstance(obj, redis.Redis):
-            self._requests += _CLIENT_COST
+            self._requests += _CLIENT_COST_IN_REQUESTS
             self._clients.append(obj)
             pool: Any = obj.connection_pool
             if self._loop is None:

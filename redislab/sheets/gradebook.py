@@ -16,28 +16,33 @@ from dataclasses import dataclass
 from redislab.sheets.classlist import ClassListError, Roster, Student
 from redislab.sheets.grades import as_text
 from redislab.sheets.roster.columns import Layout
-from redislab.sheets.roster.headings import EMAILS, LOGINS, heading_set, normalize_heading
+from redislab.sheets.roster.headings import (
+    ALL_EMAIL_HEADINGS,
+    ALL_LOGIN_HEADINGS,
+    heading_set,
+    normalize_heading,
+)
 from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
 from redislab.sheets.roster.table import Row
 
-_GRADE = heading_set(
+_GRADE_HEADINGS = heading_set(
     "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
 )
-_MAXIMUM = heading_set(
+_MAX_GRADE_HEADINGS = heading_set(
     "maximum grade, bestwertung, note maximale, calificación máxima, voto massimo, nota máxima,"
     "maximumcijfer, максимальная оценка, 最高成绩, 最大評点"
 )
-_SCALE = heading_set("scale, skala, barème, escala, scala")
-_CAN_CHANGE = heading_set("grade can be changed, bewertung kann geändert werden")
-_FREE_TEXT = re.compile(r"feedback|comment|kommentar|online|enligne|enlinea")
-_NOT_POINTS = heading_set(
+_SCALE_HEADINGS = heading_set("scale, skala, barème, escala, scala")
+_EDITABLE_HEADINGS = heading_set("grade can be changed, bewertung kann geändert werden")
+_FREE_TEXT_HEADING = re.compile(r"feedback|comment|kommentar|online|enligne|enlinea")
+_NON_POINT_GRADE_TYPES = heading_set(
     "percentage, letter, feedback, prozent, prozentwert, note, pourcentage, lettre, porcentaje,"
     "letra, retroalimentación"
 )
-_COMPUTED = re.compile(
+_COMPUTED_COLUMN_HEADING = re.compile(
     r"(Current|Final) (Score|Points|Grade)$|^Course total|^(Weighted )?Total \[|Total Pts: up to"
 )
-_EXCUSED = heading_set("ex, excused, exempt")
+_EXCUSED_MARKERS = heading_set("ex, excused, exempt")
 
 
 @dataclass(frozen=True)
@@ -123,7 +128,7 @@ class _Draft:
             old = "" if self.column is None else row.cell(self.column)
             old_number = _number(old)
             earned = self.points.get(student.id)
-            if earned is None or normalize_heading(old) in _EXCUSED:
+            if earned is None or normalize_heading(old) in _EXCUSED_MARKERS:
                 cells.append(
                     old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
                 )
@@ -194,7 +199,7 @@ def _export_canvas(draft: _Draft) -> bytes:
     elif points_row is not None:
         maximum = _number(points_row.cell(draft.column))
     if not maximum:
-        draft.notes.append(_check_maximum_note(draft))
+        draft.notes.append(_unknown_maximum_note(draft))
     table = draft.table([*identity, None], draft.grades(maximum))
     if maximum is not None:  # importing this row sets the assignment's maximum
         table.insert(1, ["Points Possible", *[""] * (len(identity) - 1), _format_points(maximum)])
@@ -205,7 +210,7 @@ def _export_canvas(draft: _Draft) -> bytes:
 def _export_moodle_grades(draft: _Draft) -> bytes:
     layout = draft.layout
     identity = draft.identity_columns()
-    emails = layout.columns_with(EMAILS)
+    emails = layout.columns_with(ALL_EMAIL_HEADINGS)
     # Moodle matches users by one field, and an ID number is optional.
     key = min(
         layout.identifiers, key=lambda at: (len(draft.students_without(at)), at not in emails)
@@ -222,7 +227,7 @@ def _export_moodle_grades(draft: _Draft) -> bytes:
     ]
     target = "a new grade item" if draft.column is None else "its grade item"
     draft.notes += [
-        _check_maximum_note(draft),
+        _unknown_maximum_note(draft),
         (
             "In Moodle, open Grades, Import, CSV file (UTF-8, comma). Identify users by"
             f' "{layout.heading(key)}" under both Map from and Map to, map "{draft.heading}" to'
@@ -241,25 +246,26 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
     layout, first = draft.layout, draft.rows[0]
     assert draft.column is not None
     # Moodle puts the maximum right after the grade, in any language.
-    beside = next(iter(layout.columns_with(_MAXIMUM)), draft.column + 1)
-    if normalize_heading(layout.heading(beside)) in _SCALE:
+    beside = next(iter(layout.columns_with(_MAX_GRADE_HEADINGS)), draft.column + 1)
+    if normalize_heading(layout.heading(beside)) in _SCALE_HEADINGS:
         raise ClassListError(
             "this Moodle assignment is graded with a scale: set its grade type to Point, and"
             " download the worksheet again"
         )
     maximum = _number(first.cell(beside))
     if not maximum:
-        draft.notes.append(_check_maximum_note(draft))
+        draft.notes.append(_unknown_maximum_note(draft))
     # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
     dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
     end = max(dates[-1], beside) + 1 if dates else len(layout.headings)
     columns = [
         None if at == draft.column else at
         for at in range(max(end, draft.column + 1))
-        if at == draft.column or not _FREE_TEXT.search(normalize_heading(layout.heading(at)))
+        if at == draft.column
+        or not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at)))
     ]
     table = draft.table(columns, draft.grades(maximum))
-    for at in layout.columns_with(_CAN_CHANGE):
+    for at in layout.columns_with(_EDITABLE_HEADINGS):
         pairs = zip(draft.roster.students, draft.rows, strict=True)
         locked = [
             student for student, row in pairs if normalize_heading(row.cell(at)) in {"no", "nein"}
@@ -280,7 +286,7 @@ def _export_blackboard(draft: _Draft) -> bytes:
     stated = re.search(r"\[[^\]\d]*(\d[\d.,]*)[^\]]*\] ?(\|\d+)?$", draft.heading)
     maximum = _number(stated[1]) if stated else None
     table = draft.table([*draft.identity_columns(), None], draft.grades(maximum))
-    logins = draft.layout.columns_with(LOGINS)
+    logins = draft.layout.columns_with(ALL_LOGIN_HEADINGS)
     unmatched = draft.students_without(logins[0]) if logins else draft.roster.students
     draft.note("Blackboard cannot match students without a username", unmatched)
     draft.notes.append("In Blackboard's gradebook, choose Upload, with the comma as delimiter.")
@@ -290,7 +296,7 @@ def _export_blackboard(draft: _Draft) -> bytes:
             f" of {draft.possible:g}."
         )
     elif not maximum:
-        draft.notes.append(_check_maximum_note(draft))
+        draft.notes.append(_unknown_maximum_note(draft))
     return _csv(table, quote_all=True)
 
 
@@ -318,7 +324,7 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     if layout.format is Format.CANVAS:
         reserved.update(range(layout.columns_with(heading_set("section"))[0] + 1))
     if layout.format is Format.MOODLE_WORKSHEET and not choice:
-        found = layout.columns_with(_GRADE)[:1]
+        found = layout.columns_with(_GRADE_HEADINGS)[:1]
         if not found:
             raise ClassListError("cannot find the worksheet's Grade column: use --gradebook-column")
         return found[0]
@@ -335,7 +341,7 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     if found or not choice:
         return found[0] if found else None
     column = layout.find(choice)
-    if column in reserved or _COMPUTED.search(layout.heading(column)):
+    if column in reserved or _COMPUTED_COLUMN_HEADING.search(layout.heading(column)):
         raise ClassListError(f"{layout.label(column)} cannot take points: choose an assignment")
     return column
 
@@ -350,7 +356,7 @@ def _item_names(heading: str, kind: Format) -> set[str]:
         names = [re.sub(r"( ?\[[^\]]*\])? ?(\|\d+)?$", "", text)]
     elif kind is Format.MOODLE_GRADES:
         match = re.fullmatch(r"(.+?) ?\(([^()]+)\)", text)
-        if match and normalize_heading(match[2]) in _NOT_POINTS:
+        if match and normalize_heading(match[2]) in _NON_POINT_GRADE_TYPES:
             return set()
         name = match[1] if match else text
         names = [name, name.partition(":")[2]]
@@ -363,7 +369,7 @@ def _tokens(name: str) -> str:
     return f" {' '.join(part.lstrip('0') or '0' for part in parts)} "
 
 
-def _check_maximum_note(draft: _Draft) -> str:
+def _unknown_maximum_note(draft: _Draft) -> str:
     return (
         f"The points are out of {draft.possible:g}, and the export shows no maximum to compare:"
         f" make sure that the gradebook item's maximum is {draft.possible:g}."

@@ -14,7 +14,7 @@ from pathlib import Path
 from redislab.sheets.feedback import page
 from redislab.sheets.records import Grade, Mark
 
-HELD = "NEEDS REVIEW"
+NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
 
 
@@ -51,7 +51,7 @@ def notes_for_instructor(grade: Grade) -> str:
     """Return everything that is noted about a grade, on one line."""
     notes = dict.fromkeys((*grade.remarks, *grade.notes))
     text = "; ".join(" ".join(each.split()).rstrip(".") for each in notes)
-    return f"{HELD}: {text}" if grade.held else text
+    return f"{NEEDS_REVIEW_MARKER}: {text}" if grade.held else text
 
 
 @dataclass(frozen=True)

@@ -49,8 +49,10 @@ JUDGE_SECONDS = 60.0
 NEEDS_REVIEW = "Needs review by the instructor"
 """The prefix of a note that says the points may be too low through no fault of the student."""
 
-_PROBLEMS_MAX = 8
-_NOT_GRADED = "This answer could not be graded automatically. Your instructor has to review it."
+_MAX_PROBLEM_NOTES = 8
+_NOT_GRADED_MESSAGE = (
+    "This answer could not be graded automatically. Your instructor has to review it."
+)
 
 
 def grade(
@@ -102,7 +104,7 @@ def _in_pool(
 
 def _ungraded(task: Task, reason: str) -> Grade:
     sheet = Sheet(task.work.sheet, edition=task.work.edition)
-    marks = [Mark(q.name, 0, q.points, words=_NOT_GRADED) for q in sheet.questions.values()]
+    marks = [Mark(q.name, 0, q.points, words=_NOT_GRADED_MESSAGE) for q in sheet.questions.values()]
     return _make_grade(
         task, sheet, marks, [f"{NEEDS_REVIEW}: nothing was graded, because {reason}."]
     )
@@ -172,7 +174,7 @@ def _mark_question(
         answer = None
     if chosen.note:
         notes.append(f"{label}: {chosen.note}")
-    verdict, right, why = Verdict(0.0, _NOT_GRADED), "", ""
+    verdict, right, why = Verdict(0.0, _NOT_GRADED_MESSAGE), "", ""
     try:
         if chosen.value is None:
             words = chosen.note or f"No answer was found: the notebook never sets `{name}`."
@@ -253,9 +255,9 @@ def _problem_notes(
             reviews.append(f"{NEEDS_REVIEW}: {note}")
         else:
             notes.append(note)
-    if len(notes) > _PROBLEMS_MAX:
-        notes[_PROBLEMS_MAX:] = [f"More cells failed ({len(notes) - _PROBLEMS_MAX})."]
-    return [*reviews[:_PROBLEMS_MAX], *notes]
+    if len(notes) > _MAX_PROBLEM_NOTES:
+        notes[_MAX_PROBLEM_NOTES:] = [f"More cells failed ({len(notes) - _MAX_PROBLEM_NOTES})."]
+    return [*reviews[:_MAX_PROBLEM_NOTES], *notes]
 
 
 def _lines(text: str) -> list[str]:

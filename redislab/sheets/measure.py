@@ -48,7 +48,7 @@ def _judge_resp_request(numbers: Numbers, answer: bytes) -> Verdict:
     return Verdict(0.0, f"The server replied {reply[:60]!r}, but the key has another value.")
 
 
-request = Question(
+resp_request_question = Question(
     name="request",
     points=3,
     minutes=6,
@@ -98,7 +98,7 @@ def _solve_input_bytes(numbers: Numbers) -> Solution:
     )
 
 
-received = Question(
+input_bytes_question = Question(
     name="received",
     points=3,
     minutes=6,
@@ -155,7 +155,7 @@ def _solve_memory_usage(numbers: Numbers) -> Solution:
     )
 
 
-memory = Question(
+memory_usage_question = Question(
     name="memory",
     points=3,
     minutes=6,
@@ -197,7 +197,7 @@ def _solve_client_count(numbers: Numbers) -> Solution:
     )
 
 
-clients = Question(
+client_count_question = Question(
     name="clients",
     points=3,
     minutes=5,
@@ -248,7 +248,7 @@ def _solve_pipeline_time(numbers: Numbers) -> Solution:
     )
 
 
-pipeline = Question(
+pipeline_time_question = Question(
     name="pipeline",
     points=3,
     minutes=5,
@@ -315,7 +315,7 @@ def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
     return Verdict(1.0, f"Right. The lab wrote {pages} pages, and {key_count} were left.")
 
 
-cache = Question(
+cache_config_question = Question(
     name="cache",
     points=4,
     minutes=9,

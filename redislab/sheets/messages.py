@@ -10,7 +10,7 @@ from typing import Any, BinaryIO
 LINE_MAX = 8_000_000
 """The maximum length of a message line, in bytes."""
 
-ENDLESS_LOOP = "it seems to be in an endless loop, and was stopped"
+ENDLESS_LOOP_MESSAGE = "it seems to be in an endless loop, and was stopped"
 """The start of every message about an exceeded running-time limit."""
 
 Message = dict[str, Any]

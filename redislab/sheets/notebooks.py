@@ -32,19 +32,19 @@ from redislab.sheets.sheet import Sheet
 Notebook = dict[str, Any]
 Cell = dict[str, Any]
 
-FORMAT = 1
+FORMAT_VERSION = 1
 """The format version of the `redislab` section in a notebook's metadata."""
 
 _REPOSITORY_PLACEHOLDER = "REPOSITORY_ADDRESS"
-_VALUE = re.compile(
+_VALUE_PLACEHOLDER = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
     re.DOTALL,
 )
-_SOLUTION = re.compile(
+_SOLUTION_BLOCK = re.compile(
     r"^[ \t]*### BEGIN SOLUTION\n.*?^[ \t]*### END SOLUTION\n?", re.MULTILINE | re.DOTALL
 )
-_HIDDEN = re.compile(
+_HIDDEN_TESTS_BLOCK = re.compile(
     r"^### BEGIN HIDDEN TESTS\n.*?^### END HIDDEN TESTS\n?", re.MULTILINE | re.DOTALL
 )
 _NBGRADER_MARKERS = re.compile(
@@ -131,7 +131,7 @@ def _with_values(text: str, sheet: Sheet, question: str) -> str:
         replacement = sheet.text(question, found["name"])
         return f"{found['begin']}{found['before']}{replacement}{found['after']}{found['end']}"
 
-    return _VALUE.sub(value, text)
+    return _VALUE_PLACEHOLDER.sub(value, text)
 
 
 def for_student(entry: CatalogEntry, sheet: Sheet) -> Notebook:
@@ -148,7 +148,7 @@ def _without_solutions(notebook: Notebook) -> Notebook:
     for cell in notebook["cells"]:
         text = text_of(cell)
         if cell["cell_type"] == "code":
-            text = _HIDDEN.sub("", _SOLUTION.sub("", text))
+            text = _HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
         set_text(cell, text.rstrip("\n"))
     return notebook
 
@@ -159,7 +159,10 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
     cells: list[Cell] = []
     for cell in notebook["cells"]:
         if cell["cell_type"] == "code":
-            set_text(cell, _NBGRADER_MARKERS.sub("", _HIDDEN.sub("", text_of(cell))).rstrip("\n"))
+            set_text(
+                cell,
+                _NBGRADER_MARKERS.sub("", _HIDDEN_TESTS_BLOCK.sub("", text_of(cell))).rstrip("\n"),
+            )
         cells.append(cell)
         if name := question_of(cell):
             notes = _markdown_cell(f"{cell.get('id', name)}-notes", instructor_notes(sheet, name))
@@ -240,7 +243,7 @@ def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") ->
             text = _collapse_blank_lines(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
             set_text(cell, text.replace(_REPOSITORY_PLACEHOLDER, repository()))
     notebook["metadata"]["redislab"] = {
-        "format": FORMAT,
+        "format": FORMAT_VERSION,
         "sheet": entry.name,
         "edition": sheet.edition,
         "student": sheet.student,

@@ -28,7 +28,7 @@ from redislab.sheets.uploaders import Directory
 
 DEFAULT_FILE = "overrides.csv"
 COLUMNS = ("student", "sheet", "question", "points", "file", "reason")
-NOBODY = "nobody"
+NO_STUDENT = "nobody"
 
 
 class OverridesError(ValueError):
@@ -97,7 +97,7 @@ class Overrides:
                 if file.parts[: len(places[0])] == places[0]:
                     if file.name in found:
                         problems.append((row.row, f"an earlier row already assigns {file.name}"))
-                    found[file.name] = None if row.student == NOBODY else student
+                    found[file.name] = None if row.student == NO_STUDENT else student
         self._reject(problems)
         return found
 
@@ -210,8 +210,8 @@ def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> O
         raise ValueError("a row needs either points, or a file and no question")
     if points and not re.fullmatch(r"\d+([.,]\d+)?", points):
         raise ValueError(f"the points must be a non-negative number, not {points!r}")
-    if file and student.casefold() == NOBODY:
-        student = NOBODY
+    if file and student.casefold() == NO_STUDENT:
+        student = NO_STUDENT
     elif directory is not None:
         known = directory.by_id(student) or directory.by_alias(student)
         if known is None:

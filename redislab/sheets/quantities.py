@@ -5,14 +5,14 @@ from __future__ import annotations
 import re
 import unicodedata
 
-_SECONDS = {
+_SECONDS_PER_UNIT = {
     **dict.fromkeys(("us", "μs", "microsecond"), 1e-6),
     **dict.fromkeys(("ms", "msec", "milli", "millisecond"), 1e-3),
     **dict.fromkeys(("s", "sec", "second"), 1.0),
     **dict.fromkeys(("min", "minute"), 60.0),
     **dict.fromkeys(("h", "hour"), 3600.0),
 }
-_BYTES = {
+_BYTES_PER_UNIT = {
     **dict.fromkeys(("b", "byte"), 1.0),
     **dict.fromkeys(("kb", "kilobyte"), 1e3),
     **dict.fromkeys(("mb", "megabyte"), 1e6),
@@ -30,7 +30,7 @@ _QUANTITY = re.compile(
     r"(?P<digits>[-+]?(?:\d[\d.,_' ]*)?[.,]?\d)(?P<exponent>e[-+]?\d+)?\.?\s*(?P<words>\D*)",
     re.IGNORECASE,
 )
-_BEFORE_PORT = re.compile(r"^(?:port\s*:?|redis-|[\w.]*:)\s*", re.IGNORECASE)
+_PORT_PREFIX = re.compile(r"^(?:port\s*:?|redis-|[\w.]*:)\s*", re.IGNORECASE)
 
 
 def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
@@ -47,7 +47,7 @@ def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
     plain = unicodedata.normalize("NFKC", text).replace("\u2212", "-")
     # A calculation before the result, or a remark after it, is not part of the answer.
     plain = re.sub(r"(?<=[\w.]) *\([^()]*\d[^()]*\)$", "", plain.rpartition("=")[2].strip())
-    found = _QUANTITY.fullmatch(_BEFORE_PORT.sub("", plain) if unit == "port" else plain)
+    found = _QUANTITY.fullmatch(_PORT_PREFIX.sub("", plain) if unit == "port" else plain)
     if found is None:
         raise ValueError(f"{text[:40]!r} is not a number")
     factor = _factor(found["words"], unit)
@@ -80,15 +80,20 @@ def _factor(words: str, unit: str) -> float:
     target, word = _singular(unit), _singular(first)
     if unit == "bytes" and first in _REDIS_SIZES:
         return _REDIS_SIZES[first]
-    for sizes in (_SECONDS, _BYTES):
+    for sizes in (_SECONDS_PER_UNIT, _BYTES_PER_UNIT):
         if target in sizes and word in sizes:
             return sizes[word] / sizes[target]
-    is_count = target not in _SECONDS and target not in _BYTES
+    is_count = target not in _SECONDS_PER_UNIT and target not in _BYTES_PER_UNIT
     # Before a unit of time or size, a lone letter is likely a typo for "ms" or "kB".
     if word in _MULTIPLIERS and (is_count or unit == "bytes" or len(word) > 1):
         return _MULTIPLIERS[word] * _factor(rest, unit)
     # Accept any name for counted things: writes, orders, requests per second.
-    if is_count and word[0].isalpha() and word not in _SECONDS and word not in _BYTES:
+    if (
+        is_count
+        and word[0].isalpha()
+        and word not in _SECONDS_PER_UNIT
+        and word not in _BYTES_PER_UNIT
+    ):
         return 1.0
     if unit.endswith(" a second") and first in {"/s", "/sec"}:
         return 1.0

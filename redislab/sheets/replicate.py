@@ -74,7 +74,7 @@ def _solve_resync_kind(numbers: Numbers) -> Solution:
     )
 
 
-broken = Question(
+resync_kind_question = Question(
     name="broken",
     points=3,
     minutes=5,
@@ -121,7 +121,7 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(0.0, f"The replica had missed {found.missed:,} bytes, and got a full copy.")
 
 
-backlog = Question(
+backlog_size_question = Question(
     name="backlog",
     points=3,
     minutes=6,
@@ -190,7 +190,7 @@ def _solve_best_replica(numbers: Numbers) -> Solution:
     )
 
 
-heir = Question(
+best_replica_question = Question(
     name="heir",
     points=2,
     minutes=4,
@@ -245,7 +245,7 @@ def _solve_wait_latency(numbers: Numbers) -> Solution:
     )
 
 
-waiting = Question(
+wait_latency_question = Question(
     name="waiting",
     points=2,
     minutes=4,
@@ -312,7 +312,7 @@ def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(0.5, f"A server that loaded these bytes had {restored} of {expected} invoices.")
 
 
-rescue = Question(
+aof_truncation_question = Question(
     name="rescue",
     points=4,
     minutes=8,
@@ -370,7 +370,7 @@ def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) ->
     return Verdict(1.0, "Right. Every customer saw what they had put in.")
 
 
-basket = Question(
+read_your_writes_question = Question(
     name="basket",
     points=3,
     minutes=7,

@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 from redislab.sheets.console import plural
 from redislab.sheets.grades import by_question, notes_for_instructor
 from redislab.sheets.matching import full_name
-from redislab.sheets.overrides import COLUMNS, NOBODY
+from redislab.sheets.overrides import COLUMNS, NO_STUDENT
 from redislab.sheets.records import Grade, SubmissionBatch
-from redislab.sheets.results import NOTHING_SUBMITTED, VERSION_RULE
+from redislab.sheets.results import NOTHING_SUBMITTED, VERSION_RULE_NOTE
 
 
 def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
@@ -23,7 +23,7 @@ def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
         yield f"{line}  {notes_for_instructor(each)}".rstrip()
     versions = Counter((task.student.id, task.work.sheet) for task in batch.tasks)
     if any(number > 1 for number in versions.values()):
-        yield VERSION_RULE
+        yield VERSION_RULE_NOTE
     results = by_question(grades)
     for sheet in dict.fromkeys(each.sheet for each in results):
         yield ""
@@ -71,7 +71,7 @@ def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str
     yield from (f"  - {item}" for item in items)
     if held or batch.unmatched:
         yield f"To decide these, put rows like the following in {overrides_file} and grade again."
-        yield f'A file can also be assigned to "{NOBODY}".'
+        yield f'A file can also be assigned to "{NO_STUDENT}".'
         only = next(iter(batch.editions)) if len(batch.editions) == 1 else "SHEET"
         rows = [(each.student.id, each.sheet, "", "POINTS", "", "REASON") for each in held[:1]]
         rows += [("STUDENT", only, "", "", name, "REASON") for name in batch.unmatched]

@@ -13,7 +13,7 @@ from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Flag, Grade, SubmissionBatch, Task
 from redislab.sheets.seeds import normalize_id
 
-VERSION_RULE = "All versions of a sheet are graded, and the one with the most points counts."
+VERSION_RULE_NOTE = "All versions of a sheet are graded, and the one with the most points counts."
 NOTHING_SUBMITTED = "nothing was handed in"
 
 

@@ -20,13 +20,19 @@ from typing import Any, BinaryIO, cast
 
 import redislab
 from redislab.sheets.function_host import RemoteFunction
-from redislab.sheets.messages import ENDLESS_LOOP, ChannelError, GraderError, JsonChannel, Message
+from redislab.sheets.messages import (
+    ENDLESS_LOOP_MESSAGE,
+    ChannelError,
+    GraderError,
+    JsonChannel,
+    Message,
+)
 from redislab.sheets.submission import Submission
 
 ATTEMPTS_MAX = 8
 """The maximum number of runs of a notebook. Each skips the statement that ended the last one."""
 
-_VALUES_MAX = 200
+_VALUE_HISTORY_MAX = 200
 _PROTOCOL_ERRORS = (ChannelError, KeyError, IndexError, TypeError, ValueError)
 
 
@@ -145,14 +151,14 @@ class Sandbox:
             GraderError: The process does not start, or keeps dying.
         """
         for _ in range(ATTEMPTS_MAX):
-            self._launch()
+            self._launch_process()
             try:
                 with self._watchdog():
                     self._channel.send(**self._job, skip=list(self._skip))
-                    self._collect(recovering=False)
+                    self._collect_results(recovering=False)
                     if self._missing:
                         self._channel.send(recover=self._missing)
-                        self._collect(recovering=True)
+                        self._collect_results(recovering=True)
             except _PROTOCOL_ERRORS:
                 problem = self._exit_reason()
                 if self._at is None:
@@ -169,7 +175,7 @@ class Sandbox:
         try:
             with self._watchdog():
                 self._channel.send(recover=self._missing)
-                self._collect(recovering=True)
+                self._collect_results(recovering=True)
         except _PROTOCOL_ERRORS:
             assert self._at is not None, "the notebook has run"
             self._skip[self._at] = self._exit_reason()
@@ -188,7 +194,7 @@ class Sandbox:
         try:
             with self._watchdog():
                 self._channel.send(call=function.key, order=order, restore=function.restore)
-                while "result" not in (message := self._receive()):
+                while "result" not in (message := self._receive_message()):
                     if "overwritten" in message:
                         function.overwritten = [str(name)[:80] for name in message["overwritten"]]
                     else:
@@ -213,7 +219,7 @@ class Sandbox:
                 with suppress(OSError):
                     pipe.close()
 
-    def _launch(self) -> None:
+    def _launch_process(self) -> None:
         inherited = {
             name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ
         }
@@ -241,7 +247,7 @@ class Sandbox:
         self.values = {name: [] for name in self._job["names"]}
         self.problems, self._at, self._timed_out = {}, None, False
 
-    def _receive(self) -> Message:
+    def _receive_message(self) -> Message:
         message = self._channel.receive()
         self._progress += 1
         return message
@@ -266,9 +272,9 @@ class Sandbox:
         finally:
             finished.set()
 
-    def _collect(self, *, recovering: bool) -> None:
+    def _collect_results(self, *, recovering: bool) -> None:
         cells = range(len(self._job["cells"]) + len(self._job["prose"]))
-        while "done" not in (message := self._receive()):
+        while "done" not in (message := self._receive_message()):
             if "at" in message:
                 cell, index = message["at"]
                 self._at = cells[cell], int(index)
@@ -287,10 +293,10 @@ class Sandbox:
                     self.problems[cell] = CellFailure(text, is_environment_error=True)
                     continue
                 flags = bool(message["starter"]), bool(message["leftover"]), recovering
-                values.append(Value(self._answer(message), cell, *flags))
-                del values[:-_VALUES_MAX]
+                values.append(Value(self._decode_answer(message), cell, *flags))
+                del values[:-_VALUE_HISTORY_MAX]
 
-    def _answer(self, message: Message) -> Any:
+    def _decode_answer(self, message: Message) -> Any:
         if "function" in message:
             return Function(self, str(message["function"]), str(message["code"]))
         if "strange" in message:
@@ -313,7 +319,7 @@ class Sandbox:
             )
         if by_signal == "SIGPROF":
             return CellFailure(
-                f"{ENDLESS_LOOP} after more than {limits.cell_seconds:g} seconds of computing"
+                f"{ENDLESS_LOOP_MESSAGE} after more than {limits.cell_seconds:g} seconds of computing"
             )
         if by_signal == "SIGXCPU":
             text = f"the notebook used up its {limits.cpu_seconds:g} seconds of computing here"

@@ -18,10 +18,10 @@ from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, summarize_error
-from redislab.sheets.drill import drill
+from redislab.sheets.drill import failover_drill_question
 from redislab.sheets.forms import Choice, Number, Program, Text
 from redislab.sheets.function_host import LimitExceededError, run_program
-from redislab.sheets.messages import ENDLESS_LOOP
+from redislab.sheets.messages import ENDLESS_LOOP_MESSAGE
 from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -81,7 +81,7 @@ def _solve_downtime_from_log(numbers: Numbers) -> Solution:
     )
 
 
-died = Question(
+downtime_from_log_question = Question(
     name="died",
     points=3,
     minutes=6,
@@ -94,7 +94,7 @@ died = Question(
 
 # -- 2: predict the outcome of a partition ---------------------------------------------------------
 
-_OUTCOMES = {
+_PARTITION_OUTCOMES = {
     "promoted": "They elect a leader, and it promotes a replica.",
     "no replica": "They elect a leader, but it finds no replica to promote.",
     "no leader": "They agree that the master is down, but they elect no leader.",
@@ -106,7 +106,7 @@ def _draw_partition_outcome(draw: Draw) -> Numbers:
     sentinels = draw.pick((4, 5, 6))
     # To make all four outcomes equally likely, draw the outcome first and then a setup for it.
     majority = sentinels // 2 + 1
-    outcome = draw.pick(tuple(_OUTCOMES))
+    outcome = draw.pick(tuple(_PARTITION_OUTCOMES))
     if outcome in {"promoted", "no replica"}:
         quorum = draw.whole(2, sentinels - 1)
         on_side_b = draw.whole(max(majority, quorum), sentinels)
@@ -185,11 +185,11 @@ def _solve_partition_outcome(numbers: Numbers) -> Solution:
     )
 
 
-partition = Question(
+partition_outcome_question = Question(
     name="partition",
     points=3,
     minutes=6,
-    form=Choice(_OUTCOMES),
+    form=Choice(_PARTITION_OUTCOMES),
     numbers=_draw_partition_outcome,
     solve=_solve_partition_outcome,
 )
@@ -235,7 +235,7 @@ def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
     )
 
 
-acknowledged = Question(
+acknowledged_writes_question = Question(
     name="acknowledged",
     points=3,
     minutes=5,
@@ -306,7 +306,7 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
     )
 
 
-patience = Question(
+down_after_question = Question(
     name="patience",
     points=4,
     minutes=8,
@@ -358,13 +358,13 @@ def _judge_failover_client(numbers: Numbers, program: Callable[..., object]) -> 
     The first trial has a single replica, so `WAIT 1` never succeeds after the failover, and it
     stops a loop that retries without sleeping.
     """
-    first = _survivor_with_one_replica(numbers, program)
+    first = _judge_client_with_one_replica(numbers, program)
     if first.share < 1 and (second := survivor_trial(numbers, program)).share == 1:
         return second
     return first
 
 
-def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+def _judge_client_with_one_replica(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     with SentinelLab(seed=numbers["_seed"], replicas=1, down_after_ms=2000) as lab:
         sentinel: Any = lab.sentinel_client(decode_responses=True)
         start, lookups = lab.now, 0
@@ -382,7 +382,9 @@ def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object])
             nonlocal lookups
             lookups += 1
             if lookups > _LOOKUPS_MAX or lab.now > start + 60:
-                raise LimitExceededError(f"{ENDLESS_LOOP} after a minute or {_LOOKUPS_MAX} tries")
+                raise LimitExceededError(
+                    f"{ENDLESS_LOOP_MESSAGE} after a minute or {_LOOKUPS_MAX} tries"
+                )
             return int(sentinel.sentinel_get_master_addr_by_name(lab.service)[1])
 
         def connect(port: int) -> redis.Redis:
@@ -401,7 +403,7 @@ def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object])
     return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
 
 
-survivor = Question(
+failover_client_question = Question(
     name="survivor",
     points=4,
     minutes=10,
@@ -493,7 +495,7 @@ def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
     return Verdict(1.0, f"Right. The lab ran it: a dead master was replaced after {took:.1f} s.")
 
 
-watcher = Question(
+sentinel_conf_question = Question(
     name="watcher",
     points=4,
     minutes=10,
@@ -503,4 +505,12 @@ watcher = Question(
     trial=_judge_sentinel_conf,
 )
 
-__all__ = ["acknowledged", "died", "drill", "partition", "patience", "survivor", "watcher"]
+__all__ = [
+    "acknowledged_writes_question",
+    "down_after_question",
+    "downtime_from_log_question",
+    "failover_client_question",
+    "failover_drill_question",
+    "partition_outcome_question",
+    "sentinel_conf_question",
+]

@@ -30,12 +30,12 @@ def _draw_added_server(draw: Draw) -> Numbers:
     }
 
 
-def _keys(numbers: Numbers) -> list[str]:
+def _sample_keys(numbers: Numbers) -> list[str]:
     return [f"{numbers['prefix']}:{number}" for number in range(numbers["keys"])]
 
 
 def _solve_modulo_remapping(numbers: Numbers) -> Solution:
-    keys, servers = _keys(numbers), numbers["servers"]
+    keys, servers = _sample_keys(numbers), numbers["servers"]
     before = Modulo([f"cache-{number}" for number in range(servers)], hash="murmur")
     moved = before.moved(before.add("cache-new"), keys).moved
     return Solution(
@@ -52,7 +52,7 @@ def _solve_modulo_remapping(numbers: Numbers) -> Solution:
     )
 
 
-remapped = Question(
+modulo_remapping_question = Question(
     name="remapped",
     points=2,
     minutes=4,
@@ -64,7 +64,7 @@ remapped = Question(
 
 
 def _solve_ring_remapping(numbers: Numbers) -> Solution:
-    keys, servers = _keys(numbers), numbers["servers"]
+    keys, servers = _sample_keys(numbers), numbers["servers"]
     before = Ring([f"cache-{number}" for number in range(servers)], hash="murmur")
     moved = before.moved(before.add("cache-new"), keys).moved
     return Solution(
@@ -83,7 +83,7 @@ def _solve_ring_remapping(numbers: Numbers) -> Solution:
     )
 
 
-joined = Question(
+ring_remapping_question = Question(
     name="joined",
     points=2,
     minutes=4,
@@ -127,7 +127,7 @@ def _solve_key_owner(numbers: Numbers) -> Solution:
     )
 
 
-owner = Question(
+key_owner_question = Question(
     name="owner",
     points=2,
     minutes=3,
@@ -155,7 +155,7 @@ def _solve_inherited_load(numbers: Numbers) -> Solution:
     )
 
 
-burden = Question(
+inherited_load_question = Question(
     name="burden",
     points=3,
     minutes=6,
@@ -211,7 +211,7 @@ def _solve_ejection_time(numbers: Numbers) -> Solution:
     )
 
 
-ejected = Question(
+ejection_time_question = Question(
     name="ejected",
     points=2,
     minutes=4,
@@ -267,14 +267,14 @@ def proxy_spec(text: str, service: str) -> tuple[str, NodeSpec]:
     pools = yaml.safe_load(text)
     found = service if service in pools else next(iter(pools))
     config: dict[str, Any] = {
-        name: tuple(map(str, value)) if isinstance(value, list) else _yaml_word(value)
+        name: tuple(map(str, value)) if isinstance(value, list) else _yaml_value_text(value)
         for name, value in pools[found].items()
         if name != "listen"
     }
     return str(found), NodeSpec("proxy-mine", config, program="proxy")
 
 
-def _yaml_word(value: Any) -> str:
+def _yaml_value_text(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
@@ -328,7 +328,7 @@ def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
     return Verdict(1.0, "Right. One server hung, and another one took its keys.")
 
 
-pool = Question(
+pool_config_question = Question(
     name="pool",
     points=4,
     minutes=10,

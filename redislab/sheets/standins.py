@@ -30,7 +30,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.sheets.messages import (
-    ENDLESS_LOOP,
+    ENDLESS_LOOP_MESSAGE,
     LimitExceededError,
     Message,
     describe_error,
@@ -55,10 +55,10 @@ LINES_MAX = 5_000_000
 # A loop that only polls the clock must see it advance, by _SPIN_SECONDS every _SPIN_READS reads.
 _SPIN_READS = 200
 _SPIN_SECONDS = 0.02
-_CHUNK_BYTES = 500_000
-_OBJECTS_MAX = 20_000
+_SEND_CHUNK_BYTES = 500_000
+_VISITED_OBJECTS_MAX = 20_000
 # Python 3.11 compiles a one-line `while True: pass` to this, and reports no lines for it.
-_SELF_JUMP = bytes((dis.opmap["JUMP_BACKWARD"], 1))
+_SELF_JUMP_BYTECODE = bytes((dis.opmap["JUMP_BACKWARD"], 1))
 
 
 def call(
@@ -149,15 +149,17 @@ class _Run:
         if event == "call":
             if not _is_student_code(frame.f_globals, self._namespace):
                 return None
-            if _SELF_JUMP in frame.f_code.co_code:
+            if _SELF_JUMP_BYTECODE in frame.f_code.co_code:
                 frame.f_trace_opcodes = True
-        elif event == "opcode" and frame.f_code.co_code.startswith(_SELF_JUMP, frame.f_lasti):
-            self.stopped = ENDLESS_LOOP
+        elif event == "opcode" and frame.f_code.co_code.startswith(
+            _SELF_JUMP_BYTECODE, frame.f_lasti
+        ):
+            self.stopped = ENDLESS_LOOP_MESSAGE
             raise LimitExceededError(self.stopped)
         if event == "line":
             self._lines += 1
             if self._lines > LINES_MAX and not self.stopped:
-                self.stopped = f"{ENDLESS_LOOP} after {LINES_MAX:,} steps"
+                self.stopped = f"{ENDLESS_LOOP_MESSAGE} after {LINES_MAX:,} steps"
             if self.stopped:
                 raise LimitExceededError(self.stopped)
         return self.trace
@@ -181,18 +183,18 @@ class _Run:
     def stand_in(self, description: Message) -> Any:
         """Build the stand-in for one of the trial's objects."""
         if "client" in description:
-            self._clients.append(self._client(description))
+            self._clients.append(self._make_client(description))
             return self._clients[-1]
         if "iterator" in description:
-            return self._items(description["iterator"])
+            return self._remote_iterator(description["iterator"])
         return lambda *args, **kwargs: self.request("call", description["function"], args, kwargs)
 
-    def _items(self, number: int) -> Iterator[Any]:
+    def _remote_iterator(self, number: int) -> Iterator[Any]:
         with suppress(StopIteration):
             while True:
                 yield self.request("next", number)
 
-    def _client(self, description: Message) -> redis.Redis:
+    def _make_client(self, description: Message) -> redis.Redis:
         backoff = SeededBackoff(self._random) if description["backoff"] else NoBackoff()
         options = {**description["options"], "retry": Retry(backoff, description["retries"])}
         driver: Any = _Driver(self, self._random)
@@ -265,9 +267,9 @@ class _Socket:
         return bytes(self._run.request("receive", self._number, self._timeout, size))
 
     def sendall(self, data: bytes) -> None:
-        for start in range(0, len(data), _CHUNK_BYTES):
+        for start in range(0, len(data), _SEND_CHUNK_BYTES):
             self._run.request(
-                "send", self._number, self._timeout, data[start : start + _CHUNK_BYTES]
+                "send", self._number, self._timeout, data[start : start + _SEND_CHUNK_BYTES]
             )
 
     def shutdown(self, how: int) -> None:
@@ -307,7 +309,7 @@ def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
             return getattr(time, value.__name__)
         if type(value) is staticmethod and (inner := swapped(value.__func__)) is not value.__func__:
             return staticmethod(inner)
-        if id(value) not in seen and len(seen) < _OBJECTS_MAX:
+        if id(value) not in seen and len(seen) < _VISITED_OBJECTS_MAX:
             seen.add(id(value))
             pending.append(value)
         return value

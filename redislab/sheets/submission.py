@@ -78,7 +78,7 @@ def read(path: Path) -> Submission:
     if text.lstrip()[:1] == "{":
         notebook = _parse_json(text)
         code = [cell for cell in _cells_of(notebook) if cell.get("cell_type") == "code"]
-        cells = [_text(cell) for cell in code]
+        cells = [_cell_source(cell) for cell in code]
         prose = [_prose(cell) for cell in _cells_of(notebook) if cell.get("cell_type") != "code"]
     else:
         cells = re.split(r"^# (?:%%|In\[).*\n", text, flags=re.MULTILINE)
@@ -134,7 +134,7 @@ def _cells_of(notebook: dict[str, Any]) -> Iterator[dict[str, Any]]:
             yield from (cell for cell in cells if isinstance(cell, dict))
 
 
-def _text(cell: dict[str, Any]) -> str:
+def _cell_source(cell: dict[str, Any]) -> str:
     source = cell.get("source", cell.get("input", ""))
     text = text_of({"source": source}) if isinstance(source, str | list) else ""
     return text.replace("\r\n", "\n")
@@ -150,7 +150,7 @@ def _question(cell: dict[str, Any]) -> str:
 
 def _prose(cell: dict[str, Any]) -> str:
     """Return the text of a Markdown or raw cell, or "" if it is the text of a question."""
-    text = _text(cell)
+    text = _cell_source(cell)
     if _question(cell):
         # In Jupyter, the keys 1 to 6 turn a cell into Markdown and its first line into a heading.
         return re.sub(r"^#{1,6} (?=\w+ *=|def |import |from )", "", text)

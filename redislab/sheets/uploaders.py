@@ -25,7 +25,7 @@ from redislab.sheets.seeds import normalize_id
 ID_IN_PATH_MIN = 4
 """The minimum length of a student ID that is searched for in file names."""
 
-_PATTERNS = {
+_FILE_NAME_PATTERNS = {
     "Moodle": re.compile(r"(?P<name>.*?)_(?P<account>\d+)_assignsubmission_"),
     "Canvas": re.compile(
         r"(?:(?P<name>[^\sA-Z_]*?(?:_[^\sA-Z\d_]+)*?)[_-])??(?:(?:LATE|late)_)?"
@@ -34,7 +34,7 @@ _PATTERNS = {
     # The word "attempt" is translated.
     "Blackboard": re.compile(r"(?P<account>.+?_.+?)_[^\W\d_]+_\d{4}(?:-\d\d){5}(?=[_.]|$)"),
 }
-_ANONYMOUS = {"", "participant", "anon", "anonymous"}
+_ANONYMOUS_NAMES = {"", "participant", "anon", "anonymous"}
 
 
 @dataclass(frozen=True)
@@ -54,25 +54,27 @@ class Uploader:
     download: tuple[str, ...]
 
 
-def _has_long_numbers(found: re.Match[str]) -> bool:
+def _has_long_id_numbers(found: re.Match[str]) -> bool:
     return len(found["account"]) >= 3 and len(found["attachment"]) >= 5
 
 
 def uploader_in(
-    parts: Sequence[str], is_canvas: Callable[[re.Match[str]], bool] = _has_long_numbers
+    parts: Sequence[str], is_canvas: Callable[[re.Match[str]], bool] = _has_long_id_numbers
 ) -> Uploader | None:
     """Parse the outermost part of a path that a platform has named.
 
     Canvas's names have no keyword, so `is_canvas` has to tell them from "sheet_3_2026_final".
     """
     for at, part in enumerate(parts):
-        matches = {name: found for name, each in _PATTERNS.items() if (found := each.match(part))}
+        matches = {
+            name: found for name, each in _FILE_NAME_PATTERNS.items() if (found := each.match(part))
+        }
         if "Canvas" in matches and not is_canvas(matches["Canvas"]):
             del matches["Canvas"]
         if matches:
             platform = min(matches, key=lambda each: matches[each].end())
             name = matches[platform].groupdict().get("name") or ""
-            name = "" if name.casefold() in _ANONYMOUS else name
+            name = "" if name.casefold() in _ANONYMOUS_NAMES else name
             return Uploader(platform, name, matches[platform]["account"], tuple(parts[:at]))
     return None
 
@@ -171,9 +173,9 @@ class Directory:
         if self.by_name(name, lossy=True) or self.by_alias(account):
             return True
         if self._platform == "canvas":
-            return _has_long_numbers(found) or (bool(name) and found.string.endswith(".ipynb"))
+            return _has_long_id_numbers(found) or (bool(name) and found.string.endswith(".ipynb"))
         has_id = self.by_id(account) or self.by_id(found["attachment"])
-        return _has_long_numbers(found) and not has_id
+        return _has_long_id_numbers(found) and not has_id
 
     def _by_number(self, group: set[Uploader]) -> dict[Uploader, Sender]:
         """Identify the uploaders of one Moodle or Canvas download."""
@@ -269,12 +271,12 @@ def _same_name(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
     first, second = "".join(one), "".join(other)
     if not first or len(first) != len(second):
         return False
-    return _spells(one, second) or _spells(other, first)
+    return _words_spell_text(one, second) or _words_spell_text(other, first)
 
 
-def _spells(words: tuple[str, ...], text: str) -> bool:
+def _words_spell_text(words: tuple[str, ...], text: str) -> bool:
     return not words or any(
-        _spells(words[:at] + words[at + 1 :], text[len(word) :])
+        _words_spell_text(words[:at] + words[at + 1 :], text[len(word) :])
         for at, word in enumerate(words)
         if text.startswith(word) and word not in words[:at]
     )

@@ -101,7 +101,7 @@ __all__ = [
     "vrrp",
 ]
 
-_MODULE_OF = {
+_MODULE_BY_EXPORT = {
     "BacklogView": "topologies.replication",
     "BenchmarkDashboard": "lessons.benchmark",
     "ChoosingView": "lessons.choosing",
@@ -150,7 +150,7 @@ _MODULE_OF = {
 
 def __getattr__(name: str) -> Any:
     """Import a public name lazily from its module; raise AttributeError for any other name."""
-    module_name = _MODULE_OF.get(name)
+    module_name = _MODULE_BY_EXPORT.get(name)
     if module_name is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"redislab.views.{module_name}"), name)
@@ -160,7 +160,7 @@ class _Package(ModuleType):
     """Keeps an imported submodule from replacing the public function of the same name."""
 
     def __setattr__(self, name: str, value: object) -> None:
-        if name in _MODULE_OF and isinstance(value, ModuleType):
+        if name in _MODULE_BY_EXPORT and isinstance(value, ModuleType):
             # `redislab.views.failover` is also an old module path, and its attributes still work.
             public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
             value = __getattr__(name)

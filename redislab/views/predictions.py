@@ -124,7 +124,7 @@ class Verdict:
     @property
     def recording(self) -> Recording:
         """The verdict as a recording; if unanswered, it waits for the reader of the page."""
-        meta = _meta(self.question, self.guess)
+        meta = _question_metadata(self.question, self.guess)
         meta |= {
             "answer": self.answer,
             "shown": self.question.show(self.answer),
@@ -151,7 +151,7 @@ class Prediction(View):
                 "Predict",
                 now=lambda: 0.0,
                 sample=dict,
-                meta=_meta(question, None),
+                meta=_question_metadata(question, None),
             )
         )
 
@@ -229,7 +229,7 @@ def _singular(unit: str) -> str:
     return (thing[:-1] if thing.endswith("s") and len(thing) > 3 else thing) + space + rest
 
 
-def _meta(question: Question, guess: Answer | None) -> dict[str, Json]:
+def _question_metadata(question: Question, guess: Answer | None) -> dict[str, Json]:
     return {
         "question": question.text,
         "choices": list(question.choices),

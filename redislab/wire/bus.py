@@ -186,41 +186,41 @@ class InvalidMessageError(Exception):
 # signature, length, version, port, kind, count, epochs, offset, sender, slots, master, host,
 # extensions, (unused), plain port, bus port, flags, state, marks, (unused)
 _HEADER = Struct(f">4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHHBB2x")
-_START = Struct(">4sI")
+_SIGNATURE_AND_LENGTH = Struct(">4sI")
 _GOSSIP = Struct(">40sII46sHHHHH")
 _EXTENSION = Struct(">IHxx")
 _PUBLISH = Struct(">II")
 _UPDATE = Struct(f">Q40s{_SLOT_BYTES}s")
 
 
-def _offset(fields: str) -> int:
+def _offset_after(fields: str) -> int:
     return calcsize(f">{fields}")
 
 
 assert _HEADER.size == HEADER_BYTES
 assert _GOSSIP.size == GOSSIP_BYTES
-assert _offset("4sIHH") == 12  # type
-assert _offset("4sIHHHH") == 16  # currentEpoch
-assert _offset("4sIHHHHQQQ") == 40  # sender
-assert _offset("4sIHHHHQQQ40s") == 80  # myslots
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s") == 2128  # slaveof
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s") == 2168  # myip
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46s") == 2214  # extensions
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30x") == 2246  # pport
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xH") == 2248  # cport
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHH") == 2252  # state
-assert _offset(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHHB") == 2253  # mflags
-assert _offset("40sII46s") == 94  # a gossip entry's port
+assert _offset_after("4sIHH") == 12  # type
+assert _offset_after("4sIHHHH") == 16  # currentEpoch
+assert _offset_after("4sIHHHHQQQ") == 40  # sender
+assert _offset_after("4sIHHHHQQQ40s") == 80  # myslots
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s") == 2128  # slaveof
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s") == 2168  # myip
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46s") == 2214  # extensions
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30x") == 2246  # pport
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xH") == 2248  # cport
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHH") == 2252  # state
+assert _offset_after(f"4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHHB") == 2253  # mflags
+assert _offset_after("40sII46s") == 94  # a gossip entry's port
 
-_NO_NAME = bytes(NAME_LENGTH)
-_NAME = re.compile(rb"[0-9a-z]{%d}" % NAME_LENGTH)
-_HOST = re.compile(rb"[0-9A-Za-z.:%_-]*")
-_WITH_GOSSIP = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
+_EMPTY_NODE_NAME = bytes(NAME_LENGTH)
+_NODE_NAME_PATTERN = re.compile(rb"[0-9a-z]{%d}" % NAME_LENGTH)
+_HOST_PATTERN = re.compile(rb"[0-9A-Za-z.:%_-]*")
+_GOSSIP_KINDS = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
 _PUBLISH_KINDS = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
-_HEADER_ONLY = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
+_HEADER_ONLY_KINDS = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
 # The maximum number of gossip entries, plus room for the extensions of later versions.
-_SHORT_MAX = HEADER_BYTES + 65535 * GOSSIP_BYTES + (1 << 20)
-_ALWAYS_SHORT = frozenset(Kind) - _PUBLISH_KINDS - {Kind.MODULE}
+_CONTROL_MESSAGE_BYTES_MAX = HEADER_BYTES + 65535 * GOSSIP_BYTES + (1 << 20)
+_CONTROL_KINDS = frozenset(Kind) - _PUBLISH_KINDS - {Kind.MODULE}
 _KIND_OFFSET = 13  # the second of the type's two bytes
 
 
@@ -231,7 +231,7 @@ def encode(message: Message) -> bytes:
     """Encode a message."""
     header, marks, extensions = message.header, message.header.marks, 0
     body = b""
-    if message.kind in _WITH_GOSSIP:
+    if message.kind in _GOSSIP_KINDS:
         body = b"".join(map(_encode_gossip, message.gossip))
         if message.hostname:
             name = message.hostname.encode("utf-8", "surrogateescape")
@@ -316,7 +316,7 @@ class BusReader:
         """
         buffer = self._buffer
         is_whole = not buffer and HEADER_BYTES <= len(data) <= MESSAGE_BYTES_MAX
-        if is_whole and _START.unpack_from(data) == (_SIGNATURE, len(data)):
+        if is_whole and _SIGNATURE_AND_LENGTH.unpack_from(data) == (_SIGNATURE, len(data)):
             return [data]
         buffer += data
         found = []
@@ -325,8 +325,8 @@ class BusReader:
             if buffer[:4] != _SIGNATURE or not HEADER_BYTES <= length <= MESSAGE_BYTES_MAX:
                 raise BusError("Bad message length or signature received from Cluster bus.")
             if len(buffer) < length:
-                is_oversized = length > _SHORT_MAX and len(buffer) > _KIND_OFFSET
-                if is_oversized and kind_of(buffer) in _ALWAYS_SHORT:
+                is_oversized = length > _CONTROL_MESSAGE_BYTES_MAX and len(buffer) > _KIND_OFFSET
+                if is_oversized and kind_of(buffer) in _CONTROL_KINDS:
                     raise BusError("Bad message length or signature received from Cluster bus.")
                 break
             found.append(bytes(buffer[:length]))
@@ -386,8 +386,8 @@ def decode(data: bytes) -> Message:
         not state,
         marks,
     )
-    if kind in _WITH_GOSSIP:
-        return _decode_with_gossip(data, _WITH_GOSSIP[kind], header, count, extensions)
+    if kind in _GOSSIP_KINDS:
+        return _decode_with_gossip(data, _GOSSIP_KINDS[kind], header, count, extensions)
     if kind == Kind.FAIL:
         _check_length(Kind.FAIL, length, HEADER_BYTES + NAME_LENGTH)
         return Message(kind, header, about=_decode_name(data[HEADER_BYTES:]))
@@ -401,7 +401,7 @@ def decode(data: bytes) -> Message:
         _check_length(Kind.UPDATE, length, HEADER_BYTES + _UPDATE.size)
         epoch, name, owned = _UPDATE.unpack_from(data, HEADER_BYTES)
         return Message(kind, header, update=Update(_decode_name(name), epoch, _decode_slots(owned)))
-    if kind in _HEADER_ONLY:
+    if kind in _HEADER_ONLY_KINDS:
         _check_length(Kind(kind), length, HEADER_BYTES)
     return Message(kind, header)
 
@@ -474,9 +474,9 @@ def _check_length(kind: Kind, length: int, expected: int) -> None:
 @lru_cache(maxsize=4096)
 def _decode_name(field: bytes) -> str:
     """Decode a node name, or "" if unset. Reject anything that would corrupt `nodes.conf`."""
-    if field == _NO_NAME:
+    if field == _EMPTY_NODE_NAME:
         return ""
-    if not _NAME.fullmatch(field):
+    if not _NODE_NAME_PATTERN.fullmatch(field):
         raise InvalidMessageError(f"Received a message that names a node {field!r}.")
     return field.decode("ascii")
 
@@ -485,6 +485,6 @@ def _decode_name(field: bytes) -> str:
 def _decode_host(field: bytes) -> str:
     """Decode an address or hostname, stored as a C string in a possibly longer field."""
     text = field.partition(b"\0")[0]
-    if not _HOST.fullmatch(text):
+    if not _HOST_PATTERN.fullmatch(text):
         raise InvalidMessageError(f"Received a message that names a host {text!r}.")
     return text.decode("ascii")

@@ -11,8 +11,13 @@ from redislab.wire import replies
 from redislab.wire.replies import Reply
 
 _ESCAPES = {0x5C: "\\\\", 0x22: '\\"', 10: "\\n", 13: "\\r", 9: "\\t", 7: "\\a", 8: "\\b"}
-_EMPTY = {"*": "(empty array)", "%": "(empty hash)", "~": "(empty set)", ">": "(empty push)"}
-_SEPARATORS = {"~": "~", "%": "#"}
+_EMPTY_AGGREGATE_TEXTS = {
+    "*": "(empty array)",
+    "%": "(empty hash)",
+    "~": "(empty set)",
+    ">": "(empty push)",
+}
+_INDEX_SEPARATORS = {"~": "~", "%": "#"}
 
 # Commands whose reply is a human-readable report, which is printed raw.
 _RAW_COMMANDS = frozenset(
@@ -97,12 +102,12 @@ def _is_multiline(reply: Reply) -> bool:
 
 def _format_items(reply: Reply, items: tuple[Reply, ...], prefix: str) -> str:
     if not items:
-        return _EMPTY[reply.kind] + "\n"
+        return _EMPTY_AGGREGATE_TEXTS[reply.kind] + "\n"
     is_map = reply.kind == replies.MAP
     count = len(items) // 2 if is_map else len(items)
     width = len(str(count))
     inner = prefix + " " * (width + 2)
-    separator = _SEPARATORS.get(reply.kind, ")")
+    separator = _INDEX_SEPARATORS.get(reply.kind, ")")
     lines = []
     step = 2 if is_map else 1
     for number, start in enumerate(range(0, len(items), step), 1):

@@ -8,19 +8,19 @@ from __future__ import annotations
 
 import re
 
-_LEADING = re.compile(rb"\s*([+-]?)0*(\d{1,21})")  # 21 digits already overflow 64 bits
+_LEADING_INTEGER = re.compile(rb"\s*([+-]?)0*(\d{1,21})")  # 21 digits already overflow 64 bits
 _INT64_MAX = 2**63 - 1
 _UINT64_MAX = 2**64 - 1
 
 
 def strtoll(text: bytes | str) -> int:
     """Return the leading number, clamped to a signed 64-bit integer."""
-    return max(-_INT64_MAX - 1, min(_leading(text), _INT64_MAX))
+    return max(-_INT64_MAX - 1, min(_leading_integer(text), _INT64_MAX))
 
 
 def strtoull(text: bytes | str) -> int:
     """Return the leading number as an unsigned 64-bit integer. A negative one wraps around."""
-    number = _leading(text)
+    number = _leading_integer(text)
     return _UINT64_MAX if abs(number) > _UINT64_MAX else number % 2**64
 
 
@@ -29,6 +29,8 @@ def atoi(text: bytes | str) -> int:
     return (strtoll(text) + 2**31) % 2**32 - 2**31
 
 
-def _leading(text: bytes | str) -> int:
-    found = _LEADING.match(text.encode("ascii", "replace") if isinstance(text, str) else text)
+def _leading_integer(text: bytes | str) -> int:
+    found = _LEADING_INTEGER.match(
+        text.encode("ascii", "replace") if isinstance(text, str) else text
+    )
     return int(found[1] + found[2]) if found else 0

@@ -23,11 +23,11 @@ _BOMS: Final = (
 # The same BOMs in text that was wrongly decoded as Windows-1252.
 _MISREAD_BOMS: Final = ("ï»¿", "ÿþ", "þÿ")
 _SMART_QUOTES: Final = "“”„‟‘’‚‛«»"  # noqa: RUF001 - the look-alikes are intended
-_QUOTED: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
+_QUOTED_STRING_PATTERN: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
 # Quoted text is left unchanged. Elsewhere, match Unicode line breaks, spaces and invisible
 # characters.
 _SPECIAL_CHARACTERS: Final = re.compile(
-    rf"{_QUOTED}|(?P<end>[\x85\u2028\u2029])|(?P<blank>[\xa0\u1680\u2000-\u200a\u202f\u205f\u3000])"
+    rf"{_QUOTED_STRING_PATTERN}|(?P<end>[\x85\u2028\u2029])|(?P<blank>[\xa0\u1680\u2000-\u200a\u202f\u205f\u3000])"
     r"|(?P<unseen>[\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff])"
 )
 # The log warning for a non-UTF-8 line, which is still accepted because it may hold a password.
@@ -35,7 +35,7 @@ NOT_UTF8: Final = (
     "is not UTF-8 text. Its bytes are taken as they are; clients that send UTF-8 send others. "
     "Save the file as UTF-8."
 )
-_PADDING: Final = re.compile(rb"\0+(?=[\r\n]|\Z)")  # the padding of fixed-width fields
+_NUL_PADDING: Final = re.compile(rb"\0+(?=[\r\n]|\Z)")  # the padding of fixed-width fields
 _QUOTED_VALUE: Final = re.compile(
     rf"""(?<![^\s>=:])(["'{_SMART_QUOTES}])(.*?)(["'{_SMART_QUOTES}])(?=\s|$)"""
 )
@@ -94,7 +94,7 @@ def _detect_and_recode(data: bytes) -> bytes:
     head, tail = data[:begin], data[begin:]
     if tail.count(b"\0") * 4 > len(tail):
         return head + _recode_to_utf8(tail, "utf-16-le", head.count(b"\n") + 1)
-    data = _PADDING.sub(b"", data)
+    data = _NUL_PADDING.sub(b"", data)
     if b"\0" in data:
         raise TextError(data.count(b"\n", 0, data.index(b"\0")) + 1)
     return data
@@ -150,7 +150,7 @@ def find_smart_quotes(line: bytes) -> SmartQuotes | None:
     if line.isascii():
         return None
     text = line.decode("utf-8", "replace")
-    outside = re.sub(_QUOTED, lambda quoted: " " * len(quoted[0]), text)
+    outside = re.sub(_QUOTED_STRING_PATTERN, lambda quoted: " " * len(quoted[0]), text)
     for found in _QUOTED_VALUE.finditer(outside):
         quote = next((char for char in (found[1], found[3]) if char in _SMART_QUOTES), "")
         if quote:

@@ -34,30 +34,30 @@ BULK_MAX_DEFAULT: Final = 512 * 1024 * 1024
 
 # hiredis allocates the whole array as soon as it reads the length, so a request that declares a
 # billion arguments must not reach it.
-_MANY_ARGUMENTS = re.compile(rb"\*[0-9]{6}").search
+_find_huge_array_header = re.compile(rb"\*[0-9]{6}").search
 # Patterns for `has_other_types`. A map has spare line ends that can make up for a missing one
 # before it, so it need not be at the start of a line. Each pattern starts with one fixed byte,
 # which is much faster to search for than a character class.
-_OTHER_LINE = re.compile(rb"\n[=~>]").search
-_MAP = re.compile(rb"%[0-9]+\r").search
-_ATTRIBUTE = re.compile(rb"\|[0-9]+\r").search
+_find_resp3_line = re.compile(rb"\n[=~>]").search
+_find_map_header = re.compile(rb"%[0-9]+\r").search
+_find_attribute_header = re.compile(rb"\|[0-9]+\r").search
 # Inline requests without quotes or unusual whitespace, which a plain split parses correctly.
 _PLAIN_INLINE = re.compile(rb"(?:[\w :.,/@=+\-]*+\r?\n)++").fullmatch
 # A sentinel integer, which no request contains. If hiredis returns it, it consumed the whole chunk.
 END_MARK = b":1\r\n"
 # What hiredis returns for an incomplete value. Its default, False, would compare equal to 0.
 INCOMPLETE = object()
-_HEX = b"0123456789abcdefABCDEF"
+_HEX_DIGITS = b"0123456789abcdefABCDEF"
 # Matches a line that bytes.split splits as Redis does, as nearly all lines are.
 _is_plain = re.compile(rb"[^\"'\0\v\f]*").fullmatch
 _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
 
 
 # The operating system delivers about this much, or somewhat more, per read.
-_LARGE_CHUNK = 16 * 1024
-_SHORT_CHUNK = 256
+_LARGE_CHUNK_BYTES = 16 * 1024
+_SHORT_CHUNK_BYTES = 256
 # Bulk string headers by length, and the number of split pieces by a request's first line.
-_BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK)]
+_BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK_BYTES)]
 _PIECE_COUNTS = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
 
 
@@ -67,11 +67,11 @@ def has_other_types(data: bytes) -> bool:
     Verbatim strings, sets, maps, pushes and attributes have as many line ends as bulk strings and
     arrays. Their markers are searched for as integers, which is ten times faster than as bytes.
     """
-    if (0x3D in data or 0x7E in data or 0x3E in data) and _OTHER_LINE(data):
+    if (0x3D in data or 0x7E in data or 0x3E in data) and _find_resp3_line(data):
         return True
-    if 0x25 in data and _MAP(data):
+    if 0x25 in data and _find_map_header(data):
         return True
-    return 0x7C in data and _ATTRIBUTE(data) is not None
+    return 0x7C in data and _find_attribute_header(data) is not None
 
 
 class ProtocolError(Exception):
@@ -152,7 +152,7 @@ class RequestParser:
 
         A simple command is short, in canonical form, and has no line end inside an argument.
         """
-        if len(data) > _SHORT_CHUNK or self._buffer or self._missing or self.restricted:
+        if len(data) > _SHORT_CHUNK_BYTES or self._buffer or self._missing or self.restricted:
             return None
         pieces = data.split(b"\r\n")
         if _PIECE_COUNTS.get(pieces[0]) != len(pieces) or pieces[-1]:
@@ -177,7 +177,7 @@ class RequestParser:
             # A large pipeline arrives in chunks that end mid-command. Parse the complete part
             # first.
             end = data.rfind(b"\r\n*") + 2
-            if len(data) >= _LARGE_CHUNK and end > 1:
+            if len(data) >= _LARGE_CHUNK_BYTES and end > 1:
                 commands = self._feed_hiredis(data[:end])
                 if commands is not None:
                     return _feed_after(commands, self._feed_slowly, data[end:])
@@ -232,7 +232,7 @@ class RequestParser:
         whatever passes is in canonical form.
         """
         reader = self._reader
-        if _MANY_ARGUMENTS(data) or reader is None:
+        if _find_huge_array_header(data) or reader is None:
             return None
         reader.feed(data)
         try:
@@ -431,7 +431,7 @@ def _unescape(line: bytes, position: int, quote: bytes) -> tuple[bytes, int]:
     if quote == b"'":
         return (b"'", 1) if char == b"'" else (b"\\", 0)
     digits = line[position + 1 : position + 3]
-    if char == b"x" and len(digits) == 2 and all(digit in _HEX for digit in digits):
+    if char == b"x" and len(digits) == 2 and all(digit in _HEX_DIGITS for digit in digits):
         return bytes([int(digits, 16)]), 3
     if not char:
         return b"\\", 0

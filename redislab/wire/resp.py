@@ -36,21 +36,21 @@ FALSE = (b"", b"", b":0\r\n", b"#f\r\n")
 
 # INCR, LPUSH and EXISTS mostly return small integers, and GET mostly short strings, so precompute
 # those integers and the strings' length headers.
-_INTEGERS = tuple(b":%d\r\n" % n for n in range(1024))
-_LENGTHS = tuple(b"$%d\r\n" % n for n in range(1024))
+_SMALL_INTEGER_REPLIES = tuple(b":%d\r\n" % n for n in range(1024))
+_BULK_HEADERS = tuple(b"$%d\r\n" % n for n in range(1024))
 
 
 def integer(n: int) -> bytes:
     """An integer reply, `:n`."""
     if 0 <= n < 1024:
-        return _INTEGERS[n]
+        return _SMALL_INTEGER_REPLIES[n]
     return b":%d\r\n" % n
 
 
 def bulk(value: bytes | bytearray) -> bytes:
     """A bulk string, `$length` and the bytes."""
     if len(value) < 1024:
-        return _LENGTHS[len(value)] + value + CRLF
+        return _BULK_HEADERS[len(value)] + value + CRLF
     return b"$%d\r\n%b\r\n" % (len(value), value)
 
 
@@ -89,7 +89,7 @@ def request(words: Sequence[bytes]) -> bytes:
     parts = [b"*%d\r\n" % len(words)]
     for word in words:
         size = len(word)
-        parts += (_LENGTHS[size] if size < 1024 else b"$%d\r\n" % size, word, CRLF)
+        parts += (_BULK_HEADERS[size] if size < 1024 else b"$%d\r\n" % size, word, CRLF)
     return b"".join(parts)
 
 

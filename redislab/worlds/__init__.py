@@ -54,7 +54,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
     """
     if name not in WORLDS:
         raise ValueError(f"unknown world {name!r}; the worlds are {', '.join(WORLDS)}")
-    world_class = _class_of(name, own_process=options.pop("own_process", False))
+    world_class = _world_class(name, own_process=options.pop("own_process", False))
     if name == "sim":
         options.pop("relayed", None)
     known = _options_of(world_class)
@@ -70,10 +70,10 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
 
 def options_of(name: str, *, own_process: bool = False) -> list[str]:
     """Return the names of the options that a world accepts, other than `seed`."""
-    return ["own_process", *_options_of(_class_of(name, own_process=own_process))]
+    return ["own_process", *_options_of(_world_class(name, own_process=own_process))]
 
 
-def _class_of(name: str, *, own_process: bool) -> Any:
+def _world_class(name: str, *, own_process: bool) -> Any:
     module, _, class_name = _CLASSES[
         "own_process" if own_process and name == "live" else name
     ].partition(":")

@@ -45,8 +45,8 @@ BOTH = "both"
 
 # How far jumps may move a simulated clock, in seconds. Further ahead, a float is too coarse for
 # short timers. Further back, the clock would show a time before 1970.
-MAX_JUMP_AHEAD = 10_000_000_000
-MAX_JUMP_BACK = 1_700_000_000
+MAX_CLOCK_JUMP_AHEAD = 10_000_000_000
+MAX_CLOCK_JUMP_BACK = 1_700_000_000
 # The cluster bus carries seconds since 1970 in 32 bits, which end in 2106.
 MAX_CLUSTER_JUMP_AHEAD = 2_500_000_000
 
@@ -424,12 +424,12 @@ def _to_float(value: object) -> float:
 
 def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
     """Return the sum of a clock's jumps after one more; raises ValueError beyond the limits."""
-    ahead = MAX_CLUSTER_JUMP_AHEAD if in_cluster else MAX_JUMP_AHEAD
-    if seconds > ahead - total or seconds < -MAX_JUMP_BACK - total:
+    ahead = MAX_CLUSTER_JUMP_AHEAD if in_cluster else MAX_CLOCK_JUMP_AHEAD
+    if seconds > ahead - total or seconds < -MAX_CLOCK_JUMP_BACK - total:
         before = f" after {total:,.0f} s of earlier jumps" if total else ""
         raise ValueError(
             f"a clock's total jumps are limited to {ahead:,} s ahead and"
-            f" {MAX_JUMP_BACK:,} s back, so it cannot jump by {seconds!r:.30} s{before}"
+            f" {MAX_CLOCK_JUMP_BACK:,} s back, so it cannot jump by {seconds!r:.30} s{before}"
         )
     return total + seconds
 

@@ -50,13 +50,13 @@ class Clock(Protocol):
         """Let time pass."""
 
 
-class _Current(threading.local):
+class _ThreadClock(threading.local):
     clock: Clock | None = None
 
 
-_current = _Current()
+_thread_clock = _ThreadClock()
 _lock = threading.Lock()
-_blocks = 0  # the number of active `use_clock` blocks in all threads
+_active_block_count = 0  # the number of active `use_clock` blocks in all threads
 
 
 @contextmanager
@@ -67,27 +67,27 @@ def use_clock(clock: Clock, namespace: dict[str, Any]) -> Iterator[None]:
         clock: the clock.
         namespace: the caller's globals, which in a notebook or a doctest may belong to no module.
     """
-    global _blocks  # noqa: PLW0603 - the modules that it guards are global too
-    outer = _current.clock
+    global _active_block_count  # noqa: PLW0603 - the modules that it guards are global too
+    outer = _thread_clock.clock
     try:
         with _lock:
-            _blocks += 1
-            _rebind(_TO_DISPATCHER, namespace)
+            _active_block_count += 1
+            _rebind(_DISPATCHER_BY_REAL_ID, namespace)
             _set_datetime_methods(_DATETIME_DISPATCHERS)
-        _current.clock = clock
+        _thread_clock.clock = clock
         yield
     finally:
-        _current.clock = outer
+        _thread_clock.clock = outer
         with _lock:
-            _blocks -= 1
-            if not _blocks:
-                _rebind(_TO_REAL, namespace)
-                _set_datetime_methods(_DATETIME_REAL)
+            _active_block_count -= 1
+            if not _active_block_count:
+                _rebind(_REAL_BY_DISPATCHER_ID, namespace)
+                _set_datetime_methods(_REAL_DATETIME_METHODS)
 
 
 def _clock_for(caller: FrameType | None) -> Clock | None:
     """Return the clock that a call from this frame uses; None is the real one."""
-    clock = _current.clock
+    clock = _thread_clock.clock
     if clock is None or caller is None:
         return None
     package = str(caller.f_globals.get("__name__")).partition(".")[0]
@@ -140,8 +140,8 @@ _DISPATCHERS = (
     _struct_formatter("strftime", 1),
 )
 # By id, because a module's attributes may be unhashable.
-_TO_DISPATCHER = {id(each.real): each for each in _DISPATCHERS}
-_TO_REAL = {id(each): each.real for each in _DISPATCHERS}
+_DISPATCHER_BY_REAL_ID = {id(each.real): each for each in _DISPATCHERS}
+_REAL_BY_DISPATCHER_ID = {id(each): each.real for each in _DISPATCHERS}
 
 
 def _rebind(replacements: dict[int, Any], namespace: dict[str, Any]) -> None:
@@ -165,7 +165,7 @@ def _rebind(replacements: dict[int, Any], namespace: dict[str, Any]) -> None:
 
 # -- datetime ------------------------------------------------------------------------------------
 
-_DATETIME_REAL: dict[tuple[type, str], Any] = {
+_REAL_DATETIME_METHODS: dict[tuple[type, str], Any] = {
     (owner, name): vars(owner)[name]
     for owner, name in [
         (dt.datetime, "now"),
@@ -175,8 +175,8 @@ _DATETIME_REAL: dict[tuple[type, str], Any] = {
 }
 
 
-def _class_method(owner: type, name: str, virtual: Callable[..., Any]) -> Any:
-    real = _DATETIME_REAL[owner, name]
+def _dispatching_classmethod(owner: type, name: str, virtual: Callable[..., Any]) -> Any:
+    real = _REAL_DATETIME_METHODS[owner, name]
 
     def dispatch(cls: type, *args: Any, **kwargs: Any) -> Any:
         clock = _clock_for(sys._getframe().f_back)
@@ -201,9 +201,9 @@ def _today(cls: type[dt.date], at: float) -> dt.date:
 
 
 _DATETIME_DISPATCHERS = {
-    (dt.datetime, "now"): _class_method(dt.datetime, "now", _now),
-    (dt.datetime, "utcnow"): _class_method(dt.datetime, "utcnow", _utcnow),
-    (dt.date, "today"): _class_method(dt.date, "today", _today),
+    (dt.datetime, "now"): _dispatching_classmethod(dt.datetime, "now", _now),
+    (dt.datetime, "utcnow"): _dispatching_classmethod(dt.datetime, "utcnow", _utcnow),
+    (dt.date, "today"): _dispatching_classmethod(dt.date, "today", _today),
 }
 
 

@@ -329,11 +329,11 @@ def _with_driver_info(options: dict[str, Any]) -> dict[str, Any]:
     """
     if options.keys() & {"driver_info", "lib_name", "lib_version"}:
         return options
-    return {**options, "driver_info": _driver()}
+    return {**options, "driver_info": _cached_driver_info()}
 
 
 @cache
-def _driver() -> DriverInfo:
+def _cached_driver_info() -> DriverInfo:
     return DriverInfo()
 
 

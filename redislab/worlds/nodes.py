@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Protocol
 
 from redislab.worlds.base import Address, LogLine, NodeHandle, NodeSpec, WorldError
-from redislab.worlds.proxies import CONFIG_NAME, PROXY, arguments, is_proxy, pool_file
+from redislab.worlds.proxies import CONFIG_NAME, PROXY_PROGRAM, arguments, is_proxy, pool_file
 
 if TYPE_CHECKING:
     from redislab.ring.proxy import ProxyConfig
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 LOG_LINES_MAX = 100_000
 LOG_TAIL_MAX = 2000  # characters
-_EMPTY = '""'
+_QUOTED_EMPTY_STRING = '""'
 
 
 class Reloadable(Protocol):
@@ -141,14 +141,14 @@ def check_reload(spec: NodeSpec, handle: NodeHandle, listen: Address) -> None:
         raise WorldError(f"{handle.name} rejected the new configuration: {error}") from error
 
 
-_FACTORIES: dict[str, NodeFactory] = {"redis": redis_node, "sentinel": sentinel_node}
+_NODE_FACTORIES: dict[str, NodeFactory] = {"redis": redis_node, "sentinel": sentinel_node}
 
 
 def node_factory(spec: NodeSpec, port: int) -> NodeFactory:
     """Return the factory for the redislab node that a spec and public port describe."""
     if is_proxy(spec):
         return partial(proxy_node, spec=spec, port=port)
-    return _FACTORIES[spec.program]
+    return _NODE_FACTORIES[spec.program]
 
 
 async def start(node: Runnable, name: str, log: LogLines) -> None:
@@ -195,7 +195,7 @@ class LogLines:
 
 def check_program(spec: NodeSpec) -> None:
     """Raise WorldError if the spec names an unknown program."""
-    programs = (*_FACTORIES, PROXY)
+    programs = (*_NODE_FACTORIES, PROXY_PROGRAM)
     if spec.program not in programs:
         known = ", ".join(map(repr, programs))
         raise WorldError(f"unknown program {spec.program!r}; available: {known}")
@@ -229,7 +229,7 @@ def render_config(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
     if is_proxy(spec):
         return pool_file(spec, listen)
     lines = [
-        f"{name} {value or _EMPTY}\n"
+        f"{name} {value or _QUOTED_EMPTY_STRING}\n"
         for name, values in config.items()
         for value in (values if isinstance(values, tuple) else (values,))
     ]

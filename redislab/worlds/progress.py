@@ -19,11 +19,11 @@ QUIET_SECONDS = 3.0
 REFRESH_SECONDS = 0.5
 
 
-class _Current(threading.local):
+class _ThreadProgress(threading.local):
     progress: Progress | None = None
 
 
-_current = _Current()
+_thread_progress = _ThreadProgress()
 
 
 class Progress:
@@ -42,12 +42,12 @@ class Progress:
         self._line: _TerminalLine | _NotebookLine | None = None
 
     def __enter__(self) -> None:
-        if _current.progress is None:
-            _current.progress = self
+        if _thread_progress.progress is None:
+            _thread_progress.progress = self
 
     def __exit__(self, *exception: object) -> None:
-        if _current.progress is self:
-            _current.progress = None
+        if _thread_progress.progress is self:
+            _thread_progress.progress = None
             if self._line is not None:
                 self._line.clear()
 
@@ -63,7 +63,7 @@ class Progress:
 
 def tick() -> None:
     """Update this thread's progress line, if one is due."""
-    progress = _current.progress
+    progress = _thread_progress.progress
     if progress is not None:
         progress._refresh()
 

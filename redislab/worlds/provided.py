@@ -23,10 +23,10 @@ from pathlib import Path
 ScriptFunction = Callable[[Sequence[str]], int]
 Scheduler = Callable[[float, Callable[[], object]], None]
 
-FAILED = 1
+FAILURE_EXIT_CODE = 1
 _SIGKILL = 9
 _FIRST_PROCESS_ID = 50_000
-_CLIENT_SOURCE = """
+_FORWARDER_SOURCE = """
 import socket, sys
 with socket.socket(socket.AF_UNIX) as lab:
     lab.connect(sys.argv[1])
@@ -87,7 +87,7 @@ class ScriptRegistry:
             return self.calls[path](arguments)
         except Exception:
             traceback.print_exc()
-            return FAILED
+            return FAILURE_EXIT_CODE
 
 
 class ScriptServer:
@@ -117,7 +117,7 @@ class ScriptServer:
 
     def write(self, path: Path) -> None:
         """Write a shell script that forwards its invocation to this server."""
-        words = [sys.executable, "-I", "-S", "-c", _CLIENT_SOURCE, str(self.socket)]
+        words = [sys.executable, "-I", "-S", "-c", _FORWARDER_SOURCE, str(self.socket)]
         path.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n')
         path.chmod(0o700)
 

@@ -23,8 +23,8 @@ from typing import Any
 
 from redislab.worlds.base import BUS_PORT_OFFSET, Address, NodeSpec, WorldError
 
-PROXY = "proxy"
-POOL = "alpha"
+PROXY_PROGRAM = "proxy"
+POOL_NAME = "alpha"
 CONFIG_NAME = "nutcracker.yml"
 LOG_NAME = "nutcracker.log"
 PID_NAME = "nutcracker.pid"
@@ -48,7 +48,7 @@ _PLAIN = re.compile(r"[A-Za-z0-9_./][A-Za-z0-9_.:/ -]*")
 
 def is_proxy(spec: NodeSpec) -> bool:
     """Whether a node is a proxy."""
-    return spec.program == PROXY
+    return spec.program == PROXY_PROGRAM
 
 
 def stats_port(port: int) -> int:
@@ -63,7 +63,7 @@ def pool_file(spec: NodeSpec, listen: Address) -> bytes:
         spec: The proxy's spec.
         listen: The address that it listens on.
     """
-    lines = [f"{POOL}:", f"  listen: {listen[0]}:{listen[1]}"]
+    lines = [f"{POOL_NAME}:", f"  listen: {listen[0]}:{listen[1]}"]
     for name, value in spec.config.items():
         if name in _NON_POOL_KEYS:
             continue

@@ -13,11 +13,11 @@ from tests.attached.servers import (
     SENTINEL_PASSWORD,
     Forwarder,
     Server,
-    until_online,
+    wait_until_replicas_online,
 )
 from tests.waiting import until
 
-HOSTS = {
+FAKE_DNS_RECORDS = {
     "localhost": ["::1", "127.0.0.1"],
     "node.test": ["127.0.0.1"],
     "other.test": ["127.0.0.1"],
@@ -26,7 +26,7 @@ HOSTS = {
 
 @pytest.fixture(autouse=True)
 def lookups(monkeypatch):
-    """Patch the resolver to know only `HOSTS`, and return the list of names looked up."""
+    """Patch the resolver to know only `FAKE_DNS_RECORDS`, and return the list of names looked up."""
     names, real = [], socket.getaddrinfo
 
     def resolve(host, port, *args, **options):
@@ -34,9 +34,11 @@ def lookups(monkeypatch):
         if is_loopback or options.get("flags", 0) & socket.AI_NUMERICHOST:
             return real(host, port, *args, **options)
         names.append(host)
-        if host not in HOSTS:
+        if host not in FAKE_DNS_RECORDS:
             raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
-        return [row for each in HOSTS[host] for row in real(each, port, *args, **options)]
+        return [
+            row for each in FAKE_DNS_RECORDS[host] for row in real(each, port, *args, **options)
+        ]
 
     monkeypatch.setattr(socket, "getaddrinfo", resolve)
     return names
@@ -56,7 +58,7 @@ def start(tmp_path):
 
 
 @pytest.fixture
-def forward():
+def start_forwarder():
     with ExitStack() as stack:
         yield lambda *args: stack.enter_context(closing(Forwarder(*args)))
 
@@ -86,7 +88,7 @@ def replicated(start_shared):
     """A master and a replica, which know each other by host name."""
     master = start_shared()
     replica = start_shared(f"replicaof localhost {master.port}", "replica-announce-ip localhost")
-    until_online(master, 1)
+    wait_until_replicas_online(master, 1)
     return SimpleNamespace(servers=[master, replica], entry=replica, options={})
 
 

@@ -82,12 +82,12 @@ def url(port, path="", *, host="127.0.0.1", login=f":{PASSWORD}"):
     return f"redis://{login}@{host}:{port}{path}"
 
 
-def until_linked(*replicas):
+def wait_until_replicas_linked(*replicas):
     for replica in replicas:
         until(lambda it=replica: it.admin.info()["master_link_status"] == "up", "no link")
 
 
-def until_online(master, count):
+def wait_until_replicas_online(master, count):
     until(lambda: str(master.admin.info("replication")).count("online") == count, "not online")
 
 
@@ -129,11 +129,11 @@ class Forwarder:
                     continue
                 self._sockets += [near, far]
                 for direction in ((near, far, self._rewrite), (far, near, bytes)):
-                    self._threads.append(Thread(target=_pump, args=direction, daemon=True))
+                    self._threads.append(Thread(target=_forward_bytes, args=direction, daemon=True))
                     self._threads[-1].start()
 
 
-def _pump(source, target, rewrite):
+def _forward_bytes(source, target, rewrite):
     with suppress(OSError):
         while data := source.recv(65536):
             target.sendall(rewrite(data))
@@ -153,7 +153,7 @@ def write_some(lab, count=12):
     return writer
 
 
-async def read_all(client, keys):
+async def read_keys(client, keys):
     async with client:
         return [await client.get(key) for key in keys]
 

@@ -10,23 +10,25 @@ from redislab import attach
 from redislab.attached.addresses import TLS_OPTIONS, AddressError, format_address, parse_addresses
 from tests.attached.servers import exception_chain_text, url
 
-MARK = "zq7"
+PASSWORD_MARKER = "zq7"
 """Placed between a password's special characters, so that any leaked piece is detected."""
 
 SPECIAL_PIECES = [*"/?#@:,;&=%+ []\\'\"\n\té", "://", "%40", "password=", "db=", ",ssl=True"]
 passwords = st.builds(
-    lambda start, odd, end: start + "".join(f"{MARK}{each}" for each in odd) + MARK + end,
+    lambda start, odd, end: (
+        start + "".join(f"{PASSWORD_MARKER}{each}" for each in odd) + PASSWORD_MARKER + end
+    ),
     st.sampled_from(["", "", "12/", "6379,", "/", "@", "?"]),
     st.lists(st.sampled_from(SPECIAL_PIECES), max_size=4),
     st.sampled_from(["", "=", "==", "/", ":1"]),
 )
 hosts = st.from_regex(r"[a-z][a-z0-9.-]{0,9}", fullmatch=True) | st.ip_addresses().map(str)
 addresses = st.lists(st.tuples(hosts, st.integers(1, 65535)), min_size=1, max_size=3, unique=True)
-words = st.none() | st.text(st.characters(codec="utf-8"), min_size=1)
+optional_texts = st.none() | st.text(st.characters(codec="utf-8"), min_size=1)
 
 # Ways to write a password into an address, right and wrong. Port 1 is never connected to, because
 # the test's resolver does not know the host.
-FORMS = [
+ADDRESS_TEMPLATES = [
     "redis://:{}@nowhere.test:1",
     "rediss://ops:{}@nowhere.test:1/2",
     ":{}@nowhere.test",
@@ -51,7 +53,7 @@ FORMS = [
 ]
 
 
-@given(addresses, words, words, st.integers(0, 99), st.booleans(), st.booleans())
+@given(addresses, optional_texts, optional_texts, st.integers(0, 99), st.booleans(), st.booleans())
 def test_round_trip(expected, user, password, db, secure, in_query):
     name, secret = (quote(each or "", safe="") for each in (user, password))
     location = f"{','.join(map(format_address, expected))}/{db}"
@@ -71,13 +73,13 @@ def test_a_generated_password_needs_no_escapes_before_the_host(password):
     assert parse_addresses([f"redis://:{password}@cache"], {})[1].password == password
 
 
-pieces = st.sampled_from(
+address_fragments = st.sampled_from(
     [*SPECIAL_PIECES, *TLS_OPTIONS, "redis://", "rediss://", "a", "1", "::1", "\ud800"]
 )
 
 
 @settings(max_examples=400)
-@given(st.text() | st.lists(pieces, max_size=10).map("".join))
+@given(st.text() | st.lists(address_fragments, max_size=10).map("".join))
 @example("a:" + "9" * 5000)
 @example("a/" + "9" * 5000)
 @example("rediss://a?ssl_min_version=x")
@@ -93,30 +95,30 @@ def test_any_text_gives_addresses_or_an_address_error(text):
 @settings(max_examples=80)
 @given(passwords)
 def test_the_parser_never_shows_a_password_or_takes_it_for_a_host(password):
-    for form in FORMS:
+    for form in ADDRESS_TEMPLATES:
         try:
             shown = repr(parse_addresses([form.format(password)], {}))
         except AddressError as error:
             shown = exception_chain_text(error)
-        assert MARK not in shown, form
+        assert PASSWORD_MARKER not in shown, form
 
 
-shared = settings(max_examples=15, suppress_health_check=list(HealthCheck))
+few_examples = settings(max_examples=15, suppress_health_check=list(HealthCheck))
 
 
-@shared
+@few_examples
 @given(password=passwords)
 def test_attach_never_resolves_a_password_as_a_host(lookups, password):
-    for form in FORMS:
+    for form in ADDRESS_TEMPLATES:
         with pytest.raises((AddressError, ConnectionError)) as caught:
             attach(form.format(password))
-        assert MARK not in exception_chain_text(caught.value)
+        assert PASSWORD_MARKER not in exception_chain_text(caught.value)
     assert set(lookups) == {"nowhere.test"}
 
 
 @pytest.mark.redis
 @pytest.mark.xdist_group("attached")
-@shared
+@few_examples
 @given(password=passwords)
 def test_a_working_or_wrong_password_is_never_shown(single, add_user, password):
     server = single.entry
@@ -127,13 +129,15 @@ def test_a_working_or_wrong_password_is_never_shown(single, add_user, password):
         shown += [lab.view().recording.to_json(), str(lab.snapshot().to_dict()), lab.cli("PING")]
     with pytest.raises(ConnectionError, match="does not accept") as caught:
         attach(url(server.port, login=f"{login}x"))
-    assert MARK not in "".join(shown) + exception_chain_text(caught.value)
+    assert PASSWORD_MARKER not in "".join(shown) + exception_chain_text(caught.value)
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("password", [MARK, MARK * 60], ids=["short", "cut off by Redis"])
+@pytest.mark.parametrize(
+    "password", [PASSWORD_MARKER, PASSWORD_MARKER * 60], ids=["short", "cut off by Redis"]
+)
 def test_password_is_hidden_if_server_quotes_unknown_auth_command(start, password):
     server = start('rename-command AUTH ""', password=None)
     with pytest.raises(ConnectionError, match="unknown command") as caught:
         attach(server.url, password=password)
-    assert MARK not in exception_chain_text(caught.value)
+    assert PASSWORD_MARKER not in exception_chain_text(caught.value)

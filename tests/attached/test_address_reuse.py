@@ -13,13 +13,19 @@ from redislab.attached import watcher
 from redislab.attached.rules import DrillsOffError
 from redislab.benchmark import ConnectError
 from redislab.worlds.real.ports import free_port
-from tests.attached.servers import PASSWORD, until_linked, until_online, url, write_some
+from tests.attached.servers import (
+    PASSWORD,
+    url,
+    wait_until_replicas_linked,
+    wait_until_replicas_online,
+    write_some,
+)
 from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 
 NO_RETRY = {"retry": Retry(NoBackoff(), 0)}
-REFUSALS = (redis.ConnectionError, redis.exceptions.RedisClusterException, LookupError)
+REFUSAL_ERRORS = (redis.ConnectionError, redis.exceptions.RedisClusterException, LookupError)
 
 
 @pytest.fixture
@@ -51,11 +57,13 @@ def write_functions(lab, name):
 
 
 @pytest.mark.usefixtures("no_watcher")
-def test_every_new_connection_verifies_a_given_address(deployment, start, forward, add_user):
+def test_every_new_connection_verifies_a_given_address(
+    deployment, start, start_forwarder, add_user
+):
     stranger = start(f"user eye on >{PASSWORD} ~* +@all")
     master = deployment.servers[0]
     add_user(master, "~*", "+set")  # and no INFO
-    tunnel = forward(master.port)
+    tunnel = start_forwarder(master.port)
     others = [each.url for each in deployment.everyone if each is not master]
     with attach(url(tunnel.port), *others, **deployment.options) as lab:
         name = next(each.name for each in lab.nodes.values() if each.port == tunnel.port)
@@ -68,7 +76,7 @@ def test_every_new_connection_verifies_a_given_address(deployment, start, forwar
         tunnel.point_at(stranger.port)
         for label, write in writes.items():
             node.problem = ""  # each function must detect it independently
-            with suppress(*REFUSALS):
+            with suppress(*REFUSAL_ERRORS):
                 write()
             assert "unrelated server" in node.problem, label
         assert "set" not in stranger.calls()
@@ -76,12 +84,12 @@ def test_every_new_connection_verifies_a_given_address(deployment, start, forwar
 
 @pytest.mark.usefixtures("no_watcher")
 def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
-    start, forward, unrelated_master
+    start, start_forwarder, unrelated_master
 ):
     master = start()
-    mapped = forward(master.port)
+    mapped = start_forwarder(master.port)
     replica = start(f"replicaof 127.0.0.1 {mapped.port}")
-    until_linked(replica)
+    wait_until_replicas_linked(replica)
     # Otherwise it would replicate the unrelated server
     replica.admin.config_set("masterauth", "wrong")
     with attach(replica.url) as lab:
@@ -96,9 +104,9 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
             lab.measure("SET")
 
 
-def test_load_ends_when_another_server_takes_over_its_address(start, forward):
+def test_load_ends_when_another_server_takes_over_its_address(start, start_forwarder):
     master, stranger = start(), start()
-    tunnel = forward(master.port)
+    tunnel = start_forwarder(master.port)
 
     def switch():
         until(lambda: master.calls().get("set"), "the load does not start")
@@ -117,11 +125,11 @@ def test_load_with_reconnect_needs_drills(start):
         lab.measure("SET", reconnect=True)
 
 
-def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start, forward):
+def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start, start_forwarder):
     master, stranger = start(), start()
-    until_linked(start(f"replicaof 127.0.0.1 {master.port}"))
-    until_online(master, 1)
-    tunnel = forward(master.port)
+    wait_until_replicas_linked(start(f"replicaof 127.0.0.1 {master.port}"))
+    wait_until_replicas_online(master, 1)
+    tunnel = start_forwarder(master.port)
     with attach(url(tunnel.port)) as lab:
         tunnel.point_at(stranger.port)
         ports = lambda: {each.port for each in lab.nodes.values()}  # noqa: E731
@@ -131,13 +139,13 @@ def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start,
 
 
 def test_watcher_reports_an_unrelated_server_and_recovers_afterward(
-    deployment, start, forward, monkeypatch
+    deployment, start, start_forwarder, monkeypatch
 ):
     monkeypatch.setattr(watcher, "POLL_SECONDS", 0.05)
     monkeypatch.setattr("redislab.attached.discovery.RETRY_SECONDS", 0.05)
     stranger = start(f"cluster-enabled {'yes' if deployment.kind == 'cluster' else 'no'}")
     master = deployment.servers[0]
-    tunnel = forward(master.port)
+    tunnel = start_forwarder(master.port)
     others = [each.url for each in deployment.everyone if each is not master]
     with attach(url(tunnel.port), *others, **deployment.options, follow=False) as lab:
         names = list(lab.nodes)
@@ -182,14 +190,14 @@ def test_a_restart_is_followed_at_once(start, kind):
 
 
 @pytest.mark.usefixtures("no_watcher")
-def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, forward):
+def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, start_forwarder):
     master = start()
     copy, promoted = (start(f"replicaof 127.0.0.1 {master.port}") for _ in range(2))
-    until_online(master, 2)
+    wait_until_replicas_online(master, 2)
     copy.send("REPLICAOF", "NO", "ONE")
     master.admin.set("a", 1)
     until(lambda: promoted.admin.get("a"), "not replicated")
-    tunnels = [forward(master.port) for _ in range(2)]
+    tunnels = [start_forwarder(master.port) for _ in range(2)]
     first, second = (attach(url(each.port), follow=False) for each in tunnels)
     with first, second:
         promoted.send("REPLICAOF", "NO", "ONE")
@@ -203,7 +211,7 @@ def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, forward):
 def test_a_restarted_master_at_an_announced_address_is_followed_once_a_replica_has_synced(start):
     master = start()
     replica = start(f"replicaof 127.0.0.1 {master.port}")
-    until_linked(replica)
+    wait_until_replicas_linked(replica)
     with attach(replica.url) as lab:
         writer = lab.writer(rate=50)
         master.close()

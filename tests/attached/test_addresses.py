@@ -8,7 +8,7 @@ import pytest
 from redislab.attached.addresses import parse_addresses
 
 
-def read(*texts, **options):
+def parse(*texts, **options):
     tls = {name: options.pop(name) for name in list(options) if name.startswith("ssl_")}
     return parse_addresses(texts, tls, **options)
 
@@ -24,14 +24,14 @@ def read(*texts, **options):
     ],
 )
 def test_addresses(texts, expected):
-    assert read(*texts)[0] == expected
+    assert parse(*texts)[0] == expected
 
 
 def test_credentials_database_and_tls_are_parsed():
-    _, access = read("rediss://ops:p%40ss%2Fw%3Ard@a:1,b:2/3", ssl_ca_certs="ca.crt")
+    _, access = parse("rediss://ops:p%40ss%2Fw%3Ard@a:1,b:2/3", ssl_ca_certs="ca.crt")
     assert (access.username, access.password, access.db) == ("ops", "p@ss/w:rd", 3)
     assert (access.tls.cacert, access.tls.insecure) == (str(Path.cwd() / "ca.crt"), False)
-    assert read("redis://:old@a", password="new")[1].password == "new"
+    assert parse("redis://:old@a", password="new")[1].password == "new"
 
 
 @pytest.mark.parametrize(
@@ -45,7 +45,7 @@ def test_credentials_database_and_tls_are_parsed():
 )
 def test_invalid_address_error_omits_the_password(texts, message):
     with pytest.raises(ValueError, match=message) as caught:
-        read(*texts)
+        parse(*texts)
     assert "s3cret" not in str(caught.value)
 
 
@@ -53,13 +53,13 @@ def test_invalid_tls_options_are_rejected():
     with pytest.raises(
         TypeError, match="unknown argument 'ssl_ca' for attach; TLS options: ssl_ca_certs"
     ):
-        read("rediss://a", ssl_ca="x")
+        parse("rediss://a", ssl_ca="x")
     with pytest.raises(ValueError, match="TLS options require a rediss"):
-        read("redis://a", ssl_ca_certs="x")
+        parse("redis://a", ssl_ca_certs="x")
 
 
 def test_repr_omits_passwords():
-    _, access = read("rediss://ops:s3cret@a", ssl_password="s3cret")
+    _, access = parse("rediss://ops:s3cret@a", ssl_password="s3cret")
     assert "s3cret" not in repr(access)
 
 
@@ -72,7 +72,7 @@ def test_repr_omits_passwords():
     ],
 )
 def test_unambiguous_unescaped_passwords_are_accepted(text, password):
-    found, access = read(text)
+    found, access = parse(text)
     assert (found, access.password) == ([("a", 6379)], password)
 
 
@@ -84,6 +84,6 @@ def test_unambiguous_unescaped_passwords_are_accepted(text, password):
     ],
 )
 def test_only_none_turns_verification_off(value, insecure):
-    assert read("rediss://a", ssl_cert_reqs=value)[1].tls.insecure is insecure
+    assert parse("rediss://a", ssl_cert_reqs=value)[1].tls.insecure is insecure
     with pytest.raises(ValueError, match="ssl_cert_reqs must be"):
-        read("rediss://a?ssl_cert_reqs=yes")
+        parse("rediss://a?ssl_cert_reqs=yes")

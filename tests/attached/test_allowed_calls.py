@@ -15,23 +15,23 @@ from redislab.attached.world import refuse
 from redislab.labs.core.cli_input import find_lab, run_command
 from redislab.labs.core.lab import Lab
 from redislab.worlds.base import WorldError
-from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_all, write_some
+from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_keys, write_some
 from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 
-PAGE = Path(__file__).parents[2] / "book" / "your-own-servers.md"
-BRIEF = {"duration_s": 0.02}
+GUIDE_PAGE = Path(__file__).parents[2] / "book" / "your-own-servers.md"
+SHORT_RUN_OPTIONS = {"duration_s": 0.02}
 
 # The commands that the lab may send without drills. SET is checked key by key.
-HARMLESS = {
+HARMLESS_COMMANDS = {
     *("auth", "ping", "info", "get", "mget", "set", "command", "client|setinfo"),
     *("cluster|nodes", "cluster|info", "cluster|slots", "cluster|myid"),
 }
-SENTINEL_READS = "+ping +info +psubscribe &* " + " ".join(
+SENTINEL_READ_ACL = "+ping +info +psubscribe &* " + " ".join(
     f"+sentinel|{it}" for it in ("masters", "master", "slaves", "sentinels", "myid")
 )
-DRILLS = {
+DRILL_ARGUMENTS = {
     "pause_writes": [()],
     "resume_writes": [()],
     "failover": [("redis-1",)],
@@ -43,7 +43,7 @@ DRILLS = {
 }
 
 
-class Closable:
+class FakeClient:
     close = staticmethod(bool)
 
 
@@ -52,7 +52,7 @@ def assert_raises(error, call, *arguments):
         call(*arguments)
 
 
-async def nothing():
+async def noop():
     pass
 
 
@@ -69,7 +69,7 @@ def harmless_calls(lab):
             pass
 
     return {
-        "_adopt": lambda: lab._adopt(Closable),
+        "_adopt": lambda: lab._adopt(FakeClient),
         "after": lambda: lab.after(1000, print),
         "async_client": lambda: lab.run(read(lab.async_client())),
         "cli": lambda: lab.cli("PING"),
@@ -80,8 +80,8 @@ def harmless_calls(lab):
         "id_of": lambda: lab.id_of("redis-1"),
         "log_lines": lambda: lab.log_lines("redis-1"),
         "_record_poll": lambda: enter(lab._record_poll("look")),
-        "measure": lambda: lab.measure("SET", **BRIEF),
-        "measure_together": lambda: lab.measure_together({"redis-2": BRIEF}),
+        "measure": lambda: lab.measure("SET", **SHORT_RUN_OPTIONS),
+        "measure_together": lambda: lab.measure_together({"redis-2": SHORT_RUN_OPTIONS}),
         "_event_server": lambda: lab._event_server("slave a 127.0.0.1 1"),
         "needs": lambda: lab.needs(0.01),
         "owner": lambda: lab.owner(key),
@@ -91,7 +91,7 @@ def harmless_calls(lab):
             *[0] * len(inspect.signature(lab.master_history).parameters)
         ),
         "replicas_of": lambda: lab.replicas_of("redis-1"),
-        "run": lambda: lab.run(nothing()),
+        "run": lambda: lab.run(noop()),
         "run_for": lambda: lab.run_for(0),
         "_run_without_polling": lambda: lab._run_without_polling(0),
         "run_until": lambda: lab.run_until(0),
@@ -132,7 +132,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
     # A Sentinel has neither MONITOR nor commandstats, but it logs the commands that it denies.
     sentinels = getattr(deployment, "sentinels", ())
     for sentinel in sentinels:
-        add_user(sentinel, *SENTINEL_READS.split())
+        add_user(sentinel, *SENTINEL_READ_ACL.split())
         sentinel.send("ACL", "LOG", "RESET")
     login = {"sentinel_username": "eye", "sentinel_password": PASSWORD}
     masters = [it for it in deployment.servers if it.admin.info()["role"] == "master"]
@@ -147,7 +147,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
                 with pytest.raises(WorldError, match="needs Sentinels or a cluster"):
                     member()
                 continue
-            for arguments in DRILLS.get(name, ()):
+            for arguments in DRILL_ARGUMENTS.get(name, ()):
                 with pytest.raises(DrillsOffError):
                     member(*arguments)
             if getattr(member, "__func__", None) is refuse:
@@ -155,7 +155,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
                     member("redis-1")
             elif name in calls:
                 calls[name]()
-            elif inspect.ismethod(member) and name not in DRILLS:
+            elif inspect.ismethod(member) and name not in DRILL_ARGUMENTS:
                 member()
         assert len(names) > 60
         assert all("user=eye" in each.send("CLIENT", "LIST") for each in sentinels)
@@ -170,7 +170,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
     for server, old in zip(deployment.servers, before, strict=True):
         sent = {name for name, count in server.calls().items() if count > old.get(name, 0)}
         assert "info" in sent
-        assert sent - others <= HARMLESS
+        assert sent - others <= HARMLESS_COMMANDS
     for sentinel in sentinels:
         denied = {row["object"] for row in sentinel.admin.acl_log(100)}
         assert denied <= {"AUTH"}, "the servers' login is tried first at a given address"
@@ -230,7 +230,7 @@ def test_the_redis_magic_logs_in(single):
 def documented_permissions():
     """Return the page's ACL table as {(purpose, kind of node): rules}."""
     rows = re.findall(
-        r"^\| (watch|write|drills) \| (.+?) \| `(.+)` \|$", PAGE.read_text(), re.MULTILINE
+        r"^\| (watch|write|drills) \| (.+?) \| `(.+)` \|$", GUIDE_PAGE.read_text(), re.MULTILINE
     )
     return {(purpose, where): rights.replace("\\|", "|").split() for purpose, where, rights in rows}
 
@@ -259,10 +259,10 @@ def test_documented_permissions_suffice(deployment, add_user):
         grant("write")
         writer = write_some(lab)
         assert (writer.failed, writer.missing()) == ([], [])
-        assert lab.measure("GET", **BRIEF).errors == {}
+        assert lab.measure("GET", **SHORT_RUN_OPTIONS).errors == {}
         keys = [f"{lab.keys_prefix}{number}" for number in range(4)]
         assert all(lab.client().set(key, 1, ex=60) for key in keys)
-        assert lab.run(read_all(lab.async_client(), keys)) == [b"1"] * 4
+        assert lab.run(read_keys(lab.async_client(), keys)) == [b"1"] * 4
         grant("drills")
         lab.pause_writes(0.001)
         lab.resume_writes()

@@ -3,21 +3,21 @@
 import pytest
 
 from redislab import attach
-from tests.attached.servers import PASSWORD, until_online, url, write_some
+from tests.attached.servers import PASSWORD, url, wait_until_replicas_online, write_some
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 
 
-def test_a_failover_and_a_restart_behind_tunnels(start, forward):
+def test_a_failover_and_a_restart_behind_tunnels(start, start_forwarder):
     master = start()
     replica = start(f"replicaof 127.0.0.1 {master.port}")
-    until_online(master, 1)
+    wait_until_replicas_online(master, 1)
     lines = [f"monitor a 127.0.0.1 {master.port} 1", f"auth-pass a {PASSWORD}"]
     sentinel = start(*(f"sentinel {line}" for line in lines), sentinel=True, password=None)
     sentinel.send("SENTINEL", "DEBUG", "INFO-PERIOD", 200, "PUBLISH-PERIOD", 100)
     until(lambda: [it for it in sentinel.admin.sentinel_slaves("a") if it["runid"]], "no replica")
-    tunnels = [forward(each.port).port for each in (master, replica, sentinel)]
+    tunnels = [start_forwarder(each.port).port for each in (master, replica, sentinel)]
     with attach(*map(url, tunnels), follow=False, drills=True) as lab:
         writer = lab.writer(rate=50)
         until(lambda: "psub=2" in sentinel.send("CLIENT", "LIST"), "not listening")
@@ -39,7 +39,7 @@ def test_a_replica_that_restarts_or_joins_is_recognized(start):
     master = start()
     follow = f"replicaof 127.0.0.1 {master.port}"
     replica = start(follow)
-    until_online(master, 1)
+    wait_until_replicas_online(master, 1)
     with attach(master.url) as lab:
         replica.close()
         start(follow, port=replica.port)
@@ -48,11 +48,11 @@ def test_a_replica_that_restarts_or_joins_is_recognized(start):
         assert len(lab.wait_until(lambda now: now.linked, timeout=30).followers) == 2
 
 
-def test_a_cluster_of_one_node_behind_a_mapped_port(start, forward):
+def test_a_cluster_of_one_node_behind_a_mapped_port(start, start_forwarder):
     """Such a node announces no host at all."""
     node = start("cluster-enabled yes")
     node.send("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
-    tunnel = forward(node.port)
+    tunnel = start_forwarder(node.port)
 
     async def write(client):
         async with client:

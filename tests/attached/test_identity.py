@@ -8,10 +8,10 @@ from redislab.worlds.real.ports import free_port
 from tests.attached.servers import (
     PASSWORD,
     SENTINEL_PASSWORD,
-    read_all,
-    until_linked,
-    until_online,
+    read_keys,
     url,
+    wait_until_replicas_linked,
+    wait_until_replicas_online,
     write_some,
 )
 from tests.waiting import until
@@ -19,7 +19,7 @@ from tests.waiting import until
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 
 
-def ports(lab):
+def node_ports(lab):
     return [each.port for each in lab.nodes.values()]
 
 
@@ -36,16 +36,16 @@ def assert_writes_work(lab):
 
 @pytest.mark.parametrize("entry", [0, 1], ids=["master", "replica"])
 def test_unrelated_server_at_announced_replica_address_is_not_used(
-    start, forward, unrelated_master, entry
+    start, start_forwarder, unrelated_master, entry
 ):
     master = start()
     replica = start(
         f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {unrelated_master.port}"
     )
-    until_online(master, 1)
-    tunnel = forward([master, replica][entry].port)
+    wait_until_replicas_online(master, 1)
+    tunnel = start_forwarder([master, replica][entry].port)
     with attach(url(tunnel.port)) as lab:
-        assert ports(lab) == ([tunnel.port] if entry == 0 else [master.port, tunnel.port])
+        assert node_ports(lab) == ([tunnel.port] if entry == 0 else [master.port, tunnel.port])
         assert_writes_work(lab)
         assert master.admin.dbsize() > 0
         if entry == 0:
@@ -54,22 +54,24 @@ def test_unrelated_server_at_announced_replica_address_is_not_used(
             assert "unrelated server" in str(lab.events)
 
 
-def test_unrelated_server_at_announced_master_address_is_not_used(start, forward, unrelated_master):
+def test_unrelated_server_at_announced_master_address_is_not_used(
+    start, start_forwarder, unrelated_master
+):
     master = start()
-    mapped = forward(master.port)
+    mapped = start_forwarder(master.port)
     replica = start(f"replicaof 127.0.0.1 {mapped.port}")
-    until_linked(replica)
+    wait_until_replicas_linked(replica)
     mapped.target = (
         unrelated_master.port
     )  # the replica keeps its connection, and new ones go elsewhere
     with attach(replica.url) as lab:
-        assert ports(lab) == [replica.port]
+        assert node_ports(lab) == [replica.port]
         for call in (lab.writer, lab.client, lambda: lab.measure("SET")):
             with pytest.raises(LookupError, match=f"{mapped.port} reaches an unrelated server"):
                 call()
     before = unrelated_master.connections()
     with attach(replica.url, master.url) as lab:
-        assert ports(lab) == [master.port, replica.port]
+        assert node_ports(lab) == [master.port, replica.port]
         assert lab.snapshot().follower("redis-2").master == "redis-1"
         assert_writes_work(lab)
     assert unrelated_master.connections() == before
@@ -78,19 +80,19 @@ def test_unrelated_server_at_announced_master_address_is_not_used(start, forward
 def test_former_replica_is_treated_as_unrelated(start):
     master = start()
     former = start(f"replicaof 127.0.0.1 {master.port}")
-    until_linked(former)
+    wait_until_replicas_linked(former)
     former.send("REPLICAOF", "NO", "ONE")
     replica = start(f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {former.port}")
-    until_linked(replica)
-    until_online(master, 1)
+    wait_until_replicas_linked(replica)
+    wait_until_replicas_online(master, 1)
     with attach(master.url) as lab:
-        assert ports(lab) == [master.port]
+        assert node_ports(lab) == [master.port]
 
 
 def test_unrelated_server_that_takes_over_an_address_is_dropped(start):
     master = start()
     replica = start(f"replicaof 127.0.0.1 {master.port}")
-    until_linked(replica)
+    wait_until_replicas_linked(replica)
     with attach(replica.url) as lab:
         master.close()
         other = start("masterauth other", port=master.port, password=None)
@@ -108,22 +110,22 @@ def test_replica_chain_is_discovered_from_its_end(start):
     servers = [start()]
     for _ in range(2):
         servers.append(start(f"replicaof 127.0.0.1 {servers[-1].port}"))
-        until_online(servers[-2], 1)
+        wait_until_replicas_online(servers[-2], 1)
     with attach(servers[-1].url) as lab:
         port_of = {name: each.port for name, each in lab.nodes.items()}
         links = {port_of[it.name]: port_of[it.master] for it in lab.snapshot().followers}
         assert links == {servers[2].port: servers[1].port, servers[1].port: servers[0].port}
 
 
-def test_given_addresses_win_over_announced_ones(deployment, forward):
-    tunnels = [forward(each.port) for each in deployment.everyone]
+def test_given_addresses_win_over_announced_ones(deployment, start_forwarder):
+    tunnels = [start_forwarder(each.port) for each in deployment.everyone]
     with attach(*(url(each.port) for each in tunnels), **deployment.options, follow=False) as lab:
-        assert sorted(ports(lab)) == sorted(each.port for each in tunnels)
+        assert sorted(node_ports(lab)) == sorted(each.port for each in tunnels)
         assert lab.unreachable == {}
         assert_writes_work(lab)
         assert lab.client().set(f"{lab.keys_prefix}x", 1, ex=60)
     with attach(*(url(each.port) for each in tunnels), **deployment.options) as lab:
-        assert sorted(ports(lab)) == sorted(each.port for each in tunnels)
+        assert sorted(node_ports(lab)) == sorted(each.port for each in tunnels)
 
 
 def test_without_follow_announced_servers_get_no_connection(deployment):
@@ -145,7 +147,7 @@ def test_each_server_counts_once_under_several_names(deployment):
     port = deployment.entry.port
     names = [url(port, host=host) for host in ("localhost", "127.0.0.1", "node.test")]
     with attach(*names, **deployment.options) as lab:
-        assert sorted(ports(lab)) == sorted(each.port for each in deployment.everyone)
+        assert sorted(node_ports(lab)) == sorted(each.port for each in deployment.everyone)
         assert lab.unreachable == {}
         assert_writes_work(lab)
         needs = lab.needs(0.01)
@@ -178,9 +180,11 @@ def test_every_connection_uses_pythons_resolver(single):
 # -- Sentinels -------------------------------------------------------------------------------------
 
 
-def test_unrelated_server_at_address_from_sentinel_is_not_used(start, forward, unrelated_master):
+def test_unrelated_server_at_address_from_sentinel_is_not_used(
+    start, start_forwarder, unrelated_master
+):
     master = start()
-    mapped = forward(master.port)
+    mapped = start_forwarder(master.port)
     lines = f"sentinel monitor a 127.0.0.1 {mapped.port} 1", f"sentinel auth-pass a {PASSWORD}"
     sentinel = start(*lines, sentinel=True, password=None)
     until(lambda: sentinel.admin.sentinel_master("a")["runid"], "no run ID")
@@ -224,7 +228,7 @@ def test_events_of_other_masters_are_left_out(watched):
 # -- clusters --------------------------------------------------------------------------------------
 
 
-def announce(cluster, configure, node, name, value):
+def set_announced_address(cluster, configure, node, name, value):
     configure(node, name, value)
     until(lambda: all(str(value) in it.send("CLUSTER", "NODES") for it in cluster.servers), name)
 
@@ -245,7 +249,7 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
         keys = [f"{lab.keys_prefix}{{{tag}}}" for tag in "ab"]  # one on each node
         client = lab.client()
         assert all(client.set(key, 1, ex=60) for key in keys)
-        assert lab.run(read_all(lab.async_client(), keys)) == [b"1"] * 2
+        assert lab.run(read_keys(lab.async_client(), keys)) == [b"1"] * 2
 
         async def read_at_one_node():
             async with lab.async_client() as other:
@@ -263,7 +267,7 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
 def test_a_cluster_behind_mapped_ports(cluster, configure, unrelated_master, there):
     first, second = cluster.servers
     port = free_port() if there == "nothing" else unrelated_master.port
-    announce(cluster, configure, second, "cluster-announce-port", port)
+    set_announced_address(cluster, configure, second, "cluster-announce-port", port)
     with attach(first.url) as lab:
         assert list(lab.unreachable) == [f"127.0.0.1:{port}"]
         writer = write_some(lab, 40)
@@ -290,10 +294,10 @@ def test_a_cluster_refuses_a_database_whichever_node_is_given(cluster, add_user,
 
 
 @pytest.mark.parametrize("sections", [["server", "memory", "keyspace"], ["memory", "keyspace"]])
-def test_server_whose_info_lacks_the_replication_section(start, forward, sections):
+def test_server_whose_info_lacks_the_replication_section(start, start_forwarder, sections):
     words = "".join(f"${len(it)}\r\n{it}\r\n" for it in ["INFO", *sections])
     reduced = f"*{len(sections) + 1}\r\n{words}".encode()
-    proxy = forward(start().port, lambda data: reduced if b"\nINFO\r" in data else data)
+    proxy = start_forwarder(start().port, lambda data: reduced if b"\nINFO\r" in data else data)
     with attach(url(proxy.port, host="localhost")) as lab:
         assert_writes_work(lab)
         assert lab.view().recording.frames[-1].state["up"]

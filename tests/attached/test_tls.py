@@ -12,7 +12,12 @@ import redis
 from redislab import attach, benchmark
 from redislab.benchmark import ConnectError
 from redislab.worlds.real.ports import free_port
-from tests.attached.servers import PASSWORD, exception_chain_text, until_online, write_some
+from tests.attached.servers import (
+    PASSWORD,
+    exception_chain_text,
+    wait_until_replicas_online,
+    write_some,
+)
 
 pytestmark = [
     pytest.mark.redis,
@@ -22,7 +27,7 @@ pytestmark = [
 KEY_PASSWORD = "key-Secret"
 
 
-def certificate(directory, name, host, *protection):
+def make_certificate(directory, name, host, *protection):
     crt, key = str(directory / f"{name}.crt"), str(directory / f"{name}.key")
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -days 2"
     command += f" -subj /CN={name} -addext subjectAltName=DNS:{host}"
@@ -35,10 +40,12 @@ def certificate(directory, name, host, *protection):
 def certificates(tmp_path_factory):
     directory = tmp_path_factory.mktemp("tls")
     found = SimpleNamespace(
-        right=certificate(directory, "right", "localhost"),
-        misnamed=certificate(directory, "misnamed", "other.test"),
-        untrusted=certificate(directory, "untrusted", "localhost"),
-        client=certificate(directory, "client", "client.test", "-passout", f"pass:{KEY_PASSWORD}"),
+        right=make_certificate(directory, "right", "localhost"),
+        misnamed=make_certificate(directory, "misnamed", "other.test"),
+        untrusted=make_certificate(directory, "untrusted", "localhost"),
+        client=make_certificate(
+            directory, "client", "client.test", "-passout", f"pass:{KEY_PASSWORD}"
+        ),
         trust=directory / "trust.crt",
     )
     found.trust.write_text(
@@ -140,7 +147,7 @@ def test_relative_paths_survive_a_change_of_directory(
         assert lab.client().ping()
 
 
-def test_all_connections_send_the_host_name(tls_server, certificates, forward):
+def test_all_connections_send_the_host_name(tls_server, certificates, start_forwarder):
     _, address, options = tls_server
     hellos = []
 
@@ -150,7 +157,7 @@ def test_all_connections_send_the_host_name(tls_server, certificates, forward):
         return data
 
     start, _, port = address.rpartition(":")
-    with attach(f"{start}:{forward(int(port), record_hello).port}", **options) as lab:
+    with attach(f"{start}:{start_forwarder(int(port), record_hello).port}", **options) as lab:
         kinds = connection_outcomes(lab)
     assert len(hellos) > len(kinds)
     assert all(b"localhost" in hello for hello in hellos)
@@ -180,7 +187,7 @@ def test_a_certificate_is_checked_before_an_announced_address_gets_the_password(
     announce = "replica-announce-ip localhost", f"replica-announce-port {port}"
     follow = f"replicaof 127.0.0.1 {master.port}"
     replica = start(f"tls-port {port}", "tls-auth-clients no", *pair, *announce, follow)
-    until_online(master, 1)
+    wait_until_replicas_online(master, 1)
     logins = replica.calls()["auth"]
     with attach(address, **options) as lab:
         assert "certificate for another name" in lab.unreachable[f"localhost:{port}"]

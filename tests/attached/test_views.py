@@ -11,13 +11,13 @@ from tests.views.conftest import browser, show  # noqa: F401
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 
 
-def last_state(lab):
+def last_frame_state(lab):
     return lab.view().recording.frames[-1].state
 
 
 def test_a_cluster_node_that_is_not_followed_keeps_its_role_and_slots(cluster):
     with attach(cluster.entry.url, follow=False) as lab:
-        state = last_state(lab)
+        state = last_frame_state(lab)
     assert [share[:2] for share in state["shares"]] == [[0, 8191], [8192, 16383]]
     (other,) = (each for each in state["nodes"] if each["state"] != "running")
     shown = [other[name] for name in ("state", "role", "slots", "keys")]
@@ -26,7 +26,7 @@ def test_a_cluster_node_that_is_not_followed_keeps_its_role_and_slots(cluster):
 
 def test_servers_and_sentinels_that_are_not_followed_are_not_silent(watched):
     with attach(watched.entry.url, **watched.options, follow=False) as lab:
-        state = last_state(lab)
+        state = last_frame_state(lab)
     assert [each["state"] for each in state["nodes"]] == ["not followed"] * 2
     assert [each["role"] for each in state["nodes"]] == ["master", "replica"]
     assert [each["state"] for each in state["sentinels"]] == ["running", "not followed"]

@@ -15,7 +15,7 @@ from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.report import ReportContext, report_4
 from redislab.benchmark.settings import settings_for
 
-NUMBER = re.compile(r"\d+(\.\d+)?")
+NUMBER_PATTERN = re.compile(r"\d+(\.\d+)?")
 
 
 def _run_redislab_benchmark(*words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -32,7 +32,7 @@ def _run_redis_benchmark(*words: str) -> str:
     return "\n".join(line.rsplit("\r", 1)[-1] for line in result.stdout.decode().split("\n"))
 
 
-def _get(port: int, key: str) -> str:
+def _redis_cli_get(port: int, key: str) -> str:
     argv = ["redis-cli", "-p", str(port), "get", key]
     return subprocess.run(argv, check=True, capture_output=True, text=True).stdout
 
@@ -41,7 +41,7 @@ def _shape(report: str) -> list[str]:
     """Return the report's lines with numbers replaced by # and repeated lines collapsed."""
     lines: list[str] = []
     for line in report.split("\n"):
-        shape = re.sub(r" +#", " #", NUMBER.sub("#", line))
+        shape = re.sub(r" +#", " #", NUMBER_PATTERN.sub("#", line))
         if not lines or shape != lines[-1]:
             lines.append(shape)
     return lines
@@ -79,7 +79,7 @@ def test_default_suite_runs_the_same_tests(port: int) -> None:
 @pytest.mark.redis
 def test_all_requests_reach_the_server(port: int) -> None:
     _run_redislab_benchmark("-p", str(port), "-n", "1000", "-q", "incr", "counted")
-    assert _get(port, "counted") == "1000\n"
+    assert _redis_cli_get(port, "counted") == "1000\n"
 
 
 @pytest.mark.redis
@@ -88,7 +88,7 @@ def test_last_argument_comes_from_stdin(port: int) -> None:
         "-p", str(port), "-n", "1", "-c", "1", "-q", "-x", "set", "piped", stdin="hi"
     )
     assert result.stdout.startswith("set piped: ")
-    assert _get(port, "piped") == "hi\n"
+    assert _redis_cli_get(port, "piped") == "hi\n"
 
 
 @pytest.mark.redis

@@ -11,14 +11,14 @@ from redislab.benchmark import Histogram
 PERCENTILES = (1.0, 25.0, 50.0, 90.0, 99.0, 99.9, 100.0)
 
 
-def _values(seed: int) -> list[int]:
+def _lognormal_samples(seed: int) -> list[int]:
     random = Random(seed)
     return [int(random.lognormvariate(6, 2)) for _ in range(5000)]
 
 
 @pytest.mark.parametrize("digits", [1, 2, 3, 4])
 def test_percentiles_are_within_the_digits(digits: int) -> None:
-    values = sorted(_values(digits))
+    values = sorted(_lognormal_samples(digits))
     histogram = Histogram.of(values, digits)
     assert histogram.total == len(values)
     for percentile in PERCENTILES:
@@ -28,7 +28,7 @@ def test_percentiles_are_within_the_digits(digits: int) -> None:
 
 
 def test_small_values_are_exact() -> None:
-    values = [value % 2000 for value in _values(1)]
+    values = [value % 2000 for value in _lognormal_samples(1)]
     histogram = Histogram.of(values)
     assert histogram.min_us == min(values)
     assert histogram.max_us == max(values)
@@ -36,17 +36,17 @@ def test_small_values_are_exact() -> None:
 
 
 def test_adding_histograms_is_adding_their_values() -> None:
-    one, other = _values(1), _values(2)
+    one, other = _lognormal_samples(1), _lognormal_samples(2)
     assert Histogram.of(one) + Histogram.of(other) == Histogram.of(one + other)
 
 
 def test_rebinning_equals_building_the_coarser_histogram() -> None:
-    values = _values(3)
+    values = _lognormal_samples(3)
     assert Histogram.of(values).rebinned(3, 10) == Histogram.of(values, 3, 10)
 
 
 def test_iterations_end_at_the_total_count() -> None:
-    histogram = Histogram.of(_values(4), 3, 10)
+    histogram = Histogram.of(_lognormal_samples(4), 3, 10)
     by_percentile = list(histogram.by_percentile())
     by_value = list(histogram.by_value(100, 2000, 1000))
     assert by_percentile[0].percentile == 0.0
@@ -57,7 +57,7 @@ def test_iterations_end_at_the_total_count() -> None:
 
 
 def test_round_trip_through_plain_data() -> None:
-    histogram = Histogram.of(_values(5))
+    histogram = Histogram.of(_lognormal_samples(5))
     assert Histogram.from_dict(histogram.to_dict()) == histogram
 
 

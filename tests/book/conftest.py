@@ -42,8 +42,8 @@ CHROMIUM_FLAGS = (
     f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )
-LAPTOP = (1280, 900)
-PHONE = (390, 844)
+LAPTOP_SIZE = (1280, 900)
+PHONE_SIZE = (390, 844)
 
 
 def skip_or_fail(reason):
@@ -103,7 +103,7 @@ class Reader:
         self.browser = browser
         self.address = address
 
-    def open(self, page, size=LAPTOP, theme="light"):
+    def open(self, page, size=LAPTOP_SIZE, theme="light"):
         """Open a page in a window of this size (CSS pixels), with this theme preselected.
 
         Local storage is cleared first.

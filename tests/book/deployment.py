@@ -24,28 +24,30 @@ from redislab.worlds.real.ports import free_port
 from tests.conventions.tree import ROOT
 from tests.waiting import TIMEOUT_SCALE, until
 
-FILES = ROOT / "notebooks/06-choosing/stack"
+STACK_FOLDER = ROOT / "notebooks/06-choosing/stack"
 DEPLOYMENT_GUIDE = (ROOT / "book/deploy-the-stack.md").read_text(encoding="utf-8")
-INSTALLS = {
+INSTALL_TARGETS = {
     name: (int(mode, 8), path)
     for mode, name, path in re.findall(r"(?m)^install -m (\d+) .*?(\S+) (/\S+)$", DEPLOYMENT_GUIDE)
 }
 """The mode and the destination of each file, by its name."""
 
 # Hosts are identified by the last octet of their IP address in the lesson's files.
-PROXIES, SENTINELS = (11, 12), (31, 32, 33)
-MASTERS = {"shard-1": 21, "shard-2": 22, "shard-3": 23}
-REPLICAS = {24: 21, 27: 21, 25: 22, 28: 22, 26: 23, 29: 23}
+PROXY_HOSTS, SENTINEL_HOSTS = (11, 12), (31, 32, 33)
+MASTER_HOSTS = {"shard-1": 21, "shard-2": 22, "shard-3": 23}
+MASTER_OF_REPLICA = {24: 21, 27: 21, 25: 22, 28: 22, 26: 23, 29: 23}
 PASSWORD, SENTINEL_PASSWORD = "change-me", "change-me-sentinel"
 KEYS = [f"key:{n}" for n in range(20)]  # enough to reach every shard
 
-PATH = f"{os.environ['PATH']}{os.pathsep}/usr/sbin"
+SEARCH_PATH = f"{os.environ['PATH']}{os.pathsep}/usr/sbin"
 NEEDS_PROGRAMS = [
     pytest.mark.redis,
     pytest.mark.nutcracker,
     pytest.mark.skipif(sys.platform != "linux", reason="the scripts are for Linux"),
     *(
-        pytest.mark.skipif(not shutil.which(name, path=PATH), reason=f"{name} is not installed")
+        pytest.mark.skipif(
+            not shutil.which(name, path=SEARCH_PATH), reason=f"{name} is not installed"
+        )
         for name in ("redis-server", "redis-sentinel", "redis-cli", "nutcracker")
     ),
 ]
@@ -98,7 +100,7 @@ class Deployment:
 
     def __init__(self, folder):
         self.folder = folder
-        hosts = (*PROXIES, *MASTERS.values(), *REPLICAS, *SENTINELS)
+        hosts = (*PROXY_HOSTS, *MASTER_HOSTS.values(), *MASTER_OF_REPLICA, *SENTINEL_HOSTS)
         self.ports = {host: free_port() for host in hosts}
         self._processes = {}
         self._scripts = []
@@ -109,9 +111,9 @@ class Deployment:
         for host in hosts:
             for path in ("var/lib/redis", "var/log/redis"):
                 (self.root(host) / path).mkdir(parents=True)
-            for file in FILES.iterdir():
+            for file in STACK_FOLDER.iterdir():
                 self._install(host, file)
-        for proxy in PROXIES:
+        for proxy in PROXY_HOSTS:
             (self.root(proxy) / "ports").write_text(f"{self.ports[proxy]} {free_port()}\n")
 
     def __enter__(self):
@@ -120,7 +122,7 @@ class Deployment:
     def __exit__(self, *_):
         for process in (*self._scripts, *self._processes.values()):
             kill_process_group(process)
-        for proxy in PROXIES:
+        for proxy in PROXY_HOSTS:
             self.repair(proxy)
             self.kill(proxy)
 
@@ -129,7 +131,7 @@ class Deployment:
 
     def path(self, host, name):
         """Return the path at which one of the lesson's files is installed on a host."""
-        return self.root(host) / INSTALLS[name][1].lstrip("/")
+        return self.root(host) / INSTALL_TARGETS[name][1].lstrip("/")
 
     def address(self, host):
         return f"127.0.0.{host}", self.ports[host]
@@ -137,14 +139,14 @@ class Deployment:
     def start(self, *hosts, replicate=False):
         """Start the hosts' programs. Without `replicate`, every server is a master."""
         for host in hosts:
-            if host in PROXIES:
+            if host in PROXY_HOSTS:
                 assert self.run(host, self.folder / "bin/systemctl", "restart", "nutcracker").ok
                 (self.root(host) / "systemctl.log").write_text("")
                 continue
-            program = "sentinel" if host in SENTINELS else "server"
-            file = self.path(host, "sentinel.conf" if host in SENTINELS else "redis.conf")
+            program = "sentinel" if host in SENTINEL_HOSTS else "server"
+            file = self.path(host, "sentinel.conf" if host in SENTINEL_HOSTS else "redis.conf")
             if replicate:
-                line = "replicaof {} {}".format(*self.address(REPLICAS[host]))
+                line = "replicaof {} {}".format(*self.address(MASTER_OF_REPLICA[host]))
                 file.write_text(re.sub(r"# replicaof .*", line, file.read_text()))
             self._processes[host] = self._popen(host, [f"redis-{program}", file])
         for host in hosts:
@@ -152,7 +154,7 @@ class Deployment:
 
     def kill(self, *hosts):
         for host in hosts:
-            if host in PROXIES:
+            if host in PROXY_HOSTS:
                 self.run(host, self.folder / "bin/systemctl", "stop", "nutcracker")
             else:
                 kill_process_group(self._processes.pop(host))
@@ -161,7 +163,7 @@ class Deployment:
         """Suspend the hosts' programs: they accept connections but never answer."""
         for host in hosts:
             pid_file = self.root(host) / "nutcracker.pid"
-            pid = int(pid_file.read_text()) if host in PROXIES else self._processes[host].pid
+            pid = int(pid_file.read_text()) if host in PROXY_HOSTS else self._processes[host].pid
             os.kill(pid, signal.SIGSTOP)
 
     def fault(self, proxy, name):
@@ -197,7 +199,7 @@ class Deployment:
             self.ask(sentinel, "SENTINEL", "MONITOR", shard, *self.address(server), 2)
 
     def client(self, host, **options):
-        options.setdefault("password", SENTINEL_PASSWORD if host in SENTINELS else PASSWORD)
+        options.setdefault("password", SENTINEL_PASSWORD if host in SENTINEL_HOSTS else PASSWORD)
         return redis.Redis(
             port=self.ports[host],
             host="127.0.0.1",
@@ -244,10 +246,13 @@ class Deployment:
         path = self.path(host, file.name)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
-        path.chmod(INSTALLS[file.name][0])
+        path.chmod(INSTALL_TARGETS[file.name][0])
 
     def _popen(self, host, arguments, output=subprocess.DEVNULL, **variables):
-        environment = {"PATH": f"{self.folder / 'bin'}:{PATH}", "HOST": self.root(host)} | variables
+        environment = {
+            "PATH": f"{self.folder / 'bin'}:{SEARCH_PATH}",
+            "HOST": self.root(host),
+        } | variables
         return subprocess.Popen(
             [str(word) for word in arguments],
             env={name: str(value) for name, value in environment.items()},

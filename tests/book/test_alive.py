@@ -7,7 +7,7 @@ import pytest
 
 from book.tools.lessons import lessons
 from book.tools.serve import open_server
-from tests.book.conftest import LAPTOP, PHONE, ROOT, Reader
+from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
 from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
@@ -16,7 +16,7 @@ WELCOME_PAGE, FAILOVER_LESSON = "book/welcome.html", "notebooks/03-sentinel/auto
 REPLICATION_LESSON = "notebooks/02-replication/read-write-split.html"
 RING_LESSON = "notebooks/05-sharding/consistent-hashing.html"
 START_SECONDS = 60
-ENTER = "\ue007"
+ENTER_KEY = "\ue007"
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +33,7 @@ def take_over(reader):
     reader.wait("return document.querySelector('.lab-alive button')")
     button = reader.run("return document.querySelector('.lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'center'})", button)
-    button.send_keys(ENTER)
+    button.send_keys(ENTER_KEY)
     reader.wait("return document.querySelector('.lab-living .rl-stage svg')", START_SECONDS)
 
 
@@ -52,7 +52,7 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), START_SECONDS)
 
 
-@pytest.mark.parametrize("size", [LAPTOP, PHONE], ids=["laptop", "phone"])
+@pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
 def test_welcome_lab_kills_the_master_and_fails_over(reader, labs, size):
     reader.open(WELCOME_PAGE, size)
     assert reader.run("return document.querySelector('.lab-living')") is None
@@ -82,7 +82,7 @@ def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.parametrize("size", [LAPTOP, PHONE], ids=["laptop", "phone"])
+@pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
 def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, labs, size):
     reader.open(FAILOVER_LESSON, size)
     reader.wait("return document.querySelector('.lab-alive button')")

@@ -7,15 +7,17 @@ import pytest
 from book.tools.serve import BuildProgress, address, open_server
 from tests.book.conftest import Reader
 
-PAGE = """<!doctype html>
+PAGE_TEMPLATE = """<!doctype html>
 <html lang="en" data-content_root="./"><head><title>{title}</title></head><body>
 <nav class="bd-links"><a class="reference internal" href="first.html">First</a>
 <a class="reference internal" href="second.html">Second</a>
 <a class="reference internal" href="third.html">Third</a></nav>
 <article><h1>{title}</h1>{content}</article></body></html>
 """
-WAITING = '<div class="admonition lab-waiting"><p>It has not run</p><p>Start make book.</p></div>'
-SECTIONS = "".join(
+WAITING_NOTICE_HTML = (
+    '<div class="admonition lab-waiting"><p>It has not run</p><p>Start make book.</p></div>'
+)
+TALL_SECTIONS_HTML = "".join(
     f'<section id="part-{n}"><h2>Part {n}</h2><p style="height: 900px">Words.</p></section>'
     for n in range(4)
 )
@@ -24,8 +26,12 @@ SECTIONS = "".join(
 @pytest.fixture
 def building(tmp_path, chromium):
     """Serve a small website whose second lesson is running and whose third is queued."""
-    for name, content in (("first", ""), ("second", WAITING + SECTIONS), ("third", WAITING)):
-        page = PAGE.format(title=name.title(), content=content)
+    for name, content in (
+        ("first", ""),
+        ("second", WAITING_NOTICE_HTML + TALL_SECTIONS_HTML),
+        ("third", WAITING_NOTICE_HTML),
+    ):
+        page = PAGE_TEMPLATE.format(title=name.title(), content=content)
         (tmp_path / f"{name}.html").write_text(page, encoding="utf-8")
     state = BuildProgress()
     running, waiting = {"state": "running", "seconds": 40}, {"state": "waiting", "seconds": 0}
@@ -70,7 +76,9 @@ def test_pending_page_updates_to_the_finished_lesson_and_keeps_its_position(buil
     chromium.get(f"{site}second.html")
     reader.wait("return document.body.innerText.includes('in about 40\\u00a0s')")
     reader.run("document.querySelector('#part-2').scrollIntoView({behavior: 'instant'})")
-    lesson = PAGE.format(title="Second", content=f'<p style="height: 2000px">New.</p>{SECTIONS}')
+    lesson = PAGE_TEMPLATE.format(
+        title="Second", content=f'<p style="height: 2000px">New.</p>{TALL_SECTIONS_HTML}'
+    )
     (folder / "second.html").write_text(lesson, encoding="utf-8")
     state.news = {**state.news, "lessons": {}}
     reader.wait("return document.body.innerText.includes('New.')")

@@ -6,7 +6,7 @@ import sys
 from book.tools import bundle
 from tests.conventions.tree import ROOT
 
-PROGRAM = """
+BUNDLE_SMOKE_SCRIPT = """
 import sys
 sys.path[:0] = sys.argv[1:]
 from redislab import SentinelLab
@@ -35,7 +35,7 @@ def test_the_bundle_runs_without_site_packages(tmp_path):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_bytes(content)
     done = subprocess.run(
-        [sys.executable, "-I", "-S", "-c", PROGRAM, str(tmp_path)],
+        [sys.executable, "-I", "-S", "-c", BUNDLE_SMOKE_SCRIPT, str(tmp_path)],
         capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert (done.stdout, done.stderr) == ("True 380\n", "")

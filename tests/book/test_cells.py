@@ -19,9 +19,11 @@ class FakePage:
     def __init__(self):
         self.messages = []
         self.shared = {}
-        self.cells = cells.Cells(lambda **message: self.messages.append(message), self.share)
+        self.cells = cells.Cells(
+            lambda **message: self.messages.append(message), self.register_view
+        )
 
-    def share(self, name, view):
+    def register_view(self, name, view):
         self.shared[name] = view
         return {"type": "open"}
 

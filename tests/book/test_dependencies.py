@@ -8,11 +8,11 @@ from dataclasses import replace
 import nbformat
 import pytest
 
-from book.tools.execute import NEVER_RUN, cached_run, execute, last_run
+from book.tools.execute import NEVER_RUN_REASON, cached_run, execute, last_run
 from book.tools.lessons import read_lesson
 from tests.book.smallbook import notebook
 
-CODE = """
+LESSON_CODE = """
 import os, shutil, subprocess, sys
 from pathlib import Path
 
@@ -44,7 +44,7 @@ def executed_project(tmp_path_factory):
     (shelf / "words.txt").write_text("words", encoding="utf-8")
     (root / "tool").write_text("#!/bin/sh\n", encoding="utf-8")
     (root / "tool").chmod(0o755)
-    nbformat.write(notebook(CODE), root / "lesson.ipynb")
+    nbformat.write(notebook(LESSON_CODE), root / "lesson.ipynb")
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("TOOL", str(root / "tool"))
         assert execute(root, read_lesson(root, "lesson"), "sim").error is None
@@ -92,7 +92,7 @@ def test_editing_code_invalidates_the_run_but_editing_prose_does_not(executed_pr
     book.cells[-1].source += "\nprint('more')"
     nbformat.write(book, path)
     assert rerun_reason(executed_project) == "with changed code"
-    nbformat.write(notebook(CODE), path)
+    nbformat.write(notebook(LESSON_CODE), path)
 
 
 @pytest.mark.notebook
@@ -131,6 +131,6 @@ def test_cached_run_in_an_old_or_corrupt_format_is_ignored(executed_project):
         json.dumps({**json.loads(text), "format": 1}),
     ):
         record.write_text(old, encoding="utf-8")
-        assert rerun_reason(executed_project) == NEVER_RUN
+        assert rerun_reason(executed_project) == NEVER_RUN_REASON
     record.write_text(text, encoding="utf-8")
     assert rerun_reason(executed_project) == ""

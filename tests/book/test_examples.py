@@ -10,7 +10,7 @@ import pytest
 from tests.book.conftest import ROOT
 
 APPENDIX = ROOT / "book" / "appendix-benchmark-options.md"
-OPTION = r"--?[A-Za-z0-9][a-z0-9-]*"
+OPTION_PATTERN = r"--?[A-Za-z0-9][a-z0-9-]*"
 
 
 def documented_options(status=None):
@@ -19,7 +19,9 @@ def documented_options(status=None):
     for line in APPENDIX.read_text(encoding="utf-8").splitlines():
         cells = [cell.strip() for cell in line.strip("|").split("|")]
         if line.startswith("| `-") and (status is None or cells[-1] == status):
-            found |= {re.match(OPTION, code)[0] for code in re.findall(r"`(-[^`]+)`", cells[0])}
+            found |= {
+                re.match(OPTION_PATTERN, code)[0] for code in re.findall(r"`(-[^`]+)`", cells[0])
+            }
     return found
 
 
@@ -56,7 +58,7 @@ def test_the_table_has_every_option_of_redis_benchmark():
     help_text = subprocess.run(
         [program, "--help"], capture_output=True, text=True, check=False
     ).stdout
-    listed = set(re.findall(rf"(?m)^ ({OPTION})", help_text))
+    listed = set(re.findall(rf"(?m)^ ({OPTION_PATTERN})", help_text))
     assert len(listed) > 30
     assert listed <= documented_options()
 
@@ -66,7 +68,7 @@ def test_the_table_has_every_option_of_our_benchmark():
     help_text = subprocess.run(
         command, cwd=ROOT, capture_output=True, text=True, check=False
     ).stdout
-    listed = set(re.findall(rf"(?m)^ ({OPTION})", help_text))
+    listed = set(re.findall(rf"(?m)^ ({OPTION_PATTERN})", help_text))
     assert len(listed) > 30
     assert listed <= documented_options()
 

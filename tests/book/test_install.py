@@ -12,7 +12,7 @@ import pytest
 
 from tests.conventions.tree import ROOT
 
-BACKEND = '''
+BUILD_BACKEND_SOURCE = '''
 """A build backend for an empty package. It leaves a file behind that says it ran."""
 import os, pathlib, tomllib, zipfile
 
@@ -34,7 +34,7 @@ def build_wheel(folder, config_settings=None, metadata_directory=None):
 
 build_editable = build_wheel
 '''
-PROJECT = """
+PROJECT_TOML = """
 dependencies = ["PyYAML"]
 [project.optional-dependencies]
 book = ["plotly==1"]
@@ -46,7 +46,7 @@ required = ["pyzmq==1"]
 
 def write_package(folder, name, extra_toml=""):
     folder.mkdir(parents=True)
-    (folder / "backend.py").write_text(BACKEND, encoding="utf-8")
+    (folder / "backend.py").write_text(BUILD_BACKEND_SOURCE, encoding="utf-8")
     (folder / "pyproject.toml").write_text(
         '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
         f'[project]\nname = "{name}"\nversion = "1"\n{extra_toml}',
@@ -71,7 +71,7 @@ def install(tmp_path):
             env=os.environ | {"BUILT": str(scratch)},
             check=True,
         )
-    project = write_package(tmp_path / "project", "project", PROJECT)
+    project = write_package(tmp_path / "project", "project", PROJECT_TOML)
     (project / "constraints.txt").touch()
     venv.create(tmp_path / "venv", with_pip=True)
     variables = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}

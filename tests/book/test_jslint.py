@@ -12,9 +12,9 @@ import pytest
 from book.tools.jslint import checked_files, environment, exempt_files
 from tests.conventions.tree import ROOT, project_files, relative_name
 
-TYPED = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
+TYPED_SOURCE = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
 VALID_FILES = {
-    "typed.js": TYPED,
+    "typed.js": TYPED_SOURCE,
     "page.js": 'document.title = "x";\n',
     "lab-worker.mjs": 'importScripts("x.js");\n',
     "cache.js": '// environment: worker\nimportScripts("x.js");\n',
@@ -26,7 +26,7 @@ VALID_FILES = {
 }
 INVALID_FILES = {
     "no-types.js": ("export const twice = (n) => 2 * n;\n", "TS7006"),
-    "wrong-type.js": (TYPED + 'twice("2");\n', "TS2345"),
+    "wrong-type.js": (TYPED_SOURCE + 'twice("2");\n', "TS2345"),
     "loose.js": ('export const same = document.title == "x";\n', "eqeqeq"),
     "dom-worker.js": ('document.title = "x";\n', "no-undef"),
     "page-with-process.js": ("process.exit(1);\n", "no-undef"),
@@ -34,7 +34,7 @@ INVALID_FILES = {
 }
 
 
-def lint(folder, sources):
+def run_jslint(folder, sources):
     if shutil.which("npm") is None and not os.environ.get("CI"):
         pytest.skip("node and npm are not installed")
     for path, text in sources.items():
@@ -47,14 +47,14 @@ def lint(folder, sources):
 @pytest.mark.node
 @pytest.mark.xdist_group("jslint")
 def test_correct_files_pass_in_every_environment(tmp_path):
-    done = lint(tmp_path, VALID_FILES)
+    done = run_jslint(tmp_path, VALID_FILES)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.node
 @pytest.mark.xdist_group("jslint")
 def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
-    done = lint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})
+    done = run_jslint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})
     assert done.returncode == 1
     for path, (_, code) in INVALID_FILES.items():
         # tsc reports on the line with the file's name, ESLint on the next.

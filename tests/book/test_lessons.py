@@ -17,8 +17,13 @@ from book.tools.minutes import reading_effort
 from redislab.worlds.real.ports import free_port
 from tests.book.conftest import ROOT
 
-LESSONS = [pytest.param(lesson, id=lesson.name) for lesson in lessons(ROOT)]
-SECTIONS = ("## Check yourself", "## One step on: real Redis", "## Summary", "## Exercises")
+LESSON_PARAMS = [pytest.param(lesson, id=lesson.name) for lesson in lessons(ROOT)]
+REQUIRED_SECTIONS = (
+    "## Check yourself",
+    "## One step on: real Redis",
+    "## Summary",
+    "## Exercises",
+)
 # The ports that lessons use for servers and proxies that the reader starts.
 PORTS = r"\b(?:639\d|760\d|22121|22222)\b"
 
@@ -31,18 +36,18 @@ redis-cli() {
 """
 
 
-def cells(lesson, kind):
+def cells_of_kind(lesson, kind):
     notebook = nbformat.read(lesson.path, as_version=4)
     return [cell for cell in notebook.cells if cell.cell_type == kind]
 
 
-def prose(lesson):
-    return "\n".join(cell.source for cell in cells(lesson, "markdown"))
+def markdown_text(lesson):
+    return "\n".join(cell.source for cell in cells_of_kind(lesson, "markdown"))
 
 
 def shell_session(lesson):
     """Return the shell commands from the first that starts a server to the last that stops one."""
-    blocks = re.findall(r"(?ms)^```bash\n(.*?)^```", prose(lesson))
+    blocks = re.findall(r"(?ms)^```bash\n(.*?)^```", markdown_text(lesson))
     starts = [
         index for index, block in enumerate(blocks) if re.search(r"(?m)^ *redis-server ", block)
     ]
@@ -56,21 +61,21 @@ def shell_sessions():
     return [parameter for parameter in found if parameter.values[0]]
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_lesson_opens_with_a_question_and_has_all_sections_in_order(lesson):
-    text = prose(lesson)
+    text = markdown_text(lesson)
     question = text.splitlines()[2]
     assert question.startswith("**")
     assert question.endswith("?**")
-    positions = [text.index(f"{section}\n") for section in SECTIONS]
+    positions = [text.index(f"{section}\n") for section in REQUIRED_SECTIONS]
     assert positions == sorted(positions)
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_lesson_states_its_reading_time_and_prerequisites(lesson):
     if lesson.minutes is None:
         pytest.xfail("this lesson does not state its reading time yet")
-    line = prose(lesson).splitlines()[4]
+    line = markdown_text(lesson).splitlines()[4]
     pattern = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
     assert re.fullmatch(pattern, line), line
     estimate = reading_effort(nbformat.read(lesson.path, as_version=4)).minutes
@@ -78,18 +83,18 @@ def test_lesson_states_its_reading_time_and_prerequisites(lesson):
     assert lesson.minutes <= 30  # plus 15 minutes for the three exercises
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_prediction_cells_hide_their_code(lesson):
     if lesson.minutes is None:
         pytest.xfail("this lesson is not shortened yet")
-    for cell in cells(lesson, "code"):
+    for cell in cells_of_kind(lesson, "code"):
         if re.search(r"(?m)^\w+ = predict\(", cell.source):
             assert "hide-input" in cell.metadata.get("tags", []), cell.source
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
-    code = [cell.source for cell in cells(lesson, "code")]
+    code = [cell.source for cell in cells_of_kind(lesson, "code")]
     asked = {
         name: index
         for index, source in enumerate(code)
@@ -105,17 +110,17 @@ def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
     assert all(checked[name] > asked[name] for name in asked)
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_check_cells_hide_their_code(lesson):
-    for cell in cells(lesson, "code"):
+    for cell in cells_of_kind(lesson, "code"):
         if re.search(r"(?m)^check\(", cell.source):
             assert "hide-input" in cell.metadata.tags, cell.source
             assert cell.metadata.jupyter.source_hidden, cell.source
 
 
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
-    exercises = prose(lesson).split("## Exercises\n")[1]
+    exercises = markdown_text(lesson).split("## Exercises\n")[1]
     assert re.findall(r"(?m)^### (\d)\. ", exercises) == ["1", "2", "3"]
     for exercise in re.split(r"(?m)^### \d\. ", exercises)[1:]:
         solution = re.search(
@@ -124,7 +129,9 @@ def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
         assert solution, exercise[:40]
         assert len(solution[1]) > 100
     folded = [
-        cell for cell in cells(lesson, "code") if "hide-cell" in cell.metadata.get("tags", [])
+        cell
+        for cell in cells_of_kind(lesson, "code")
+        if "hide-cell" in cell.metadata.get("tags", [])
     ]
     assert len(folded) == 3
     assert all(cell.metadata.jupyter.outputs_hidden for cell in folded)
@@ -198,7 +205,9 @@ def configuration_files():
     return [
         pytest.param(text, id=name)
         for lesson in lessons(ROOT)
-        for name, text in re.findall(r"(?ms)^cat > (\S+) <<'CONF'\n(.*?)^CONF$", prose(lesson))
+        for name, text in re.findall(
+            r"(?ms)^cat > (\S+) <<'CONF'\n(.*?)^CONF$", markdown_text(lesson)
+        )
     ]
 
 
@@ -222,7 +231,7 @@ def proxy_config_files():
         pytest.param(text, id=f"{lesson.name}-{number}")
         for lesson in lessons(ROOT)
         for number, text in enumerate(
-            re.findall(r"(?ms)^(alpha:\n.*?)^(?:YAML$|```)", prose(lesson))
+            re.findall(r"(?ms)^(alpha:\n.*?)^(?:YAML$|```)", markdown_text(lesson))
         )
     ]
 

@@ -8,7 +8,7 @@ import pytest
 
 from tests.conventions.tree import ROOT
 
-SCRIPT = """
+PLAN_RUNNER_JS = """
 const { plan } = await import(process.argv[1]);
 const { target, required, ran, edited } = JSON.parse(process.argv[2]);
 const roles = ["lesson", "lesson", "lesson", "answer", "solution", "answer", "lesson"];
@@ -18,28 +18,35 @@ const history = new Map(Object.entries(ran).map(([number, code]) => [cells[numbe
 const { restart, before } = plan(cells[target], required.map((at) => cells[at]), history);
 console.log(JSON.stringify([restart, before.map(({ number }) => number)]));
 """
-BOOK, EDITED, FAILED = "book", "edited", None
-CASES = {
+RAN_ORIGINAL, RAN_EDITED, RUN_FAILED = "book", "edited", None
+PLAN_CASES = {
     "first run": (2, [0, 1], {}, [], False, [0, 1]),
-    "next cell": (2, [0, 1], {0: BOOK, 1: BOOK}, [], False, []),
-    "earlier cell": (1, [0], {0: BOOK, 1: BOOK, 2: BOOK}, [], True, [0]),
-    "same cell": (1, [0], {0: BOOK, 1: BOOK}, [], True, [0]),
-    "same cell, edited": (1, [0], {0: BOOK, 1: FAILED}, [1], False, []),
-    "edit above": (2, [0, 1], {0: BOOK, 1: BOOK}, [0], True, [0, 1]),
-    "failure above": (2, [0, 1], {0: BOOK, 1: FAILED}, [], True, [0, 1]),
-    "gap left by an answer": (2, [0, 1], {1: BOOK}, [], True, [0, 1]),
-    "solution after an answer": (4, [0], {0: BOOK, 3: EDITED}, [3], True, [0]),
-    "answer after others": (5, [0], {0: BOOK, 3: FAILED, 4: BOOK}, [3, 5], False, []),
-    "answer after the last cell": (3, [0], {0: BOOK, 6: BOOK}, [3], True, [0]),
+    "next cell": (2, [0, 1], {0: RAN_ORIGINAL, 1: RAN_ORIGINAL}, [], False, []),
+    "earlier cell": (1, [0], {0: RAN_ORIGINAL, 1: RAN_ORIGINAL, 2: RAN_ORIGINAL}, [], True, [0]),
+    "same cell": (1, [0], {0: RAN_ORIGINAL, 1: RAN_ORIGINAL}, [], True, [0]),
+    "same cell, edited": (1, [0], {0: RAN_ORIGINAL, 1: RUN_FAILED}, [1], False, []),
+    "edit above": (2, [0, 1], {0: RAN_ORIGINAL, 1: RAN_ORIGINAL}, [0], True, [0, 1]),
+    "failure above": (2, [0, 1], {0: RAN_ORIGINAL, 1: RUN_FAILED}, [], True, [0, 1]),
+    "gap left by an answer": (2, [0, 1], {1: RAN_ORIGINAL}, [], True, [0, 1]),
+    "solution after an answer": (4, [0], {0: RAN_ORIGINAL, 3: RAN_EDITED}, [3], True, [0]),
+    "answer after others": (
+        5,
+        [0],
+        {0: RAN_ORIGINAL, 3: RUN_FAILED, 4: RAN_ORIGINAL},
+        [3, 5],
+        False,
+        [],
+    ),
+    "answer after the last cell": (3, [0], {0: RAN_ORIGINAL, 6: RAN_ORIGINAL}, [3], True, [0]),
 }
 
 
 @pytest.mark.node
-@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("case", PLAN_CASES)
 def test_plan_chooses_the_restart_and_the_cells_to_run_first(case):
     node = shutil.which("node") or pytest.skip("node is not installed")
-    target, required, ran, edited, *expected = CASES[case]
+    target, required, ran, edited, *expected = PLAN_CASES[case]
     given = json.dumps({"target": target, "required": required, "ran": ran, "edited": edited})
     module = (ROOT / "book/alive/plan.mjs").as_uri()
-    command = [node, "--input-type=module", "-e", SCRIPT, module, given]
+    command = [node, "--input-type=module", "-e", PLAN_RUNNER_JS, module, given]
     assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout) == expected

@@ -11,11 +11,11 @@ from book.tools.serve import address, open_server
 from redislab.views import check, predict
 from redislab.views.core.recording import Frame, Recording
 from redislab.views.core.static_html import recording_html
-from tests.book.conftest import PHONE, ROOT, Reader
+from tests.book.conftest import PHONE_SIZE, ROOT, Reader
 
 pytestmark = pytest.mark.browser
 
-PAGE = """<!doctype html>
+PAGE_TEMPLATE = """<!doctype html>
 <html lang="en" data-content_root="{root}" data-theme="light"><head><meta charset="utf-8">
 <title>{title}</title>
 <meta name="viewport" content="width=device-width, initial-scale=1">
@@ -27,12 +27,12 @@ PAGE = """<!doctype html>
 <a class="internal" href="{root}notebooks/two.html">The Second</a></nav>
 <article class="bd-article"><h1>{title}</h1>{content}</article></body></html>
 """
-TABLE = (
+TABLE_HTML = (
     '<table class="table"><thead><tr><th>it says</th><th>so it is</th></tr></thead><tbody><tr>'
     f"<td><code>{'a' * 60}</code></td><td>Something that matters</td></tr></tbody></table>"
 )
 START_LINK_HTML = (
-    '<p class="lab-start"><a href="../notebooks/one.html">Start with lesson 1</a></p>' + TABLE
+    '<p class="lab-start"><a href="../notebooks/one.html">Start with lesson 1</a></p>' + TABLE_HTML
 )
 
 
@@ -42,13 +42,15 @@ def frame_state(caption):
     return {"master": "redis-1", "nodes": nodes, "sentinels": [], "words": caption, **counts}
 
 
-FRAMES = (Frame(0.0, frame_state("before")), Frame(1.5, frame_state("after")))
-FAILOVER_RECORDING = Recording("failover", "A master is replaced", FRAMES, meta={"plays": True})
+FAILOVER_FRAMES = (Frame(0.0, frame_state("before")), Frame(1.5, frame_state("after")))
+FAILOVER_RECORDING = Recording(
+    "failover", "A master is replaced", FAILOVER_FRAMES, meta={"plays": True}
+)
 COLOR_QUESTION = predict("Which color?", ["red", "blue"])
 SIZE_QUESTION = predict("How many bytes?", unit="bytes")
 
 
-def cell(tag, content):
+def cell_html(tag, content):
     return f'<div class="cell {tag}"><div class="cell_output">{content}</div></div>'
 
 
@@ -58,8 +60,8 @@ def lesson():
     for number, (question, answer) in enumerate([(COLOR_QUESTION, "red"), (SIZE_QUESTION, 14)]):
         verdict = check(question, answer, "Because of the rule.")
         parts += [
-            cell("tag_asks", recording_html(question.recorder.recording, inline=False)),
-            cell("tag_waits", f"<p id='outcome-{number}'>The outcome</p>"),
+            cell_html("tag_asks", recording_html(question.recorder.recording, inline=False)),
+            cell_html("tag_waits", f"<p id='outcome-{number}'>The outcome</p>"),
             recording_html(verdict.recording, inline=False),
         ]
     return "".join(parts) + '<p style="height: 3000px">More words.</p>'
@@ -78,7 +80,7 @@ def reader(tmp_path, chromium):
     }
     for name, content in pages.items():
         (book / name).parent.mkdir(exist_ok=True)
-        page = PAGE.format(root="../", title=name, content=content)
+        page = PAGE_TEMPLATE.format(root="../", title=name, content=content)
         (book / f"{name}.html").write_text(page, encoding="utf-8")
     with open_server(tmp_path, 0) as server:
         thread = threading.Thread(target=server.serve_forever, daemon=True)
@@ -96,7 +98,7 @@ def visit(reader, page):
     )
 
 
-def answer_both(reader):
+def answer_both_questions(reader):
     reader.run(
         "const [color, size] = document.querySelectorAll('.rl-kind-predict form');"
         "color.querySelector('input[value=blue]').checked = true; color.requestSubmit();"
@@ -104,13 +106,13 @@ def answer_both(reader):
     )
 
 
-def verdicts(reader):
+def shown_verdicts(reader):
     return reader.run(
         "return [...document.querySelectorAll('.rl-verdict')].map((one) => one.textContent)"
     )
 
 
-def count_covers(reader):
+def count_hidden_outcomes(reader):
     return reader.run("return document.querySelectorAll('.lab-cover').length")
 
 
@@ -122,41 +124,41 @@ def navigation_labels(reader):
 
 def test_answers_and_uncovered_outputs_survive_a_reload(reader):
     visit(reader, "notebooks/one")
-    assert count_covers(reader) == 2
-    answer_both(reader)
+    assert count_hidden_outcomes(reader) == 2
+    answer_both_questions(reader)
     reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
-    verdict_texts = verdicts(reader)
+    verdict_texts = shown_verdicts(reader)
     assert [text.partition(".")[0] for text in verdict_texts] == [
         "You said blue: not quite",
         "You said 14 bytes: right",
     ]
     visit(reader, "notebooks/one")
-    assert (verdicts(reader), count_covers(reader)) == (verdict_texts, 0)
+    assert (shown_verdicts(reader), count_hidden_outcomes(reader)) == (verdict_texts, 0)
     assert reader.run("return document.querySelectorAll('.rl-locked').length") == 2
     # Answers are stored per page, even for identical questions.
     visit(reader, "notebooks/two")
-    assert count_covers(reader) == 2
+    assert count_hidden_outcomes(reader) == 2
 
 
 def test_revealed_answer_stays_visible_after_a_reload(reader):
     visit(reader, "notebooks/one")
     reader.run("document.querySelector('.rl-verdict button').click()")
     reader.run("document.querySelector('.lab-cover button').click()")
-    assert count_covers(reader) == 0
+    assert count_hidden_outcomes(reader) == 0
     visit(reader, "notebooks/one")
-    assert count_covers(reader) == 0
-    assert ["The answer" in text for text in verdicts(reader)] == [True, False]
+    assert count_hidden_outcomes(reader) == 0
+    assert ["The answer" in text for text in shown_verdicts(reader)] == [True, False]
     reader.run(
         "const form = document.querySelectorAll('.rl-kind-predict form')[1];"
         "form.querySelector('input').value = 1; form.requestSubmit()"
     )
-    assert verdicts(reader)[1].startswith("You said 1 byte: not quite")
+    assert shown_verdicts(reader)[1].startswith("You said 1 byte: not quite")
 
 
 def test_navigation_marks_read_lessons_and_first_page_links_to_the_next_one(reader):
     visit(reader, "notebooks/one")
     assert navigation_labels(reader) == ["Welcome", "The First", "The Second"]
-    answer_both(reader)
+    answer_both_questions(reader)
     reader.wait("return document.querySelector('.bd-links').textContent.includes('begun')")
     reader.run("document.querySelector('.lab-end').scrollIntoView({behavior: 'instant'})")
     reader.wait("return document.querySelector('.bd-links').textContent.includes('read')")
@@ -170,7 +172,7 @@ def test_navigation_marks_read_lessons_and_first_page_links_to_the_next_one(read
 def test_a_lesson_or_the_book_can_be_started_over(reader):
     for page in ("notebooks/one", "notebooks/two"):
         visit(reader, page)
-        answer_both(reader)
+        answer_both_questions(reader)
     reader.run("document.querySelector('.lab-end button').click()")
     reader.wait("return document.querySelectorAll('.lab-cover').length === 2")
     assert navigation_labels(reader) == ["Welcome", "The First◐, begun", "The Second"]
@@ -180,7 +182,7 @@ def test_a_lesson_or_the_book_can_be_started_over(reader):
     reader.wait("return !document.querySelector('.bd-links').textContent.includes('begun')")
     assert reader.run("return localStorage.getItem('somebody')") == "else"
     visit(reader, "notebooks/one")
-    assert count_covers(reader) == 2
+    assert count_hidden_outcomes(reader) == 2
 
 
 @pytest.mark.parametrize("motion", ["no-preference", "reduce"])
@@ -201,12 +203,12 @@ def test_first_recording_autoplays_once_unless_reduced_motion_is_preferred(reade
 def test_wide_table_is_stacked_on_a_phone(reader):
     reader.browser.execute_cdp_cmd(
         "Emulation.setDeviceMetricsOverride",
-        {"width": PHONE[0], "height": PHONE[1], "deviceScaleFactor": 1, "mobile": True},
+        {"width": PHONE_SIZE[0], "height": PHONE_SIZE[1], "deviceScaleFactor": 1, "mobile": True},
     )
     visit(reader, "book/welcome")
     assert reader.run("return document.querySelector('table').className") == "table lab-stacked"
     cell = reader.run("return document.querySelector('td + td').getBoundingClientRect().toJSON()")
-    assert 0 <= cell["left"] < cell["right"] <= PHONE[0]
+    assert 0 <= cell["left"] < cell["right"] <= PHONE_SIZE[0]
     before = "return getComputedStyle(document.querySelector('td + td'), '::before').content"
     assert reader.run(before) == '"so it is: "'
 
@@ -222,7 +224,7 @@ def test_pages_work_when_local_storage_is_blocked(reader):
     try:
         reader.browser_errors()
         visit(reader, "notebooks/one")
-        answer_both(reader)
+        answer_both_questions(reader)
         reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
         assert "keeps nothing" in reader.run(
             "return document.querySelector('.lab-progress').textContent"

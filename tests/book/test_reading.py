@@ -3,20 +3,20 @@
 import pytest
 
 from book.tools.lessons import lessons, pages
-from tests.book.conftest import LAPTOP, PHONE, ROOT
+from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
 
 PAGES = [f"{page}.html" for page in pages(ROOT)]
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 TIMED_LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
-HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
+PAGE_HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
 
 
 @pytest.mark.turns(2)  # every page on every commit, alternating between the two sizes
 @pytest.mark.parametrize(
     ("size", "themes"),
-    [(LAPTOP, ("light", "dark")), (PHONE, ("dark", "light"))],
+    [(LAPTOP_SIZE, ("light", "dark")), (PHONE_SIZE, ("dark", "light"))],
     ids=["laptop", "phone"],
 )
 @pytest.mark.parametrize("page", [*PAGES, "index.html", "search.html", "genindex.html"])
@@ -27,8 +27,8 @@ def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):
     for theme in themes:
         reader.turn_to(theme)
         assert reader.run("return document.documentElement.scrollWidth") <= size[0]
-        if page in TIMED_LESSONS and size == LAPTOP:
-            assert reader.run("return document.documentElement.scrollHeight") <= HEIGHT_MAX
+        if page in TIMED_LESSONS and size == LAPTOP_SIZE:
+            assert reader.run("return document.documentElement.scrollHeight") <= PAGE_HEIGHT_MAX
         assert reader.run(MISSIZED_CHARTS_SCRIPT) == [], theme
         assert reader.run(LOW_CONTRAST_SCRIPT) == [], theme
     assert all(
@@ -192,7 +192,7 @@ def test_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader, p
 
 
 def test_phone_menu_opens_and_navigates_to_a_lesson(reader):
-    reader.open(PAGES[0], PHONE)
+    reader.open(PAGES[0], PHONE_SIZE)
     toggle = reader.run("return document.querySelector('.primary-toggle')")
     toggle.click()
     reader.wait(
@@ -219,7 +219,7 @@ def test_the_search_finds_a_word_of_the_glossary(reader):
 
 
 def test_the_theme_button_changes_the_theme(reader):
-    reader.open(PAGES[0], LAPTOP, "light")
+    reader.open(PAGES[0], LAPTOP_SIZE, "light")
     modes = set()
     for _ in range(3):
         reader.turn()

@@ -9,12 +9,12 @@ import redis
 
 from tests.book.deployment import (
     KEYS,
-    MASTERS,
+    MASTER_HOSTS,
+    MASTER_OF_REPLICA,
     NEEDS_PROGRAMS,
     PASSWORD,
-    PROXIES,
-    REPLICAS,
-    SENTINELS,
+    PROXY_HOSTS,
+    SENTINEL_HOSTS,
     Deployment,
     Result,
     kill_process_group,
@@ -33,18 +33,18 @@ def hosts(tmp_path):
 @pytest.fixture
 def proxy(hosts):
     """Proxy 11 and the three masters, plus 24 to 26 as spare masters to move shards to."""
-    hosts.start(*MASTERS.values(), 24, 25, 26, 11)
+    hosts.start(*MASTER_HOSTS.values(), 24, 25, 26, 11)
     return hosts
 
 
 @pytest.fixture
 def stack(proxy):
     """The `proxy` hosts plus the Sentinels and proxy 12. Without replicas, no failover happens."""
-    proxy.start(*SENTINELS, 12)
+    proxy.start(*SENTINEL_HOSTS, 12)
     return proxy
 
 
-def check_passes(stack, proxy, *arguments):
+def wait_for_healthy_check(stack, proxy, *arguments):
     # Retry like keepalived does, because a busy machine can exceed the script's own timeouts.
     until(
         lambda: stack.run(proxy, "check-proxy.sh", *arguments).ok,
@@ -52,7 +52,7 @@ def check_passes(stack, proxy, *arguments):
     )
 
 
-def check_fails(stack, proxy, reason, *arguments):
+def wait_for_failing_check(stack, proxy, reason, *arguments):
     def fails_for_that_reason():
         result = stack.run(proxy, "check-proxy.sh", *arguments)
         assert result.status == 1, result
@@ -124,15 +124,17 @@ def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(ho
             shards = client.sentinel_masters().values()
         return all((each["num-slaves"], each["num-other-sentinels"]) == (2, 2) for each in shards)
 
-    hosts.start(*MASTERS.values(), *PROXIES)
-    hosts.start(*REPLICAS, replicate=True)
-    until(lambda: all(replicas_online(master) == 2 for master in MASTERS.values()), "no replicas")
-    hosts.start(*SENTINELS)
+    hosts.start(*MASTER_HOSTS.values(), *PROXY_HOSTS)
+    hosts.start(*MASTER_OF_REPLICA, replicate=True)
     until(
-        lambda: all(map(has_discovered_all_peers, SENTINELS)),
+        lambda: all(replicas_online(master) == 2 for master in MASTER_HOSTS.values()), "no replicas"
+    )
+    hosts.start(*SENTINEL_HOSTS)
+    until(
+        lambda: all(map(has_discovered_all_peers, SENTINEL_HOSTS)),
         "the Sentinels did not find each other",
     )
-    for sentinel in SENTINELS:
+    for sentinel in SENTINEL_HOSTS:
         hosts.ask(sentinel, "SENTINEL", "DEBUG", "SCRIPT-RETRY-DELAY", 500)  # instead of 30 seconds
     for key in KEYS:
         hosts.ask(11, "SET", key, key)
@@ -145,23 +147,23 @@ def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(ho
     until(lambda: hosts.restarts(12), "the failover did not reach the proxy", seconds=90)
     until(lambda: None not in hosts.routes(12), "the proxy has a dead shard")
     [promoted] = hosts.routes(12) - {21, 23}
-    assert REPLICAS[promoted] == 22
+    assert MASTER_OF_REPLICA[promoted] == 22
     assert [hosts.ask(12, "GET", key) for key in KEYS] == KEYS
     until(lambda: replicas_online(promoted), "the other replica does not follow")
     assert all(hosts.ask(12, "SET", key, "new") for key in KEYS)
-    check_passes(hosts, 12)
+    wait_for_healthy_check(hosts, 12)
 
     # The proxy returns with its old file. The old master returns too, still acting as a master.
     hosts.start(11)
-    check_fails(hosts, 11, "shard-2 may have moved")
+    wait_for_failing_check(hosts, 11, "shard-2 may have moved")
     hosts.start(22)
-    check_fails(hosts, 11, "shard-2 may have moved")
+    wait_for_failing_check(hosts, 11, "shard-2 may have moved")
 
     # The Sentinels' own retries bring it up to date.
     hosts.repair(11)
-    check_passes(hosts, 11)
+    wait_for_healthy_check(hosts, 11)
     assert hosts.routes(11) == {21, promoted, 23}
-    assert [hosts.restarts(proxy) for proxy in PROXIES] == [1, 1]
+    assert [hosts.restarts(proxy) for proxy in PROXY_HOSTS] == [1, 1]
 
 
 class TestMoveShardScript:
@@ -170,7 +172,7 @@ class TestMoveShardScript:
         assert proxy.move(11, "shard-2", 25).status == 1
         assert proxy.move(11, "shard-2", 25).status == 1
         assert proxy.routes(11) == {21, 22, 23}
-        check_fails(proxy, 11, "has not loaded its new file")
+        wait_for_failing_check(proxy, 11, "has not loaded its new file")
         proxy.repair(11)
         assert proxy.move(11, "shard-2", 25).ok
         assert proxy.routes(11) == {21, 25, 23}
@@ -201,7 +203,7 @@ class TestMoveShardScript:
             moves = [
                 proxy.spawn(11, "move-shard.sh", shard, *proxy.address(server))
                 for _ in range(4)
-                for shard, server in zip(MASTERS, servers, strict=True)
+                for shard, server in zip(MASTER_HOSTS, servers, strict=True)
             ]
             assert [result for result in map(Result, moves) if not result.ok] == []
             assert proxy.routes(11) == set(servers)
@@ -261,28 +263,28 @@ class TestReconfigureProxiesScript:
         calls = [stack.notify(33, "shard-2", 24, 22), stack.notify(32, "shard-2", 22, 25)]
         assert {Result(call).status for call in calls} <= {0, 1}
         check_notification_succeeds(stack, 33, "shard-2", 24, 22)
-        for proxy in PROXIES:
+        for proxy in PROXY_HOSTS:
             assert (stack.routes(proxy), stack.restarts(proxy)) == ({21, 25, 23}, 1)
 
     def test_nothing_moves_without_a_majority_of_sentinels(self, stack):
         stack.point([31], "shard-2", 25)
         stack.kill(32, 33)
         assert Result(stack.notify(31, "shard-2", 22, 25)).status == 1
-        assert [stack.routes(proxy) for proxy in PROXIES] == [{21, 22, 23}] * 2
+        assert [stack.routes(proxy) for proxy in PROXY_HOSTS] == [{21, 22, 23}] * 2
 
     @pytest.mark.parametrize("fault", ["ssh-fails", "systemctl-fails"])
     def test_a_failing_proxy_host_is_retried_and_does_not_stop_the_other(self, stack, fault):
-        stack.point(SENTINELS, "shard-2", 25)
+        stack.point(SENTINEL_HOSTS, "shard-2", 25)
         stack.fault(11, fault)
         assert Result(stack.notify(31, "shard-2", 22, 25)).status == 1
-        assert [stack.routes(proxy) for proxy in PROXIES] == [{21, 22, 23}, {21, 25, 23}]
-        check_fails(stack, 11, "check-proxy.sh: ")
+        assert [stack.routes(proxy) for proxy in PROXY_HOSTS] == [{21, 22, 23}, {21, 25, 23}]
+        wait_for_failing_check(stack, 11, "check-proxy.sh: ")
         stack.repair(11)
         check_notification_succeeds(stack, 31, "shard-2", 22, 25)
         assert stack.routes(11) == {21, 25, 23}
 
     def test_a_hung_proxy_host_and_a_hung_sentinel_do_not_block_the_other_proxy(self, stack):
-        stack.point(SENTINELS, "shard-2", 25)
+        stack.point(SENTINEL_HOSTS, "shard-2", 25)
         stack.fault(11, "ssh-hangs")
         stack.hang(33)
         call = stack.notify(31, "shard-2", 22, 25)
@@ -294,34 +296,36 @@ class TestCheckProxyScript:
     @pytest.mark.parametrize("fault", ["kill", "hang"])
     def test_passes_until_every_shard_is_down(self, stack, fault):
         getattr(stack, fault)(21, 22)
-        for proxy in PROXIES:
-            check_passes(stack, proxy)
-            check_passes(stack, proxy, "--allow-stale")
+        for proxy in PROXY_HOSTS:
+            wait_for_healthy_check(stack, proxy)
+            wait_for_healthy_check(stack, proxy, "--allow-stale")
         getattr(stack, fault)(23)
-        check_fails(stack, 11, "no master answers")
-        check_fails(stack, 11, "no master answers", "--allow-stale")
+        wait_for_failing_check(stack, 11, "no master answers")
+        wait_for_failing_check(stack, 11, "no master answers", "--allow-stale")
 
     @pytest.mark.parametrize("fault", ["kill", "hang"])
     def test_fails_when_the_proxy_is_down(self, proxy, fault):
-        check_passes(proxy, 11, "--allow-stale")
+        wait_for_healthy_check(proxy, 11, "--allow-stale")
         getattr(proxy, fault)(11)
-        check_fails(proxy, 11, "the proxy does not answer", "--allow-stale")
+        wait_for_failing_check(proxy, 11, "the proxy does not answer", "--allow-stale")
 
     def test_a_stale_proxy_fails_until_the_timer_has_run(self, stack):
-        stack.point(SENTINELS, "shard-2", 25)
-        check_fails(stack, 11, "shard-2 may have moved")
-        check_passes(stack, 11, "--allow-stale")  # it can still serve if the other proxy dies
+        stack.point(SENTINEL_HOSTS, "shard-2", 25)
+        wait_for_failing_check(stack, 11, "shard-2 may have moved")
+        wait_for_healthy_check(
+            stack, 11, "--allow-stale"
+        )  # it can still serve if the other proxy dies
         command = stack.path(11, "sync-shards.service").read_text().split("ExecStart=")[1].strip()
         until(lambda: stack.run(11, Path(command)).ok, "sync-shards.sh keeps failing")
-        check_passes(stack, 11)
+        wait_for_healthy_check(stack, 11)
         assert stack.routes(11) == {21, 25, 23}
 
     def test_without_sentinels_server_roles_reveal_a_stale_proxy(self, proxy):
         proxy.start(12)
         proxy.ask(22, "REPLICAOF", *proxy.address(25))
         assert proxy.move(12, "shard-2", 25).ok
-        check_passes(proxy, 12)
-        check_fails(proxy, 11, "shard-2 may have moved")
+        wait_for_healthy_check(proxy, 12)
+        wait_for_failing_check(proxy, 11, "shard-2 may have moved")
 
 
 @pytest.mark.parametrize(("quote", "line_end"), [('"', "\n"), ("'", "\r\n"), ("", "\r\n")])
@@ -330,8 +334,8 @@ def test_the_scripts_read_quoted_servers_and_windows_line_ends(stack, quote, lin
     text = re.sub(r"(?m)^( +- )(.*)$", rf"\1{quote}\2{quote}", file.read_text())
     before = text.replace("\n", line_end).encode()
     file.write_bytes(before)
-    check_passes(stack, 11)
-    stack.point(SENTINELS, "shard-2", 25)
+    wait_for_healthy_check(stack, 11)
+    stack.point(SENTINEL_HOSTS, "shard-2", 25)
     until(lambda: stack.run(11, "sync-shards.sh").ok, "sync-shards.sh keeps failing")
     assert stack.routes(11) == {21, 25, 23}
     old, new = ("{}:{}".format(*stack.address(server)).encode() for server in (22, 25))
@@ -358,7 +362,8 @@ def command_lines(session):
 
 
 @pytest.mark.parametrize(
-    ("hung", "command"), [((11,), "PING"), ((21,), "ROLE"), (SENTINELS, "GET-MASTER-ADDR-BY-NAME")]
+    ("hung", "command"),
+    [((11,), "PING"), ((21,), "ROLE"), (SENTINEL_HOSTS, "GET-MASTER-ADDR-BY-NAME")],
 )
 def test_no_password_is_visible_in_ps(stack, hung, command):
     def catch_redis_cli():

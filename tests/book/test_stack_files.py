@@ -16,58 +16,77 @@ from pathlib import Path
 
 import pytest
 
-from tests.book.deployment import DEPLOYMENT_GUIDE, FILES, INSTALLS, PATH, Deployment
+from tests.book.deployment import (
+    DEPLOYMENT_GUIDE,
+    INSTALL_TARGETS,
+    SEARCH_PATH,
+    STACK_FOLDER,
+    Deployment,
+)
 from tests.ring.vrrp.segment import Segment, skip_reason
 
-NAMES = sorted(file.name for file in FILES.iterdir())
-SCRIPTS = [name for name in NAMES if name.endswith(".sh")]
-UNITS = Path("/lib/systemd/system")
+STACK_FILE_NAMES = sorted(file.name for file in STACK_FOLDER.iterdir())
+SHELL_SCRIPT_NAMES = [name for name in STACK_FILE_NAMES if name.endswith(".sh")]
+SYSTEMD_UNIT_FOLDER = Path("/lib/systemd/system")
 
 
-def run(*arguments, **options):
+def run_command(*arguments, **options):
     arguments = [str(word) for word in arguments]
     return subprocess.run(arguments, capture_output=True, text=True, check=False, **options)
 
 
 def find_program_or_skip(name):
-    return shutil.which(name, path=PATH) or pytest.skip(f"{name} is not installed")
+    return shutil.which(name, path=SEARCH_PATH) or pytest.skip(f"{name} is not installed")
 
 
-def text_of(name):
-    return (FILES / name).read_text(encoding="utf-8")
+def stack_file_text(name):
+    return (STACK_FOLDER / name).read_text(encoding="utf-8")
 
 
 def debian_unit(name):
-    if not (UNITS / f"{name}.service").exists():
+    if not (SYSTEMD_UNIT_FOLDER / f"{name}.service").exists():
         pytest.skip(f"Debian's {name} is not installed")
-    return (UNITS / f"{name}.service").read_text(encoding="utf-8")
+    return (SYSTEMD_UNIT_FOLDER / f"{name}.service").read_text(encoding="utf-8")
 
 
 def test_the_lesson_links_to_every_file_and_the_page_installs_it():
-    lesson = (FILES.parent / "capstone.ipynb").read_text(encoding="utf-8")
-    assert sorted(re.findall(r"\]\(stack/([^)]+)\)", lesson)) == NAMES
-    assert sorted(INSTALLS) == NAMES
-    for name, (mode, _) in INSTALLS.items():
-        assert (mode == 0o755) == (name in SCRIPTS) == os.access(FILES / name, os.X_OK), name
+    lesson = (STACK_FOLDER.parent / "capstone.ipynb").read_text(encoding="utf-8")
+    assert sorted(re.findall(r"\]\(stack/([^)]+)\)", lesson)) == STACK_FILE_NAMES
+    assert sorted(INSTALL_TARGETS) == STACK_FILE_NAMES
+    for name, (mode, _) in INSTALL_TARGETS.items():
+        assert (
+            (mode == 0o755)
+            == (name in SHELL_SCRIPT_NAMES)
+            == os.access(STACK_FOLDER / name, os.X_OK)
+        ), name
 
 
 def test_every_file_with_a_password_is_listed_and_not_world_readable():
     rows = re.findall(r"(?m)^\| `(change-me[\w-]*)` \|.*\|(.*)\|$", DEPLOYMENT_GUIDE)
     listed = {(word, name) for word, names in rows for name in re.findall(r"`(.+?)`", names)}
     found = {
-        (word, name) for name in NAMES for word in re.findall(r"change-me[\w-]*", text_of(name))
+        (word, name)
+        for name in STACK_FILE_NAMES
+        for word in re.findall(r"change-me[\w-]*", stack_file_text(name))
     }
     assert found == listed
-    assert {INSTALLS[name][0] for _, name in found} == {0o640}
+    assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o640}
 
 
 def test_shellcheck_accepts_every_script():
-    done = run(find_program_or_skip("shellcheck"), "--external-sources", *SCRIPTS, cwd=FILES)
+    done = run_command(
+        find_program_or_skip("shellcheck"),
+        "--external-sources",
+        *SHELL_SCRIPT_NAMES,
+        cwd=STACK_FOLDER,
+    )
     assert done.returncode == 0, done.stdout
 
 
 def test_our_proxy_accepts_its_file():
-    done = run(sys.executable, "-m", "redislab", "proxy", "-t", "-c", FILES / "nutcracker.yml")
+    done = run_command(
+        sys.executable, "-m", "redislab", "proxy", "-t", "-c", STACK_FOLDER / "nutcracker.yml"
+    )
     assert "syntax is ok" in done.stderr, done.stderr
 
 
@@ -77,7 +96,7 @@ def test_our_proxy_accepts_its_file():
 def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
     file = Deployment(tmp_path).path(21, name)
     file.write_text(file.read_text().replace("# replicaof", "replicaof"))
-    done = run(sys.executable, "-m", "redislab", role, file, "--maxmemory", "lots")
+    done = run_command(sys.executable, "-m", "redislab", role, file, "--maxmemory", "lots")
     # Every line of the file was accepted: the only error is the one that was added to it.
     assert ">>> 'maxmemory \"lots\"'" in done.stderr
 
@@ -85,12 +104,12 @@ def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
 def test_keepalived_accepts_its_file(tmp_path):
     keepalived = find_program_or_skip("keepalived")
     interface = next(name for _, name in reversed(socket.if_nameindex()) if name != "lo")
-    text = text_of("keepalived.conf").replace("eth0", interface)
+    text = stack_file_text("keepalived.conf").replace("eth0", interface)
     text = text.replace("/usr/local/bin/check-proxy.sh", "/bin/true")
     # keepalived 2.2.7 kills its own --config-test when it has to switch to another user.
     user = f"script_user {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}"
     (tmp_path / "keepalived.conf").write_text(re.sub(r"script_user .*", user, text))
-    done = run(keepalived, "--config-test", "-f", tmp_path / "keepalived.conf")
+    done = run_command(keepalived, "--config-test", "-f", tmp_path / "keepalived.conf")
     assert (done.returncode, done.stderr) == (0, "")
 
 
@@ -106,7 +125,7 @@ def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_pa
         check = tmp_path / f"{address}.sh"
         check.write_text(f'#!/bin/sh\n[ "$1" = --allow-stale ] || [ ! -e {check}.stale ]\n')
         check.chmod(0o755)
-        text = re.sub(r"script_user .*", "script_user root", text_of("keepalived.conf"))
+        text = re.sub(r"script_user .*", "script_user root", stack_file_text("keepalived.conf"))
         text = text.replace("/usr/local/bin/check-proxy.sh", str(check))
         files[address] = text.replace("priority 150", f"priority {priority}")
     (tmp_path / f"{first}.sh.stale").touch()
@@ -121,17 +140,19 @@ def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_pa
 
 def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
     assert "\nNoExecPaths=/\n" in debian_unit("redis-sentinel")
-    lines = re.findall(r"(?m)^ExecPaths=(.*)", text_of("redis-sentinel.override.conf"))
+    lines = re.findall(r"(?m)^ExecPaths=(.*)", stack_file_text("redis-sentinel.override.conf"))
     allowed = [Path(path) for line in lines for path in line.split()]
-    for script in re.findall(r"client-reconfig-script \S+ (/\S+)", text_of("sentinel.conf")):
+    for script in re.findall(
+        r"client-reconfig-script \S+ (/\S+)", stack_file_text("sentinel.conf")
+    ):
         assert Path(script) in allowed
-    shell = text_of("reconfigure-proxies.sh").splitlines()[0].removeprefix("#!")
+    shell = stack_file_text("reconfigure-proxies.sh").splitlines()[0].removeprefix("#!")
     assert Path(shell).resolve().name in [path.name for path in allowed]
     # Run it with nothing else on the PATH. `true` stands in for an ssh that succeeds.
     for path in allowed:
         (tmp_path / path.name).symlink_to("/bin/true" if path.name == "ssh" else path)
-    done = run(
-        FILES / "reconfigure-proxies.sh", env={"PATH": str(tmp_path), "PROXIES": "127.0.0.1"}
+    done = run_command(
+        STACK_FOLDER / "reconfigure-proxies.sh", env={"PATH": str(tmp_path), "PROXIES": "127.0.0.1"}
     )
     assert (done.returncode, done.stderr) == (0, "")
 
@@ -141,12 +162,12 @@ def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
 )
 def test_debian_unit_allows_writes_to_the_configured_paths(unit, name):
     text = debian_unit(unit)
-    assert f"ExecStart=/usr/bin/{unit} {INSTALLS[name][1]} " in text
+    assert f"ExecStart=/usr/bin/{unit} {INSTALL_TARGETS[name][1]} " in text
     assert "\nUser=redis\n" in text
     writable = re.findall(r"(?m)^ReadWrite\w+=-?(.*)", text)
-    settings = dict(re.findall(r"(?m)^(dir|logfile) (.*)", text_of(name)))
+    settings = dict(re.findall(r"(?m)^(dir|logfile) (.*)", stack_file_text(name)))
     assert settings["dir"] in writable
-    for file in (settings["logfile"], INSTALLS[name][1]):
+    for file in (settings["logfile"], INSTALL_TARGETS[name][1]):
         assert str(Path(file).parent) in writable
 
 
@@ -154,24 +175,26 @@ def test_debians_unit_for_nutcracker_lacks_what_the_drop_in_adds():
     text = debian_unit("nutcracker")
     assert re.findall(r"(?m)^(Restart|LimitNOFILE|StartLimit\w+)=", text) == []
     assert "\nGroup=nutcracker\n" in text
-    [command] = re.findall(r"(?m)^ExecStart=.+", text_of("nutcracker.override.conf"))
+    [command] = re.findall(r"(?m)^ExecStart=.+", stack_file_text("nutcracker.override.conf"))
     assert command.replace(" --stats-addr=127.0.0.1", "") in text.splitlines()
 
 
 def test_systemd_accepts_every_unit_and_drop_in(tmp_path):
     analyze = find_program_or_skip("systemd-analyze")
     units = []
-    for name in NAMES:
-        _, is_unit, path = INSTALLS[name][1].partition("/etc/systemd/system/")
+    for name in STACK_FILE_NAMES:
+        _, is_unit, path = INSTALL_TARGETS[name][1].partition("/etc/systemd/system/")
         if is_unit:
             units.append(path.partition(".d/")[0])
             if path.endswith(".conf"):
                 debian_unit(units[-1].removesuffix(".service"))
             (tmp_path / path).parent.mkdir(exist_ok=True)
-            (tmp_path / path).write_text(text_of(name).replace("/usr/local/bin", str(FILES)))
+            (tmp_path / path).write_text(
+                stack_file_text(name).replace("/usr/local/bin", str(STACK_FOLDER))
+            )
     assert len(units) == 5
     environment = os.environ | {"SYSTEMD_UNIT_PATH": f"{tmp_path}:"}
-    done = run(analyze, "verify", "--man=no", *units, env=environment)
+    done = run_command(analyze, "verify", "--man=no", *units, env=environment)
     # A misspelled setting is only a warning, which names the file.
     assert done.returncode == 0, done.stderr
     assert str(tmp_path) not in done.stderr

@@ -17,7 +17,7 @@ import psutil
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_output
 
-from book.tools.execute import NEVER_RUN, cached_run, execute, executed_path
+from book.tools.execute import NEVER_RUN_REASON, cached_run, execute, executed_path
 from book.tools.lessons import LessonError, lessons, pages, read_lesson
 from book.tools.minutes import ReadingEffort, reading_effort, write_minutes
 from book.tools.outputs import (
@@ -119,7 +119,7 @@ def test_runs_are_cached_per_world(project):
     assert execute(folder, lesson, "live") == first
     text = executed_path(folder, "lesson", "live").read_text(encoding="utf-8")
     assert "live" in json.loads(text)["cells"][-1]["outputs"][0]["text"][0]
-    assert cached_run(folder, lesson, "sim") == (None, NEVER_RUN)
+    assert cached_run(folder, lesson, "sim") == (None, NEVER_RUN_REASON)
 
 
 def notebook_with_parameters(**values):

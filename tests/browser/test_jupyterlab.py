@@ -26,9 +26,9 @@ from tests.book.conftest import CHROMIUM_FLAGS
 from tests.waiting import TIMEOUT_SCALE, until
 
 ROOT = Path(__file__).parents[2]
-LESSON_1 = "01-measure/first-server.ipynb"
-LESSON_2 = "01-measure/benchmark.ipynb"
-LESSON_3 = "02-replication/read-write-split.ipynb"
+FIRST_SERVER_LESSON = "01-measure/first-server.ipynb"
+BENCHMARK_LESSON = "01-measure/benchmark.ipynb"
+READ_WRITE_SPLIT_LESSON = "02-replication/read-write-split.ipynb"
 CONTROLS_NOTEBOOK = "controls.ipynb"
 MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
 NO_NOTIFICATIONS = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
@@ -266,9 +266,9 @@ def jupyterlab(tmp_path_factory):
         folder / "notebooks",
         ignore=shutil.ignore_patterns(".ipynb_checkpoints"),
     )
-    set_parameters(folder / "notebooks" / LESSON_1, world="sim")
-    set_parameters(folder / "notebooks" / LESSON_3, world="sim")
-    set_parameters(folder / "notebooks" / LESSON_2, requests=1000, seconds=0.5)
+    set_parameters(folder / "notebooks" / FIRST_SERVER_LESSON, world="sim")
+    set_parameters(folder / "notebooks" / READ_WRITE_SPLIT_LESSON, world="sim")
+    set_parameters(folder / "notebooks" / BENCHMARK_LESSON, requests=1000, seconds=0.5)
     cells = [
         "import redislab\nlab = redislab.SentinelLab(seed=7, down_after_ms=1000)",
         "view = lab.view()\nview",
@@ -335,7 +335,7 @@ def workbench(browser, jupyterlab):
 
 
 def test_lesson_1_runs_and_its_widgets_respond(workbench):
-    workbench.open(LESSON_1)
+    workbench.open(FIRST_SERVER_LESSON)
     # Submit a prediction before running the rest, so that its check sees the answer.
     workbench.choose("bytes_guess = predict")
     workbench.command("notebook:run-all-above")
@@ -390,7 +390,7 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
 
 
 def test_rerunning_a_cell_replaces_its_lab_and_its_view(workbench):
-    workbench.open(LESSON_1)
+    workbench.open(FIRST_SERVER_LESSON)
     workbench.choose("lab = SingleLab(world=world")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
@@ -410,7 +410,7 @@ def test_rerunning_a_cell_replaces_its_lab_and_its_view(workbench):
 def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     workbench, jupyterlab
 ):
-    workbench.open(LESSON_2)
+    workbench.open(BENCHMARK_LESSON)
     # `dashboard.wait` is only for the recording; here the buttons control the run.
     board = workbench.choose("dashboard = BenchmarkDashboard.of")
     source = "from redislab.views import BenchmarkDashboard\n"
@@ -464,7 +464,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
 
 
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
-    workbench.open(LESSON_3)
+    workbench.open(READ_WRITE_SPLIT_LESSON)
     view = workbench.choose("view = stage.view()")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-CACHE = ROOT / ".cache" / "pyodide"
-PYODIDE = "314.0.6"
+PYODIDE_CACHE = ROOT / ".cache" / "pyodide"
+PYODIDE_VERSION = "314.0.6"
 DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
 pytestmark = [
@@ -29,29 +29,38 @@ def pyodide():
         if os.environ.get("CI"):
             pytest.fail("node and npm are needed for the Pyodide test")
         pytest.skip("node or npm is not installed")
-    folder = CACHE / "node_modules" / "pyodide"
+    folder = PYODIDE_CACHE / "node_modules" / "pyodide"
     manifest = folder / "package.json"
-    if not manifest.exists() or json.loads(manifest.read_text())["version"] != PYODIDE:
-        CACHE.mkdir(parents=True, exist_ok=True)
-        run("npm", "install", "--no-audit", "--no-fund", f"pyodide@{PYODIDE}", cwd=CACHE)
+    if not manifest.exists() or json.loads(manifest.read_text())["version"] != PYODIDE_VERSION:
+        PYODIDE_CACHE.mkdir(parents=True, exist_ok=True)
+        run_command(
+            "npm",
+            "install",
+            "--no-audit",
+            "--no-fund",
+            f"pyodide@{PYODIDE_VERSION}",
+            cwd=PYODIDE_CACHE,
+        )
     return folder
 
 
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory):
     """Return a freshly built redislab wheel, and the cached wheels of its dependencies."""
-    fetched = CACHE / "wheels"
+    fetched = PYODIDE_CACHE / "wheels"
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "-q"]
     if len(list(fetched.glob("*.whl"))) != len(DEPENDENCIES):
-        run(*pip, "download", "--no-deps", "--only-binary=:all:", "-d", fetched, *DEPENDENCIES)
+        run_command(
+            *pip, "download", "--no-deps", "--only-binary=:all:", "-d", fetched, *DEPENDENCIES
+        )
     built = tmp_path_factory.mktemp("wheel")
-    run(*pip, "wheel", "--no-deps", "-w", built, ROOT)
+    run_command(*pip, "wheel", "--no-deps", "-w", built, ROOT)
     found = [*fetched.glob("*.whl"), *built.glob("*.whl")]
     assert all(wheel.name.endswith("-none-any.whl") for wheel in found)
     return found
 
 
-def run(*command, cwd=None):
+def run_command(*command, cwd=None):
     done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
@@ -60,7 +69,7 @@ def run(*command, cwd=None):
 def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     here = Path(__file__).parent
     program = here / "pyodide_lab.py"
-    printed = run("node", here / "pyodide_lab.mjs", pyodide, program, *wheels)
+    printed = run_command("node", here / "pyodide_lab.mjs", pyodide, program, *wheels)
     assert json.loads(printed.splitlines()[-1]) == {
         "counted": [1, 2, 3],
         "hour": 3600,

@@ -55,7 +55,7 @@ def bug(finding, incident, **seeds):
 
 
 @bug(r"resumes at offset \d+, but \S+ left that history", "lone_master", sentinel=52)
-def partial_resync_past_the_fork(monkeypatch):
+def partial_resync_after_divergence(monkeypatch):
     refusal = History.psync_refusal_reason
 
     def lenient(self, asked_id, asked, replica):
@@ -180,7 +180,7 @@ def minority_master_keeps_accepting_writes(monkeypatch):
 
 
 @bug(r"starts an election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
-def replica_with_less_data_stands_first(monkeypatch):
+def replica_with_less_data_ranks_first(monkeypatch):
     monkeypatch.setattr(election, "rank", lambda _: 0)
 
 

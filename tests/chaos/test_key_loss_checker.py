@@ -9,7 +9,7 @@ from redislab.chaos.keytracking import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
 
-CLAIM = Removal("claimed", "two")
+SLOT_CLAIM_REMOVAL = Removal("claimed", "two")
 
 
 def node_keys(letters, **changes):
@@ -41,7 +41,11 @@ def failure_text(checker):
         ({"is_replica": True}, {}, "one drops b and 1 more"),
         ({}, {"process": 2}, "one starts again without b and 1 more"),
         ({"is_replica": True}, {"process": 2}, "one starts again without b and 1 more"),
-        ({}, {"process": 2, "claim_on": {b"b": CLAIM}.get}, "one starts again without c"),
+        (
+            {},
+            {"process": 2, "claim_on": {b"b": SLOT_CLAIM_REMOVAL}.get},
+            "one starts again without c",
+        ),
         ({"is_durable": False}, {"process": 2}, ""),
     ],
 )

@@ -8,11 +8,11 @@ from itertools import islice
 
 import pytest
 
-from redislab.chaos.command import RUNS, run_schedule
+from redislab.chaos.command import RUN_CLASS_BY_LAB, run_schedule
 from redislab.chaos.generate import generate_schedule, incidents
 from tests.chaos.bugs import BUGS
 
-SECONDS = 30.0
+SCHEDULE_SECONDS = 30.0
 SEEDS_MAX = 40
 
 
@@ -22,7 +22,9 @@ class CaughtError(Exception):
 
 def catches(bug, seed):
     """Return whether a seed's schedule produces the failure that identifies the bug."""
-    with closing(RUNS[bug.lab](generate_schedule(seed, SECONDS, bug.lab))) as run:
+    with closing(
+        RUN_CLASS_BY_LAB[bug.lab](generate_schedule(seed, SCHEDULE_SECONDS, bug.lab))
+    ) as run:
         run_for = run.lab.run_for
 
         def found():
@@ -43,14 +45,14 @@ def candidates(bug):
     """Yield the recorded seed, then others, because a change to the nodes can shift a history."""
     yield bug.seed
     for seed in range(1, 100 * SEEDS_MAX):
-        drawn = incidents(seed, SECONDS, bug.lab)
-        if any(kind == bug.incident and at < SECONDS / 2 for at, kind in drawn):
+        drawn = incidents(seed, SCHEDULE_SECONDS, bug.lab)
+        if any(kind == bug.incident and at < SCHEDULE_SECONDS / 2 for at, kind in drawn):
             yield seed
 
 
 @cache
 def failures_without_a_bug(lab, seed):
-    return run_schedule(generate_schedule(seed, SECONDS, lab)).failures
+    return run_schedule(generate_schedule(seed, SCHEDULE_SECONDS, lab)).failures
 
 
 @pytest.mark.timeout(600)

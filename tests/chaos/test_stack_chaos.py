@@ -7,7 +7,7 @@ from redislab.chaos.generate import generate_schedule
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.stackrun import StackRun
 
-SETUP = Setup(lab="stack", shards=1, proxies=2, replicas=1, down_after_ms=1000, writers=1)
+STACK_SETUP = Setup(lab="stack", shards=1, proxies=2, replicas=1, down_after_ms=1000, writers=1)
 
 
 def test_stack_schedule_round_trips_and_includes_proxy_faults():
@@ -26,7 +26,7 @@ def test_writes_to_a_partitioned_master_are_lost_and_explained():
     rack = ("client-1", "proxy-1", "redis-1", "sentinel-1")
     others = ("proxy-2", "redis-2", "sentinel-2", "sentinel-3")
     cuts = tuple(Action(1.0, "cut", a, b) for a in rack for b in others)
-    report = run_schedule(Schedule(3, 12.0, SETUP, cuts))
+    report = run_schedule(Schedule(3, 12.0, STACK_SETUP, cuts))
     assert report.is_good, report.failures
     # Writes before the promotion were not replicated; later ones went to a second master.
     assert report.lost_by("split brain") > 5
@@ -35,7 +35,7 @@ def test_writes_to_a_partitioned_master_are_lost_and_explained():
 
 
 def test_two_connected_holders_of_the_virtual_ip_are_a_failure():
-    run = StackRun(Schedule(3, 12.0, SETUP))
+    run = StackRun(Schedule(3, 12.0, STACK_SETUP))
     try:
         run.lab._virtual_ip.holders["proxy-2"] = None  # bypasses VRRP, so neither one yields
         run._run_until(run.lab.now + 9)

@@ -12,7 +12,7 @@ from redislab.choosing import RULES, choose
 from redislab.choosing.formatting import ANY, format_figure
 from tests.conventions.tree import ROOT
 
-ZHIHU = {
+ZHIHU_REQUIREMENTS = {
     "data_gb": 40_000,
     "data_year_gb": 40_000,
     "reads": 18e6,
@@ -48,10 +48,10 @@ def test_no_mode_keeps_every_acknowledged_write():
 
 
 def test_zhihu_workload_exceeds_the_cluster_limit_and_fits_a_proxy_only_as_a_cache():
-    cache = choose(ZHIHU, lost_writes=ANY)
+    cache = choose(ZHIHU_REQUIREMENTS, lost_writes=ANY)
     assert cache.fits == ["proxy"]
     assert "A cluster can have 1,000 nodes." in cache["cluster"].ruled_out
-    assert choose(ZHIHU, lost_writes=1e5).fits == []
+    assert choose(ZHIHU_REQUIREMENTS, lost_writes=1e5).fits == []
 
 
 def test_replicas_scale_reads_but_not_writes():
@@ -115,7 +115,11 @@ def _random_needs(rng):
 @pytest.mark.skipif(shutil.which("node") is None, reason="no node")
 def test_javascript_computes_the_same_plans(tmp_path):
     rng = Random(6)
-    choices = [choose(), choose(lost_writes=0, writes=0.5), choose(ZHIHU, lost_writes=ANY)]
+    choices = [
+        choose(),
+        choose(lost_writes=0, writes=0.5),
+        choose(ZHIHU_REQUIREMENTS, lost_writes=ANY),
+    ]
     choices += [choose(_random_needs(rng)) for _ in range(200)]
     module = tmp_path / "choosing.mjs"
     module.write_text((ROOT / "redislab/views/static/kind-choosing.js").read_text())

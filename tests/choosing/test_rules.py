@@ -7,7 +7,7 @@ from redislab.choosing import RULES, FormulaError, Rules, choose
 from redislab.choosing.formulas import evaluate, parse_formula
 from tests.conventions.tree import ROOT
 
-FILE = ROOT / "redislab" / "choosing" / "rules.toml"
+RULES_FILE = ROOT / "redislab" / "choosing" / "rules.toml"
 
 
 def test_a_formula_is_a_tree_of_plain_data():
@@ -76,7 +76,7 @@ def test_change_overrides_a_number_or_a_formula():
 
 
 def test_custom_rules_file_is_read_despite_bom_and_crlf(tmp_path):
-    text = FILE.read_text().replace("is = 0.2\n", "is = 5\n").replace("\n", "\r\n")
+    text = RULES_FILE.read_text().replace("is = 0.2\n", "is = 5\n").replace("\n", "\r\n")
     own = tmp_path / "mine.toml"
     own.write_bytes(b"\xef\xbb\xbf" + text.encode())
     assert choose(rules=Rules.read(own), writes=100)["replicas"]["lost"] == 500

@@ -12,7 +12,7 @@ from book.tools.node import install
 from tests.conventions.tree import ROOT
 
 # The program of lesson 3.4; the package file next to it pins the ioredis version.
-PROGRAM = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
+IOREDIS_WRITER = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
 
 
 @pytest.fixture(scope="session")
@@ -20,6 +20,6 @@ def ioredis() -> Path:
     """The ioredis directory, installed once. Without node, skip the test, or fail in CI."""
     if os.environ.get("CI") and shutil.which("npm") is None:
         pytest.fail("node and npm are needed for the tests of ioredis")
-    if problem := install(PROGRAM.parent):
+    if problem := install(IOREDIS_WRITER.parent):
         pytest.skip(f"no ioredis here: {problem}")
-    return PROGRAM.parent / "node_modules" / "ioredis"
+    return IOREDIS_WRITER.parent / "node_modules" / "ioredis"

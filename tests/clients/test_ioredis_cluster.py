@@ -4,7 +4,7 @@ import pytest
 
 from redislab.experiments.external_writer import ExternalWriter
 from redislab.labs.cluster.lab import ClusterLab
-from tests.clients.conftest import PROGRAM
+from tests.clients.conftest import IOREDIS_WRITER
 
 # One xdist group, so that ioredis is installed only once.
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_grou
 @pytest.mark.turns(2)
 @pytest.mark.usefixtures("ioredis")
 def test_ioredis_follows_slots_and_a_failover():
-    program = PROGRAM.with_name("cluster.cjs")
+    program = IOREDIS_WRITER.with_name("cluster.cjs")
     with ClusterLab(world="live", node_timeout_ms=3000, seed=1) as lab:
         writer = ExternalWriter(lab, program, {"pauseMs": 10})
         lab.reshard("redis-2", 5)

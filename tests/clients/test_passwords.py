@@ -11,34 +11,34 @@ import redis
 from redislab import SentinelLab
 from tests.servers import WORLDS
 
-REPLICA = "+psync +replconf +ping"
-SENTINEL = (
+REPLICA_ACL_RULES = "+psync +replconf +ping"
+SENTINEL_ACL_RULES = (
     "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info"
     " +client|setname +client|kill +script|kill"
 )
 # The outcome when Sentinels lack a permission: the lab never settles, it works until a failover is
 # needed, or nothing breaks.
-NEVER_SETTLES, FAILOVER_FAILS, WORKS = "never", "late", "well"
-OUTCOME_WITHOUT = {
+NEVER_SETTLES, FAILOVER_FAILS, FAILOVER_WORKS = "never", "late", "well"
+OUTCOME_BY_MISSING_RULE = {
     "allchannels": NEVER_SETTLES,
-    "+multi": WORKS,
+    "+multi": FAILOVER_WORKS,
     "+slaveof": FAILOVER_FAILS,
     "+ping": NEVER_SETTLES,
     "+exec": FAILOVER_FAILS,
     "+subscribe": NEVER_SETTLES,
     "+config|rewrite": FAILOVER_FAILS,
-    "+role": WORKS,
+    "+role": FAILOVER_WORKS,
     "+publish": NEVER_SETTLES,
     "+info": NEVER_SETTLES,
-    "+client|setname": WORKS,
+    "+client|setname": FAILOVER_WORKS,
     "+client|kill": FAILOVER_FAILS,
-    "+script|kill": WORKS,
+    "+script|kill": FAILOVER_WORKS,
 }
 # Generous, because nodes can be slow on a busy machine (but not in simulated time).
 TIMEOUT_SECONDS = 60
 
 
-def lab_with_acls(world, rules=SENTINEL, **options):
+def lab_with_acls(world, rules=SENTINEL_ACL_RULES, **options):
     """Return a lab whose replicas and Sentinels authenticate as restricted ACL users."""
     return SentinelLab(
         world=world,
@@ -47,7 +47,10 @@ def lab_with_acls(world, rules=SENTINEL, **options):
         down_after_ms=1000,
         failover_timeout_ms=2000,
         config={
-            "user": (f"replica-user on >r3plica {REPLICA}", f"sentinel-user on >s3ntry {rules}"),
+            "user": (
+                f"replica-user on >r3plica {REPLICA_ACL_RULES}",
+                f"sentinel-user on >s3ntry {rules}",
+            ),
             "masteruser": "replica-user",
             "masterauth": "r3plica",
         },
@@ -95,16 +98,18 @@ def try_failover(lab):
     return True
 
 
-@pytest.mark.parametrize(("rule", "fate"), OUTCOME_WITHOUT.items(), ids=OUTCOME_WITHOUT)
+@pytest.mark.parametrize(
+    ("rule", "fate"), OUTCOME_BY_MISSING_RULE.items(), ids=OUTCOME_BY_MISSING_RULE
+)
 def test_missing_permission_breaks_discovery_or_failover(rule, fate):
-    rules = " ".join(each for each in SENTINEL.split() if each != rule)
+    rules = " ".join(each for each in SENTINEL_ACL_RULES.split() if each != rule)
     with lab_with_acls("sim", rules, replicas=1, ready=False) as lab:
         lab.run_for(12)
         assert lab.snapshot().settled == (fate != NEVER_SETTLES)
         if fate != NEVER_SETTLES:
             lab.kill("redis-1")
             lab.run_for(8)
-            assert lab.snapshot().master.up == (fate == WORKS)
+            assert lab.snapshot().master.up == (fate == FAILOVER_WORKS)
         is_unused = rule in {"+role", "+script|kill"}
         assert bool(denied_objects(lab)) != is_unused
 

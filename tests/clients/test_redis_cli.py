@@ -42,7 +42,7 @@ def compare_terminal_output(
     return ours
 
 
-def run(server: Address, *options: str, stdin: bytes = b"") -> str:
+def run_redis_cli(server: Address, *options: str, stdin: bytes = b"") -> str:
     result = subprocess.run(
         [redis_cli_path(), "-p", str(server.port), *options],
         input=stdin,
@@ -67,7 +67,7 @@ def compare_piped_output(
         stdin: The standard input.
         normalize: Reduces the output to the part that must match.
     """
-    real, ours = (run(server, *options, stdin=stdin) for server in servers)
+    real, ours = (run_redis_cli(server, *options, stdin=stdin) for server in servers)
     assert normalize(ours) == normalize(real)
     return ours
 
@@ -253,7 +253,7 @@ def test_server_shutdown_during_a_session(servers: tuple[Address, Address]) -> N
 # -- in a pipe ------------------------------------------------------------------------------------
 
 
-def fill(servers: tuple[Address, Address]) -> None:
+def fill_servers(servers: tuple[Address, Address]) -> None:
     for server in servers:
         with Wire(server) as wire:
             wire.call(b"SET", b"str", b"x" * 100)
@@ -275,19 +275,19 @@ def without_progress(text: str) -> list[str]:
 
 @pytest.mark.parametrize("options", [(), ("--pattern", "s*"), ("--quoted-pattern", '"s*"')])
 def test_scan(servers: tuple[Address, Address], options: tuple[str, ...]) -> None:
-    fill(servers)
+    fill_servers(servers)
     printed = compare_piped_output(servers, "--scan", *options, normalize=sorted_lines)
     assert "stream" in printed
 
 
 def test_biggest_keys(servers: tuple[Address, Address]) -> None:
-    fill(servers)
+    fill_servers(servers)
     printed = compare_piped_output(servers, "--bigkeys", normalize=without_progress)
     assert "Biggest string found '\"str\"' has 100 bytes" in printed
 
 
 def test_biggest_keys_by_memory(servers: tuple[Address, Address]) -> None:
-    fill(servers)
+    fill_servers(servers)
     compare_piped_output(servers, "del", "stream")  # its size is an estimate
     printed = compare_piped_output(servers, "--memkeys", normalize=without_progress)
     assert "Sampled 5 keys in the keyspace!" in printed
@@ -339,7 +339,7 @@ def test_input_from_stdin(servers: tuple[Address, Address]) -> None:
 
 @pytest.mark.parametrize("form", ["--raw", "--no-raw", "--csv", "--json", "--quoted-json"])
 def test_output_formats(servers: tuple[Address, Address], form: str) -> None:
-    fill(servers)
+    fill_servers(servers)
     for words in (
         ("lrange", "list", "0", "-1"),
         ("hgetall", "hash"),

@@ -11,7 +11,7 @@ import redis.asyncio
 
 from tests.servers import Address, our_server
 
-PROTOCOLS = pytest.mark.parametrize("protocol", [2, 3])
+for_each_protocol = pytest.mark.parametrize("protocol", [2, 3])
 
 
 @pytest.fixture(scope="module")
@@ -20,7 +20,7 @@ def server() -> Iterator[Address]:
         yield address
 
 
-@PROTOCOLS
+@for_each_protocol
 def test_blocking_client(server: Address, protocol: int) -> None:
     with redis.Redis(port=server.port, protocol=protocol, client_name="tester") as client:
         client.flushall()
@@ -36,7 +36,7 @@ def test_blocking_client(server: Address, protocol: int) -> None:
         assert client.client_list()[0]["name"] == "tester"
 
 
-@PROTOCOLS
+@for_each_protocol
 def test_pipelines_and_transactions(server: Address, protocol: int) -> None:
     with redis.Redis(port=server.port, protocol=protocol) as client:
         client.set("n", 1)
@@ -51,7 +51,7 @@ def test_pipelines_and_transactions(server: Address, protocol: int) -> None:
         assert client.pipeline().incr("n").incr("n").execute() == [11, 12]
 
 
-@PROTOCOLS
+@for_each_protocol
 def test_pubsub_messages(server: Address, protocol: int) -> None:
     with redis.Redis(port=server.port, protocol=protocol) as client, client.pubsub() as listener:
         listener.psubscribe("news.*")
@@ -61,7 +61,7 @@ def test_pubsub_messages(server: Address, protocol: int) -> None:
         assert (message["channel"], message["data"]) == (b"news.tech", b"hi")
 
 
-@PROTOCOLS
+@for_each_protocol
 def test_asyncio_client(server: Address, protocol: int) -> None:
     async def talk() -> list[object]:
         async with redis.asyncio.Redis(port=server.port, protocol=protocol) as client:

@@ -24,10 +24,10 @@ from redislab import SentinelLab
 from redislab.experiments.external_writer import ExternalWriter, missing_program
 from redislab.labs.core.lost_writes import explain_loss
 from redislab.labs.core.writer import Write, find_missing_writes
-from tests.clients.conftest import PROGRAM
+from tests.clients.conftest import IOREDIS_WRITER
 
 # Nodes can stall on a busy machine; with one second, Sentinels would mark them as down.
-TIMEOUTS = {"down_after_ms": 2000, "failover_timeout_ms": 6000}
+SENTINEL_TIMEOUTS = {"down_after_ms": 2000, "failover_timeout_ms": 6000}
 PASSWORDS = {"password": "data", "sentinel_password": "watch"}
 TIMEOUT_SECONDS = 90
 # With these options, ioredis waits for a new master indefinitely.
@@ -124,13 +124,13 @@ def failed_on_client_end(writer: ExternalWriter, write: Write) -> bool:
 @pytest.mark.xdist_group("ioredis")
 @pytest.mark.parametrize("where", DEPLOYMENTS)
 def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
-    with SentinelLab(seed=7, **TIMEOUTS, **PASSWORDS, **where) as lab:
+    with SentinelLab(seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS, **where) as lab:
         writers = {
             "blocking": BlockingWriter(lab),
             "asyncio": lab.writer(rate=40),
-            "ioredis": ExternalWriter(lab, PROGRAM, IOREDIS_OPTIONS),
+            "ioredis": ExternalWriter(lab, IOREDIS_WRITER, IOREDIS_OPTIONS),
             "alert": ExternalWriter(
-                lab, PROGRAM, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
+                lab, IOREDIS_WRITER, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
             ),
         }
         lab.run_for(1)
@@ -166,10 +166,10 @@ def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
 @pytest.mark.xdist_group("ioredis")
 def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
     """ioredis waits for a reply forever, unless it subscribes to the Sentinels."""
-    with SentinelLab(world="live", seed=7, **TIMEOUTS, **PASSWORDS) as lab:
-        plain = ExternalWriter(lab, PROGRAM, IOREDIS_OPTIONS, name="plain")
+    with SentinelLab(world="live", seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS) as lab:
+        plain = ExternalWriter(lab, IOREDIS_WRITER, IOREDIS_OPTIONS, name="plain")
         alert = ExternalWriter(
-            lab, PROGRAM, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
+            lab, IOREDIS_WRITER, IOREDIS_OPTIONS | {"failoverDetector": True}, name="alert"
         )
         lab.run_for(0.5)
         lab.pause("redis-1")
@@ -231,7 +231,7 @@ class Caller:
             self.lab.service
         )
         client.ping()
-        self.wait()
+        self.wait_for_write_signal()
         for number in range(2):
             try:
                 self.record(client.set("city", number))
@@ -239,7 +239,7 @@ class Caller:
                 self.record(failure)
         client.close()
 
-    def wait(self) -> None:
+    def wait_for_write_signal(self) -> None:
         self.is_connected.set()
         self.may_write.wait()
 
@@ -251,15 +251,15 @@ class AsyncCaller(Caller):
     """A `Caller` that uses the asyncio client."""
 
     def run(self) -> None:
-        asyncio.run(self.call())
+        asyncio.run(self.write_twice())
 
-    async def call(self) -> None:
+    async def write_twice(self) -> None:
         retry = AsyncRetry(ConstantBackoff(0.25), 24)
         sentinel_class = redis.asyncio.sentinel.Sentinel
         manager = make_sentinel_client(self.lab, sentinel_class, retry=retry, socket_timeout=None)
         client = manager.master_for(self.lab.service)
         await client.ping()
-        self.wait()
+        self.wait_for_write_signal()
         for number in range(2):
             try:
                 self.record(await client.set("city", number))
@@ -274,7 +274,7 @@ class AsyncCaller(Caller):
 @needs_redis
 def test_retries_go_to_the_old_master_address():
     """Retries go to the dead server, and only the next command asks the Sentinels."""
-    with SentinelLab(world="redis", seed=7, **TIMEOUTS, **PASSWORDS) as lab:
+    with SentinelLab(world="redis", seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS) as lab:
         callers = [Caller(lab), AsyncCaller(lab)]
         assert all(each.is_connected.wait(10) for each in callers)
         lab.pause("redis-1")

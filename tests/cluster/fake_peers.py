@@ -21,9 +21,9 @@ from tests.servers import HOST, Address, Wire
 from tests.waiting import TIMEOUT_SCALE, until
 
 WAIT_S = 20.0
-A, B, C = (letter * 40 for letter in "abc")
-SLOT_RANGES = {A: (0, 5460), B: (5461, 10922), C: (10923, 16383)}
-EPOCHS = {A: 1, B: 2, C: 3}
+NODE_ID_A, NODE_ID_B, NODE_ID_C = (letter * 40 for letter in "abc")
+SLOT_RANGES = {NODE_ID_A: (0, 5460), NODE_ID_B: (5461, 10922), NODE_ID_C: (10923, 16383)}
+CONFIG_EPOCHS = {NODE_ID_A: 1, NODE_ID_B: 2, NODE_ID_C: 3}
 
 
 def initial_slots(name: str) -> int:
@@ -60,7 +60,7 @@ class FakePeer:
         ports = {"port": self.port, "bus_port": self.port}
         fields = {
             "slots": initial_slots(self.name),
-            "config_epoch": EPOCHS[self.name],
+            "config_epoch": CONFIG_EPOCHS[self.name],
             **ports,
             **changes,
         }
@@ -105,14 +105,14 @@ def node_with_peers(
         others: Existing fake peers to reuse, so that two nodes report the same ports.
     """
     with ExitStack() as stack:
-        b, c = others or (FakePeer(B, stack), FakePeer(C, stack))
+        b, c = others or (FakePeer(NODE_ID_B, stack), FakePeer(NODE_ID_C, stack))
         lines = [
-            f"{name} {HOST}:{port}@{port} {flags} - 0 0 {EPOCHS[name]} connected "
+            f"{name} {HOST}:{port}@{port} {flags} - 0 0 {CONFIG_EPOCHS[name]} connected "
             f"{SLOT_RANGES[name][0]}-{SLOT_RANGES[name][1]}\n"
             for name, port, flags in (
-                (A, 0, "myself,master"),
-                (B, b.port, "master"),
-                (C, c.port, "master"),
+                (NODE_ID_A, 0, "myself,master"),
+                (NODE_ID_B, b.port, "master"),
+                (NODE_ID_C, c.port, "master"),
             )
         ]
         (folder / "nodes.conf").write_text("".join(lines))

@@ -19,8 +19,8 @@ from tests.servers import HOST, Address, started
 from tests.tcl.suite import OUR_PROGRAM
 from tests.waiting import TIMEOUT_SCALE
 
-REAL = ("redis-server",)
-OURS = OUR_PROGRAM
+REAL_COMMAND = ("redis-server",)
+OUR_COMMAND = OUR_PROGRAM
 WAIT_S = 60.0
 
 
@@ -97,9 +97,9 @@ class ProcessCluster:
         alive = [n for n, each in enumerate(self.addresses) if each.process.poll() is None]
         serve = ("cluster", "info")
         self.until(lambda: all("cluster_state:ok" in self.call(n, *serve) for n in alive))
-        self.until(lambda: self._agree(self.host_port(alive[0])))
+        self.until(lambda: self._passes_cluster_check(self.host_port(alive[0])))
 
-    def _agree(self, endpoint: str) -> bool:
+    def _passes_cluster_check(self, endpoint: str) -> bool:
         result = subprocess.run(
             ["redis-cli", *self._tls, "--cluster", "check", endpoint],
             capture_output=True,

@@ -4,14 +4,14 @@ from redislab.cluster.slots import key_slot
 from redislab.labs.caches import CacheLab
 
 SLOT_RANGES = ((0, 5460), (5461, 10922), (10923, 16383))
-TIMEOUT_MS = 1000
+NODE_TIMEOUT_MS = 1000
 
 
 class SimCluster(CacheLab):
     """Three masters, `cache-1` to `cache-3`, and their replicas, `cache-4` to `cache-6`."""
 
     def __init__(self, seed=1, replicas=1, **config):
-        directives = {"cluster-enabled": "yes", "cluster-node-timeout": TIMEOUT_MS, **config}
+        directives = {"cluster-enabled": "yes", "cluster-node-timeout": NODE_TIMEOUT_MS, **config}
         super().__init__(caches=3 * (1 + replicas), config=directives, seed=seed)
         self.names = [each.name for each in self.caches]
         self.clients = {each: self.client(each, decode_responses=True) for each in self.names}

@@ -7,7 +7,7 @@ import pytest
 
 from redislab.wire.bus import Kind
 from redislab.worlds.real.ports import free_port
-from tests.cluster.fake_peers import B, messages, node_with_peers
+from tests.cluster.fake_peers import NODE_ID_B, messages, node_with_peers
 from tests.servers import our_server, real_server
 from tests.waiting import until
 
@@ -21,8 +21,8 @@ def test_messages_queued_while_connecting_are_delivered(server, tmp_path):
     with node_with_peers(server, tmp_path) as node:
         node.b.socket.listen(0)  # room for one connection; the next waits until it is accepted
         until(lambda: "$b'events', $b'r" in node.call("CLUSTER LINKS"))
-        node.call(f"DEBUG CLUSTERLINK KILL TO {B}")
-        until(lambda: B in node.call("CLUSTER LINKS"))
+        node.call(f"DEBUG CLUSTERLINK KILL TO {NODE_ID_B}")
+        until(lambda: NODE_ID_B in node.call("CLUSTER LINKS"))
         node.call("PUBLISH news early")
         assert "$b'events', $b'w'" in node.call("CLUSTER LINKS")
         node.b.socket.accept()[0].close()

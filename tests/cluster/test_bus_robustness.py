@@ -6,20 +6,20 @@ from contextlib import suppress
 from redislab.wire.bus import Flag, Header, Kind, Message, encode
 from tests.cluster.sim_cluster import SimCluster, keys_of
 
-NAME = "f" * 40
-MEET = encode(Message(Kind.MEET, Header(NAME, Flag.MASTER, port=7000, bus_port=17000)))
+SENDER_ID = "f" * 40
+MEET_MESSAGE = encode(Message(Kind.MEET, Header(SENDER_ID, Flag.MASTER, port=7000, bus_port=17000)))
 
 
-def altered(at, data):
-    return MEET[:at] + data + MEET[at + len(data) :]
+def patched_meet(at, data):
+    return MEET_MESSAGE[:at] + data + MEET_MESSAGE[at + len(data) :]
 
 
 INVALID_INPUTS = {
     "Bad message length or signature": b"GET / HTTP/1.1\r\nHost: cache\r\n\r\n",
-    "of version 9": altered(8, b"\0\x09"),
-    "invalid meet packet with gossip count 200": altered(14, b"\0\xc8"),
-    "names a node": altered(40, b"../../etc/passwd"),
-    "cut short: 256 bytes are missing": MEET[:2000],
+    "of version 9": patched_meet(8, b"\0\x09"),
+    "invalid meet packet with gossip count 200": patched_meet(14, b"\0\xc8"),
+    "names a node": patched_meet(40, b"../../etc/passwd"),
+    "cut short: 256 bytes are missing": MEET_MESSAGE[:2000],
 }
 
 

@@ -14,7 +14,7 @@ from redislab.cluster.slots import key_slot
 from redislab.worlds.base import LogLine
 from tests.chaos.bugs import migrate_deletes_its_keys_after_a_failed_transfer
 
-A, B = "a" * 40, "b" * 40
+NODE_ID_A, NODE_ID_B = "a" * 40, "b" * 40
 
 
 def test_cluster_schedule_has_reshards_and_round_trips_through_json():
@@ -41,11 +41,11 @@ def test_double_vote_and_two_winners_in_one_epoch_are_detected():
         checks.on_log_line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
         return [failure.what for failure in checks.failures]
 
-    assert log("one", f"Failover auth granted to {A} for epoch 7") == []
-    assert log("two", f"Failover auth granted to {B} for epoch 7") == []
-    assert log("one", f"Failover auth granted to {B} for epoch 8") == []
-    assert log("one", f"Failover auth granted to {B} for epoch 7") == [
-        f"one votes for {B} in epoch 7, after {A}"
+    assert log("one", f"Failover auth granted to {NODE_ID_A} for epoch 7") == []
+    assert log("two", f"Failover auth granted to {NODE_ID_B} for epoch 7") == []
+    assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 8") == []
+    assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 7") == [
+        f"one votes for {NODE_ID_B} in epoch 7, after {NODE_ID_A}"
     ]
     assert len(log("one", "configEpoch set to 7 after successful failover")) == 1
     assert log("two", "configEpoch set to 7 after successful failover")[1:] == [
@@ -78,38 +78,49 @@ def test_epoch_regression_and_keys_in_unowned_slots_are_detected():
     assert checks.failures.pop().what == "one has keys in slot 2, which it does not serve"
 
 
-MASTER = NodeObservation("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
-REPLICA = MASTER._replace(name="two", is_master=False, config_epoch=2, slots=0)
+MASTER_OBSERVATION = NodeObservation(
+    "one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011
+)
+REPLICA_OBSERVATION = MASTER_OBSERVATION._replace(
+    name="two", is_master=False, config_epoch=2, slots=0
+)
 
 
 def check_shared_epoch(before, logged, slots):
-    """Return the failures and notes when a second node takes the config epoch of `MASTER`."""
+    """Return the failures and notes when a second node takes the config epoch of `MASTER_OBSERVATION`."""
     checks = ClusterChecks()
-    checks.check_states(1.0, [MASTER, before])
+    checks.check_states(1.0, [MASTER_OBSERVATION, before])
     for text in logged:
         checks.on_log_line("two", LogLine(1.5, f"7:M 01 Jan 2025 00:00:01.500 # {text}"))
     for time in (2, 3):
         checks.check_states(
-            time, [MASTER, MASTER._replace(name="two", slots=slots, epoch=5 + time)]
+            time,
+            [
+                MASTER_OBSERVATION,
+                MASTER_OBSERVATION._replace(name="two", slots=slots, epoch=5 + time),
+            ],
         )
     return [each.what for each in checks.failures], [each.what for each in checks.notes]
 
 
 @pytest.mark.parametrize("logged", [[], ["configEpoch set to 5 after successful failover"]])
 def test_two_masters_elected_with_one_epoch_is_a_failure(logged):
-    assert check_shared_epoch(REPLICA, logged, 0b0110) == (
+    assert check_shared_epoch(REPLICA_OBSERVATION, logged, 0b0110) == (
         ["one and two both serve slot 1 in epoch 5"],
         [],
     )
-    assert check_shared_epoch(REPLICA, logged, 0b1100) == (["one and two both have epoch 5"], [])
+    assert check_shared_epoch(REPLICA_OBSERVATION, logged, 0b1100) == (
+        ["one and two both have epoch 5"],
+        [],
+    )
 
 
 @pytest.mark.parametrize(
     ("before", "logged"),
     [
-        (REPLICA, ["New configEpoch set to 5"]),
-        (REPLICA, ["configEpoch set to 4 after successful failover"]),
-        (REPLICA._replace(is_master=True, slots=0b0100), []),
+        (REPLICA_OBSERVATION, ["New configEpoch set to 5"]),
+        (REPLICA_OBSERVATION, ["configEpoch set to 4 after successful failover"]),
+        (REPLICA_OBSERVATION._replace(is_master=True, slots=0b0100), []),
     ],
 )
 def test_epoch_taken_without_a_vote_may_be_shared(before, logged):
@@ -155,14 +166,18 @@ def test_second_winner_is_only_a_note_if_the_first_voted_for_it():
     checks = ClusterChecks()
     for name, text in [
         ("one", "configEpoch set to 5 after successful failover"),
-        ("one", f"Failover auth granted to {B} for epoch 5"),
+        ("one", f"Failover auth granted to {NODE_ID_B} for epoch 5"),
         ("two", "configEpoch set to 5 after successful failover"),
     ]:
         checks.on_log_line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
-    checks.check_states(2.0, [MASTER, MASTER._replace(name="two", slots=0b1100)])
+    checks.check_states(
+        2.0, [MASTER_OBSERVATION, MASTER_OBSERVATION._replace(name="two", slots=0b1100)]
+    )
     assert not checks.failures
     assert checks.notes[0].what.endswith("in which one was, with the vote of one")
-    checks.check_states(3.0, [MASTER, MASTER._replace(name="two", slots=0b1110)])
+    checks.check_states(
+        3.0, [MASTER_OBSERVATION, MASTER_OBSERVATION._replace(name="two", slots=0b1110)]
+    )
     assert checks.failures[0].what == "one and two both serve slot 1 in epoch 5"
 
 

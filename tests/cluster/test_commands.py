@@ -18,7 +18,7 @@ from tests.servers import Address, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
-CASES = list(read_cases(Path(__file__).parent / "calls"))
+CALL_CASES = list(read_cases(Path(__file__).parent / "calls"))
 TIMEOUT_S = 60.0
 
 
@@ -35,19 +35,19 @@ def single_node_cluster(server) -> Iterator[Address]:
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with single_node_cluster(real_server) as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with single_node_cluster(our_server) as address:
         yield address
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-@pytest.mark.parametrize("case", CASES, ids=str)
-def test_same_replies(case: Case, protocol: int, real: Address, ours: Address) -> None:
-    found = differences(case, protocol, real, ours)
+@pytest.mark.parametrize("case", CALL_CASES, ids=str)
+def test_same_replies(case: Case, protocol: int, real_redis: Address, our_redis: Address) -> None:
+    found = differences(case, protocol, real_redis, our_redis)
     assert not found, "\n".join(found)

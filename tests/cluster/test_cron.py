@@ -14,7 +14,7 @@ from tests.servers import Wire, our_server, real_server
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
-both = pytest.mark.parametrize("server", [real_server, our_server])
+for_both_servers = pytest.mark.parametrize("server", [real_server, our_server])
 
 
 def accept_and_close(peer):
@@ -42,7 +42,7 @@ def test_cron_period_is_a_multiple_of_the_server_tick(hz, ms):
     assert period_s(hz) == pytest.approx(ms / 1000, abs=0.001)
 
 
-@both
+@for_both_servers
 def test_low_hz_slows_the_cron(server, tmp_path):
     with node_with_peers(server, tmp_path, "--hz", "2") as node:
         node.b.socket.listen()
@@ -53,7 +53,7 @@ def test_low_hz_slows_the_cron(server, tmp_path):
         assert time.monotonic() - began > 0.9  # two full periods, even if the first was seen late
 
 
-@both
+@for_both_servers
 def test_busy_script_stops_the_cron_but_pings_are_answered(server, tmp_path):
     pytest.importorskip("lupa")
     pytest.importorskip("greenlet")
@@ -72,7 +72,7 @@ def test_busy_script_stops_the_cron_but_pings_are_answered(server, tmp_path):
         accept_and_close(node.b)
 
 
-@both
+@for_both_servers
 def test_debug_pause_cron_stops_the_cluster_cron(server, tmp_path):
     with node_with_peers(server, tmp_path, "--enable-debug-command", "yes") as node:
         assert "OK" in node.call("DEBUG PAUSE-CRON 1")

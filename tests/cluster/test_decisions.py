@@ -19,10 +19,10 @@ from redislab.cluster.model import Cluster, ElectionState, Member
 from redislab.cluster.routing import DownPolicy, Redirect, Request
 from redislab.wire.bus import Flag, Header, MessageFlag
 
-TIMEOUT = 1000
+NODE_TIMEOUT_MS = 1000
 
 
-def member(letter, flags=Flag.MASTER, **fields):
+def make_member(letter, flags=Flag.MASTER, **fields):
     return Member(
         letter * 40, flags, created=0, host="127.0.0.1", port=7000, bus_port=17000, **fields
     )
@@ -30,8 +30,8 @@ def member(letter, flags=Flag.MASTER, **fields):
 
 def make_cluster(*, slot_ranges=((0, 5460), (5461, 10922), (10923, 16383))):
     """Return a cluster and its masters `a`, `b` and `c`; `a` is this node."""
-    masters = [member("a", Flag.MASTER | Flag.MYSELF, config_epoch=1)]
-    masters += [member(each, config_epoch=at + 2) for at, each in enumerate("bc")]
+    masters = [make_member("a", Flag.MASTER | Flag.MYSELF, config_epoch=1)]
+    masters += [make_member(each, config_epoch=at + 2) for at, each in enumerate("bc")]
     cluster = Cluster(
         masters[0], {each.name: each for each in masters}, current_epoch=3, is_ok=True
     )
@@ -74,7 +74,7 @@ def test_slot_bitmap_converts_to_numbers_and_ranges():
 # -- routing ---------------------------------------------------------------------------------------
 
 
-def route(cluster, *keys, has=(), rules=None, **fields):
+def route_request(cluster, *keys, has=(), rules=None, **fields):
     return routing.route(
         cluster, Request(keys, **fields), rules or DownPolicy(), set(has).__contains__
     )
@@ -83,53 +83,53 @@ def route(cluster, *keys, has=(), rules=None, **fields):
 def test_request_is_routed_to_the_slot_owner():
     cluster, _, b, c = make_cluster()
     assert cluster.owners[6000] is b
-    assert route(cluster, b"{user1000}a") is None
-    assert route(cluster, b"foo") == Redirect("MOVED", 12182, c)
-    assert route(cluster) is None
-    assert route(cluster, b"foo", b"{user1000}a") == routing.CROSSSLOT
+    assert route_request(cluster, b"{user1000}a") is None
+    assert route_request(cluster, b"foo") == Redirect("MOVED", 12182, c)
+    assert route_request(cluster) is None
+    assert route_request(cluster, b"foo", b"{user1000}a") == routing.CROSSSLOT
     slots.assign(cluster, None, 1 << 12182)
-    assert route(cluster, b"foo") == routing.NOT_SERVED
+    assert route_request(cluster, b"foo") == routing.NOT_SERVED
 
 
 def test_migrating_slot_serves_only_keys_still_present():
     cluster, _, b, _ = make_cluster()
     cluster.migrating[3443] = b
     one, other = b"{user1000}1", b"{user1000}2"
-    assert route(cluster, one, has=[one]) is None
-    assert route(cluster, one) == Redirect("ASK", 3443, b)
-    assert route(cluster, one, other, has=[one]) == routing.TRYAGAIN
-    assert route(cluster, one, other, has=[one, other]) is None
-    assert route(cluster, one, moves_keys=True) is None
+    assert route_request(cluster, one, has=[one]) is None
+    assert route_request(cluster, one) == Redirect("ASK", 3443, b)
+    assert route_request(cluster, one, other, has=[one]) == routing.TRYAGAIN
+    assert route_request(cluster, one, other, has=[one, other]) is None
+    assert route_request(cluster, one, moves_keys=True) is None
 
 
 def test_importing_slot_is_served_only_after_asking():
     cluster, _, _, c = make_cluster()
     cluster.importing[12182] = c
-    assert route(cluster, b"foo") == Redirect("MOVED", 12182, c)
-    assert route(cluster, b"foo", asking=True) is None
-    assert route(cluster, b"foo", b"{foo}2", asking=True, has=[b"foo"]) == routing.TRYAGAIN
-    assert route(cluster, b"foo", b"foo", asking=True) is None
+    assert route_request(cluster, b"foo") == Redirect("MOVED", 12182, c)
+    assert route_request(cluster, b"foo", asking=True) is None
+    assert route_request(cluster, b"foo", b"{foo}2", asking=True, has=[b"foo"]) == routing.TRYAGAIN
+    assert route_request(cluster, b"foo", b"foo", asking=True) is None
 
 
 def test_requests_allowed_while_the_cluster_is_down():
     cluster, *_ = make_cluster()
     cluster.is_ok = False
     key = b"{user1000}"
-    assert route(cluster, key) == routing.DOWN
+    assert route_request(cluster, key) == routing.DOWN
     reads = DownPolicy(reads_when_down=True)
-    assert route(cluster, key, rules=reads) is None
-    assert route(cluster, key, rules=reads, writes=True) == routing.DOWN_FOR_WRITES
-    assert route(cluster, key, for_channels=True) is None
+    assert route_request(cluster, key, rules=reads) is None
+    assert route_request(cluster, key, rules=reads, writes=True) == routing.DOWN_FOR_WRITES
+    assert route_request(cluster, key, for_channels=True) is None
     closed = DownPolicy(channels_when_down=False)
-    assert route(cluster, key, rules=closed, for_channels=True) == routing.DOWN
+    assert route_request(cluster, key, rules=closed, for_channels=True) == routing.DOWN
 
 
 def test_replica_serves_reads_after_readonly():
     cluster, a, _, c = make_cluster(slot_ranges=((0, -1), (0, 10922), (10923, 16383)))
     a.flags, a.master = Flag.REPLICA | Flag.MYSELF, c
-    assert route(cluster, b"foo") == Redirect("MOVED", 12182, c)
-    assert route(cluster, b"foo", reads_replicas=True) is None
-    moved = route(cluster, b"foo", reads_replicas=True, writes=True)
+    assert route_request(cluster, b"foo") == Redirect("MOVED", 12182, c)
+    assert route_request(cluster, b"foo", reads_replicas=True) is None
+    moved = route_request(cluster, b"foo", reads_replicas=True, writes=True)
     assert moved == Redirect("MOVED", 12182, c)
 
 
@@ -159,12 +159,12 @@ def test_unclaimed_slot_can_be_won_with_any_epoch():
 
 def vote_denial(cluster, candidate, *, epoch=4, now=100_000, marks=0, **fields):
     request = Header(candidate.name, candidate.flags, current_epoch=epoch, marks=marks, **fields)
-    return votes.denial_reason(cluster, candidate, request, timeout=TIMEOUT, now=now)
+    return votes.denial_reason(cluster, candidate, request, timeout=NODE_TIMEOUT_MS, now=now)
 
 
 def test_master_votes_once_per_epoch_for_a_replica_of_a_failed_master():
     cluster, a, b, _ = make_cluster()
-    replica = member("d", Flag.REPLICA, master=b)
+    replica = make_member("d", Flag.REPLICA, master=b)
     cluster.current_epoch = 4
     fields = {"slots": b.slots, "config_epoch": b.config_epoch}
     assert vote_denial(cluster, replica, **fields) == "its master is up"
@@ -210,8 +210,11 @@ def test_slot_coverage_requires_working_masters():
 
 def test_smallest_id_in_the_largest_shard_is_the_migration_candidate():
     cluster, a, b, c = make_cluster()
-    a.replicas = [member("h", Flag.REPLICA, master=a), member("f", Flag.REPLICA, master=a)]
-    b.replicas = [member("d", Flag.REPLICA, master=b)]
+    a.replicas = [
+        make_member("h", Flag.REPLICA, master=a),
+        make_member("f", Flag.REPLICA, master=a),
+    ]
+    b.replicas = [make_member("d", Flag.REPLICA, master=b)]
     cluster.myself = a.replicas[0]
     assert replica_migration.candidate(cluster) is a.replicas[1]
     a.replicas[1].flags |= Flag.FAIL
@@ -225,7 +228,7 @@ def test_smallest_id_in_the_largest_shard_is_the_migration_candidate():
 
 def test_nodes_file_round_trips():
     cluster, _, b, c = make_cluster()
-    replica = member("d", Flag.REPLICA, config_epoch=0, hostname="db.example")
+    replica = make_member("d", Flag.REPLICA, config_epoch=0, hostname="db.example")
     cluster.members[replica.name] = replica
     replica.master = b
     b.replicas.append(replica)

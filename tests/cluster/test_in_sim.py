@@ -4,9 +4,9 @@ import pytest
 import redis
 
 from redislab.wire.bus import Flag
-from tests.cluster.sim_cluster import TIMEOUT_MS, SimCluster, keys_of
+from tests.cluster.sim_cluster import NODE_TIMEOUT_MS, SimCluster, keys_of
 
-SLOT = 3443  # of {user1000}
+USER_SLOT = 3443  # of {user1000}
 
 
 def test_replica_replaces_failed_master_which_rejoins_as_replica():
@@ -19,7 +19,7 @@ def test_replica_replaces_failed_master_which_rejoins_as_replica():
         killed = lab.now
         lab.until(lambda: lab.master_of(0) == "cache-4")
         # The master is marked FAIL after the timeout, and the election starts 0.5 to 1 s later.
-        assert lab.now - killed < TIMEOUT_MS / 1000 * 1.5 + 2
+        assert lab.now - killed < NODE_TIMEOUT_MS / 1000 * 1.5 + 2
         assert lab.clients["cache-4"].exists(*keys[:1]) == 1
         lab.until(lab.is_healthy)
         lab.restart("cache-1")
@@ -37,17 +37,17 @@ def test_slot_is_served_during_migration():
         source, target = lab.clients["cache-1"], lab.clients["cache-2"]
         for n in range(25):
             source.set(f"{{user1000}}:{n}", n)
-        lab.cluster_command("cache-2", "SETSLOT", SLOT, "IMPORTING", lab.ids["cache-1"])
-        lab.cluster_command("cache-1", "SETSLOT", SLOT, "MIGRATING", lab.ids["cache-2"])
+        lab.cluster_command("cache-2", "SETSLOT", USER_SLOT, "IMPORTING", lab.ids["cache-1"])
+        lab.cluster_command("cache-1", "SETSLOT", USER_SLOT, "MIGRATING", lab.ids["cache-2"])
         with pytest.raises(redis.exceptions.AskError):
             source.get("{user1000}:new")
         with pytest.raises(redis.exceptions.MovedError):
             target.get("{user1000}:new")
-        lab.move(SLOT, "cache-1", "cache-2")
-        assert lab.cluster_command("cache-2", "COUNTKEYSINSLOT", SLOT) == 25
+        lab.move(USER_SLOT, "cache-1", "cache-2")
+        assert lab.cluster_command("cache-2", "COUNTKEYSINSLOT", USER_SLOT) == 25
         assert target.get("{user1000}:7") == "7"
         # All nodes accept the new owner, because it has the highest epoch.
-        lab.until(lambda: all(lab.master_of(SLOT, by=name) == "cache-2" for name in lab.names))
+        lab.until(lambda: all(lab.master_of(USER_SLOT, by=name) == "cache-2" for name in lab.names))
         assert lab.clients["cache-1"].dbsize() == 0
         lab.run_for(0.1)
         assert lab.clients["cache-5"].dbsize() == 25
@@ -127,13 +127,13 @@ def test_spare_replica_migrates_to_an_orphaned_master():
 
 def test_restarted_nodes_remember_the_cluster():
     with SimCluster() as lab:
-        lab.move(SLOT, "cache-1", "cache-3")
+        lab.move(USER_SLOT, "cache-1", "cache-3")
         for name in lab.names:
             lab.kill(name)
         for name in lab.names:
             lab.restart(name)
         lab.until(lab.is_healthy)
-        assert {lab.master_of(SLOT, by=name) for name in lab.names} == {"cache-3"}
+        assert {lab.master_of(USER_SLOT, by=name) for name in lab.names} == {"cache-3"}
 
 
 def test_changed_announce_settings_propagate():

@@ -11,19 +11,19 @@ pytestmark = [
     pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)]),
 ]
 
-KEY, SLOT = "{user1000}", 3443  # of redis-1
+MIGRATED_KEY, MIGRATED_SLOT = "{user1000}", 3443  # of redis-1
 
 
 def migrate(lab, timeout_ms=60_000, **options):
     target = lab.find("redis-2")
-    lab.client("redis-1", **options).migrate(target.host, target.port, KEY, 0, timeout_ms)
+    lab.client("redis-1", **options).migrate(target.host, target.port, MIGRATED_KEY, 0, timeout_ms)
 
 
 def move_half_way(lab):
     """Migrate the key to redis-2 and its replica, leaving the slot assigned to redis-1."""
-    lab.client("redis-1").set(KEY, "Ann")
-    lab.cluster_command("redis-2", "SETSLOT", SLOT, "IMPORTING", lab.id_of("redis-1"))
-    lab.cluster_command("redis-1", "SETSLOT", SLOT, "MIGRATING", lab.id_of("redis-2"))
+    lab.client("redis-1").set(MIGRATED_KEY, "Ann")
+    lab.cluster_command("redis-2", "SETSLOT", MIGRATED_SLOT, "IMPORTING", lab.id_of("redis-1"))
+    lab.cluster_command("redis-1", "SETSLOT", MIGRATED_SLOT, "MIGRATING", lab.id_of("redis-2"))
     migrate(lab)
     replica = lab.client("redis-5")
     lab.wait_until(lambda _: replica.dbsize() == 1, 60)
@@ -43,7 +43,7 @@ def test_importing_node_is_down_after_a_failover_of_the_source(world):
             return now.settled and not now.migrations()
 
         lab.wait_until(is_fixed, 60)
-        assert lab.client().get(KEY) == b"Ann"
+        assert lab.client().get(MIGRATED_KEY) == b"Ann"
 
 
 def test_promoted_replica_has_the_migrated_keys_but_not_the_importing_state(world):
@@ -51,14 +51,14 @@ def test_promoted_replica_has_the_migrated_keys_but_not_the_importing_state(worl
         move_half_way(lab)
         lab.failover("redis-5")
         now = lab.wait_until(lambda now: now.settled and "redis-5" in now.claims(), 60)
-        assert now.owner(SLOT) == "redis-1"
+        assert now.owner(MIGRATED_SLOT) == "redis-1"
         assert now.members[4].myself.importing == ()
-        assert lab.cluster_command("redis-5", "COUNTKEYSINSLOT", SLOT) == 1
+        assert lab.cluster_command("redis-5", "COUNTKEYSINSLOT", MIGRATED_SLOT) == 1
 
 
 def test_master_blocked_in_migrate_is_marked_pfail(world):
     with ClusterLab(world=world, replicas=0, node_timeout_ms=2000) as lab:
-        lab.client("redis-1").set(KEY, "Ann")
+        lab.client("redis-1").set(MIGRATED_KEY, "Ann")
         waiting = lab.id_of("redis-1")
         lab.pause("redis-2")
         with pytest.raises(redis.TimeoutError):
@@ -75,15 +75,15 @@ def test_master_blocked_in_migrate_is_marked_pfail(world):
 
 def test_replica_that_just_changed_shards_is_elected_with_the_wrong_data(world):
     with ClusterLab(world=world, node_timeout_ms=3000) as lab:
-        lab.client("redis-1").set(KEY, "Ann")
+        lab.client("redis-1").set(MIGRATED_KEY, "Ann")
         replica = lab.client("redis-4")
         lab.wait_until(lambda _: replica.dbsize() == 1, 60)
         lab.kill("redis-5")
         lab.kill("redis-2")
         lab.cluster_command("redis-4", "REPLICATE", lab.id_of("redis-2"))
         now = lab.wait_until(lambda now: "redis-4" in now.claims(), 90)
-        assert now.owner(SLOT) == "redis-1"
-        assert lab.cluster_command("redis-4", "COUNTKEYSINSLOT", SLOT) == 1
+        assert now.owner(MIGRATED_SLOT) == "redis-1"
+        assert lab.cluster_command("redis-4", "COUNTKEYSINSLOT", MIGRATED_SLOT) == 1
 
 
 def test_replica_that_never_reached_its_master_does_not_start_an_election(world):
@@ -95,8 +95,8 @@ def test_replica_that_never_reached_its_master_does_not_start_an_election(world)
         def has_given_up(_):
             return any("longer than allowed" in line.text for line in lab.log_lines("redis-4"))
 
-        now = lab.wait_until(lambda now: has_given_up(now) or now.owner(SLOT), 90, every=1)
-        assert not now.owner(SLOT)
+        now = lab.wait_until(lambda now: has_given_up(now) or now.owner(MIGRATED_SLOT), 90, every=1)
+        assert not now.owner(MIGRATED_SLOT)
 
 
 def test_partitioned_masters_can_claim_a_slot_with_the_same_epoch(world):
@@ -120,7 +120,7 @@ def test_replica_whose_master_dies_during_the_load_is_elected_with_all_data(worl
         "key-load-delay": 5000,  # microseconds, so that loading outlasts an election
         "loading-process-events-interval-bytes": 1024,
     }
-    keys = {f"{KEY}:{number}": "x" * 30 for number in range(1000)}
+    keys = {f"{MIGRATED_KEY}:{number}": "x" * 30 for number in range(1000)}
     with ClusterLab(world=world, node_timeout_ms=1000, config=config) as lab:
         master = lab.client("redis-1")
 
@@ -134,7 +134,7 @@ def test_replica_whose_master_dies_during_the_load_is_elected_with_all_data(worl
         while loads() == before:
             lab.run_for(0.02)
         lab.kill("redis-1")
-        lab.wait_until(lambda now: now.owner(SLOT) == "redis-4", 90)
+        lab.wait_until(lambda now: now.owner(MIGRATED_SLOT) == "redis-4", 90)
         assert lab.client("redis-4").dbsize() == len(keys)
         log = lab.log("redis-4")
         assert log.rindex("Finished with success") < log.index("Start of election")

@@ -10,31 +10,31 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.cluster.fake_peers import A, B, call_line, initial_slots, node_with_peers
+from tests.cluster.fake_peers import NODE_ID_A, NODE_ID_B, call_line, initial_slots, node_with_peers
 from tests.differential.harness import show
 from tests.servers import HOST, Wire, our_server, real_server
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 
-IMPORT = f"CLUSTER SETSLOT 7365 IMPORTING {B}"
-READ = "EVAL \"return redis.call('get', KEYS[1])\" 1"
+IMPORT_SLOT_COMMAND = f"CLUSTER SETSLOT 7365 IMPORTING {NODE_ID_B}"
+EVAL_GET_COMMAND = "EVAL \"return redis.call('get', KEYS[1])\" 1"
 SCENARIOS = {
     "a script is asked for": f"""
-        {IMPORT}
-        {READ} c
+        {IMPORT_SLOT_COMMAND}
+        {EVAL_GET_COMMAND} c
         ASKING
-        {READ} c
-        {READ} c
+        {EVAL_GET_COMMAND} c
+        {EVAL_GET_COMMAND} c
         ASKING
         MULTI
-        {READ} c
+        {EVAL_GET_COMMAND} c
         SET c 1
         EXEC
         GET c
     """,
     "asking outlasts a pause": f"""
-        {IMPORT}
+        {IMPORT_SLOT_COMMAND}
         2 CLIENT PAUSE 60000 WRITE
         ASKING
         > SET c 1
@@ -44,7 +44,7 @@ SCENARIOS = {
         GET c
     """,
     "asking is for one request": f"""
-        {IMPORT}
+        {IMPORT_SLOT_COMMAND}
         ASKING
         PING
         GET c
@@ -80,7 +80,7 @@ SCENARIOS = {
         MGET c {{c}}2
     """,
     "a request that is refused uses up asking": f"""
-        {IMPORT}
+        {IMPORT_SLOT_COMMAND}
         ASKING
         NONSENSE
         GET c
@@ -132,10 +132,10 @@ SCENARIOS = {
     """,
     "a slot leaves": f"""
         SET b 1
-        CLUSTER SETSLOT 3300 MIGRATING {B}
+        CLUSTER SETSLOT 3300 MIGRATING {NODE_ID_B}
         MGET b {{b}}2
         GET {{b}}2
-        {READ} {{b}}2
+        {EVAL_GET_COMMAND} {{b}}2
         EVAL "return redis.call('get', '{{b}}2')" 1 b
         SPUBLISH b x
         MULTI
@@ -149,15 +149,15 @@ SCENARIOS = {
     "who waits is sent on": f"""
         > BLPOP b 0
         2 ? blocked_clients:1
-        2 CLUSTER SETSLOT 3300 NODE {B}
+        2 CLUSTER SETSLOT 3300 NODE {NODE_ID_B}
         <
-        2 CLUSTER SETSLOT 3300 NODE {A}
+        2 CLUSTER SETSLOT 3300 NODE {NODE_ID_A}
         SSUBSCRIBE b
-        2 CLUSTER SETSLOT 3300 NODE {B}
+        2 CLUSTER SETSLOT 3300 NODE {NODE_ID_B}
         <
         SSUBSCRIBE b
         GET {{b}}
-        2 CLUSTER SETSLOT 3300 NODE {A}
+        2 CLUSTER SETSLOT 3300 NODE {NODE_ID_A}
     """,
     "the keys of a script lie in the slot of its transaction": """
         MULTI
@@ -180,7 +180,7 @@ SCENARIOS = {
         EXEC
         SET b 1
         GET b
-        {READ} b
+        {EVAL_GET_COMMAND} b
         EVAL "return redis.call('set', KEYS[1], 1)" 1 b
         EVAL "#!lua\\nreturn 1" 1 b
         EVAL_RO "#!lua\\nreturn 1" 1 b
@@ -195,7 +195,7 @@ SCENARIOS = {
     "a replica is read from": f"""
         CLUSTER FLUSHSLOTS
         CONFIG SET cluster-require-full-coverage no
-        CLUSTER REPLICATE {B}
+        CLUSTER REPLICATE {NODE_ID_B}
         ? cluster_state:ok
         CLUSTER FAILOVER ""
         GET c
@@ -310,9 +310,9 @@ def test_rejected_request_clears_client_caching(server):
 def test_promoted_replica_loses_a_slot_that_a_late_ping_omitted(server, late_ping, tmp_path):
     with node_with_peers(server, tmp_path, "--cluster-require-full-coverage", "no") as node:
         node.call("CLUSTER DELSLOTSRANGE 0 5460")
-        node.call(f"CLUSTER REPLICATE {B}")
+        node.call(f"CLUSTER REPLICATE {NODE_ID_B}")
         if late_ping:
-            node.ping(node.b.header(slots=initial_slots(B) & ~(1 << 7365)))
+            node.ping(node.b.header(slots=initial_slots(NODE_ID_B) & ~(1 << 7365)))
         node.ping(node.b.header())
         node.call("CLUSTER FAILOVER TAKEOVER")
         until(lambda: "OK" in node.call("SET c 1"))

@@ -5,9 +5,9 @@ import pytest
 from redislab import ClusterLab
 from redislab.cluster.slots import key_slot
 
-LENGTH = 300
-SLOT = key_slot(b"list")
-SLOW_LOAD = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskless-sync-delay": 0}
+LIST_LENGTH = 300
+LIST_SLOT = key_slot(b"list")
+SLOW_LOAD_CONFIG = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskless-sync-delay": 0}
 
 
 @pytest.mark.parametrize(
@@ -20,8 +20,8 @@ SLOW_LOAD = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskless-sync-
 )
 def test_no_command_is_applied_twice_if_the_shard_has_a_new_master(world, restarted):
     # Real Redis serves clients and reads the bus only once per 1,024 commands of the file.
-    length = 1100 if world == "redis" else LENGTH
-    config = SLOW_LOAD | ({"key-load-delay": 2000} if world == "redis" else {})
+    length = 1100 if world == "redis" else LIST_LENGTH
+    config = SLOW_LOAD_CONFIG | ({"key-load-delay": 2000} if world == "redis" else {})
     replicas = 2 if restarted == "replica" else 1
     with ClusterLab(world=world, replicas=replicas, node_timeout_ms=2000, config=config) as lab:
         master = lab.owner("list")
@@ -33,7 +33,9 @@ def test_no_command_is_applied_twice_if_the_shard_has_a_new_master(world, restar
         lab.run_for(1.5)  # until the replicas have written their files
         for each in dict.fromkeys([node, master]):
             lab.kill(each)
-        lab.wait_until(lambda now: now.owner(SLOT) not in {"", master.name}, timeout=60, every=0.5)
+        lab.wait_until(
+            lambda now: now.owner(LIST_SLOT) not in {"", master.name}, timeout=60, every=0.5
+        )
 
         lab.restart(node)
         client = lab.client(node)

@@ -6,7 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.servers import OURS, REAL, cluster_processes, key_of, make_certificates
+from tests.cluster.servers import (
+    OUR_COMMAND,
+    REAL_COMMAND,
+    cluster_processes,
+    key_of,
+    make_certificates,
+)
 
 pytestmark = pytest.mark.redis
 
@@ -18,7 +24,7 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.turns(3)
 def test_tls_only_cluster(certificates: Path) -> None:
-    programs = (REAL, OURS, OURS, OURS, REAL, REAL)
+    programs = (REAL_COMMAND, OUR_COMMAND, OUR_COMMAND, OUR_COMMAND, REAL_COMMAND, REAL_COMMAND)
     timeout = ("--cluster-node-timeout", "5000")
     with cluster_processes(programs, *timeout, certificates=certificates) as cluster:
         cluster.create(replicas=1)

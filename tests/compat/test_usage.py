@@ -112,7 +112,7 @@ def test_old_keyword_travels_through_options(name):
 
 
 def test_replace_accepts_old_and_current_field_names():
-    kind = kinds.KINDS["single"]
+    kind = kinds.LAB_KIND_BY_NAME["single"]
     assert dataclasses.replace(kind, own=("x",)).extra_actions == ("x",)
     assert dataclasses.replace(kind, extra_actions=("x",)).own == ("x",)
 

@@ -19,7 +19,7 @@ INSTALL_BY_NAME = re.compile(
     """,
     re.VERBOSE,
 )
-REPOSITORY = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))["repository"]
+REPOSITORY_URL = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))["repository"]
 
 
 @cache
@@ -63,7 +63,7 @@ def test_nothing_installs_the_project_by_name():
 
 
 def test_only_the_configuration_names_the_repository():
-    address = REPOSITORY["url"].partition("://")[2]
+    address = REPOSITORY_URL["url"].partition("://")[2]
     naming = [
         path
         for path, text in tracked_files().items()

@@ -27,7 +27,7 @@ COLUMNS_MAX = 78
 NOTEBOOKS = project_files(".ipynb", under="notebooks")
 
 
-def notebook_of(path):
+def read_notebook(path):
     return json.loads(path.read_text(encoding="utf-8"))
 
 
@@ -36,7 +36,7 @@ def source_of(cell):
 
 
 def code_cells(path):
-    return [cell for cell in notebook_of(path)["cells"] if cell["cell_type"] == "code"]
+    return [cell for cell in read_notebook(path)["cells"] if cell["cell_type"] == "code"]
 
 
 def test_no_source_of_the_site_references_a_cdn():
@@ -90,7 +90,7 @@ class TestNotebook:
     def test_has_one_parameters_cell_with_world_and_seed(self, path):
         tagged = [
             source_of(cell)
-            for cell in notebook_of(path)["cells"]
+            for cell in read_notebook(path)["cells"]
             if "parameters" in cell["metadata"].get("tags", [])
         ]
         assert len(tagged) == 1
@@ -107,16 +107,16 @@ class TestNotebook:
         assert wide == []
 
     def test_uses_the_default_python3_kernel(self, path):
-        assert notebook_of(path)["metadata"]["kernelspec"]["name"] == "python3"
+        assert read_notebook(path)["metadata"]["kernelspec"]["name"] == "python3"
 
     def test_has_exactly_one_title_at_the_top(self, path):
         titles = [
             line
-            for cell in notebook_of(path)["cells"]
+            for cell in read_notebook(path)["cells"]
             if cell["cell_type"] == "markdown"
             for line in re.sub(r"(?ms)^```.*?^```", "", source_of(cell)).splitlines()
             if line.startswith("# ")
         ]
-        first = notebook_of(path)["cells"][0]
+        first = read_notebook(path)["cells"][0]
         assert len(titles) == 1
         assert source_of(first).startswith(titles[0])

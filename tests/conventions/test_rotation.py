@@ -49,4 +49,4 @@ def test_pytest_environment_variables_do_not_invalidate_cached_lessons():
     found = fingerprint(ROOT, [], [], []).surroundings
     assert waiting.SCALE_ENV_VAR in os.environ
     assert waiting.SCALE_ENV_VAR not in found
-    assert rotation.TURN_ENV_VAR not in found
+    assert rotation.ROTATION_ENV_VAR not in found

@@ -49,19 +49,19 @@ def nondeterministic_uses(module: ast.Module) -> list[tuple[int, str]]:
                     aliases[entry.asname or entry.name] = entry.name
         elif isinstance(node, ast.ImportFrom) and node.module in NONDETERMINISTIC_APIS:
             for entry in node.names:
-                if _banned(node.module, entry.name):
+                if _is_banned_api(node.module, entry.name):
                     found.append((node.lineno, f"{node.module}.{entry.name}"))
                 elif node.module == "datetime":
                     aliases[entry.asname or entry.name] = "datetime"
     for node in ast.walk(module):
         if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name):
             source = aliases.get(node.value.id)
-            if source and _banned(source, node.attr):
+            if source and _is_banned_api(source, node.attr):
                 found.append((node.lineno, f"{source}.{node.attr}"))
     return found
 
 
-def _banned(module: str, attribute: str) -> bool:
+def _is_banned_api(module: str, attribute: str) -> bool:
     names = NONDETERMINISTIC_APIS[module]
     return attribute != "Random" if names is None else attribute in names
 

@@ -34,11 +34,11 @@ def constraints():
 
 def runtime_requirements():
     """Return the version ranges of the package's required dependencies, by name."""
-    found = [Requirement(line) for line in project()["dependencies"]]
+    found = [Requirement(line) for line in read_pyproject()["dependencies"]]
     return {each.name.lower(): each.specifier for each in found}
 
 
-def project():
+def read_pyproject():
     return tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
 
@@ -51,7 +51,7 @@ def conda_pip_lines():
 
 
 def test_conda_and_binder_install_the_versions_of_the_project():
-    extras = project()["optional-dependencies"]
+    extras = read_pyproject()["optional-dependencies"]
     expected = {name: constraints()[name] for name in runtime_requirements()}
     for extra in BOOK_EXTRAS:
         expected |= pins(extras[extra])
@@ -84,7 +84,7 @@ def test_the_fallback_node_is_pinned_and_recent_enough():
 
 def test_conda_python_is_the_oldest_supported_version():
     python = next(entry for entry in conda_dependencies() if str(entry).startswith("python="))
-    lowest = project()["requires-python"].removeprefix(">=")
+    lowest = read_pyproject()["requires-python"].removeprefix(">=")
     assert python == f"python={lowest}"
 
 
@@ -96,7 +96,7 @@ def test_dependency_ranges_are_bounded_and_contain_the_pinned_version():
 
 def test_extras_are_pinned_and_the_constraints_agree():
     named = {}
-    for extra in project()["optional-dependencies"].values():
+    for extra in read_pyproject()["optional-dependencies"].values():
         named |= pins(extra)
     assert {name: constraints().get(name) for name in named} == named
 
@@ -105,7 +105,7 @@ def test_the_package_citation_and_changelog_have_the_same_version():
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     newest = re.findall(r"(?m)^## ([\d.]+)", changelog)[0]
-    assert {citation["version"], newest, redislab.__version__} == {project()["version"]}
+    assert {citation["version"], newest, redislab.__version__} == {read_pyproject()["version"]}
 
 
 def test_the_nightly_workflow_covers_the_supported_range():
@@ -113,7 +113,7 @@ def test_the_nightly_workflow_covers_the_supported_range():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     [newest] = re.findall(r"for newest in (\d+) ", makefile)
     assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["include"] == [
-        {"python": project()["requires-python"].removeprefix(">="), "redis-py": "oldest"},
+        {"python": read_pyproject()["requires-python"].removeprefix(">="), "redis-py": "oldest"},
         {"python": f"3.{newest}", "redis-py": "newest"},
     ]
 

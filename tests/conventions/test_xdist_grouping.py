@@ -5,7 +5,7 @@ import sys
 
 from tests.conventions.tree import ROOT
 
-SAMPLE = """
+SAMPLE_SUITE = """
 import os
 import pytest
 
@@ -39,7 +39,7 @@ def test_long(n):
 
 
 def test_groups_share_a_worker_slow_tests_go_first_and_ids_have_no_suffix(tmp_path):
-    (tmp_path / "test_sample.py").write_text(SAMPLE, encoding="utf-8")
+    (tmp_path / "test_sample.py").write_text(SAMPLE_SUITE, encoding="utf-8")
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = slow", encoding="utf-8")
     command = [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "-n", "2"]
     command += ["--dist", "loadgroup", "--no-loadscope-reorder", "-p", "no:cacheprovider"]

@@ -18,11 +18,11 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
-from tests.differential.fuzz_generator import DATA_FAMILIES, Atom, Plan, plan
+from tests.differential.fuzz_generator import DATA_FAMILIES, Plan, StepGroup, plan
 from tests.differential.fuzz_runner import SERVER_HANGS, Difference, Runner, format_step
 from tests.servers import our_server, real_server
 
-OPTIONS = ("--proto-max-bulk-len", "1mb")  # so that a huge offset cannot exhaust memory
+SERVER_OPTIONS = ("--proto-max-bulk-len", "1mb")  # so that a huge offset cannot exhaust memory
 SHRINK_ATTEMPTS_MAX = 400
 
 
@@ -97,7 +97,9 @@ def shrink(runner: Runner, sequence: Plan, difference: Difference) -> Finding:
     return best
 
 
-def _shrink_atoms(still_fails: Callable[[tuple[Atom, ...]], bool], atoms: tuple[Atom, ...]) -> None:
+def _shrink_atoms(
+    still_fails: Callable[[tuple[StepGroup, ...]], bool], atoms: tuple[StepGroup, ...]
+) -> None:
     """Remove halves, quarters, eighths and so on, as long as the difference remains."""
     size = max(len(atoms) // 2, 1)
     while size:
@@ -140,7 +142,7 @@ def main() -> None:
     families = tuple(filter(None, options.families.split(",")))
     for name in filter(None, options.without.split(",")):
         DATA_FAMILIES.remove(name)
-    with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
+    with real_server(*SERVER_OPTIONS) as real, our_server(*SERVER_OPTIONS) as ours:
         runner = Runner(real, ours)
         seeds = range(options.seed, options.seed + options.count)
         plans = (plan(seed, families) for seed in seeds)

@@ -1,7 +1,7 @@
 """Generate random command sequences from templates, deterministically from a seed.
 
 A template (`fuzz_templates.txt`) is a call with placeholders: `{k}` is a key, `{v}` a value, `{n}`
-a small or boundary number, and so on (`SLOTS`). `[ A | B ]` is optional and `( A | B )` is
+a small or boundary number, and so on (`PLACEHOLDER_GENERATORS`). `[ A | B ]` is optional and `( A | B )` is
 required. A `+` after a placeholder or closing bracket repeats it, `;` separates calls that stay
 together, and `{@}` is the first key of the previous call. A template can have a prefix:
 
@@ -23,14 +23,19 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
 
-from tests.differential.fuzz_values import FLOATS, LEXICAL_KEYS, SLOTS, ArgumentSource
+from tests.differential.fuzz_values import (
+    FLOATS,
+    LEXICAL_KEYS,
+    PLACEHOLDER_GENERATORS,
+    ArgumentSource,
+)
 
-TEMPLATES = Path(__file__).with_name("fuzz_templates.txt")
+TEMPLATE_FILE = Path(__file__).with_name("fuzz_templates.txt")
 MUTATION_RATE = 0.12
 NORMAL_CLIENTS = (0, 1, 2)
 SUBSCRIBERS = (3, 4)
 PROTOCOLS = (0, 2, 3, 2, 3)  # RESP version of each client; 0 picks one at random
-MARKS = frozenset("~?ts!")
+COMPARISON_MARKS = frozenset("~?ts!")
 
 
 @dataclass(frozen=True)
@@ -50,7 +55,7 @@ class Step:
     wait_ms: int = 0
 
 
-Atom = tuple[Step, ...]
+StepGroup = tuple[Step, ...]
 
 
 @dataclass(frozen=True)
@@ -60,7 +65,7 @@ class Plan:
     seed: int
     settings: dict[str, str]
     protocols: tuple[int, ...]
-    atoms: tuple[Atom, ...] = field(repr=False)
+    atoms: tuple[StepGroup, ...] = field(repr=False)
 
 
 # -- templates -----------------------------------------------------------------------------------
@@ -86,7 +91,7 @@ class Part:
             elif self.slot == "@":
                 into.append(source.first_key or b"")
             elif self.slot:
-                drawn = SLOTS[self.slot](source)
+                drawn = PLACEHOLDER_GENERATORS[self.slot](source)
                 into.extend(drawn if isinstance(drawn, list) else [drawn])
             else:
                 for part in source.random.choice(self.alternatives):
@@ -101,7 +106,7 @@ class Template:
 
     calls: tuple[tuple[str, tuple[Part, ...]], ...]
 
-    def draw(self, source: ArgumentSource, client: int) -> Atom:
+    def draw(self, source: ArgumentSource, client: int) -> StepGroup:
         """Generate the calls, filling in every placeholder."""
         steps = []
         source.first_key = None
@@ -143,7 +148,7 @@ def read_templates() -> dict[str, list[Template]]:
     """Parse the template file into lists of templates by command family."""
     families: dict[str, list[Template]] = {}
     current: list[Template] = []
-    for line in TEMPLATES.read_text(encoding="ascii").splitlines():
+    for line in TEMPLATE_FILE.read_text(encoding="ascii").splitlines():
         if line.startswith("@"):
             current = families[line[1:]] = []
         elif line and not line.startswith("#"):
@@ -153,7 +158,7 @@ def read_templates() -> dict[str, list[Template]]:
 
 def _read_call(text: str) -> tuple[str, tuple[Part, ...]]:
     tokens = text.split()
-    mark = tokens.pop(0) if tokens[0] in MARKS else ""
+    mark = tokens.pop(0) if tokens[0] in COMPARISON_MARKS else ""
     ((parts,), rest) = _read_alternatives(tokens)
     assert not rest, f"unbalanced brackets in {text!r}"
     return mark, parts
@@ -197,10 +202,12 @@ SETTINGS = {
 
 # -- sequences -----------------------------------------------------------------------------------
 
-FAMILIES = read_templates()
-OVERFLOWING_FAMILIES = ("streams", "groups", "blocking")  # their ids may not fit into 64 bits
+TEMPLATES_BY_FAMILY = read_templates()
+ID_OVERFLOW_FAMILIES = ("streams", "groups", "blocking")  # their ids may not fit into 64 bits
 EXTRA_FAMILIES = ("keys", "transactions", "connection")
-DATA_FAMILIES = [name for name in FAMILIES if name not in {*EXTRA_FAMILIES, "subscriber"}]
+DATA_FAMILIES = [
+    name for name in TEMPLATES_BY_FAMILY if name not in {*EXTRA_FAMILIES, "subscriber"}
+]
 
 
 def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
@@ -218,7 +225,7 @@ def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
     settings = {name: random.choice(values) for name, values in SETTINGS.items()}
     if "sort" in chosen:  # SORT mistakes an earlier command's overflow for its own
         source.floats = FLOATS
-        chosen = [name for name in chosen if name not in OVERFLOWING_FAMILIES]
+        chosen = [name for name in chosen if name not in ID_OVERFLOW_FAMILIES]
     keys = source.keys
     callers = NORMAL_CLIENTS[:1] if random.random() < 0.3 else NORMAL_CLIENTS
     listens = not families and random.random() < 0.3
@@ -228,6 +235,6 @@ def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
         if listens and random.random() < 0.3:
             client, family = random.choice(SUBSCRIBERS), "subscriber"
         source.keys = LEXICAL_KEYS if family == "lex" else keys
-        atoms.append(random.choice(FAMILIES[family]).draw(source, client))
+        atoms.append(random.choice(TEMPLATES_BY_FAMILY[family]).draw(source, client))
     protocols = tuple(protocol or random.choice([2, 3]) for protocol in PROTOCOLS)
     return Plan(seed, settings, protocols, tuple(atoms))

@@ -22,14 +22,16 @@ from tests.servers import Address, Wire
 
 SLOW_REPLY_S = 0.003  # after this long, check whether the client is blocked
 HANG_TIMEOUT_S = 10.0
-SHOWN_MAX = 1500  # characters of a reply
-TIME_TOLERANCE = 3000  # maximum milliseconds between the two calls of one step
+SHOWN_REPLY_CHARS_MAX = 1500  # characters of a reply
+TIME_TOLERANCE_MS = 3000  # maximum milliseconds between the two calls of one step
 # Redis stores a whole-number INCRBYFLOAT result as a string, and ours as an integer. The replies to
 # these commands reveal the difference.
 ENCODING_COMMANDS = {(b"OBJECT", b"ENCODING"), (b"OBJECT", b"REFCOUNT")}
-EPOCH_MS = 10**12  # a larger integer is a timestamp
+TIMESTAMP_MIN_MS = 10**12  # a larger integer is a timestamp
 # The runner's own commands, whose counts differ between the servers.
-NOT_COUNTED = re.compile(rb"cmdstat_(client\|list|client\|id|info|config\|\w+|debug|[hsz]?scan)$")
+IGNORED_COMMAND_STATS = re.compile(
+    rb"cmdstat_(client\|list|client\|id|info|config\|\w+|debug|[hsz]?scan)$"
+)
 INFO_FIELDS = (
     b"keyspace_hits keyspace_misses expired_keys total_error_replies pubsub_channels "
     b"pubsub_patterns pubsubshard_channels blocked_clients rdb_changes_since_last_save "
@@ -61,11 +63,15 @@ class Side:
     def blocked(self) -> set[int]:
         """Return the indexes of the blocked clients."""
         lines = (self.query(b"CLIENT", b"LIST").text or b"").splitlines()
-        waiting = {_field(line, b"id") for line in lines if b"b" in _field(line, b"flags")}
+        waiting = {
+            _client_list_field(line, b"id")
+            for line in lines
+            if b"b" in _client_list_field(line, b"flags")
+        }
         return {client for client, client_id in enumerate(self.ids) if client_id in waiting}
 
 
-def _field(line: bytes, name: bytes) -> bytes:
+def _client_list_field(line: bytes, name: bytes) -> bytes:
     found = re.search(rb"(?:^| )" + name + rb"=(\S*)", line)
     assert found is not None
     return found[1]
@@ -219,12 +225,12 @@ class _Run:
         """Return a client's reply, or None if the client is blocked."""
         wire = side.clients[client]
         deadline = time.monotonic() + HANG_TIMEOUT_S
-        while not _readable(wire, SLOW_REPLY_S):
-            if client in side.blocked() and not _readable(wire, 0):
+        while not _is_readable(wire, SLOW_REPLY_S):
+            if client in side.blocked() and not _is_readable(wire, 0):
                 return None
             if time.monotonic() > deadline:
                 self.report_difference("hangs", f"no reply on port {side.address.port}", "")
-        return _read(wire)
+        return _read_reply(wire)
 
     def check_unblocked(self) -> None:
         """Compare the replies of the clients that the last call unblocked."""
@@ -240,7 +246,9 @@ class _Run:
                 return
             for client in served:
                 step = self.waiting.pop(client)
-                self.handle_replies(step, [_read(side.clients[client]) for side in self.sides])
+                self.handle_replies(
+                    step, [_read_reply(side.clients[client]) for side in self.sides]
+                )
 
     # -- pub/sub ---------------------------------------------------------------------------------
 
@@ -273,7 +281,7 @@ class _Run:
         ]
         if counted[0] != counted[1]:
             self.report_difference("changes counted", *map(str, counted))
-        counters = [_counters(side) for side in self.sides]
+        counters = [_info_counters(side) for side in self.sides]
         for name in sorted(counters[0].keys() | counters[1].keys()):
             if name == b"keyspace_hits" and self.iterated:
                 continue
@@ -284,13 +292,13 @@ class _Run:
 
     def compare_data(self) -> None:
         """Compare the data of both servers, key by key."""
-        spaces = [_keyspace(side) for side in self.sides]
+        spaces = [_keyspace_info(side) for side in self.sides]
         if spaces[0] != spaces[1]:
             self.report_difference("INFO keyspace", *map(str, spaces))
         for number in spaces[0]:
             for side in self.sides:
                 side.query(b"SELECT", number)
-            keys = [sorted(_texts(side.query(b"KEYS", b"*"))) for side in self.sides]
+            keys = [sorted(_item_texts(side.query(b"KEYS", b"*"))) for side in self.sides]
             self.compare_lists(f"keys of database {number.decode()}", keys)
             for key in keys[0]:
                 self.compare_key(key)
@@ -394,7 +402,7 @@ def _replace_texts(reply: Reply, names: dict[bytes, bytes]) -> Reply:
 
 
 def _truncate(text: str) -> str:
-    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
+    return text if len(text) <= SHOWN_REPLY_CHARS_MAX else f"{text[:SHOWN_REPLY_CHARS_MAX]}..."
 
 
 def _command_name(step: Step) -> str:
@@ -404,40 +412,42 @@ def _command_name(step: Step) -> str:
 # -- reply normalization ---------------------------------------------------------------------------
 
 
-def _exact(reply: Reply) -> object:
+def _normalize_exact(reply: Reply) -> object:
     return reply
 
 
-def _unordered(reply: Reply) -> object:
+def _normalize_unordered(reply: Reply) -> object:
     if reply.items is None:
         return reply
     if reply.kind == "%":
         pairs = zip(reply.items[::2], reply.items[1::2], strict=True)
-        return sorted(repr((_unordered(name), _unordered(value))) for name, value in pairs)
-    return reply.kind, sorted(repr(_unordered(item)) for item in reply.items)
+        return sorted(
+            repr((_normalize_unordered(name), _normalize_unordered(value))) for name, value in pairs
+        )
+    return reply.kind, sorted(repr(_normalize_unordered(item)) for item in reply.items)
 
 
-def _shape(reply: Reply) -> object:
+def _normalize_to_shape(reply: Reply) -> object:
     if reply.items is not None:
-        return reply.kind, [_shape(item) for item in reply.items]
+        return reply.kind, [_normalize_to_shape(item) for item in reply.items]
     return reply.kind, reply.is_null, reply.text if reply.is_error else None
 
 
-def _ignored(reply: Reply) -> object:
+def _normalize_to_none(reply: Reply) -> object:
     return None
 
 
 def _equal_except_times(real: Reply, ours: Reply) -> bool:
-    """Return whether replies are equal, allowing integers to differ by `TIME_TOLERANCE`."""
+    """Return whether replies are equal, allowing integers to differ by `TIME_TOLERANCE_MS`."""
     if real.kind != ours.kind:
         return False
     if real.items is None or ours.items is None:
         if real.kind != ":" or real.text is None or ours.text is None:
             return real == ours
         one, other = int(real.text), int(ours.text)
-        if one <= 0 or other <= 0 or max(one, other) < EPOCH_MS // 1000:
-            return one == other or (min(one, other) >= 0 and abs(one - other) <= TIME_TOLERANCE)
-        return abs(one - other) <= TIME_TOLERANCE
+        if one <= 0 or other <= 0 or max(one, other) < TIMESTAMP_MIN_MS // 1000:
+            return one == other or (min(one, other) >= 0 and abs(one - other) <= TIME_TOLERANCE_MS)
+        return abs(one - other) <= TIME_TOLERANCE_MS
     if len(real.items) != len(ours.items):
         return False
     masked = False
@@ -449,25 +459,25 @@ def _equal_except_times(real: Reply, ours: Reply) -> bool:
 
 
 _NORMALIZERS: dict[str, Callable[[Reply], object]] = {
-    "": _exact,
-    "~": _unordered,
-    "?": _shape,
-    "t": _exact,
-    "s": _unordered,
-    "!": _ignored,
+    "": _normalize_exact,
+    "~": _normalize_unordered,
+    "?": _normalize_to_shape,
+    "t": _normalize_exact,
+    "s": _normalize_unordered,
+    "!": _normalize_to_none,
 }
 
 
 # -- server I/O ------------------------------------------------------------------------------------
 
 
-def _readable(wire: Wire, timeout_s: float) -> bool:
+def _is_readable(wire: Wire, timeout_s: float) -> bool:
     if wire._replies:
         return True
     return bool(select.select([wire.socket], [], [], timeout_s)[0])
 
 
-def _read(wire: Wire) -> Reply:
+def _read_reply(wire: Wire) -> Reply:
     try:
         return wire.read()
     except (OSError, ValueError) as broken:
@@ -477,7 +487,7 @@ def _read(wire: Wire) -> Reply:
 def _read_until_marker(wire: Wire) -> list[Reply]:
     received: list[Reply] = []
     while True:
-        reply = _read(wire)
+        reply = _read_reply(wire)
         if reply.is_error and b"Error: " in (reply.text or b""):
             return [*received, reply]
         last = reply.items[-1] if reply.items else reply
@@ -540,11 +550,11 @@ def _format_event(message: Reply) -> bytes:
     return b" ".join(item.text or b"" for item in items[2:]) or show(message).encode()
 
 
-def _texts(reply: Reply) -> list[bytes]:
+def _item_texts(reply: Reply) -> list[bytes]:
     return [item.text or b"" for item in reply.items or ()]
 
 
-def _info(side: Side, section: bytes) -> Iterable[tuple[bytes, bytes]]:
+def _info_fields(side: Side, section: bytes) -> Iterable[tuple[bytes, bytes]]:
     for line in (side.query(b"INFO", section).text or b"").splitlines():
         name, colon, value = line.partition(b":")
         if colon:
@@ -552,21 +562,25 @@ def _info(side: Side, section: bytes) -> Iterable[tuple[bytes, bytes]]:
 
 
 def _dirty_count(side: Side) -> int:
-    return int(dict(_info(side, b"persistence"))[b"rdb_changes_since_last_save"])
+    return int(dict(_info_fields(side, b"persistence"))[b"rdb_changes_since_last_save"])
 
 
-def _counters(side: Side) -> dict[bytes, bytes]:
-    counters = dict(_info(side, b"errorstats"))
-    for name, value in _info(side, b"commandstats"):
-        if not NOT_COUNTED.match(name):
+def _info_counters(side: Side) -> dict[bytes, bytes]:
+    counters = dict(_info_fields(side, b"errorstats"))
+    for name, value in _info_fields(side, b"commandstats"):
+        if not IGNORED_COMMAND_STATS.match(name):
             figures = dict(pair.split(b"=") for pair in value.split(b","))
             names = (b"calls", b"rejected_calls", b"failed_calls")
             counters[name] = b",".join(figures[each] for each in names)
     for section in (b"stats", b"clients"):
-        counters |= {name: value for name, value in _info(side, section) if name in INFO_FIELDS}
+        counters |= {
+            name: value for name, value in _info_fields(side, section) if name in INFO_FIELDS
+        }
     counters.pop(b"rdb_changes_since_last_save", None)
     return counters
 
 
-def _keyspace(side: Side) -> dict[bytes, bytes]:
-    return {name[2:]: value.partition(b",avg_ttl")[0] for name, value in _info(side, b"keyspace")}
+def _keyspace_info(side: Side) -> dict[bytes, bytes]:
+    return {
+        name[2:]: value.partition(b",avg_ttl")[0] for name, value in _info_fields(side, b"keyspace")
+    }

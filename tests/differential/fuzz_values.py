@@ -25,7 +25,7 @@ BOUNDARY_INTEGERS = words(
 )
 NON_INTEGERS = words(rb'"" " 1" "1 " 01 +1 -0 1.5 x 0x10 1e3 "1\x00" -')
 SMALL_INTEGERS = words(b"0 1 2 3 4 5 8 -1 -2 -3 -5 10 100")
-OUT_OF_RANGE = words(b"1e309 1e400 1e-400 5e-324")
+OUT_OF_RANGE_FLOATS = words(b"1e309 1e400 1e-400 5e-324")
 FLOATS = words(
     b"0 1 -1 1.5 -2.5 3.0 0.1 0.2 10.1 1e3 1e-3 1e308 1e17 123456789012345678 -1e308 1e22 inf -inf "
     b"+inf Infinity nan -nan 0x1p3 -0 -0.0 3.14159265358979 100000.00000001 .5 5. 1_0 "
@@ -33,7 +33,7 @@ FLOATS = words(
 )
 KEYS = words(b"a b c d e")
 LEXICAL_KEYS = words(b"lex1 lex2")  # of sorted sets in which all scores are equal
-ODD_KEYS = (*words(rb'"" "\x00\xff\r\n" {t}x key:with:a:name 3 w_a w_1'), b"k" * 70)
+UNUSUAL_KEYS = (*words(rb'"" "\x00\xff\r\n" {t}x key:with:a:name 3 w_a w_1'), b"k" * 70)
 ELEMENTS = (
     *words(rb'a b c d e f g h "" 1 2 10 -5 A aa ab "\xff" "\x00"'),
     *(b"x" * 64, b"y" * 65),
@@ -42,14 +42,14 @@ VALUES = (
     *words(rb'"" a ba foo foobar "hello world" 1 10 -5 3.5 1e10 "\x00\xff\r\n" "\xc3\xa9"'),
     *(b"abc" * 9, b"x" * 44, b"y" * 45, b"z" * 64, b"w" * 65, b"\xff" * 8),
 )
-PATTERNS = words(rb'* ? [a-c] a* *a [^a] \a "" [ [a a *[b-d]* ** [z-a] h\ [\]] ch? c*')
+GLOB_PATTERNS = words(rb'* ? [a-c] a* *a [^a] \a "" [ [a a *[b-d]* ** [z-a] h\ [\]] ch? c*')
 STREAM_IDS = words(
     b"0 0-0 0-1 1 1-1 1-2 2 2-1 3-0 3-3 4-1 5 5-5 6-0 7-1 9-9 1-* 5-* 7-* 9-* "
     b"18446744073709551615-18446744073709551615 18446744073709551615-* 18446744073709551615 - + x "
     b'1-x -1 1--1 18446744073709551616 01-01 1- -1-1 $ > ""'
 )
-PLAIN_IDS = words(b"1-1 1-2 2-1 3-0 3-3 4-1 5-5 6-0 7-0 7-1 7-2 8-0 8-1 9-9 1 2 5")
-SCRIPTS = (
+VALID_STREAM_IDS = words(b"1-1 1-2 2-1 3-0 3-3 4-1 5-5 6-0 7-0 7-1 7-2 8-0 8-1 9-9 1 2 5")
+LUA_SCRIPTS = (
     b"return redis.call('set', KEYS[1], ARGV[1])",
     b"return redis.call('get', KEYS[1])",
     b"return redis.pcall('incr', KEYS[1])",
@@ -83,13 +83,13 @@ class ArgumentSource:
     def __init__(self, random: Random) -> None:
         self.random = random
         self.keys = KEYS[: random.randint(1, len(KEYS))]
-        self.floats = FLOATS + OUT_OF_RANGE
+        self.floats = FLOATS + OUT_OF_RANGE_FLOATS
         self.wait_ms = 0
         self.first_key: bytes | None = None
 
     def key(self) -> bytes:
         """Return a key, occasionally an unusual one."""
-        chosen = self.pick(ODD_KEYS) if self.random.random() < 0.04 else self.pick(self.keys)
+        chosen = self.pick(UNUSUAL_KEYS) if self.random.random() < 0.04 else self.pick(self.keys)
         if self.first_key is None:
             self.first_key = chosen
         return chosen
@@ -160,11 +160,11 @@ class ArgumentSource:
         if self.random.random() < 0.5:
             return end
         excluded = b"(" if self.random.random() < 0.3 else b""
-        return excluded + self.pick(STREAM_IDS if self.random.random() < 0.2 else PLAIN_IDS)
+        return excluded + self.pick(STREAM_IDS if self.random.random() < 0.2 else VALID_STREAM_IDS)
 
     def stream_id(self) -> bytes:
         """Return a stream ID, usually a valid one."""
-        return self.pick(STREAM_IDS) if self.random.random() < 0.15 else self.pick(PLAIN_IDS)
+        return self.pick(STREAM_IDS) if self.random.random() < 0.15 else self.pick(VALID_STREAM_IDS)
 
     def ttl(self) -> bytes:
         """Return a TTL in seconds or milliseconds that does not expire during the sequence."""
@@ -198,22 +198,22 @@ class ArgumentSource:
         return [b"%d" % each for each in range(start, start + self.random.randint(20, 400))]
 
 
-Slot = Callable[[ArgumentSource], bytes | list[bytes]]
+ArgumentGenerator = Callable[[ArgumentSource], bytes | list[bytes]]
 
 
-def _one_of(line: bytes) -> Slot:
+def _one_of(line: bytes) -> ArgumentGenerator:
     """Return a generator function that picks one of these words."""
     choices = words(line)
     return lambda drawing: drawing.pick(choices)
 
 
-def _mostly(usual: bytes, odd: bytes) -> Slot:
+def _mostly(usual: bytes, odd: bytes) -> ArgumentGenerator:
     """Return a generator function that picks from `usual`, or one time in eight from `odd`."""
     choices, others = words(usual), words(odd)
     return lambda drawing: drawing.mostly(choices, others, 0.12)
 
 
-SLOTS: dict[str, Slot] = {
+PLACEHOLDER_GENERATORS: dict[str, ArgumentGenerator] = {
     "k": ArgumentSource.key,
     "v": ArgumentSource.value,
     "e": ArgumentSource.element,
@@ -239,7 +239,7 @@ SLOTS: dict[str, Slot] = {
     "bits": _one_of(b"u1 u8 i8 i5 u63 i64 u16 i16 u7 u64 i65 u0 x i u -1"),
     "many": ArgumentSource.many_elements,
     "db": _mostly(b"0 1 2", b"16 -1 x 15 4294967296"),
-    "pattern": lambda d: d.pick(PATTERNS),
+    "pattern": lambda d: d.pick(GLOB_PATTERNS),
     "wait": _mostly(b"0 100 0.0", b'-1 x nan inf 1e400 ""'),
     "waitms": _mostly(b"0 100000", b'-1 x 1.5 ""'),
     "lon": _mostly(b"0 1 -1.5 13.361389 15.087269", b"180 -180 181 nan x"),
@@ -249,6 +249,6 @@ SLOTS: dict[str, Slot] = {
     "by": _one_of(b'w_* nosort * a->* *->a w_*->a # b->b "" w_*->'),
     "w": _one_of(b"w_a w_b w_1 w_2 w_10"),
     "channel": _one_of(rb'ch1 ch2 ch3 "" "\xff"'),
-    "script": lambda d: d.pick(SCRIPTS),
+    "script": lambda d: d.pick(LUA_SCRIPTS),
     "junk": _one_of(rb'FOO "" "\xff\x00" "get\n" set GET object config ' + b"x" * 200),
 }

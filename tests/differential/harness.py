@@ -23,7 +23,7 @@ from redislab.wire.replies import Reply
 from redislab.wire.requests import split_words
 from tests.servers import Address, Wire
 
-CALLS = Path(__file__).parent / "calls"
+CALLS_FOLDER = Path(__file__).parent / "calls"
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class Case:
         return f"{self.family}: {self.name}"
 
 
-def read_cases(folder: Path = CALLS) -> Iterator[Case]:
+def read_cases(folder: Path = CALLS_FOLDER) -> Iterator[Case]:
     """Yield every case from the call files in a folder."""
     for path in sorted(folder.glob("*.txt")):
         case = Case(path.stem, "start")
@@ -116,25 +116,27 @@ def _replies_match(expected: Reply | str, got: Reply | str, call: Call) -> bool:
     if isinstance(expected, str) or isinstance(got, str):
         return expected == got
     if call.shape_only:
-        return _shape(expected) == _shape(got)
+        return _reply_shape(expected) == _reply_shape(got)
     if call.unordered:
-        return _sorted(expected) == _sorted(got)
+        return _sorted_reply(expected) == _sorted_reply(got)
     return expected == got
 
 
-def _shape(reply: Reply) -> object:
+def _reply_shape(reply: Reply) -> object:
     if reply.items is not None:
-        return reply.kind, len(reply.items), [_shape(item) for item in reply.items]
+        return reply.kind, len(reply.items), [_reply_shape(item) for item in reply.items]
     return reply.kind, reply.is_null, reply.text if reply.is_error else None
 
 
-def _sorted(reply: Reply) -> object:
+def _sorted_reply(reply: Reply) -> object:
     if reply.items is None:
         return reply.kind, reply.text
     if reply.kind in "%|":
         pairs = zip(reply.items[::2], reply.items[1::2], strict=True)
-        return reply.kind, sorted((repr(_sorted(k)), repr(_sorted(v))) for k, v in pairs)
-    return reply.kind, sorted(repr(_sorted(item)) for item in reply.items)
+        return reply.kind, sorted(
+            (repr(_sorted_reply(k)), repr(_sorted_reply(v))) for k, v in pairs
+        )
+    return reply.kind, sorted(repr(_sorted_reply(item)) for item in reply.items)
 
 
 def show(reply: Reply | str) -> str:

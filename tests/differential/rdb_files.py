@@ -16,7 +16,7 @@ from redislab.engine.rdbload import RdbLoader
 from tests.servers import Address, Wire, real_server
 
 NOW_MS = 1_700_000_000_000
-LIBRARY = (
+LUA_LIBRARY_TEMPLATE = (
     b"#!lua name=%b\nredis.register_function('%b_f', function(keys, args) return args[1] end)\n"
 )
 # Configurations that together produce every encoding from the same data.
@@ -58,7 +58,7 @@ def fill(client: CommandClient) -> None:
     random = Random(1)
     client("FLUSHALL")
     for name in (b"one", b"two"):
-        client("FUNCTION", "LOAD", "REPLACE", LIBRARY % (name, name))
+        client("FUNCTION", "LOAD", "REPLACE", LUA_LIBRARY_TEMPLATE % (name, name))
     _fill_strings(client, random)
     _fill_collections(client, random)
     _fill_streams(client)

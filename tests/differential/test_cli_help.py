@@ -18,17 +18,17 @@ from tests.servers import Address, Wire, our_server, real_server
 pytestmark = pytest.mark.redis
 
 TERMINAL_WAIT_S = 5.0
-_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
+_ANSI_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -53,21 +53,21 @@ def help_of(address: Address, names: list[str]) -> list[str]:
     return [line for line in done.stdout.split("\n") if "summary:" not in line]
 
 
-def test_help_of_every_command_matches_redis(real: Address, ours: Address) -> None:
-    with Wire(ours) as wire:
+def test_help_of_every_command_matches_redis(real_redis: Address, our_redis: Address) -> None:
+    with Wire(our_redis) as wire:
         listed = wire.call(b"COMMAND", b"LIST").items or ()
     names = [(item.text or b"").decode().replace("|", " ") for item in listed]
     assert len(names) > 200
     # For a container command, redis-cli prints every subcommand, and ours may have fewer.
     names = [name for name in names if not any(other.startswith(f"{name} ") for other in names)]
-    got = help_of(ours, names)
+    got = help_of(our_redis, names)
     assert len(got) > 3 * len(names)
-    assert got == help_of(real, names)
+    assert got == help_of(real_redis, names)
 
 
-def test_help_shows_our_summary(ours: Address) -> None:
+def test_help_shows_our_summary(our_redis: Address) -> None:
     done = subprocess.run(
-        [redis_cli_path(), "-p", str(ours.port)],
+        [redis_cli_path(), "-p", str(our_redis.port)],
         input="help getrange\n",
         capture_output=True,
         text=True,
@@ -111,7 +111,7 @@ def wait_for_line(terminal: int, awaited: bytes) -> bytes:
     seen = b""
     while True:
         seen += read_terminal(terminal)
-        *_, line, cursor = (b"\r" + _COLORS.sub(b"", seen)).split(b"\r")
+        *_, line, cursor = (b"\r" + _ANSI_COLORS.sub(b"", seen)).split(b"\r")
         if awaited in line and re.fullmatch(rb"\x1b\[\d+C", cursor):
             return line.split(b"> ", 1)[1].replace(b"\x1b[0K", b"")
 
@@ -127,8 +127,8 @@ def wait_for_line(terminal: int, awaited: bytes) -> bytes:
     ],
 )
 def test_hints_appear_while_typing(
-    typed: str, expected: bytes, real: Address, ours: Address
+    typed: str, expected: bytes, real_redis: Address, our_redis: Address
 ) -> None:
-    shown = hints(ours, typed)
+    shown = hints(our_redis, typed)
     assert expected in shown[-1]
-    assert shown == hints(real, typed)
+    assert shown == hints(real_redis, typed)

@@ -23,10 +23,10 @@ from redislab.wire.replies import ARRAY, MAP, Reply, ReplyParser
 from tests.differential.harness import show
 from tests.servers import Address, Wire, our_server, real_server
 
-PROSE = frozenset({"summary", "complexity", "replaced_by", "notes"})
+PROSE_FIELDS = frozenset({"summary", "complexity", "replaced_by", "notes"})
 
 # Requests for GETKEYS: movable keys, keywords in odd places, wrong counts, and no keys at all.
-REQUESTS = """
+GETKEYS_REQUESTS = """
 set a b|set a b get|set a b GET EX 5|set a|get a|get|mget a b c|mset a b c d|mset a b c
 msetnx a 1 b 2|del a b c|exists a|ping|echo x|foo bar|config get x|config get|config foo bar
 object encoding k|object help|object freq k|object foo k|memory usage k|memory usage k samples 5
@@ -67,13 +67,13 @@ SORT k STORE d|OBJECT ENCODING k|mEmOrY uSaGe k
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -103,12 +103,12 @@ class AllCommands:
         return ReplyParser().feed(encoded)[0]
 
 
-def fields(reply: Reply) -> dict[str, Reply]:
+def reply_fields(reply: Reply) -> dict[str, Reply]:
     assert reply.items is not None
-    return {text(k): v for k, v in zip(reply.items[::2], reply.items[1::2], strict=True)}
+    return {reply_text(k): v for k, v in zip(reply.items[::2], reply.items[1::2], strict=True)}
 
 
-def text(reply: Reply) -> str:
+def reply_text(reply: Reply) -> str:
     assert reply.text is not None
     return reply.text.decode()
 
@@ -118,11 +118,11 @@ def comparable(reply: Reply) -> object:
     if reply.kind == MAP:
         return {
             name: "prose"
-            if name in PROSE
+            if name in PROSE_FIELDS
             else history_versions(value)
             if name == "history"
             else comparable(value)
-            for name, value in fields(reply).items()
+            for name, value in reply_fields(reply).items()
         }
     if reply.items is not None:
         return reply.kind, [comparable(item) for item in reply.items]
@@ -131,7 +131,7 @@ def comparable(reply: Reply) -> object:
 
 def history_versions(reply: Reply) -> list[str]:
     assert reply.items is not None
-    return [text(item.items[0]) for item in reply.items if item.items]
+    return [reply_text(item.items[0]) for item in reply.items if item.items]
 
 
 def sort_subcommands(described: object) -> object:
@@ -143,9 +143,9 @@ def sort_subcommands(described: object) -> object:
 
 
 @pytest.mark.redis
-def test_command_info_of_every_command_matches_redis(real: Address) -> None:
+def test_command_info_of_every_command_matches_redis(real_redis: Address) -> None:
     mine = AllCommands()
-    with Wire(real, 3) as theirs:
+    with Wire(real_redis, 3) as theirs:
         listed = [
             {item.text for item in peer.call(b"COMMAND", b"LIST").items or ()}
             for peer in (theirs, mine)
@@ -158,9 +158,9 @@ def test_command_info_of_every_command_matches_redis(real: Address) -> None:
 
 
 @pytest.mark.redis
-def test_documentation_of_every_command_has_the_structure_of_redis(real: Address) -> None:
+def test_documentation_of_every_command_has_the_structure_of_redis(real_redis: Address) -> None:
     mine = AllCommands()
-    with Wire(real, 3) as theirs:
+    with Wire(real_redis, 3) as theirs:
         for name in COMMANDS:
             expected = theirs.call(b"COMMAND", b"DOCS", name)
             got = mine.call(b"COMMAND", b"DOCS", name)
@@ -168,28 +168,32 @@ def test_documentation_of_every_command_has_the_structure_of_redis(real: Address
 
 
 @pytest.mark.redis
-def test_summaries_are_not_copied_from_redis(real: Address) -> None:
+def test_summaries_are_not_copied_from_redis(real_redis: Address) -> None:
     mine = AllCommands()
-    with Wire(real, 3) as theirs:
+    with Wire(real_redis, 3) as theirs:
         for name in COMMANDS:
-            expected = fields(fields(theirs.call(b"COMMAND", b"DOCS", name))[name.decode()])
-            got = fields(fields(mine.call(b"COMMAND", b"DOCS", name))[name.decode()])
-            assert text(got["summary"]).lower() != text(expected["summary"]).lower(), name
+            expected = reply_fields(
+                reply_fields(theirs.call(b"COMMAND", b"DOCS", name))[name.decode()]
+            )
+            got = reply_fields(reply_fields(mine.call(b"COMMAND", b"DOCS", name))[name.decode()])
+            assert reply_text(got["summary"]).lower() != reply_text(expected["summary"]).lower(), (
+                name
+            )
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_node_describes_its_own_commands_like_redis(
-    protocol: int, real: Address, ours: Address
+    protocol: int, real_redis: Address, our_redis: Address
 ) -> None:
-    with Wire(real, protocol) as theirs, Wire(ours, protocol) as mine:
+    with Wire(real_redis, protocol) as theirs, Wire(our_redis, protocol) as mine:
         described = mine.call(b"COMMAND").items or ()
         assert described == mine.call(b"COMMAND", b"INFO").items
         assert len(described) == int(mine.call(b"COMMAND", b"COUNT").text or 0)
         assert len(described) > 150
         for entry in described:
             assert entry.items
-            name = text(entry.items[0]).encode()
+            name = reply_text(entry.items[0]).encode()
             (expected,) = theirs.call(b"COMMAND", b"INFO", name).items or ()
             assert expected.items
             assert comparable(entry)[1][:8] == comparable(expected)[1][:8], name  # type: ignore[index]
@@ -198,7 +202,7 @@ def test_node_describes_its_own_commands_like_redis(
 @pytest.mark.redis
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_command_list_filters_and_invalid_calls_match_redis(
-    protocol: int, real: Address, ours: Address
+    protocol: int, real_redis: Address, our_redis: Address
 ) -> None:
     calls = [
         "command info nosuch",
@@ -221,7 +225,7 @@ def test_command_list_filters_and_invalid_calls_match_redis(
         "command foo",
         "command help x",
     ]
-    with Wire(real, protocol) as theirs, Wire(ours, protocol) as mine:
+    with Wire(real_redis, protocol) as theirs, Wire(our_redis, protocol) as mine:
         for call in calls:
             words = call.encode().split()
             expected, got = theirs.call(*words), mine.call(*words)
@@ -238,11 +242,11 @@ def test_command_list_filters_and_invalid_calls_match_redis(
 
 
 @pytest.mark.redis
-def test_getkeys_of_edge_case_requests_matches_redis(real: Address) -> None:
-    requests = [line for row in REQUESTS.split("\n") for line in row.split("|") if line]
+def test_getkeys_of_edge_case_requests_matches_redis(real_redis: Address) -> None:
+    requests = [line for row in GETKEYS_REQUESTS.split("\n") for line in row.split("|") if line]
     assert len(requests) > 170
     mine = AllCommands()
-    with Wire(real, 3) as theirs:
+    with Wire(real_redis, 3) as theirs:
         for request in requests:
             words = [b"" if word == '""' else word.encode() for word in request.split(" ")]
             for form in (b"GETKEYS", b"GETKEYSANDFLAGS"):
@@ -252,12 +256,14 @@ def test_getkeys_of_edge_case_requests_matches_redis(real: Address) -> None:
 
 
 @pytest.mark.redis
-def test_getkeys_of_every_command_with_generated_arguments_matches_redis(real: Address) -> None:
+def test_getkeys_of_every_command_with_generated_arguments_matches_redis(
+    real_redis: Address,
+) -> None:
     kinds = [b"1", b"2", b"a", b"streams"]
     tails = [list(tail) for n in range(4) for tail in product(kinds, repeat=n)]
     tails += [[b"a"] * n for n in range(4, 9)] + [[b"1"] * n for n in range(4, 9)]
     mine = AllCommands()
-    with Wire(real, 3) as theirs:
+    with Wire(real_redis, 3) as theirs:
         for name in COMMANDS:
             requests = [[*name.split(b"|"), *tail] for tail in tails]
             for request in requests:

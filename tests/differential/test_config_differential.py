@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from redislab.server.configuration.directives import ALL, DIRECTIVES
+from redislab.server.configuration.directives import ALL_DIRECTIVES, DIRECTIVES
 from redislab.server.configuration.value_types import Choice, Choices, ValueType
 from tests.differential.config_helpers import (
     HOST_DIRECTIVES,
@@ -28,16 +28,16 @@ from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 
-OPTIONS = ("--enable-protected-configs", "yes")
+SERVER_OPTIONS = ("--enable-protected-configs", "yes")
 
-NUMBERS = (
+NUMBER_VALUES = (
     "0|1|5|100|1kb|5mb|3GB|7k|1b|60%|0%|100%|101%|777|-1|-2|65535|65536|2147483647|2147483648|"
     "4294967295|9223372036854775807|9223372036854775808|18446744073709551615|18446744073709551616|"
     "-9223372036854775808|1.5|+1|01| 1|1 |0x10|1tb|-1kb|kb|%|99999999999gb"
 )
-VALUES = {
+VALUES_BY_TYPE = {
     "Bool": "yes|no|YES",
-    "Number": NUMBERS,
+    "Number": NUMBER_VALUES,
     "Text": "abc|a b|a/b|a\\b|é|{title}|{port} x|{bogus}|{{x|{|a-b.c|a_b|" + "h" * 256,
     "Save": "1 2|1  2| |900 1 300 10|1|0 1|1 -1|x 1|+5 +6|1 2 ",
     "Buffers": "normal 1 2 3|replica 1mb 2mb 60|SLAVE 0 0 0 pubsub 5 5 5|master 0 0 0|normal 0 0|"
@@ -59,7 +59,7 @@ def values_of(name: str, kind: ValueType) -> list[str]:
         return ["abc", "", "-1", "65536", "1kb"]
     if name == "bind":
         return ["", "127.0.0.1"]
-    found = [*VALUES.get(type(kind).__name__, "").split("|"), *INVALID_VALUES.split("|")]
+    found = [*VALUES_BY_TYPE.get(type(kind).__name__, "").split("|"), *INVALID_VALUES.split("|")]
     if name == "maxclients":  # larger values may exceed the file descriptor limit
         found = [value for value in found if not value.isdigit() or int(value) <= 5000]
     if isinstance(kind, Choice | Choices):
@@ -70,7 +70,7 @@ def values_of(name: str, kind: ValueType) -> list[str]:
 
 @contextlib.contextmanager
 def both_servers() -> Iterator[tuple[Address, Address]]:
-    with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
+    with real_server(*SERVER_OPTIONS) as real, our_server(*SERVER_OPTIONS) as ours:
         yield real, ours
 
 
@@ -92,7 +92,7 @@ def test_directive_names_and_defaults_match_redis(servers: tuple[Address, Addres
         expected, got = (config_dict(w.call(b"CONFIG", b"GET", b"*")) for w in (theirs, mine))
         assert len(expected) > 190
         for wire, shown in ((theirs, expected), (mine, got)):
-            for directive in ALL:
+            for directive in ALL_DIRECTIVES:
                 if directive.hidden:
                     name = directive.name.encode()
                     assert name not in shown

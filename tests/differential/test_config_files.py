@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from redislab.server.configuration.config import Config, StartupExit
-from redislab.server.configuration.directives import ALL
+from redislab.server.configuration.directives import ALL_DIRECTIVES
 from redislab.server.configuration.value_types import Text, to_bytes
 from tests.differential.config_helpers import (
     HOST_DIRECTIVES,
@@ -205,7 +205,7 @@ def test_command_line_is_parsed_like_redis(argv: list[str], tmp_path: Path) -> N
 
 @pytest.mark.parametrize("value", ["abc", "-1", "99999999999999999999"])
 def test_invalid_values_in_files_are_rejected_like_redis(value: str, tmp_path: Path) -> None:
-    for directive in ALL:
+    for directive in ALL_DIRECTIVES:
         plain = isinstance(directive.kind, Text) and not directive.kind.check
         if not plain and directive.name not in {"port", "bind", "dir"}:
             content = f"port 0\n{directive.name} {value}\n"

@@ -8,26 +8,26 @@ from dataclasses import replace
 import pytest
 
 from tests.differential import fuzz
-from tests.differential.fuzz_generator import FAMILIES, Step, plan
+from tests.differential.fuzz_generator import TEMPLATES_BY_FAMILY, Step, plan
 from tests.differential.fuzz_runner import Runner
 from tests.servers import our_server, real_server
 
-SEEDS = 300
-PARTS = 10
+SEED_COUNT = 300
+BATCH_COUNT = 10
 
 
 @pytest.fixture(scope="module")
 def runner() -> Iterator[Runner]:
-    with real_server(*fuzz.OPTIONS) as real, our_server(*fuzz.OPTIONS) as ours:
+    with real_server(*fuzz.SERVER_OPTIONS) as real, our_server(*fuzz.SERVER_OPTIONS) as ours:
         runner = Runner(real, ours)
         yield runner
         runner.close()
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(BATCH_COUNT))
 def test_random_sequences_match_real_redis(part: int, runner: Runner) -> None:
-    found = [fuzz.search(runner, plan(seed)) for seed in range(part, SEEDS, PARTS)]
+    found = [fuzz.search(runner, plan(seed)) for seed in range(part, SEED_COUNT, BATCH_COUNT)]
     assert not [str(finding) for finding in found if finding is not None]
 
 
@@ -53,11 +53,11 @@ def test_sequence_generation_is_deterministic() -> None:
 def test_every_template_family_generates_commands() -> None:
     drawn = {
         (family, step.words[0].upper())
-        for family in FAMILIES
+        for family in TEMPLATES_BY_FAMILY
         for seed in range(40)
         for atom in plan(seed, (family,)).atoms
         for step in atom
         if step.words
     }
-    assert {family for family, _ in drawn} == set(FAMILIES)
+    assert {family for family, _ in drawn} == set(TEMPLATES_BY_FAMILY)
     assert len({name for _, name in drawn}) > 150

@@ -15,11 +15,11 @@ from tests.servers import Address, Wire, our_server, real_server
 pytestmark = pytest.mark.redis
 
 # With a `maxmemory`, Redis does not share small integers, and their counters, between keys.
-OPTIONS = (
+LFU_SERVER_OPTIONS = (
     *("--maxmemory", "10gb", "--maxmemory-policy", "allkeys-lfu"),
     *("--lfu-log-factor", "0", "--lfu-decay-time", "0"),
 )
-FAMILIES = (
+COMMAND_FAMILIES = (
     *("bitmaps", "dump", "expiry", "geo", "hashes", "hyperloglog", "keys", "lists", "scan"),
     *("sets", "sort", "sorted_sets", "streams", "strings", "transactions"),
 )
@@ -35,7 +35,7 @@ return found
 
 @pytest.fixture(scope="module")
 def servers() -> Iterator[tuple[Address, Address]]:
-    with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
+    with real_server(*LFU_SERVER_OPTIONS) as real, our_server(*LFU_SERVER_OPTIONS) as ours:
         yield real, ours
 
 
@@ -59,7 +59,7 @@ def counter_changes(case: Case, address: Address) -> list[dict[bytes, int]]:
     return changes
 
 
-def differences(case: Case, servers: tuple[Address, Address]) -> list[str]:
+def counter_differences(case: Case, servers: tuple[Address, Address]) -> list[str]:
     real, ours = (counter_changes(case, address) for address in servers)
     found = []
     for call, expected, got in zip(case.calls, real, ours, strict=True):
@@ -70,10 +70,10 @@ def differences(case: Case, servers: tuple[Address, Address]) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("family", FAMILIES)
+@pytest.mark.parametrize("family", COMMAND_FAMILIES)
 def test_listed_calls_touch_keys_as_often_as_in_redis(family: str, servers) -> None:
     cases = [case for case in read_cases() if case.family == family]
-    found = [line for case in cases for line in differences(case, servers)]
+    found = [line for case in cases for line in counter_differences(case, servers)]
     assert cases
     assert not found, "\n".join(found)
 

@@ -13,7 +13,7 @@ import pytest
 from tests.servers import Address, Wire, free_port, our_server, real_server
 
 SERVER_KINDS = {"ours": our_server, "real": real_server}
-KEYS = {
+SETUP_COMMANDS_BY_KEY = {
     b"string": (b"SET", b"string", b"\x00binary\r\n"),
     b"number": (b"SET", b"number", b"12345"),
     b"list": (b"RPUSH", b"list", b"1", b"two", b"x" * 5000),
@@ -23,7 +23,7 @@ KEYS = {
     b"zset": (b"ZADD", b"zset", b"1.5", b"a", b"-inf", b"b"),
     b"stream": (b"XADD", b"stream", b"5-1", b"f", b"v"),
 }
-SCRIPT = b"""
+MIGRATE_LUA = b"""
 redis.call('SET', 'z', 1)
 local said = redis.call('MIGRATE', '127.0.0.1', ARGV[1], 'l', 0, 1000)
 local refused = redis.pcall('MIGRATE', '127.0.0.1', ARGV[1], 'z', 99, 1000)
@@ -47,7 +47,7 @@ def servers():
 
 
 @pytest.fixture(scope="module")
-def expected(servers):
+def real_redis_results(servers):
     return run_migrations(*(servers["real", role] for role in ("source", "target", "locked")))
 
 
@@ -66,7 +66,7 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         locked.call(b"AUTH", b"pw")
         for wire in (source_wire, target_wire, locked):
             wire.call(b"FLUSHALL")
-        for words in KEYS.values():
+        for words in SETUP_COMMANDS_BY_KEY.values():
             source_wire.call(*words)
         source_wire.call(b"PEXPIRE", b"number", b"1000000")
         source_wire.call(b"XGROUP", b"CREATE", b"stream", b"g", b"0")
@@ -77,10 +77,10 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         move(b"list", b"0", b"1000")
         move(b"list", b"0", b"1000", b"REPLACE")
         move(b"", b"0", b"1000", b"KEYS", b"set", b"hash")
-        move(b"", b"0", b"1000", b"REPLACE", b"KEYS", *KEYS)
+        move(b"", b"0", b"1000", b"REPLACE", b"KEYS", *SETUP_COMMANDS_BY_KEY)
         move(b"words", b"99", b"1000")
         target_wire.call(b"SELECT", b"0")
-        for key in KEYS:
+        for key in SETUP_COMMANDS_BY_KEY:
             call(target_wire, b"TYPE", key)
             call(source_wire, b"EXISTS", key)
             call(target_wire, b"OBJECT", b"ENCODING", key)
@@ -113,12 +113,12 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
 
 @pytest.mark.redis
 @pytest.mark.parametrize("order", ["ours-real", "real-ours", "ours-ours"])
-def test_migrate_matches_migration_between_real_servers(servers, expected, order):
+def test_migrate_matches_migration_between_real_servers(servers, real_redis_results, order):
     source, target = order.split("-")
     results = run_migrations(
         servers[source, "source"], servers[target, "target"], servers[target, "locked"]
     )
-    assert results == expected
+    assert results == real_redis_results
 
 
 def test_migrate_blocks_other_clients(servers):
@@ -178,7 +178,7 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
             (b"EXEC",),
             (
                 b"EVAL",
-                SCRIPT,
+                MIGRATE_LUA,
                 b"0",
                 port,
             ),

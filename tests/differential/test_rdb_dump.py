@@ -18,14 +18,14 @@ pytestmark = pytest.mark.redis
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[CommandClient]:
+def real_client() -> Iterator[CommandClient]:
     with real_server("--sanitize-dump-payload", "yes") as address, CommandClient(address) as client:
         fill(client)
         yield client
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[CommandClient]:
+def our_client() -> Iterator[CommandClient]:
     with our_server() as address, CommandClient(address) as client:
         yield client
 
@@ -43,29 +43,39 @@ def digest_of(client: CommandClient, key: bytes) -> bytes | None:
     return reply.items[0].text
 
 
-def test_payloads_round_trip_through_both_servers(real, ours):
-    ours("FLUSHALL")
+def test_payloads_round_trip_through_both_servers(real_client, our_client):
+    our_client("FLUSHALL")
     different = []
-    keys = keys_of(real)
+    keys = keys_of(real_client)
     for key in keys:
-        ours("RESTORE", key, 0, real("DUMP", key))
-        if real("PTTL", key) != b"-1":
-            ours("PEXPIREAT", key, real("PEXPIRETIME", key))
-        real(
-            "RESTORE", b"back", real("PTTL", key).replace(b"-1", b"0"), ours("DUMP", key), "REPLACE"
+        our_client("RESTORE", key, 0, real_client("DUMP", key))
+        if real_client("PTTL", key) != b"-1":
+            our_client("PEXPIREAT", key, real_client("PEXPIRETIME", key))
+        real_client(
+            "RESTORE",
+            b"back",
+            real_client("PTTL", key).replace(b"-1", b"0"),
+            our_client("DUMP", key),
+            "REPLACE",
         )
-        real("RESTORE", b"self", 0, real("DUMP", key), "REPLACE")  # Redis's own round trip
-        digests = {digest_of(real, key), digest_of(real, b"back"), digest_of(ours, key)}
+        real_client(
+            "RESTORE", b"self", 0, real_client("DUMP", key), "REPLACE"
+        )  # Redis's own round trip
+        digests = {
+            digest_of(real_client, key),
+            digest_of(real_client, b"back"),
+            digest_of(our_client, key),
+        }
         encodings = {
             client("OBJECT", "ENCODING", name)
-            for client, name in ((real, b"self"), (real, b"back"), (ours, key))
+            for client, name in ((real_client, b"self"), (real_client, b"back"), (our_client, key))
         }
         if len(digests) > 1 or len(encodings) > 1:
             different.append((key, digests, encodings))
-        if real("TYPE", key) == b"stream":
+        if real_client("TYPE", key) == b"stream":
             xinfo = ("XINFO", "STREAM", key, "FULL", "COUNT", 0)
-            assert real(*xinfo) == real(*xinfo[:2], b"back", *xinfo[3:])
-        real("DEL", b"back", b"self")
+            assert real_client(*xinfo) == real_client(*xinfo[:2], b"back", *xinfo[3:])
+        real_client("DEL", b"back", b"self")
     assert different == []
     assert len(keys) > 50
 
@@ -129,58 +139,60 @@ def random_stream_commands(random):
                 yield "XADD", "s", *trim, ids[-1], *random.choice((same, same, ("other", 1)))
 
 
-def test_deleted_stream_entries_stay_in_their_nodes_like_redis(real, ours):
+def test_deleted_stream_entries_stay_in_their_nodes_like_redis(real_client, our_client):
     for seed in range(40):
         random = Random(f"stream {seed}")
-        for client in (real, ours):
+        for client in (real_client, our_client):
             client("DEL", "s", "again", "copied")
         for number, words in enumerate(random_stream_commands(random)):
-            answers = [client(*words) for client in (real, ours)]
+            answers = [client(*words) for client in (real_client, our_client)]
             assert answers[0] == answers[1], (seed, words)
             if number % 7 == 6:
-                assert ours("DUMP", "s") == real("DUMP", "s"), (seed, words)
-        payload = real("DUMP", "s")
+                assert our_client("DUMP", "s") == real_client("DUMP", "s"), (seed, words)
+        payload = real_client("DUMP", "s")
         if payload is not None:
-            for client in (real, ours):
+            for client in (real_client, our_client):
                 assert client("RESTORE", "again", 0, payload) == b"OK"
                 assert client("DUMP", "again") == payload
                 client("COPY", "again", "copied")
                 client("XADD", "again", "MAXLEN", 4, "9999-1", "a", "b")
-            assert ours("DUMP", "again") == real("DUMP", "again")
-            assert ours("DUMP", "copied") == real("DUMP", "copied") == payload
-    real("CONFIG", "SET", "stream-node-max-entries", 100)
-    ours("CONFIG", "SET", "stream-node-max-entries", 100)
-    real("DEL", "s", "again", "copied")
+            assert our_client("DUMP", "again") == real_client("DUMP", "again")
+            assert our_client("DUMP", "copied") == real_client("DUMP", "copied") == payload
+    real_client("CONFIG", "SET", "stream-node-max-entries", 100)
+    our_client("CONFIG", "SET", "stream-node-max-entries", 100)
+    real_client("DEL", "s", "again", "copied")
 
 
 @pytest.mark.parametrize("name", ["nothing packed", "all packed", "uncompressed"])
-def test_payloads_of_every_encoding_are_read(name, ours):
-    ours("FLUSHALL")
+def test_payloads_of_every_encoding_are_read(name, our_client):
+    our_client("FLUSHALL")
     with real_server(*CONFIGURATIONS[name]) as address, CommandClient(address) as real:
         fill(real)
         different = []
         for key in keys_of(real):
             expiring = real("PTTL", key) != b"-1"
-            ours("RESTORE", key, 10_000_000 if expiring else 0, real("DUMP", key))
-            if digest_of(real, key) != digest_of(ours, key):
+            our_client("RESTORE", key, 10_000_000 if expiring else 0, real("DUMP", key))
+            if digest_of(real, key) != digest_of(our_client, key):
                 different.append(key)
     assert different == []
 
 
-def test_corrupt_payloads_are_rejected_by_both_servers(real, ours):
+def test_corrupt_payloads_are_rejected_by_both_servers(real_client, our_client):
     """Redis accepts every payload that we accept, and both restore the same value.
 
     Redis also accepts some that we reject: streams with decreasing IDs or wrong entry counts,
     sorted sets with a non-numeric score, and compressed strings that claim to be empty but are not.
     """
     random = Random(23)
-    ours("FLUSHALL")
+    our_client("FLUSHALL")
     names = [
         *(b"hash", b"zset", b"list", b"small ints", b"large ints", b"set", b"stream", b"int:40000"),
         *(b"zset of numbers", b"noise:63", b"even:300", b"emptied", b"groups only", b"large hash"),
     ]
-    payloads = [real("DUMP", name) for name in names] + [
-        payload for name in names if (payload := our_payload(real, ours, name)) is not None
+    payloads = [real_client("DUMP", name) for name in names] + [
+        payload
+        for name in names
+        if (payload := our_payload(real_client, our_client, name)) is not None
     ]
     outcomes = {"both refuse": 0, "both take": 0, "only Redis takes": 0}
     for _ in range(3000):
@@ -189,18 +201,20 @@ def test_corrupt_payloads_are_rejected_by_both_servers(real, ours):
         if declares_huge_length(body):
             continue
         words = (b"RESTORE", b"damaged", b"0", add_footer(bytes(body)), b"REPLACE")
-        theirs, mine = real.call(*words), ours.call(*words)
+        theirs, mine = real_client.call(*words), our_client.call(*words)
         if (
             body and body[0] >= Type.SET_LISTPACK
         ):  # corrupted into a type of a later version, which we support
             assert theirs.text == b"ERR Bad data format", bytes(body)
         elif mine.text == b"OK":
             assert theirs.text == b"OK", bytes(body)
-            assert digest_of(real, b"damaged") == digest_of(ours, b"damaged"), bytes(body)
+            assert digest_of(real_client, b"damaged") == digest_of(our_client, b"damaged"), bytes(
+                body
+            )
             outcomes["both take"] += 1
         elif theirs.text == b"OK":
             assert mine.text == b"ERR Bad data format"
-            known = real("TYPE", b"damaged") in {b"stream", b"zset"} or b"\xc3" in body
+            known = real_client("TYPE", b"damaged") in {b"stream", b"zset"} or b"\xc3" in body
             assert known, bytes(body)
             outcomes["only Redis takes"] += 1
         else:
@@ -209,7 +223,7 @@ def test_corrupt_payloads_are_rejected_by_both_servers(real, ours):
     assert outcomes["both refuse"] > 1000
     assert outcomes["both take"] > 200
     assert outcomes["only Redis takes"] < 300
-    assert ours("PING") == b"PONG"
+    assert our_client("PING") == b"PONG"
 
 
 def our_payload(real: CommandClient, ours: CommandClient, name: bytes) -> bytes | None:

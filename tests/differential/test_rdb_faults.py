@@ -13,14 +13,14 @@ import pytest
 from redislab.wire.rdb.faults import RdbError
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.reader import RdbReader
-from redislab.wire.rdb.report import TERMINATING, checker_report, fault_lines
+from redislab.wire.rdb.report import TERMINATING_MESSAGE, checker_report, fault_lines
 from redislab.wire.rdb.streams import GroupData, StreamData, write_node, write_stream
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux
-from tests.differential.rdb_files import LIBRARY, run_check_rdb
+from tests.differential.rdb_files import LUA_LIBRARY_TEMPLATE, run_check_rdb
 from tests.servers import free_port
 from tests.wire.rdb.handmade import Recorder, blob, file_of, key_of
-from tests.wire.rdb.test_reader import FAULTS, STREAM, STREAM_BODY
+from tests.wire.rdb.test_reader import CORRUPT_FILE_CASES, SAMPLE_STREAM, STREAM_BODY
 
 pytestmark = pytest.mark.redis
 
@@ -48,7 +48,7 @@ def report(data: bytes) -> tuple[int, list[str]]:
 
 SMALL_RDB = file_of(
     aux(b"redis-ver", b"7.0.15"),
-    b"\xf5" + string(LIBRARY % (b"a", b"a")),
+    b"\xf5" + string(LUA_LIBRARY_TEMPLATE % (b"a", b"a")),
     b"\xfe\x00\xfb\x05\x01",
     key_of(Type.STRING, string(b"text"), b"s"),
     b"\xfc" + bytes(8) + key_of(Type.STRING, b"\xc3\x05\x14\x00a\xe0\x0a\x00", b"z"),
@@ -75,45 +75,47 @@ def test_check_report_matches_redis_for_a_valid_file(tmp_path):
     assert report(unsealed) == run_check_rdb(tmp_path, unsealed)
 
 
-def stream_with(**changes: object) -> bytes:
+def serialize_stream_with(**changes: object) -> bytes:
     """Serialize the sample stream with some fields replaced."""
-    data = StreamData(**{name: getattr(STREAM, name) for name in STREAM.__slots__} | changes)
-    return b"".join(write_stream(data, STREAM.nodes, len(STREAM.nodes)))
+    data = StreamData(
+        **{name: getattr(SAMPLE_STREAM, name) for name in SAMPLE_STREAM.__slots__} | changes
+    )
+    return b"".join(write_stream(data, SAMPLE_STREAM.nodes, len(SAMPLE_STREAM.nodes)))
 
 
-def node_of(key: bytes, packed: bytes, count: int = 1) -> bytes:
+def encode_stream_nodes(key: bytes, packed: bytes, count: int = 1) -> bytes:
     return length(count) + count * (blob(key) + blob(packed))
 
 
-NODE = write_node(STREAM.nodes[0])
-ID = STREAM.nodes[0].master
-RAW_ID = b"".join(part.to_bytes(8, "big") for part in ID)
-PENDING = {ID: (0, 1)}
-GROUP = GroupData(b"g", ID, 1, PENDING, [])
-TAIL = length(3) + 7 * length(1)
+NODE_LISTPACK = write_node(SAMPLE_STREAM.nodes[0])
+MASTER_ENTRY_ID = SAMPLE_STREAM.nodes[0].master
+RAW_ID = b"".join(part.to_bytes(8, "big") for part in MASTER_ENTRY_ID)
+PENDING_ENTRIES = {MASTER_ENTRY_ID: (0, 1)}
+CONSUMER_GROUP = GroupData(b"g", MASTER_ENTRY_ID, 1, PENDING_ENTRIES, [])
+STREAM_METADATA_BYTES = length(3) + 7 * length(1)
 STREAM_FAULTS = {
-    "size of an id": node_of(RAW_ID[:15], NODE),
-    "listpack": node_of(RAW_ID, NODE[:-1] + b"\0"),
-    "no listpack": node_of(RAW_ID, b""),
-    "empty listpack": node_of(RAW_ID, b"\x07\0\0\0\0\0\xff"),
-    "node twice": node_of(RAW_ID, NODE, 2),
-    "no nodes": length(0) + TAIL,
-    "group twice": stream_with(groups=[GroupData(b"g", ID, 1)] * 2),
-    "pending without consumer": stream_with(groups=[GROUP]),
+    "size of an id": encode_stream_nodes(RAW_ID[:15], NODE_LISTPACK),
+    "listpack": encode_stream_nodes(RAW_ID, NODE_LISTPACK[:-1] + b"\0"),
+    "no listpack": encode_stream_nodes(RAW_ID, b""),
+    "empty listpack": encode_stream_nodes(RAW_ID, b"\x07\0\0\0\0\0\xff"),
+    "node twice": encode_stream_nodes(RAW_ID, NODE_LISTPACK, 2),
+    "no nodes": length(0) + STREAM_METADATA_BYTES,
+    "group twice": serialize_stream_with(groups=[GroupData(b"g", MASTER_ENTRY_ID, 1)] * 2),
+    "pending without consumer": serialize_stream_with(groups=[CONSUMER_GROUP]),
     "unknown pending": (
-        stream_with(groups=[GroupData(b"g", ID, 1)])[:-1]
+        serialize_stream_with(groups=[GroupData(b"g", MASTER_ENTRY_ID, 1)])[:-1]
         + length(1) + string(b"c") + bytes(8) + length(1) + RAW_ID
     ),
     "consumer twice": (
-        stream_with(groups=[GroupData(b"g", ID, 1)])[:-1]
+        serialize_stream_with(groups=[GroupData(b"g", MASTER_ENTRY_ID, 1)])[:-1]
         + length(2) + 2 * (string(b"c") + bytes(8) + length(0))
     ),
     "pending twice": (
-        stream_with(groups=[GroupData(b"g", ID, 1)])[:-2]
+        serialize_stream_with(groups=[GroupData(b"g", MASTER_ENTRY_ID, 1)])[:-2]
         + length(2) + 2 * (RAW_ID + bytes(8) + length(1))
     ),
     "pending of two": (
-        stream_with(groups=[GROUP])[:-1]
+        serialize_stream_with(groups=[CONSUMER_GROUP])[:-1]
         + length(2) + string(b"c") + bytes(8) + length(1) + RAW_ID
         + string(b"d") + bytes(8) + length(1) + RAW_ID
     ),
@@ -128,14 +130,14 @@ def test_check_report_matches_redis_for_corrupt_streams(name, tmp_path):
 
 
 # The checker does not load functions, but it parses module data and accepts any database number.
-_SERVER_ONLY = {"library", "module", "module's data", "database"}
+_SERVER_ONLY_FAULTS = {"library", "module", "module's data", "database"}
 # Faults that a server detects only with `sanitize-dump-payload yes`, but the checker always does.
-_SANITIZED_ONLY = {"twice in a hash", "intset"}
+_SANITIZE_ONLY_FAULTS = {"twice in a hash", "intset"}
 
 
-@pytest.mark.parametrize("name", sorted(FAULTS.keys() - _SERVER_ONLY))
+@pytest.mark.parametrize("name", sorted(CORRUPT_FILE_CASES.keys() - _SERVER_ONLY_FAULTS))
 def test_check_report_matches_redis_for_each_fault(name, tmp_path):
-    data = FAULTS[name][0]
+    data = CORRUPT_FILE_CASES[name][0]
     assert report(data) == run_check_rdb(tmp_path, data)
 
 
@@ -154,15 +156,15 @@ def logged_by_real(folder: Path, data: bytes) -> list[str]:
     return [line.rstrip() for line in logged if "overcommit" not in line]
 
 
-@pytest.mark.parametrize("name", sorted(FAULTS.keys() - _SANITIZED_ONLY))
+@pytest.mark.parametrize("name", sorted(CORRUPT_FILE_CASES.keys() - _SANITIZE_ONLY_FAULTS))
 def test_load_error_log_matches_redis(name, tmp_path):
-    data = FAULTS[name][0]
+    data = CORRUPT_FILE_CASES[name][0]
     logged = logged_by_real(tmp_path, data)
     _, error = read(data)
     assert error is not None
     expected = fault_lines(error)
     assert logged[: len(expected)] == expected
-    allowed = {TERMINATING, "Fatal error loading the DB: Invalid argument. Exiting.", ""}
+    allowed = {TERMINATING_MESSAGE, "Fatal error loading the DB: Invalid argument. Exiting.", ""}
     assert set(logged[len(expected) :]) <= allowed
 
 

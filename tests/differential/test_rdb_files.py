@@ -15,7 +15,7 @@ from redislab.wire.rdb.opcodes import Type
 from redislab.wire.replies import Reply
 from tests.differential.rdb_files import (
     CONFIGURATIONS,
-    LIBRARY,
+    LUA_LIBRARY_TEMPLATE,
     NOW_MS,
     CommandClient,
     load,
@@ -68,7 +68,9 @@ def test_files_of_a_real_server_are_read(name, files):
     data, digest = files[name]
     engine, loader = load(data)
     assert dataset_digest(engine).hex().encode() == digest
-    assert sorted(loader.libraries) == [LIBRARY % (each, each) for each in (b"one", b"two")]
+    assert sorted(loader.libraries) == [
+        LUA_LIBRARY_TEMPLATE % (each, each) for each in (b"one", b"two")
+    ]
     assert loader.aux_fields[b"redis-ver"] == b"7.0.15"
     assert loader.reader.unchecked == (name == "without checksum")
 

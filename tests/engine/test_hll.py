@@ -7,10 +7,10 @@ import pytest
 from redislab.engine import hll
 from tests.engine.callers import TestCaller
 
-SPARSE_MAX = 3000
+SPARSE_BYTES_MAX = 3000
 
 
-def filled(count: int, sparse_max: int = SPARSE_MAX) -> bytearray:
+def filled_hll(count: int, sparse_max: int = SPARSE_BYTES_MAX) -> bytearray:
     string = hll.empty()
     for number in range(count):
         hll.raise_register(string, *hll.register_for(b"element:%d" % number), sparse_max)
@@ -19,11 +19,11 @@ def filled(count: int, sparse_max: int = SPARSE_MAX) -> bytearray:
 
 @pytest.mark.parametrize("count", [0, 1, 10, 100, 1000, 5000])
 def test_estimates_within_a_few_per_cent(count: int) -> None:
-    assert abs(hll.estimate(hll.registers(filled(count))) - count) <= 0.03 * count + 1
+    assert abs(hll.estimate(hll.registers(filled_hll(count))) - count) <= 0.03 * count + 1
 
 
 def test_sparse_and_dense_hold_the_same_registers() -> None:
-    sparse, dense = filled(400), filled(400, sparse_max=0)
+    sparse, dense = filled_hll(400), filled_hll(400, sparse_max=0)
     assert (sparse[4], dense[4]) == (hll.SPARSE, hll.DENSE)
     assert hll.registers(sparse) == hll.registers(dense)
     assert len(dense) == hll.DENSE_SIZE
@@ -36,7 +36,7 @@ def test_random_registers_survive_packing() -> None:
     expected = bytearray(hll.REGISTERS)
     for _ in range(5000):
         index, value = random.randrange(hll.REGISTERS), random.randrange(1, 52)
-        raised = hll.raise_register(string, index, value, SPARSE_MAX)
+        raised = hll.raise_register(string, index, value, SPARSE_BYTES_MAX)
         assert raised == (value > expected[index])
         expected[index] = max(expected[index], value)
     assert hll.registers(string) == expected
@@ -48,7 +48,7 @@ def test_sparse_runs_cover_every_register_after_each_change() -> None:
     expected = bytearray(hll.REGISTERS)
     for _ in range(300):
         index, value = random.randrange(200), random.randrange(1, 8)
-        hll.raise_register(string, index, value, SPARSE_MAX)
+        hll.raise_register(string, index, value, SPARSE_BYTES_MAX)
         expected[index] = max(expected[index], value)
         assert hll.registers(string) == expected
     assert string[4] == hll.SPARSE

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from redislab.engine import FAMILIES, fake, footprint, load_commands
+from redislab.engine import COMMAND_MODULES, fake, footprint, load_commands
 from redislab.engine.errors import CommandError
 from redislab.engine.footprint import weigh
 from redislab.engine.memory import MemoryMeter
@@ -23,11 +23,13 @@ load_commands()
 DATA_COMMANDS = {
     name: handler
     for name, handler in HANDLERS.items()
-    if handler.__module__.removeprefix("redislab.engine.") in FAMILIES
+    if handler.__module__.removeprefix("redislab.engine.") in COMMAND_MODULES
 }
-CASES = list(read_cases())
+CALL_CASES = list(read_cases())
 # Values change their encoding, and streams get new nodes, after a few elements.
-TINY = EncodingLimits(3, 8, 3, 3, 8, stream_node_max_entries=2, hll_sparse_max_bytes=30)
+TINY_ENCODING_LIMITS = EncodingLimits(
+    3, 8, 3, 3, 8, stream_node_max_entries=2, hll_sparse_max_bytes=30
+)
 
 
 class RecountingCaller(TestCaller):
@@ -52,9 +54,9 @@ class RecountingCaller(TestCaller):
         with suppress(CommandError):
             DATA_COMMANDS[name](self, list(words))
             self.ran.add(name)
-        self.check(words)
+        self.assert_counts_match(words)
 
-    def check(self, words):
+    def assert_counts_match(self, words):
         assert self.meter.measure() == recount(self.engine), words
         db = self.db
         for value in db.values.values():
@@ -73,10 +75,12 @@ def fits_arity(name, words):
     return len(words) == arity if arity > 0 else len(words) >= -arity
 
 
-@pytest.mark.parametrize("limits", [None, TINY], ids=["default limits", "tiny limits"])
+@pytest.mark.parametrize(
+    "limits", [None, TINY_ENCODING_LIMITS], ids=["default limits", "tiny limits"]
+)
 def test_count_is_exact_after_every_listed_call(limits):
     ran = set()
-    for case in CASES:
+    for case in CALL_CASES:
         c = RecountingCaller(limits)
         for call in case.calls:
             c.run(call.words)
@@ -88,8 +92,8 @@ def test_count_is_exact_after_every_listed_call(limits):
 @pytest.mark.parametrize("family", ["lists", "hashes", "sets", "sorted_sets", "streams", "keys"])
 def test_count_is_exact_after_calls_in_random_order(family):
     random = Random(family)
-    calls = [call.words for case in CASES if case.family == family for call in case.calls]
-    for limits in (None, TINY):
+    calls = [call.words for case in CALL_CASES if case.family == family for call in case.calls]
+    for limits in (None, TINY_ENCODING_LIMITS):
         c = RecountingCaller(limits)
         for words in random.choices(calls, k=800):
             c.now_ms += random.choice([0, 0, 50, 30_000])

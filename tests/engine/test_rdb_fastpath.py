@@ -24,7 +24,7 @@ from redislab.wire.rdb.writer import key_head
 from tests.engine.callers import START_MS
 from tests.wire.rdb.handmade import blob, file_of, intset, key_of
 
-LIMITS = EncodingLimits(
+ENCODING_LIMITS = EncodingLimits(
     hash_max_listpack_entries=6, set_max_intset_entries=6, zset_max_listpack_entries=6
 )
 
@@ -57,7 +57,7 @@ def random_element(random: Random) -> bytes:
             return random.randbytes(random.choice((1, 3, 20, 62, 63, 64, 130, 5000)))
 
 
-def listpack(random: Random, words: list[bytes]) -> bytes:
+def build_listpack(random: Random, words: list[bytes]) -> bytes:
     blob = listpack_of([*map(element, words)])
     if random.random() < 0.9:
         return blob
@@ -75,7 +75,7 @@ def random_body(kind: int, random: Random) -> bytes:
         return blob(intset(*numbers))
     if kind == Type.LIST_QUICKLIST_2:
         nodes = [
-            b"\2" + blob(listpack(random, [random_element(random) for _ in range(3)]))
+            b"\2" + blob(build_listpack(random, [random_element(random) for _ in range(3)]))
             if random.random() < 0.8
             else b"\1" + blob(random_element(random))
             for _ in range(size % 4)
@@ -84,7 +84,7 @@ def random_body(kind: int, random: Random) -> bytes:
     names = [b"m%d" % number for number in range(size)]
     second = [b"%d" % random.randrange(300) for _ in words] if random.random() < 0.5 else words
     pairs = [word for pair in zip(names, second, strict=True) for word in pair]
-    return blob(listpack(random, pairs if random.random() < 0.9 else pairs[1:]))
+    return blob(build_listpack(random, pairs if random.random() < 0.9 else pairs[1:]))
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def random_body(kind: int, random: Random) -> bytes:
 )
 def test_fast_path_values_match_the_general_parser(kind):
     random = Random(kind)
-    quick = parsers(LIMITS)[kind]
+    quick = parsers(ENCODING_LIMITS)[kind]
     taken = left = 0
     for _ in range(4000):
         data = bytearray(random_body(kind, random))
@@ -111,7 +111,7 @@ def test_fast_path_values_match_the_general_parser(kind):
             continue
         general, general_end = BUFFERED_PARSERS[kind](given, 2)
         assert end == general_end
-        assert describe(value) == describe(decode(kind, general, LIMITS)), given
+        assert describe(value) == describe(decode(kind, general, ENCODING_LIMITS)), given
         taken += 1
     assert taken > 500
     assert left > 100
@@ -119,7 +119,7 @@ def test_fast_path_values_match_the_general_parser(kind):
 
 def test_a_sorted_set_is_put_in_order_before_it_is_changed():
     words = (b"b", b"2", b"a", b"1", b"c", b"1.5")
-    data = blob(listpack(Random(1), list(words)))
+    data = blob(build_listpack(Random(1), list(words)))
 
     def loaded() -> SortedSetValue:
         value = parsers(EncodingLimits())[Type.ZSET_LISTPACK](data, 0)[0]
@@ -128,8 +128,8 @@ def test_a_sorted_set_is_put_in_order_before_it_is_changed():
 
     pairs = [(1.0, b"a"), (1.5, b"c"), (2.0, b"b")]
     for change, after in (
-        (lambda value: value.put(b"d", 0.5, LIMITS), [(0.5, b"d"), *pairs]),
-        (lambda value: value.put(b"a", 9.0, LIMITS), [*pairs[1:], (9.0, b"a")]),
+        (lambda value: value.put(b"d", 0.5, ENCODING_LIMITS), [(0.5, b"d"), *pairs]),
+        (lambda value: value.put(b"a", 9.0, ENCODING_LIMITS), [*pairs[1:], (9.0, b"a")]),
         (lambda value: value.discard(b"a"), pairs[1:]),
         (lambda value: value.discard(b"none"), pairs),
         (lambda value: value.copy(), pairs),
@@ -146,7 +146,7 @@ def new_engine() -> Engine:
     return Engine(16, lambda: START_MS, Random(0))
 
 
-def feed(loader: RdbLoader, data: bytes, piece: int) -> None:
+def feed_in_chunks(loader: RdbLoader, data: bytes, piece: int) -> None:
     for start in range(0, len(data), piece):
         loader.feed(data[start : start + piece])
 
@@ -164,7 +164,7 @@ def test_expired_keys_are_skipped_and_reported(piece):
     ]
     data = file_of(*keys, key_of(Type.STRING, string(b"x"), b"stays"))
     loader = RdbLoader(new_engine(), keep_expired=False, on_expired=on_expired)
-    feed(loader, data, piece)
+    feed_in_chunks(loader, data, piece)
     database = loader.engine.databases[0]
     assert expired == [(0, b"k0"), (0, b"k2")]
     assert database.values == {b"k1": b"v", b"k3": b"v", b"stays": b"x"}
@@ -180,7 +180,7 @@ def test_duplicate_key_is_reported_at_its_offset():
         for piece in (1 << 16, 100):
             loader = RdbLoader(new_engine(), keep_expired=True)
             with pytest.raises(RdbError) as caught:
-                feed(loader, data, piece)
+                feed_in_chunks(loader, data, piece)
             assert caught.value.reason == f"RDB has duplicated key 'key{again}' in DB 0"
             assert caught.value.offset == data.index(b"\1x") + 2
             assert len(loader.engine.databases[0].values) == 50

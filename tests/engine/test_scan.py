@@ -10,14 +10,14 @@ from redislab.wire.replies import Reply, ReplyParser
 from tests.engine.callers import TestCaller
 
 
-def step(c: TestCaller, *words: object) -> tuple[int, list[bytes]]:
+def scan_once(c: TestCaller, *words: object) -> tuple[int, list[bytes]]:
     (reply,) = ReplyParser().feed(c(*words))
     assert reply.items is not None
     cursor, found = reply.items
-    return int(cursor.text or b""), [_text(item) for item in found.items or ()]
+    return int(cursor.text or b""), [_item_text(item) for item in found.items or ()]
 
 
-def _text(item: Reply) -> bytes:
+def _item_text(item: Reply) -> bytes:
     assert item.text is not None
     return item.text
 
@@ -27,10 +27,10 @@ def test_a_full_iteration_returns_every_key_once() -> None:
     for number in range(1000):
         c("SET", f"key:{number}", number)
     found: list[bytes] = []
-    cursor, keys = step(c, "SCAN", 0, "COUNT", 7)
+    cursor, keys = scan_once(c, "SCAN", 0, "COUNT", 7)
     found += keys
     while cursor:
-        cursor, keys = step(c, "SCAN", cursor, "COUNT", 7)
+        cursor, keys = scan_once(c, "SCAN", cursor, "COUNT", 7)
         found += keys
     assert sorted(found) == sorted(c.db.values)
 
@@ -46,7 +46,7 @@ def test_stable_keys_are_returned_despite_concurrent_changes(seed: int) -> None:
     cursor = 0
     others: list[int] = []
     while True:
-        cursor, keys = step(c, "SCAN", cursor, "COUNT", 5)
+        cursor, keys = scan_once(c, "SCAN", cursor, "COUNT", 5)
         found.update(keys)
         if not cursor:
             break
@@ -54,7 +54,9 @@ def test_stable_keys_are_returned_despite_concurrent_changes(seed: int) -> None:
         c("SET", f"other:{others[-1]}", 1)
         c("DEL", f"other:{others[random.randrange(len(others))]}")
         if random.random() < 0.3:
-            step(c, "SCAN", 0)  # another client begins, which brings the cached order up to date
+            scan_once(
+                c, "SCAN", 0
+            )  # another client begins, which brings the cached order up to date
         if random.random() < 0.1:
             c.engine.scan_indexes.clear()
     assert stay <= found
@@ -63,13 +65,13 @@ def test_stable_keys_are_returned_despite_concurrent_changes(seed: int) -> None:
 def test_a_key_set_before_an_iteration_begins_is_seen_by_it() -> None:
     c = TestCaller()
     c("SET", "a", 1)
-    assert step(c, "SCAN", 0) == (0, [b"a"])
+    assert scan_once(c, "SCAN", 0) == (0, [b"a"])
     c("SET", "b", 1)
-    assert sorted(step(c, "SCAN", 0)[1]) == [b"a", b"b"]
+    assert sorted(scan_once(c, "SCAN", 0)[1]) == [b"a", b"b"]
     c.engine.saved(c.engine.dirty)
     for name in ("x", "y"):
         c("SET", name, 1)
-    assert sorted(step(c, "SCAN", 0)[1]) == [b"a", b"b", b"x", b"y"]
+    assert sorted(scan_once(c, "SCAN", 0)[1]) == [b"a", b"b", b"x", b"y"]
 
 
 def test_a_large_hash_is_walked_in_steps() -> None:
@@ -78,11 +80,11 @@ def test_a_large_hash_is_walked_in_steps() -> None:
         c("HSET", "h", f"f{number}", number)
     c.db.values[b"h"].packed = False
     fields: list[bytes] = []
-    cursor, pairs = step(c, "HSCAN", "h", 0, "COUNT", 50)
+    cursor, pairs = scan_once(c, "HSCAN", "h", 0, "COUNT", 50)
     assert len(pairs) == 100
     fields += pairs[::2]
     while cursor:
-        cursor, pairs = step(c, "HSCAN", "h", cursor, "COUNT", 50)
+        cursor, pairs = scan_once(c, "HSCAN", "h", cursor, "COUNT", 50)
         fields += pairs[::2]
     assert sorted(fields) == sorted(c.db.values[b"h"])
 
@@ -91,14 +93,14 @@ def test_keys_with_equal_checksums_are_returned_together() -> None:
     # plumless and buckeroo have the same CRC-32.
     c = TestCaller()
     c("MSET", "plumless", 1, "buckeroo", 2)
-    assert step(c, "SCAN", 0, "COUNT", 1) == (0, [b"buckeroo", b"plumless"])
+    assert scan_once(c, "SCAN", 0, "COUNT", 1) == (0, [b"buckeroo", b"plumless"])
 
 
-def full_iteration(c: TestCaller, *words: object) -> list[bytes]:
+def scan_all(c: TestCaller, *words: object) -> list[bytes]:
     found: list[bytes] = []
     cursor = 0
     while True:
-        cursor, part = step(c, "SCAN", cursor, *words)
+        cursor, part = scan_once(c, "SCAN", cursor, *words)
         found += part
         if not cursor:
             return found
@@ -112,7 +114,7 @@ def test_an_index_grows_and_shrinks_with_the_keys() -> None:
             c("SET", f"key:{random.randrange(10**9)}", 1)
         for key in list(c.db.values)[size:]:
             c("DEL", key)
-        assert sorted(full_iteration(c, "COUNT", 50)) == sorted(c.db.values)
+        assert sorted(scan_all(c, "COUNT", 50)) == sorted(c.db.values)
 
 
 def test_index_shrinks_after_mass_expiry() -> None:
@@ -120,13 +122,13 @@ def test_index_shrinks_after_mass_expiry() -> None:
     for number in range(5000):
         c("SET", f"key:{number}", 1, "PX", 10)
     c("SET", "stays", 1)
-    step(c, "SCAN", 0)
+    scan_once(c, "SCAN", 0)
     c.now_ms += 20
     active_expire(c.engine, 10_000)
     steps = 1
-    cursor, _ = step(c, "SCAN", 0)
+    cursor, _ = scan_once(c, "SCAN", 0)
     while cursor:
-        cursor, _ = step(c, "SCAN", cursor)
+        cursor, _ = scan_once(c, "SCAN", cursor)
         steps += 1
     assert steps < 5
 
@@ -135,9 +137,9 @@ def test_keys_added_without_a_counted_change_are_scanned() -> None:
     c = TestCaller()
     for number in range(100):
         c("SET", f"key:{number}", 1)
-    step(c, "SCAN", 0)
+    scan_once(c, "SCAN", 0)
     c.db.values.update({b"loaded:%d" % number: b"1" for number in range(50)})
-    assert len(set(full_iteration(c))) == 150
+    assert len(set(scan_all(c))) == 150
 
 
 @pytest.mark.parametrize("command", ["HRANDFIELD", "RANDOMKEY"])
@@ -161,6 +163,6 @@ def test_distinct_fields_are_distinct() -> None:
         c("HSET", "h", f"f{number}", number)
     for count in (1, 10, 900, 2000, 3000, 5000):
         (reply,) = ReplyParser().feed(c("HRANDFIELD", "h", count))
-        fields = [_text(item) for item in reply.items or ()]
+        fields = [_item_text(item) for item in reply.items or ()]
         assert len(set(fields)) == len(fields) == min(count, 3000)
         assert set(fields) <= set(c.db.values[b"h"])

@@ -27,7 +27,7 @@ from tests.engine.callers import START_MS, TestCaller
 # Commands by what they work on, keys and words to be filled in: every command that changes a value
 # in place is here, and those that read one with a side effect. `{k}` is a key of the family, `{m}`
 # a member, `{n}` a number, `{o}` another key of the family, `{x}` a new key, `{i}` a stream id.
-FAMILIES: dict[str, tuple[str, ...]] = {
+COMMAND_TEMPLATES: dict[str, tuple[str, ...]] = {
     "string": (
         "set {k} {m}", "append {k} {m}", "setrange {k} {n} {m}", "setbit {k} {n} 1", "incr {k}",
         "incrby {k} {n}", "incrbyfloat {k} 0.5", "decr {k}", "getset {k} {m}", "getdel {k}",
@@ -83,10 +83,10 @@ FAMILIES: dict[str, tuple[str, ...]] = {
         "object|encoding {k}", "dump {k}",
     ),
 }  # fmt: skip
-RARE = ("flushdb", "flushall")
+FLUSH_COMMANDS = ("flushdb", "flushall")
 MEMBERS = tuple("abcdefgh")
-TYPES = tuple(family for family in FAMILIES if family != "any")
-PAYLOAD = add_footer(b"\x00" + string(b"restored"))
+VALUE_TYPES = tuple(family for family in COMMAND_TEMPLATES if family != "any")
+RESTORE_PAYLOAD = add_footer(b"\x00" + string(b"restored"))
 
 
 class Mutator:
@@ -101,16 +101,16 @@ class Mutator:
     def fill(self) -> None:
         """Some keys of every type."""
         for _ in range(600):
-            self.run(self.random.choice(TYPES))
+            self.run(self.random.choice(VALUE_TYPES))
 
     def run(self, family: str | None = None) -> None:
         """Run one random command, ignoring error replies."""
         random = self.random
-        family = family or random.choice(list(FAMILIES))
-        template = random.choice(FAMILIES[family])
+        family = family or random.choice(list(COMMAND_TEMPLATES))
+        template = random.choice(COMMAND_TEMPLATES[family])
         if family == "any" and random.random() < 0.01:
-            template = random.choice(RARE)
-        kind = family if family != "any" else random.choice(TYPES)
+            template = random.choice(FLUSH_COMMANDS)
+        kind = family if family != "any" else random.choice(VALUE_TYPES)
         self.call(template, kind)
         self.run_names.add(template)
 
@@ -124,10 +124,10 @@ class Mutator:
             "x": f"new:{self.new_keys % 5}",
             "m": random.choice(MEMBERS),
             "n": str(random.randrange(20)),
-            "i": self._id(f"{kind}:{random.randrange(4)}".encode()),
+            "i": self._random_stream_id(f"{kind}:{random.randrange(4)}".encode()),
         }
         words = [word.format_map(placeholders).encode() for word in template.split()]
-        words = [PAYLOAD if word == b"payload" else word for word in words]
+        words = [RESTORE_PAYLOAD if word == b"payload" else word for word in words]
         handler = HANDLERS[words[0]]
         if b"|" in words[0]:
             words[:1] = words[0].split(b"|")
@@ -139,7 +139,7 @@ class Mutator:
         self.caller.now_ms += 1
         self.caller.engine.ready.clear()
 
-    def _id(self, key: bytes) -> str:
+    def _random_stream_id(self, key: bytes) -> str:
         stream = self.caller.db.values.get(key)
         known = fake.ids(stream) if type(stream) is fake.Stream else []
         milliseconds, number = self.random.choice(known) if known else (1, 1)
@@ -174,7 +174,7 @@ def describe(engine: Engine) -> dict[tuple[int, bytes], object]:
         for key, value in database.values.items():
             kind = type(value)
             if kind is fake.Stream:
-                parts = _stream(value)
+                parts = _describe_stream(value)
             elif kind is SortedSetValue:
                 parts = list(value.order)
             elif kind is SetValue:
@@ -185,13 +185,17 @@ def describe(engine: Engine) -> dict[tuple[int, bytes], object]:
     return found
 
 
-def _stream(stream: fake.Stream) -> object:
+def _describe_stream(stream: fake.Stream) -> object:
     counters = fake.last_id(stream), fake.max_deleted_id(stream), fake.entries_added(stream)
     groups = sorted(fake.groups(stream).items())
-    return fake.entries(stream), counters, [(name, *_group(group)) for name, group in groups]
+    return (
+        fake.entries(stream),
+        counters,
+        [(name, *_describe_group(group)) for name, group in groups],
+    )
 
 
-def _group(group: Group) -> tuple[object, ...]:
+def _describe_group(group: Group) -> tuple[object, ...]:
     consumers = sorted(group.consumers.items())
     return (
         tuple(group.last_id),
@@ -210,7 +214,7 @@ def test_saved_file_has_the_data_from_the_start_of_the_save(seed):
     engine = mutator.caller.engine
     before, digest = describe(engine), dataset_digest(engine)
     image = RdbImage(engine, {})
-    pieces = image._pieces()  # smaller than chunks, so that more happens in between
+    pieces = image._iter_chunks()  # smaller than chunks, so that more happens in between
     written = []
     for piece in pieces:
         written.append(piece)
@@ -223,7 +227,7 @@ def test_saved_file_has_the_data_from_the_start_of_the_save(seed):
 
 
 def test_every_command_that_writes_is_among_the_random_ones():
-    known = {template.split()[0] for family in FAMILIES.values() for template in family}
+    known = {template.split()[0] for family in COMMAND_TEMPLATES.values() for template in family}
     writing = {
         fact.name.decode()
         for fact in COMMANDS.values()
@@ -231,7 +235,7 @@ def test_every_command_that_writes_is_among_the_random_ones():
         and HANDLERS.get(fact.name, len).__module__.startswith("redislab.engine")
     }
     assert {"set", "xgroup|create"} <= writing
-    assert writing - known - set(RARE) == set()
+    assert writing - known - set(FLUSH_COMMANDS) == set()
 
 
 def test_all_the_random_commands_run():
@@ -241,10 +245,12 @@ def test_all_the_random_commands_run():
         for _ in range(3000):
             mutator.run()
         ran |= mutator.run_names
-    assert ran == {template for family in FAMILIES.values() for template in family} | set(RARE)
+    assert ran == {template for family in COMMAND_TEMPLATES.values() for template in family} | set(
+        FLUSH_COMMANDS
+    )
 
 
-def snapshots(engine: Engine) -> Iterator[object]:
+def active_snapshots(engine: Engine) -> Iterator[object]:
     return (database.snapshots for database in engine.databases)
 
 
@@ -262,7 +268,7 @@ def test_snapshot_is_released_when_finished_closed_or_dropped():
     for part in (RdbImage(caller.engine, {}), iter(RdbImage(caller.engine, {}))):
         assert caller.db.snapshots is not None
         del part
-    assert not any(snapshots(caller.engine))
+    assert not any(active_snapshots(caller.engine))
 
 
 def test_concurrent_snapshots_keep_their_own_values():

@@ -18,15 +18,15 @@ from redislab.worlds.base import WorldError
 
 needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
 REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
-MODES = {mode.name: mode for mode in persistence_modes()}
+PERSISTENCE_MODES = {mode.name: mode for mode in persistence_modes()}
 
 
 @pytest.mark.turns(3)
-@pytest.mark.parametrize("name", MODES)
+@pytest.mark.parametrize("name", PERSISTENCE_MODES)
 @pytest.mark.parametrize("fault", ["kill -9", "power failure"])
 def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
     for seed, moment in enumerate(random_moments(3, 4, 2.0, 30.0)):
-        result = measure_crash_loss(MODES[name], fault, moment, seed=seed)
+        result = measure_crash_loss(PERSISTENCE_MODES[name], fault, moment, seed=seed)
         assert result.within_guarantee, result
         assert result.lost == max(0, result.acknowledged - result.recovered)
         assert result.acknowledged == pytest.approx(20 * moment, abs=2)
@@ -34,7 +34,9 @@ def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
 
 def test_each_persistence_mode_loses_the_expected_writes():
     def lost(name, fault):
-        return measure_crash_loss(MODES[name], fault, 17.3, seed=1, unsynced_fraction=0.0).lost
+        return measure_crash_loss(
+            PERSISTENCE_MODES[name], fault, 17.3, seed=1, unsynced_fraction=0.0
+        ).lost
 
     assert lost("nothing", "kill -9") > 300
     assert 100 < lost("RDB", "kill -9") < 200
@@ -48,13 +50,13 @@ def test_each_persistence_mode_loses_the_expected_writes():
 @pytest.mark.parametrize("world", REAL_WORLDS)
 @pytest.mark.parametrize("name", ["nothing", "AOF, no", "AOF, everysec", "AOF, always"])
 def test_killed_process_keeps_the_writes_in_its_aof(world, name):
-    result = measure_crash_loss(MODES[name], "kill -9", 0.4, world=world, rate=200)
+    result = measure_crash_loss(PERSISTENCE_MODES[name], "kill -9", 0.4, world=world, rate=200)
     assert result.acknowledged > 20
     assert result.lost == (result.acknowledged if name == "nothing" else 0)
 
 
 def test_slow_disk_makes_a_kill_lose_postponed_writes():
-    mode = MODES["AOF, everysec"]
+    mode = PERSISTENCE_MODES["AOF, everysec"]
     results = [
         measure_crash_loss(mode, "kill -9", moment, seed=seed, rate=10, sync_seconds=1.5)
         for seed, moment in enumerate((5.3, 6.1, 6.8))
@@ -65,7 +67,7 @@ def test_slow_disk_makes_a_kill_lose_postponed_writes():
 
 def test_power_failure_requires_sim():
     with pytest.raises(WorldError):
-        measure_crash_loss(MODES["nothing"], "power failure", 0.1, world="live")
+        measure_crash_loss(PERSISTENCE_MODES["nothing"], "power failure", 0.1, world="live")
 
 
 @pytest.mark.parametrize("world", ["sim", *REAL_WORLDS])
@@ -93,7 +95,7 @@ def test_the_counter_is_read_from_files_as_a_server_would(world):
 
 def test_durability_view_shows_the_offsets_and_the_recovered_writes():
     view = DurabilityView(
-        MODES["AOF, everysec"], "power failure", 5.9, rate=40, unsynced_fraction=0.0
+        PERSISTENCE_MODES["AOF, everysec"], "power failure", 5.9, rate=40, unsynced_fraction=0.0
     )
     states = [frame.state for frame in view.recording.frames]
     running = [state for state in states if not state["over"]]
@@ -110,7 +112,10 @@ def test_durability_view_shows_the_offsets_and_the_recovered_writes():
 def test_offsets_are_sampled_four_times_per_second():
     samples: list[DurabilityOffsets] = []
     measure_crash_loss(
-        MODES["nothing"], "kill -9", 2.0, on_sample=lambda _, offsets: samples.append(offsets)
+        PERSISTENCE_MODES["nothing"],
+        "kill -9",
+        2.0,
+        on_sample=lambda _, offsets: samples.append(offsets),
     )
     assert len(samples) == pytest.approx(10, abs=1)
     assert samples[-1] == DurabilityOffsets(0, 0, 0)

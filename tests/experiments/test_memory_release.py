@@ -12,7 +12,7 @@ def test_resident_memory_drops_only_after_all_keys_are_deleted():
         pytest.skip("redis-server is not installed (apt install redis-server)")
     for empty, full, thinned, flushed in (
         memory_release.measure_memory_release(keys=50_000),
-        memory_release.RECORDED,
+        memory_release.RECORDED_STEPS,
     ):
         data = full.resident_mb - empty.resident_mb
         assert thinned.used_mb < full.used_mb / 2
@@ -22,4 +22,4 @@ def test_resident_memory_drops_only_after_all_keys_are_deleted():
 
 def test_saved_results_are_returned_without_a_real_server(monkeypatch):
     monkeypatch.setattr(memory_release, "server_here", lambda: None)
-    assert memory_release.measure_memory_release() == memory_release.RECORDED
+    assert memory_release.measure_memory_release() == memory_release.RECORDED_STEPS

@@ -3,8 +3,8 @@
 import pytest
 
 from redislab.experiments.slot_migration import (
-    ATOMIC,
-    SLOT_BY_SLOT,
+    ATOMIC_METHOD,
+    SLOT_BY_SLOT_METHOD,
     MigrationComparison,
     measure,
     supports_atomic_migration,
@@ -17,7 +17,7 @@ SAVED_RESULTS = "notebooks/04-cluster/two-ways-to-move.json"
 
 def test_saved_results_round_trip_and_describe_their_method(tmp_path):
     comparison = MigrationComparison.read(SAVED_RESULTS)
-    assert [move.way for move in comparison.moves] == [SLOT_BY_SLOT, ATOMIC]
+    assert [move.way for move in comparison.moves] == [SLOT_BY_SLOT_METHOD, ATOMIC_METHOD]
     for word in (comparison.server, comparison.date, comparison.machine, "1,000 slots"):
         assert word in comparison.method
     again = tmp_path / "again.json"

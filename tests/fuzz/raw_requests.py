@@ -23,7 +23,7 @@ def request(*words: bytes) -> bytes:
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
 
 
-REQUESTS = (
+SAMPLE_REQUESTS = (
     request(b"PING"),
     request(b"ECHO", b"hi"),
     request(b"ECHO", b""),
@@ -85,7 +85,7 @@ JUNK_FRAGMENTS = (
 
 def corrupted_requests(random: Random) -> bytes:
     """Return several concatenated requests with up to three corruptions."""
-    data = b"".join(random.choice(REQUESTS) for _ in range(random.randint(1, 12)))
+    data = b"".join(random.choice(SAMPLE_REQUESTS) for _ in range(random.randint(1, 12)))
     for _ in range(random.choice([0, 0, 1, 1, 2, 3])):
         at = random.randrange(len(data) + 1)
         lost = random.choice([0, 0, 1, 1, 2, 4])

@@ -21,15 +21,15 @@ from tests.fuzz.raw_requests import request
 from tests.servers import HOST, Address, Wire, free_port, our_server
 from tests.waiting import until
 
-PINGS = 200_000
-CONNECTIONS = 10_000
+PING_COUNT = 200_000
+CONNECTION_COUNT = 10_000
 BATCH_SIZE = 100
 LEAKED_MB_MAX = 20
 TIMEOUT_S = 60.0
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -71,8 +71,10 @@ def sending(connection: socket.socket, data: bytes) -> Iterator[None]:
 @pytest.mark.parametrize(
     ("head", "piece", "times", "answer"),
     [
-        pytest.param(b"", request(b"PING"), PINGS, b"+PONG\r\n" * PINGS, id="a long pipeline"),
-        pytest.param(b"", b"PING\r\n", PINGS, b"+PONG\r\n" * PINGS, id="inline commands"),
+        pytest.param(
+            b"", request(b"PING"), PING_COUNT, b"+PONG\r\n" * PING_COUNT, id="a long pipeline"
+        ),
+        pytest.param(b"", b"PING\r\n", PING_COUNT, b"+PONG\r\n" * PING_COUNT, id="inline commands"),
         pytest.param(
             b"*1000001\r\n$3\r\nDEL\r\n",
             b"$1\r\nk\r\n",
@@ -83,10 +85,10 @@ def sending(connection: socket.socket, data: bytes) -> Iterator[None]:
     ],
 )
 def test_flooding_client_does_not_starve_others(
-    head: bytes, piece: bytes, times: int, answer: bytes, ours: Address
+    head: bytes, piece: bytes, times: int, answer: bytes, our_redis: Address
 ) -> None:
     flood = head + piece * times
-    with connect(ours) as busy, Wire(ours) as other, sending(busy, flood):
+    with connect(our_redis) as busy, Wire(our_redis) as other, sending(busy, flood):
         served = 0
         busy.settimeout(0.001)
         received = 0
@@ -98,10 +100,10 @@ def test_flooding_client_does_not_starve_others(
         assert served > 10, "other clients were blocked during the flood"
 
 
-def test_byte_by_byte_requests_do_not_block_others(ours: Address) -> None:
+def test_byte_by_byte_requests_do_not_block_others(our_redis: Address) -> None:
     data = request(b"ECHO", b"x" * 40)
-    senders = [connect(ours) for _ in range(BATCH_SIZE)]
-    with Wire(ours) as other:
+    senders = [connect(our_redis) for _ in range(BATCH_SIZE)]
+    with Wire(our_redis) as other:
         for at in range(len(data)):
             for sender in senders:
                 sender.sendall(data[at : at + 1])
@@ -113,19 +115,19 @@ def test_byte_by_byte_requests_do_not_block_others(ours: Address) -> None:
 
 @pytest.mark.turns(4)
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-def test_ten_thousand_connections_leak_no_descriptors_or_memory(ours: Address) -> None:
-    with Wire(ours) as other:
+def test_ten_thousand_connections_leak_no_descriptors_or_memory(our_redis: Address) -> None:
+    with Wire(our_redis) as other:
         other.call(b"PING")
-        files, memory = open_descriptors(ours), resident_mb(ours)
-        for start in range(0, CONNECTIONS, BATCH_SIZE):
-            opened = [connect(ours) for _ in range(BATCH_SIZE)]
+        files, memory = open_descriptors(our_redis), resident_mb(our_redis)
+        for start in range(0, CONNECTION_COUNT, BATCH_SIZE):
+            opened = [connect(our_redis) for _ in range(BATCH_SIZE)]
             for number, connection in enumerate(opened, start):
                 _leave_in_odd_state(connection, number)
                 connection.close()
             assert other.call(b"PING").text == b"PONG"
         wait_for(lambda: len((other.call(b"CLIENT", b"LIST").text or b"").splitlines()) == 1)
-        assert open_descriptors(ours) == files
-        assert resident_mb(ours) < memory + LEAKED_MB_MAX
+        assert open_descriptors(our_redis) == files
+        assert resident_mb(our_redis) < memory + LEAKED_MB_MAX
         assert other.call(b"PUBSUB", b"NUMPAT").text == b"0"
 
 

@@ -12,35 +12,37 @@ import pytest
 from tests.fuzz.raw_requests import chunks, corrupted_requests, raw_reply, request
 from tests.servers import Address, Wire, our_server, real_server
 
-SEEDS = 600
-PARTS = 6
+SEED_COUNT = 600
+BATCH_COUNT = 6
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(BATCH_COUNT))
 def test_random_bytes_get_the_same_reply_as_from_redis(
-    part: int, real: Address, ours: Address
+    part: int, real_redis: Address, our_redis: Address
 ) -> None:
-    with Wire(ours) as witness:
-        for seed in range(part, SEEDS, PARTS):
+    with Wire(our_redis) as witness:
+        for seed in range(part, SEED_COUNT, BATCH_COUNT):
             random = Random(seed)
             data = corrupted_requests(random)
             sent = chunks(random, data)
-            for address in (real, ours):
+            for address in (real_redis, our_redis):
                 raw_reply(address, [request(b"FLUSHALL")])
-            assert raw_reply(ours, sent) == raw_reply(real, sent), f"seed {seed}: {data!r}"
+            assert raw_reply(our_redis, sent) == raw_reply(real_redis, sent), (
+                f"seed {seed}: {data!r}"
+            )
             assert witness.call(b"ECHO", b"%d" % seed).text == b"%d" % seed
 
 
@@ -71,22 +73,29 @@ def test_client_that_half_closes_during_a_stall_is_answered_afterward() -> None:
     assert replies[0][0] == b"+PONG\r\n"
 
 
-LINE_MAX = 64 * 1024
+INLINE_BYTES_MAX = 64 * 1024
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("end", [b"\r\n", b"\n", b""], ids=["crlf", "lf", "open"])
 @pytest.mark.parametrize(
-    "length", [LINE_MAX - 2, LINE_MAX - 1, LINE_MAX, LINE_MAX + 1, LINE_MAX + 2]
+    "length",
+    [
+        INLINE_BYTES_MAX - 2,
+        INLINE_BYTES_MAX - 1,
+        INLINE_BYTES_MAX,
+        INLINE_BYTES_MAX + 1,
+        INLINE_BYTES_MAX + 2,
+    ],
 )
 @pytest.mark.parametrize("start", [b"", b"*", b"*1\r\n$"], ids=["inline", "count", "bulk"])
 def test_lines_at_the_length_limit_match_redis(
-    start: bytes, length: int, end: bytes, real: Address, ours: Address
+    start: bytes, length: int, end: bytes, real_redis: Address, our_redis: Address
 ) -> None:
     data = start + b"1" * length + end
-    pieces = [data[:100], data[100:LINE_MAX], data[LINE_MAX:]]
-    assert raw_reply(ours, pieces) == raw_reply(real, pieces)
-    assert raw_reply(ours, [data]) == raw_reply(real, [data])
+    pieces = [data[:100], data[100:INLINE_BYTES_MAX], data[INLINE_BYTES_MAX:]]
+    assert raw_reply(our_redis, pieces) == raw_reply(real_redis, pieces)
+    assert raw_reply(our_redis, [data]) == raw_reply(real_redis, [data])
 
 
 @pytest.mark.turns(2)

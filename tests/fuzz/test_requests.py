@@ -10,7 +10,7 @@ from redislab.wire import requests
 from redislab.wire.requests import ProtocolError, RequestParser
 from tests.fuzz.raw_requests import chunks, corrupted_requests
 
-SEEDS_PER_PART = 2000
+SEEDS_PER_BATCH = 2000
 
 
 def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]], str | None]:
@@ -28,7 +28,7 @@ def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]],
 @pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
 @pytest.mark.parametrize("part", range(5))
 def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    for seed in range(part * SEEDS_PER_PART, (part + 1) * SEEDS_PER_PART):
+    for seed in range(part * SEEDS_PER_BATCH, (part + 1) * SEEDS_PER_BATCH):
         random = Random(seed)
         sent = chunks(random, corrupted_requests(random))
         with_hiredis = parsed(RequestParser(), sent)
@@ -39,7 +39,7 @@ def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyP
 
 
 def test_chunk_boundaries_do_not_affect_parsing() -> None:
-    for seed in range(SEEDS_PER_PART):
+    for seed in range(SEEDS_PER_BATCH):
         random = Random(seed)
         data = corrupted_requests(random)
         whole = parsed(RequestParser(), [data])

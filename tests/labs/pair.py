@@ -18,8 +18,8 @@ def real_param(kind):
     return pytest.param(kind, marks=[pytest.mark.redis, needs_redis])
 
 
-ALL_REAL = [real_param("redis"), real_param("redis-shared")]
-KINDS = ["sim", "live", real_param("mixed"), real_param("mixed-shared"), *ALL_REAL]
+REAL_REDIS_KINDS = [real_param("redis"), real_param("redis-shared")]
+KINDS = ["sim", "live", real_param("mixed"), real_param("mixed-shared"), *REAL_REDIS_KINDS]
 """The lab kinds. sim, live: redislab nodes; redis: real servers; mixed: one of each.
 
 With "-shared", all nodes share one address, as on a machine that has only 127.0.0.1.

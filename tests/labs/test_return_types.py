@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from redislab.labs.scenarios.kinds import KINDS
+from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME
 from redislab.views.lab_views import VIEWS
 
 ROOT = Path(__file__).parents[2]
@@ -30,7 +30,7 @@ def expected_types() -> dict[str, str]:
             "Snapshot | ReplicationSnapshot | SentinelSnapshot | ClusterSnapshot"
         ),
     }
-    for name in (kind.lab for kind in KINDS.values()):
+    for name in (kind.lab for kind in LAB_KIND_BY_NAME.values()):
         snapshot = SNAPSHOTS.get(name, name.replace("Lab", "Snapshot"))
         types[f"{name}().wait_until(lambda now: now.time, 1)"] = snapshot
         types[f"{name}().view()"] = " | ".join(view for _, view in VIEWS[name].values())

@@ -17,13 +17,15 @@ from typing import Any
 import nbformat
 import yaml
 
-FOLDER = Path(__file__).parent / "answers"
-_RECORDING = re.compile(r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL)
+ANSWERS_FOLDER = Path(__file__).parent / "answers"
+_EMBEDDED_RECORDING = re.compile(
+    r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL
+)
 
 
 def expected_answers(name: str) -> dict[str, str | float] | None:
     """Return a lesson's expected answers by prediction, or None if it has no answers file."""
-    path = FOLDER / f"{Path(name).name}.yml"
+    path = ANSWERS_FOLDER / f"{Path(name).name}.yml"
     return yaml.safe_load(path.read_text(encoding="utf-8")) if path.exists() else None
 
 
@@ -41,13 +43,13 @@ def check_results(executed: Path) -> dict[str, Mapping[str, Any]]:
     The relevant keys are `answer`, and `agrees`: whether the run matched the rule's answer.
     """
     notebook = nbformat.read(executed, as_version=4)
-    return {name: _verdict(cell) for name, cell in checks(notebook)}
+    return {name: _check_result_of(cell) for name, cell in checks(notebook)}
 
 
-def _verdict(cell: Any) -> Mapping[str, Any]:
+def _check_result_of(cell: Any) -> Mapping[str, Any]:
     for output in cell.outputs:
         page = "".join(output.get("data", {}).get("text/html", ""))
-        for found in _RECORDING.findall(page):
+        for found in _EMBEDDED_RECORDING.findall(page):
             recording = json.loads(found)
             if recording["kind"] == "check":
                 return recording["meta"]

@@ -14,7 +14,7 @@ from tests.conventions.tree import ROOT
 from tests.notebooks.answers import check_results, checks, expected_answers
 
 LESSONS = lessons(ROOT)
-RUNS = [
+LESSON_WORLD_PARAMS = [
     pytest.param(
         *(lesson, world),
         id=f"{lesson.name}-{world}",
@@ -28,7 +28,7 @@ RUNS = [
 @pytest.mark.notebook
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize(("lesson", "world"), RUNS)
+@pytest.mark.parametrize(("lesson", "world"), LESSON_WORLD_PARAMS)
 def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     assert execute(ROOT, lesson, world, brief=True).error is None
     answers = expected_answers(lesson.name)

@@ -17,7 +17,7 @@ from redis.retry import Retry
 from redislab import SingleLab
 from redislab.worlds.base import WorldError
 
-LOG = "log"
+LIST_KEY = "log"
 
 
 class CrashLab:
@@ -48,11 +48,11 @@ class CrashLab:
         self.sent |= dict.fromkeys(items)
         try:
             if len(items) == 1:
-                lengths = [self.client.rpush(LOG, items[0])]
+                lengths = [self.client.rpush(LIST_KEY, items[0])]
             else:
                 pipe = self.client.pipeline(transaction=True)
                 for item in items:
-                    pipe.rpush(LOG, item)
+                    pipe.rpush(LIST_KEY, item)
                 lengths = pipe.execute()
         except redis.RedisError:
             return False
@@ -69,7 +69,7 @@ class CrashLab:
         except WorldError:
             return None
         self.client = self._client()
-        items: list[str] = self.client.lrange(LOG, 0, -1)
+        items: list[str] = self.client.lrange(LIST_KEY, 0, -1)
         return items
 
     def start_on(self, files: Mapping[str, bytes]) -> list[str] | None:

@@ -6,7 +6,7 @@ import re
 
 from tests.servers import Wire
 
-LIBRARY = (
+LUA_LIBRARY = (
     "#!lua name=mylib\nredis.register_function('answer', function(keys, args) return 42 end)\n"
 )
 
@@ -71,15 +71,17 @@ def fill(wire: Wire) -> None:
     call("SADD", "popped", "a")
     call("SPOP", "popped")
     call("EXEC")
-    call("FUNCTION", "LOAD", LIBRARY)
+    call("FUNCTION", "LOAD", LUA_LIBRARY)
     call("RENAME", "text", "renamed")
     call("COPY", "hash", "copied")
     call("MOVE", "number", 9)
     call("SORT", "intset", "STORE", "sorted")
 
 
-_IDLE = re.compile(r"b'carol', items=None\), Reply\(kind=':', text=b'\d+'")
-_RADIX = re.compile(r"b'radix-tree-(?:keys|nodes)', items=None\), Reply\(kind=':', text=b'\d+'")
+_IDLE_TIME_PATTERN = re.compile(r"b'carol', items=None\), Reply\(kind=':', text=b'\d+'")
+_RADIX_TREE_STATS_PATTERN = re.compile(
+    r"b'radix-tree-(?:keys|nodes)', items=None\), Reply\(kind=':', text=b'\d+'"
+)
 
 
 def describe_dataset(wire: Wire) -> list[str]:
@@ -90,7 +92,9 @@ def describe_dataset(wire: Wire) -> list[str]:
 
     def call(*words: object) -> str:
         encoded = [w if isinstance(w, bytes) else str(w).encode() for w in words]
-        return _RADIX.sub("", _IDLE.sub("", repr(wire.call(*encoded))))
+        return _RADIX_TREE_STATS_PATTERN.sub(
+            "", _IDLE_TIME_PATTERN.sub("", repr(wire.call(*encoded)))
+        )
 
     keys = ("number", "list", "intset", "set", "hash", "longhash", "zset", "longzset", "stream")
     return [

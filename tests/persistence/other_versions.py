@@ -17,28 +17,28 @@ from typing import Any
 from redislab.wire.replies import Reply
 from tests.servers import Wire, free_port, started
 
-FILES = Path(__file__).parent / "files"
-LIBRARY = "#!lua name=mine\nredis.register_function('answer', function() return 42 end)\n"
-AT_MS = 4_102_444_800_000  # the year 2100
-LONG = "compressible " * 50
-FEW = [f"m{n}" for n in range(5)]
-MANY = [f"m{n}" for n in range(140)]  # too many for a listpack
-NUMBERS = list(range(40))
+RDB_FOLDER = Path(__file__).parent / "files"
+LUA_LIBRARY = "#!lua name=mine\nredis.register_function('answer', function() return 42 end)\n"
+EXPIRE_AT_MS = 4_102_444_800_000  # the year 2100
+LONG_VALUE = "compressible " * 50
+FEW_MEMBERS = [f"m{n}" for n in range(5)]
+MANY_MEMBERS = [f"m{n}" for n in range(140)]  # too many for a listpack
+INTEGER_MEMBERS = list(range(40))
 
-FUNCTIONS = (("FUNCTION", "LOAD", LIBRARY),)  # from 7.0 on
-WRITES: tuple[tuple[object, ...], ...] = (
+FUNCTION_COMMANDS = (("FUNCTION", "LOAD", LUA_LIBRARY),)  # from 7.0 on
+WRITE_COMMANDS: tuple[tuple[object, ...], ...] = (
     ("SET", "text", "hello"),
     ("SET", "number", -70000),
-    ("SET", "long", LONG),
-    ("SET", "expires", "x", "PXAT", AT_MS),
-    ("RPUSH", "list", *NUMBERS, *FEW, LONG),
-    ("RPUSH", "long list", *MANY),
-    ("SADD", "numbers", *NUMBERS),
-    ("SADD", "words", *FEW, 7),
-    ("PEXPIREAT", "words", AT_MS),
-    ("SADD", "many words", *MANY),
+    ("SET", "long", LONG_VALUE),
+    ("SET", "expires", "x", "PXAT", EXPIRE_AT_MS),
+    ("RPUSH", "list", *INTEGER_MEMBERS, *FEW_MEMBERS, LONG_VALUE),
+    ("RPUSH", "long list", *MANY_MEMBERS),
+    ("SADD", "numbers", *INTEGER_MEMBERS),
+    ("SADD", "words", *FEW_MEMBERS, 7),
+    ("PEXPIREAT", "words", EXPIRE_AT_MS),
+    ("SADD", "many words", *MANY_MEMBERS),
     ("HSET", "hash", "field", "value", "number", 17, "empty", ""),
-    ("HSET", "long hash", *MANY, "long", LONG),
+    ("HSET", "long hash", *MANY_MEMBERS, "long", LONG_VALUE),
     ("ZADD", "scores", 1, "one", 2.5, "two", "-inf", "low", "inf", "high"),
     ("ZADD", "many scores", *(word for n in range(140) for word in (n / 4, f"m{n}"))),
     ("PFADD", "counted", *range(1000)),
@@ -54,22 +54,22 @@ WRITES: tuple[tuple[object, ...], ...] = (
     ("SET", "text", "in another database"),
     ("SELECT", 0),
 )
-TOP_ITEM = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
-READS: tuple[tuple[tuple[object, ...], Any], ...] = (
+XADD_ID_ERROR = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
+EXPECTED_READS: tuple[tuple[tuple[object, ...], Any], ...] = (
     (("DBSIZE",), 15),
     (("GET", "text"), b"hello"),
     (("GET", "number"), b"-70000"),
-    (("GET", "long"), LONG.encode()),
+    (("GET", "long"), LONG_VALUE.encode()),
     (("GET", "expires"), b"x"),
-    (("PEXPIRETIME", "expires"), AT_MS),
-    (("PEXPIRETIME", "words"), AT_MS),
+    (("PEXPIRETIME", "expires"), EXPIRE_AT_MS),
+    (("PEXPIRETIME", "words"), EXPIRE_AT_MS),
     (("PEXPIRETIME", "text"), -1),
-    (("LRANGE", "list", 0, 39), [b"%d" % n for n in NUMBERS]),
-    (("LRANGE", "list", 40, -1), [*map(str.encode, FEW), LONG.encode()]),
-    (("LRANGE", "long list", 0, -1), [*map(str.encode, MANY)]),
-    (("SORT_RO", "numbers"), [b"%d" % n for n in NUMBERS]),
-    (("SORT_RO", "words", "ALPHA"), [b"7", *map(str.encode, FEW)]),
-    (("SORT_RO", "many words", "ALPHA"), sorted(map(str.encode, MANY))),
+    (("LRANGE", "list", 0, 39), [b"%d" % n for n in INTEGER_MEMBERS]),
+    (("LRANGE", "list", 40, -1), [*map(str.encode, FEW_MEMBERS), LONG_VALUE.encode()]),
+    (("LRANGE", "long list", 0, -1), [*map(str.encode, MANY_MEMBERS)]),
+    (("SORT_RO", "numbers"), [b"%d" % n for n in INTEGER_MEMBERS]),
+    (("SORT_RO", "words", "ALPHA"), [b"7", *map(str.encode, FEW_MEMBERS)]),
+    (("SORT_RO", "many words", "ALPHA"), sorted(map(str.encode, MANY_MEMBERS))),
     (("OBJECT", "ENCODING", "numbers"), b"intset"),
     (("OBJECT", "ENCODING", "words"), b"hashtable"),
     (("HMGET", "hash", "field", "number", "empty", "none"), [b"value", b"17", b"", None]),
@@ -83,7 +83,7 @@ READS: tuple[tuple[tuple[object, ...], Any], ...] = (
     (("XLEN", "stream"), 118),
     (("XRANGE", "stream", 7, 8), [[b"8-1", [b"field", b"value 8"]]]),
     (("XPENDING", "stream", "group"), [5, b"2-1", b"6-1", [[b"alice", b"3"], [b"bob", b"2"]]]),
-    (("XADD", "stream", "120-1", "a", "b"), TOP_ITEM),
+    (("XADD", "stream", "120-1", "a", "b"), XADD_ID_ERROR),
     (("SELECT", 3), b"OK"),
     (("GET", "text"), b"in another database"),
     (("SELECT", 0), b"OK"),
@@ -106,7 +106,7 @@ def call(wire: Wire, words: tuple[object, ...]) -> Any:
 
 def fill(wire: Wire, *, functions: bool = True) -> None:
     """Write the data."""
-    for words in (*(FUNCTIONS if functions else ()), *WRITES):
+    for words in (*(FUNCTION_COMMANDS if functions else ()), *WRITE_COMMANDS):
         reply = call(wire, words)
         assert not isinstance(reply, str), (words, reply)
 

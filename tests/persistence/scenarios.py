@@ -15,9 +15,9 @@ from tests.waiting import until
 
 Scenario = Callable[[Server], Iterator[object]]
 
-_NUMBER = re.compile(r"\d+(?:\.\d+)?")
+_NUMBER_PATTERN = re.compile(r"\d+(?:\.\d+)?")
 # Log lines that are not compared: those about the child process and the host machine.
-_REDIS_ONLY = (
+_REDIS_ONLY_LOG_LINES = (
     "Fork CoW",
     "in child, exiting now",
     "WARNING Memory overcommit",
@@ -57,16 +57,16 @@ def log_lines(instance: Server) -> list[str]:
     for line in instance.lines():
         if line and not line.startswith((" ", "_", ".", "`")) and "=" * 4 not in line[:8]:
             text = line.replace(str(instance.folder), "<dir>")
-            if not any(words in text for words in _REDIS_ONLY):
-                lines.append(_NUMBER.sub("N", text))
+            if not any(words in text for words in _REDIS_ONLY_LOG_LINES):
+                lines.append(_NUMBER_PATTERN.sub("N", text))
     return lines
 
 
-def wait(condition: Callable[[], bool], timeout_s: float = 20.0) -> None:
+def wait_until(condition: Callable[[], bool], timeout_s: float = 20.0) -> None:
     until(condition, seconds=timeout_s)
 
 
 def tree(folder: Path) -> list[str]:
     """The names of all files below a folder, without process ids."""
     names = (path.relative_to(folder).as_posix() for path in folder.rglob("*") if path.is_file())
-    return sorted(_NUMBER.sub("N", name) if "temp-" in name else name for name in names)
+    return sorted(_NUMBER_PATTERN.sub("N", name) if "temp-" in name else name for name in names)

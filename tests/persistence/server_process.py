@@ -23,15 +23,15 @@ from redislab.wire.replies import Reply
 from tests.servers import HOST, Wire, free_port
 from tests.waiting import TIMEOUT_SCALE, until
 
-Kind = Literal["ours", "real"]
-KINDS: tuple[Kind, ...] = ("ours", "real")
+ServerKind = Literal["ours", "real"]
+SERVER_KINDS: tuple[ServerKind, ...] = ("ours", "real")
 START_TIMEOUT_S = 60.0  # on a busy machine
 # A killed Redis child writes its last log line in pieces, which its parent's lines may interleave
 # with.
 _SIGNAL_HANDLER_FRAGMENT = re.compile(
     r"^\d+:signal-handler \((?:\d+\) )?(?=\d+:[A-Z] )", re.MULTILINE
 )
-_LINE = re.compile(r"^\d+:([A-Z]) \d+ \w+ \d+ \d\d:\d\d:\d\d\.\d{3} ([.\-*#]) (.*)$")
+_LOG_LINE_PATTERN = re.compile(r"^\d+:([A-Z]) \d+ \w+ \d+ \d\d:\d\d:\d\d\.\d{3} ([.\-*#]) (.*)$")
 
 
 def program(name: str) -> str:
@@ -58,7 +58,7 @@ class Server:
         options: Command-line options besides the port and the directory.
     """
 
-    kind: Kind
+    kind: ServerKind
     folder: Path
     options: list[str] = field(default_factory=list)
     port: int = 0
@@ -86,7 +86,7 @@ class Server:
         process = self.launch()
         deadline = time.monotonic() + START_TIMEOUT_S * TIMEOUT_SCALE
         while time.monotonic() < deadline and process.poll() is None:
-            with contextlib.suppress(OSError, ConnectionError), self.wire() as wire:
+            with contextlib.suppress(OSError, ConnectionError), self.connect() as wire:
                 if wire.call(b"PING").text == b"PONG":
                     return self
             time.sleep(0.02)
@@ -115,12 +115,12 @@ class Server:
             self.process.kill()
             self.process.wait()
 
-    def wire(self, timeout_s: float = 20.0) -> Wire:
+    def connect(self, timeout_s: float = 20.0) -> Wire:
         return Wire(Address(self.port), timeout_s=timeout_s)  # type: ignore[arg-type]
 
     def call(self, *words: str | bytes) -> Reply:
         """Send one request on a new connection."""
-        with self.wire() as wire:
+        with self.connect() as wire:
             return wire.call(*(w if isinstance(w, bytes) else w.encode() for w in words))
 
     def text(self, *words: str | bytes) -> str:
@@ -143,7 +143,7 @@ class Server:
             timeout_s,
         )
 
-    def digest(self) -> str:
+    def debug_digest(self) -> str:
         return self.text("DEBUG", "DIGEST")
 
     def log(self) -> str:
@@ -153,13 +153,13 @@ class Server:
         """The log without times and process ids: role, level and message of each line."""
         found = []
         for line in _SIGNAL_HANDLER_FRAGMENT.sub("", self.log()).splitlines():
-            match = _LINE.match(line)
+            match = _LOG_LINE_PATTERN.match(line)
             found.append("{} {} {}".format(*match.groups()) if match else line)
         return found
 
 
 @contextlib.contextmanager
-def server(kind: Kind, folder: Path, *options: str) -> Iterator[Server]:
+def server(kind: ServerKind, folder: Path, *options: str) -> Iterator[Server]:
     """Yield a server that is not started yet, and kill it when the block ends."""
     folder.mkdir(parents=True, exist_ok=True)
     instance = Server(kind, folder, list(options))

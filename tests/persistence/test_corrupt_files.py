@@ -12,25 +12,25 @@ from redislab.wire.rdb import writer
 from redislab.wire.rdb.strings import string
 from redislab.wire.resp import request
 from tests.persistence.scenarios import log_lines
-from tests.persistence.server_process import Kind, server
+from tests.persistence.server_process import ServerKind, server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
-RDB = ("--save", "900 1")
-AOF = ("--save", "", "--appendonly", "yes")
-STRICT = (*AOF, "--aof-load-truncated", "no")
-DIRECTORY = "appendonlydir/appendonly.aof"
+RDB_OPTIONS = ("--save", "900 1")
+AOF_OPTIONS = ("--save", "", "--appendonly", "yes")
+STRICT_AOF_OPTIONS = (*AOF_OPTIONS, "--aof-load-truncated", "no")
+AOF_PATH_PREFIX = "appendonlydir/appendonly.aof"
 MANIFEST_LINE = b"file appendonly.aof.1.incr.aof seq 1 type i\n"
-SETS = b"".join(request((b"SET", b"key%d" % n, b"value")) for n in range(5))
+SET_COMMANDS = b"".join(request((b"SET", b"key%d" % n, b"value")) for n in range(5))
 
 
-def rdb(*keys: bytes) -> bytes:
+def build_rdb(*keys: bytes) -> bytes:
     pieces = [writer.header(), writer.database_head(0, len(keys), 0)]
     pieces += [writer.key_head(0, key, None, None, None) + string(b"value") for key in keys]
     return b"".join(writer.in_chunks(pieces))
 
 
-GOOD_RDB = rdb(b"one", b"two", b"three")
+GOOD_RDB = build_rdb(b"one", b"two", b"three")
 
 
 def increments(*contents: bytes) -> dict[str, bytes]:
@@ -39,50 +39,64 @@ def increments(*contents: bytes) -> dict[str, bytes]:
         b"file appendonly.aof.%d.incr.aof seq %d type i\n" % (n, n)
         for n in range(1, len(contents) + 1)
     )
-    files = {f"{DIRECTORY}.{n}.incr.aof": data for n, data in enumerate(contents, 1)}
-    return {f"{DIRECTORY}.manifest": b"".join(lines)} | files
+    files = {f"{AOF_PATH_PREFIX}.{n}.incr.aof": data for n, data in enumerate(contents, 1)}
+    return {f"{AOF_PATH_PREFIX}.manifest": b"".join(lines)} | files
 
 
-def with_base(base: bytes, increment: bytes = SETS, suffix: str = "rdb") -> dict[str, bytes]:
+def aof_with_base(
+    base: bytes, increment: bytes = SET_COMMANDS, suffix: str = "rdb"
+) -> dict[str, bytes]:
     line = f"file appendonly.aof.1.base.{suffix} seq 1 type b\n".encode()
-    files = {f"{DIRECTORY}.manifest": line + MANIFEST_LINE, f"{DIRECTORY}.1.incr.aof": increment}
-    return files | {f"{DIRECTORY}.1.base.{suffix}": base}
+    files = {
+        f"{AOF_PATH_PREFIX}.manifest": line + MANIFEST_LINE,
+        f"{AOF_PATH_PREFIX}.1.incr.aof": increment,
+    }
+    return files | {f"{AOF_PATH_PREFIX}.1.base.{suffix}": base}
 
 
-REFUSED: dict[str, tuple[dict[str, bytes], tuple[str, ...]]] = {
-    "no rdb at all": ({"dump.rdb": b"hello, world"}, RDB),
-    "an empty rdb": ({"dump.rdb": b""}, RDB),
-    "half a header": ({"dump.rdb": b"REDIS00"}, RDB),
-    "a later version": ({"dump.rdb": b"REDIS0099" + GOOD_RDB[9:]}, RDB),
-    "half an rdb": ({"dump.rdb": GOOD_RDB[:30]}, RDB),
-    "a wrong checksum": ({"dump.rdb": GOOD_RDB[:-8] + b"foobar00"}, RDB),
-    "an unknown type": ({"dump.rdb": GOOD_RDB.replace(b"\x00\x03two", b"\x77\x03two")}, RDB),
-    "a database too many": ({"dump.rdb": GOOD_RDB.replace(b"\xfe\x00", b"\xfe\x20")}, RDB),
-    "no commands": (increments(SETS + b"!!!" + SETS), AOF),
-    "a word without length": (increments(SETS + b"*1\r\nPING\r\n"), AOF),
-    "a length below zero": (increments(SETS + b"*0\r\n"), AOF),
-    "an unknown command": (increments(request((b"BLA", b"x"))), AOF),
-    "an unknown subcommand": (increments(request((b"CONFIG", b"bla", b"x"))), AOF),
-    "half a command": (increments(SETS[:-3]), STRICT),
-    "half a transaction": (increments(SETS + request((b"MULTI",)) + SETS), STRICT),
-    "half a command in the middle": (increments(SETS[:-3], SETS), AOF),
-    "half a transaction in the middle": (increments(SETS + request((b"MULTI",)), SETS), AOF),
-    "half a base": (with_base(GOOD_RDB[:30]), AOF),
-    "a base with a wrong checksum": (with_base(GOOD_RDB[:-8] + b"foobar00"), AOF),
-    "a base of a later version": (with_base(b"REDIS0099" + GOOD_RDB[9:]), AOF),
-    "half a base of commands": (with_base(SETS[:-3], suffix="aof"), AOF),
-    "no increment": ({f"{DIRECTORY}.manifest": MANIFEST_LINE}, AOF),
-    "no base": (dict(list(with_base(b"").items())[:2]), AOF),
+REJECTED_FILE_CASES: dict[str, tuple[dict[str, bytes], tuple[str, ...]]] = {
+    "no rdb at all": ({"dump.rdb": b"hello, world"}, RDB_OPTIONS),
+    "an empty rdb": ({"dump.rdb": b""}, RDB_OPTIONS),
+    "half a header": ({"dump.rdb": b"REDIS00"}, RDB_OPTIONS),
+    "a later version": ({"dump.rdb": b"REDIS0099" + GOOD_RDB[9:]}, RDB_OPTIONS),
+    "half an rdb": ({"dump.rdb": GOOD_RDB[:30]}, RDB_OPTIONS),
+    "a wrong checksum": ({"dump.rdb": GOOD_RDB[:-8] + b"foobar00"}, RDB_OPTIONS),
+    "an unknown type": (
+        {"dump.rdb": GOOD_RDB.replace(b"\x00\x03two", b"\x77\x03two")},
+        RDB_OPTIONS,
+    ),
+    "a database too many": ({"dump.rdb": GOOD_RDB.replace(b"\xfe\x00", b"\xfe\x20")}, RDB_OPTIONS),
+    "no commands": (increments(SET_COMMANDS + b"!!!" + SET_COMMANDS), AOF_OPTIONS),
+    "a word without length": (increments(SET_COMMANDS + b"*1\r\nPING\r\n"), AOF_OPTIONS),
+    "a length below zero": (increments(SET_COMMANDS + b"*0\r\n"), AOF_OPTIONS),
+    "an unknown command": (increments(request((b"BLA", b"x"))), AOF_OPTIONS),
+    "an unknown subcommand": (increments(request((b"CONFIG", b"bla", b"x"))), AOF_OPTIONS),
+    "half a command": (increments(SET_COMMANDS[:-3]), STRICT_AOF_OPTIONS),
+    "half a transaction": (
+        increments(SET_COMMANDS + request((b"MULTI",)) + SET_COMMANDS),
+        STRICT_AOF_OPTIONS,
+    ),
+    "half a command in the middle": (increments(SET_COMMANDS[:-3], SET_COMMANDS), AOF_OPTIONS),
+    "half a transaction in the middle": (
+        increments(SET_COMMANDS + request((b"MULTI",)), SET_COMMANDS),
+        AOF_OPTIONS,
+    ),
+    "half a base": (aof_with_base(GOOD_RDB[:30]), AOF_OPTIONS),
+    "a base with a wrong checksum": (aof_with_base(GOOD_RDB[:-8] + b"foobar00"), AOF_OPTIONS),
+    "a base of a later version": (aof_with_base(b"REDIS0099" + GOOD_RDB[9:]), AOF_OPTIONS),
+    "half a base of commands": (aof_with_base(SET_COMMANDS[:-3], suffix="aof"), AOF_OPTIONS),
+    "no increment": ({f"{AOF_PATH_PREFIX}.manifest": MANIFEST_LINE}, AOF_OPTIONS),
+    "no base": (dict(list(aof_with_base(b"").items())[:2]), AOF_OPTIONS),
 }
 # Redis truncates these files, and logs that, before noticing that others follow; redislab does not.
-TRUNCATED = {"half a command in the middle", "half a transaction in the middle"} | {
+TRUNCATED_CASES = {"half a command in the middle", "half a transaction in the middle"} | {
     "half a base of commands"
 }
 TRUNCATION_LOG = re.compile("Truncating the AOF|loaded anyway")
 
 
 def failed_start(
-    kind: Kind, folder: Path, files: dict[str, bytes], options: tuple[str, ...]
+    kind: ServerKind, folder: Path, files: dict[str, bytes], options: tuple[str, ...]
 ) -> tuple[int, list[str], dict[str, bytes]]:
     """Start a server on files it must reject; return its exit code, log and files."""
     with server(kind, folder, *options) as instance:
@@ -96,12 +110,12 @@ def failed_start(
 
 
 @pytest.mark.turns(3)
-@pytest.mark.parametrize("name", REFUSED)
+@pytest.mark.parametrize("name", REJECTED_FILE_CASES)
 def test_corrupt_files_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
-    files, options = REFUSED[name]
+    files, options = REJECTED_FILE_CASES[name]
     real = failed_start("real", tmp_path / "real", files, options)
     ours = failed_start("ours", tmp_path / "ours", files, options)
-    if name in TRUNCATED:
+    if name in TRUNCATED_CASES:
         assert ours[1] == [line for line in real[1] if not TRUNCATION_LOG.search(line)]
     elif "base" in name:
         # Redis runs its checker on a path in the wrong directory.
@@ -110,17 +124,17 @@ def test_corrupt_files_are_rejected_like_redis(name: str, tmp_path: Path) -> Non
         assert ours[1] == real[1]
     assert ours[0] == real[0] == 1
     assert ours[2] == files
-    assert (real[2] == files) == (name not in TRUNCATED)
+    assert (real[2] == files) == (name not in TRUNCATED_CASES)
 
 
 def test_duplicate_key_in_rdb_file_aborts_startup(tmp_path: Path) -> None:
-    files = {"dump.rdb": rdb(b"same", b"same")}
-    code, log, left = failed_start("ours", tmp_path, files, RDB)
+    files = {"dump.rdb": build_rdb(b"same", b"same")}
+    code, log, left = failed_start("ours", tmp_path, files, RDB_OPTIONS)
     assert (code, left) == (1, files)
     assert log[-1] == "M # RDB has duplicated key 'same' in DB N"  # Redis panics after this
 
 
-MANIFESTS = {
+BAD_MANIFESTS = {
     "empty": b"",
     "without end": MANIFEST_LINE[:-1],
     "an empty line": MANIFEST_LINE + b"\n",
@@ -147,12 +161,12 @@ GOOD_MANIFESTS = {
 }
 
 
-@pytest.mark.parametrize("name", MANIFESTS)
+@pytest.mark.parametrize("name", BAD_MANIFESTS)
 def test_invalid_manifests_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
-    files = increments(SETS) | {f"{DIRECTORY}.manifest": MANIFESTS[name]}
-    real = failed_start("real", tmp_path / "real", files, AOF)
+    files = increments(SET_COMMANDS) | {f"{AOF_PATH_PREFIX}.manifest": BAD_MANIFESTS[name]}
+    real = failed_start("real", tmp_path / "real", files, AOF_OPTIONS)
     with pytest.raises(ManifestError) as bad:
-        parse(MANIFESTS[name])
+        parse(BAD_MANIFESTS[name])
     assert any(str(bad.value) in line for line in real[1]), (str(bad.value), real[1])
     shown = bad.value.line
     assert (shown is not None) == any("at line" in line for line in real[1]), (shown, real[1])
@@ -160,20 +174,22 @@ def test_invalid_manifests_are_rejected_like_redis(name: str, tmp_path: Path) ->
 
 
 def test_invalid_manifest_aborts_startup(tmp_path: Path) -> None:
-    files = increments(SETS) | {f"{DIRECTORY}.manifest": MANIFESTS["falling numbers"]}
-    real = failed_start("real", tmp_path / "real", files, AOF)
-    assert failed_start("ours", tmp_path / "ours", files, AOF) == real
+    files = increments(SET_COMMANDS) | {
+        f"{AOF_PATH_PREFIX}.manifest": BAD_MANIFESTS["falling numbers"]
+    }
+    real = failed_start("real", tmp_path / "real", files, AOF_OPTIONS)
+    assert failed_start("ours", tmp_path / "ours", files, AOF_OPTIONS) == real
 
 
 @pytest.mark.parametrize("name", GOOD_MANIFESTS)
 def test_valid_manifests_are_parsed(name: str, tmp_path: Path) -> None:
     manifest = parse(GOOD_MANIFESTS[name])
     assert [file.name for file in manifest.increments] == ["appendonly.aof.1.incr.aof"]
-    with server("real", tmp_path, *AOF) as instance:
-        for path, data in increments(SETS).items():
+    with server("real", tmp_path, *AOF_OPTIONS) as instance:
+        for path, data in increments(SET_COMMANDS).items():
             (tmp_path / path).parent.mkdir(exist_ok=True)
             (tmp_path / path).write_bytes(data)
-        (tmp_path / f"{DIRECTORY}.manifest").write_bytes(GOOD_MANIFESTS[name])
+        (tmp_path / f"{AOF_PATH_PREFIX}.manifest").write_bytes(GOOD_MANIFESTS[name])
         assert instance.start().text("DBSIZE") == "5"
 
 

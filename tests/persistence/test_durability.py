@@ -19,10 +19,10 @@ from tests.persistence.crashlab import CrashLab, crash_lab
 
 pytestmark = pytest.mark.timeout(300)
 
-AOF = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
-POLICIES = ("always", "everysec", "no")
+AOF_CONFIG = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
+FSYNC_POLICIES = ("always", "everysec", "no")
 # A write waits for the next whole second, then for the cron that notices, then for the disk.
-EVERYSEC_S = 1.0 + 0.1 + 0.1
+EVERYSEC_LOSS_WINDOW_S = 1.0 + 0.1 + 0.1
 
 
 def write_randomly(
@@ -49,12 +49,12 @@ def write_randomly(
 @pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("preamble", ["yes", "no"])
-@pytest.mark.parametrize("policy", POLICIES)
+@pytest.mark.parametrize("policy", FSYNC_POLICIES)
 def test_data_loss_stays_within_the_appendfsync_guarantee(
     policy: str, preamble: str, seed: int
 ) -> None:
     random = Random(f"{policy}/{preamble}/{seed}")
-    config = AOF | {"appendfsync": policy, "aof-use-rdb-preamble": preamble}
+    config = AOF_CONFIG | {"appendfsync": policy, "aof-use-rdb-preamble": preamble}
     with crash_lab(config, seed) as crash:
         for _ in range(4):
             is_kill = random.random() < 0.3
@@ -69,7 +69,7 @@ def test_data_loss_stays_within_the_appendfsync_guarantee(
             if not is_kill:
                 promised = {
                     "always": promised,
-                    "everysec": crash.acked_before(crashes_at - EVERYSEC_S),
+                    "everysec": crash.acked_before(crashes_at - EVERYSEC_LOSS_WINDOW_S),
                     "no": 0,
                 }[policy]
             found = crash.restart()
@@ -78,7 +78,7 @@ def test_data_loss_stays_within_the_appendfsync_guarantee(
             crash.reset_history(found)
 
 
-FAULTS = {
+DISK_FAULTS = {
     "short write": {"operation": "write", "path": "*.incr.aof", "short": 5},
     "failed write": {"operation": "write", "path": "*.incr.aof", "error": errno.EIO},
     "failed fsync": {"operation": "sync", "path": "*.incr.aof", "error": errno.EIO},
@@ -96,22 +96,26 @@ FAULTS = {
 
 @pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(2))
-@pytest.mark.parametrize("fault", FAULTS)
-@pytest.mark.parametrize("policy", POLICIES)
+@pytest.mark.parametrize("fault", DISK_FAULTS)
+@pytest.mark.parametrize("policy", FSYNC_POLICIES)
 def test_recovery_after_disk_faults(policy: str, fault: str, seed: int) -> None:
     random = Random(f"{policy}/{fault}/{seed}")
-    config = AOF | {"appendfsync": policy, "repl-diskless-sync": "yes"}
+    config = AOF_CONFIG | {"appendfsync": policy, "repl-diskless-sync": "yes"}
     with crash_lab(config, seed) as crash:
         write_randomly(crash, random, 2.0)
         skip = random.randrange(4)
-        crash.lab.disk().inject(**({"skip": skip} | FAULTS[fault]))  # type: ignore[arg-type]
+        crash.lab.disk().inject(**({"skip": skip} | DISK_FAULTS[fault]))  # type: ignore[arg-type]
         write_randomly(crash, random, 4.0)
         crash.lab.kill()
         fault_times = [event.time for event in crash.lab.events if event.kind == "disk"]
         # Writes acknowledged after a failed write may be lost, and a slow fsync postpones writes
         # for up to two seconds.
         durable_until = crash.lab.now
-        if policy != "always" and fault_times and FAULTS[fault]["operation"] in {"write", "sync"}:
+        if (
+            policy != "always"
+            and fault_times
+            and DISK_FAULTS[fault]["operation"] in {"write", "sync"}
+        ):
             durable_until = fault_times[0] - 0.001
         found = crash.restart()
         assert found is not None, crash.lab.log()[-2000:]
@@ -130,10 +134,10 @@ def test_recovery_after_disk_faults(policy: str, fault: str, seed: int) -> None:
         crash.check(after, len(found) + (2 if policy != "no" else 0))
 
 
-@pytest.mark.parametrize("policy", POLICIES)
+@pytest.mark.parametrize("policy", FSYNC_POLICIES)
 def test_full_disk_stops_writes(policy: str) -> None:
     random = Random(policy)
-    with crash_lab(AOF | {"appendfsync": policy}, 5) as crash:
+    with crash_lab(AOF_CONFIG | {"appendfsync": policy}, 5) as crash:
         write_randomly(crash, random, 1.0, rewrites=False)
         disk = crash.lab.disk()
         disk.capacity_bytes = sum(map(len, disk.files().values())) + 300
@@ -163,7 +167,7 @@ def test_full_disk_stops_writes(policy: str) -> None:
 
 
 def test_failed_fsync_rejects_writes_until_an_fsync_succeeds() -> None:
-    with crash_lab(AOF, 5) as crash:
+    with crash_lab(AOF_CONFIG, 5) as crash:
         crash.lab.disk().inject("sync", "*.incr.aof", error=errno.EIO, times=2)
         crash.lab.run_for(1)
         crash.push("a")
@@ -176,7 +180,7 @@ def test_failed_fsync_rejects_writes_until_an_fsync_succeeds() -> None:
 
 
 def test_failed_fsync_is_fatal_with_appendfsync_always() -> None:
-    with crash_lab(AOF | {"appendfsync": "always"}, 5) as crash:
+    with crash_lab(AOF_CONFIG | {"appendfsync": "always"}, 5) as crash:
         assert crash.push("a")
         crash.lab.disk().inject("sync", "*.incr.aof", error=errno.EIO)
         assert not crash.push("b")
@@ -186,7 +190,7 @@ def test_failed_fsync_is_fatal_with_appendfsync_always() -> None:
 
 
 def test_slow_fsync_postpones_writes_for_two_seconds() -> None:
-    with crash_lab(AOF, 5) as crash:
+    with crash_lab(AOF_CONFIG, 5) as crash:
         crash.lab.run_for(2)
         crash.lab.disk().inject("sync", "*.incr.aof", seconds=10.0)
         crash.push("begins the fsync")

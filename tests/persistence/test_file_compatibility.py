@@ -8,29 +8,29 @@ from pathlib import Path
 import pytest
 
 from tests.persistence.data import describe_dataset, fill
-from tests.persistence.server_process import KINDS, Kind, Server, program, server
+from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind, program, server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
-RDB = ("--save", "900 1")
-FORMS = {
-    "rdb": RDB,
-    "rdb plain": (*RDB, "--rdbcompression", "no", "--rdbchecksum", "no"),
+RDB_OPTIONS = ("--save", "900 1")
+PERSISTENCE_OPTIONS = {
+    "rdb": RDB_OPTIONS,
+    "rdb plain": (*RDB_OPTIONS, "--rdbcompression", "no", "--rdbchecksum", "no"),
     "increments": ("--save", "", "--appendonly", "yes"),
     "timestamps": ("--save", "", "--appendonly", "yes", "--aof-timestamp-enabled", "yes"),
     "rdb base": ("--save", "", "--appendonly", "yes"),
     "command base": ("--save", "", "--appendonly", "yes", "--aof-use-rdb-preamble", "no"),
 }
-REWRITTEN = {"rdb base", "command base"}
+REWRITTEN_AOF_CASES = {"rdb base", "command base"}
 
 
-def write(kind: Kind, folder: Path, form: str) -> tuple[str, list[str]]:
+def write(kind: ServerKind, folder: Path, form: str) -> tuple[str, list[str]]:
     """Have a server write its files and exit; return its digest and dataset description."""
-    with server(kind, folder, *FORMS[form]) as writer:
+    with server(kind, folder, *PERSISTENCE_OPTIONS[form]) as writer:
         writer.start()
-        with writer.wire() as wire:
+        with writer.connect() as wire:
             fill(wire)
-        if form in REWRITTEN:
+        if form in REWRITTEN_AOF_CASES:
             writer.call("BGREWRITEAOF")
             writer.wait_for("aof_rewrite_in_progress", "0")
             writer.call("SET", "after", "the rewrite")
@@ -40,55 +40,59 @@ def write(kind: Kind, folder: Path, form: str) -> tuple[str, list[str]]:
 
 
 def digest_and_description(instance: Server) -> tuple[str, list[str]]:
-    with instance.wire() as wire:
-        return instance.digest(), describe_dataset(wire)
+    with instance.connect() as wire:
+        return instance.debug_digest(), describe_dataset(wire)
 
 
 @pytest.mark.turns(3)
-@pytest.mark.parametrize("form", FORMS)
-@pytest.mark.parametrize("reader", KINDS)
-@pytest.mark.parametrize("writer", KINDS)
+@pytest.mark.parametrize("form", PERSISTENCE_OPTIONS)
+@pytest.mark.parametrize("reader", SERVER_KINDS)
+@pytest.mark.parametrize("writer", SERVER_KINDS)
 def test_dataset_round_trips_between_servers(
-    writer: Kind, reader: Kind, form: str, tmp_path: Path
+    writer: ServerKind, reader: ServerKind, form: str, tmp_path: Path
 ) -> None:
     if writer == reader == "real":
         pytest.skip("would only test Redis itself")
     digest, seen = write(writer, tmp_path, form)
-    with server(reader, tmp_path, *FORMS[form]) as again:
+    with server(reader, tmp_path, *PERSISTENCE_OPTIONS[form]) as again:
         again.start()
         found_digest, found = digest_and_description(again)
         assert found == seen
         assert found_digest == digest
         # The reader continues with the same files, and the writer must load its changes too.
         again.call("SET", "more", "data")
-        digest = again.digest()
+        digest = again.debug_digest()
         assert again.stop() == 0
-    with server(writer, tmp_path, *FORMS[form]) as once_more:
+    with server(writer, tmp_path, *PERSISTENCE_OPTIONS[form]) as once_more:
         once_more.start()
-        assert once_more.digest() == digest
+        assert once_more.debug_digest() == digest
 
 
 def test_redis_checkers_accept_our_files(tmp_path: Path) -> None:
-    for form in FORMS:
+    for form in PERSISTENCE_OPTIONS:
         folder = tmp_path / form.replace(" ", "-")
         write("ours", folder, form)
-        if form.startswith("rdb") and form not in REWRITTEN:
-            output = check("redis-check-rdb", folder / "dump.rdb")
+        if form.startswith("rdb") and form not in REWRITTEN_AOF_CASES:
+            output = run_checker("redis-check-rdb", folder / "dump.rdb")
             assert "RDB looks OK" in output, output
         else:
-            output = check("redis-check-aof", folder / "appendonlydir" / "appendonly.aof.manifest")
+            output = run_checker(
+                "redis-check-aof", folder / "appendonlydir" / "appendonly.aof.manifest"
+            )
             assert "All AOF files and manifest are valid" in output, output
 
 
-def check(name: str, path: Path) -> str:
+def run_checker(name: str, path: Path) -> str:
     done = subprocess.run([program(name), str(path)], capture_output=True, text=True, check=False)
     return done.stdout + done.stderr
 
 
 @pytest.mark.turns(2)
-@pytest.mark.parametrize("reader", KINDS)
+@pytest.mark.parametrize("reader", SERVER_KINDS)
 @pytest.mark.parametrize("preamble", ["yes", "no"])
-def test_legacy_single_file_aof_is_upgraded(preamble: str, reader: Kind, tmp_path: Path) -> None:
+def test_legacy_single_file_aof_is_upgraded(
+    preamble: str, reader: ServerKind, tmp_path: Path
+) -> None:
     options = ("--save", "", "--appendonly", "yes", "--aof-use-rdb-preamble", preamble)
     digest, _ = write("ours", tmp_path, "rdb base" if preamble == "yes" else "command base")
     directory = tmp_path / "appendonlydir"
@@ -98,7 +102,7 @@ def test_legacy_single_file_aof_is_upgraded(preamble: str, reader: Kind, tmp_pat
         path.unlink()
     with server(reader, tmp_path, *options) as again:
         again.start()
-        assert again.digest() == digest
+        assert again.debug_digest() == digest
         assert "Successfully migrated an old-style AOF file" in again.log()
         assert {path.name for path in directory.iterdir()} == {
             "appendonly.aof",
@@ -110,15 +114,15 @@ def test_legacy_single_file_aof_is_upgraded(preamble: str, reader: Kind, tmp_pat
         assert again.info("aof_last_bgrewrite_status") == "ok"
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_expired_keys_are_not_loaded(kind: Kind, tmp_path: Path) -> None:
-    with server(kind, tmp_path, *RDB) as writer:
+@pytest.mark.parametrize("kind", SERVER_KINDS)
+def test_expired_keys_are_not_loaded(kind: ServerKind, tmp_path: Path) -> None:
+    with server(kind, tmp_path, *RDB_OPTIONS) as writer:
         writer.start()
         writer.call("DEBUG", "SET-ACTIVE-EXPIRE", "0")
         writer.call("SET", "short", "lived", "PX", "1")
         writer.call("SET", "long", "lived", "PX", "1000000")
         assert writer.stop() == 0
-    with server(kind, tmp_path, *RDB) as again:
+    with server(kind, tmp_path, *RDB_OPTIONS) as again:
         again.start()
         assert again.info("rdb_last_load_keys_expired") == "1"
         assert again.info("rdb_last_load_keys_loaded") == "1"

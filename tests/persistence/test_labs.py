@@ -10,10 +10,10 @@ import redis
 
 from redislab import SingleLab
 from redislab.worlds.base import WorldError
-from tests.persistence.server_process import KINDS, Kind, server
+from tests.persistence.server_process import SERVER_KINDS, ServerKind, server
 from tests.servers import WORLDS
 
-AOF = {"save": "", "appendonly": "yes", "appendfsync": "always"}
+AOF_CONFIG = {"save": "", "appendonly": "yes", "appendfsync": "always"}
 
 
 @pytest.mark.parametrize("world", WORLDS)
@@ -36,7 +36,7 @@ def test_killed_node_recovers_its_last_save(world: str) -> None:
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_killed_node_recovers_all_writes_from_the_aof(world: str) -> None:
-    with SingleLab(world, config=AOF) as lab:
+    with SingleLab(world, config=AOF_CONFIG) as lab:
         client = lab.client(decode_responses=True)
         for number in range(20):
             client.set(f"key{number}", number)
@@ -76,7 +76,7 @@ def test_a_node_that_is_shut_down_saves(world: str) -> None:
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_lab_reports_why_a_node_fails_to_start(world: str) -> None:
-    with SingleLab(world, config=AOF) as lab:
+    with SingleLab(world, config=AOF_CONFIG) as lab:
         client = lab.client(decode_responses=True)
         client.set("a", "1")
         lab.kill()
@@ -140,8 +140,8 @@ def test_stopping_during_a_rewrite_leaves_nothing_running() -> None:
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("kind", KINDS)
-def test_server_saves_to_its_working_directory_by_default(kind: Kind, tmp_path: Path) -> None:
+@pytest.mark.parametrize("kind", SERVER_KINDS)
+def test_server_saves_to_its_working_directory_by_default(kind: ServerKind, tmp_path: Path) -> None:
     with server(kind, tmp_path) as instance:
         instance.start()
         assert instance.text("CONFIG", "GET", "save") == ""  # an array reply has no text

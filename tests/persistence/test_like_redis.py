@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.persistence.scenarios import Scenario, run, tree, wait
+from tests.persistence.scenarios import Scenario, run, tree, wait_until
 from tests.persistence.server_process import Server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
-SLOW = "10000000"  # microseconds per key
+KEY_SAVE_DELAY_US = "10000000"  # microseconds per key
 
 
-def saves(s: Server) -> Iterator[object]:
+def save_commands_scenario(s: Server) -> Iterator[object]:
     s.start()
     yield s.call("SAVE")
     yield tree(s.folder)
@@ -30,7 +30,7 @@ def saves(s: Server) -> Iterator[object]:
     for number in range(3):
         s.call("SET", f"k{number}", "v")
     yield s.info("rdb_changes_since_last_save")
-    s.call("CONFIG", "SET", "rdb-key-save-delay", SLOW)
+    s.call("CONFIG", "SET", "rdb-key-save-delay", KEY_SAVE_DELAY_US)
     yield s.call("BGSAVE")
     yield s.call("BGSAVE"), s.call("BGSAVE", "SCHEDULE"), s.call("SAVE")
     yield s.call("BGREWRITEAOF"), s.info("aof_rewrite_scheduled"), s.info("rdb_bgsave_in_progress")
@@ -47,7 +47,7 @@ def saves(s: Server) -> Iterator[object]:
     yield s.stop()
 
 
-def save_points(s: Server) -> Iterator[object]:
+def save_points_scenario(s: Server) -> Iterator[object]:
     s.start()
     for value in ("900 1 300 10", "", "1 2 3", "0 1", "1 -1", "x y", "3600 1 60 10000"):
         yield s.call("CONFIG", "SET", "save", value)
@@ -55,14 +55,14 @@ def save_points(s: Server) -> Iterator[object]:
     yield s.call("CONFIG", "SET", "save", "1 2")
     s.call("SET", "a", "1")
     s.call("SET", "b", "2")
-    wait((s.folder / "dump.rdb").exists)
+    wait_until((s.folder / "dump.rdb").exists)
     s.wait_for("rdb_bgsave_in_progress", "0")
     yield s.info("rdb_changes_since_last_save"), s.info("rdb_saves")
     yield s.call("CONFIG", "SET", "save", "")
     yield s.stop(), tree(s.folder)
 
 
-def save_fails(s: Server) -> Iterator[object]:
+def failed_save_scenario(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
     (s.folder / "dump.rdb").mkdir()
@@ -74,7 +74,7 @@ def save_fails(s: Server) -> Iterator[object]:
     yield [s.text(*words) for words in writes]
     yield s.call("EVAL", "return redis.call('SET', 'a', '4')", "0")
     yield s.call("EVAL", "return redis.call('GET', 'a')", "0")
-    with s.wire() as wire:
+    with s.connect() as wire:
         wire.call(b"MULTI")
         yield wire.call(b"SET", b"a", b"5"), wire.call(b"EXEC")
     yield s.call("CONFIG", "SET", "stop-writes-on-bgsave-error", "no"), s.call("SET", "a", "6")
@@ -94,63 +94,63 @@ def aof_enabled_and_disabled(s: Server) -> Iterator[object]:
     s.call("SET", "a", "1")
     yield s.info("aof_enabled"), s.call("CONFIG", "SET", "appendonly", "yes")
     s.wait_for("aof_rewrite_in_progress", "0")
-    yield tree(s.folder), manifest(s), s.info("aof_enabled")
+    yield tree(s.folder), read_manifest(s), s.info("aof_enabled")
     yield s.call("SET", "b", "2"), s.call("BGREWRITEAOF")
     s.wait_for("aof_rewrite_in_progress", "0")
-    wait(lambda: "h\n" not in manifest(s))
-    yield tree(s.folder), manifest(s)
+    wait_until(lambda: "h\n" not in read_manifest(s))
+    yield tree(s.folder), read_manifest(s)
     s.call("SET", "c", "3")
     yield s.call("CONFIG", "SET", "appendonly", "no"), s.info("aof_enabled")
-    yield tree(s.folder), manifest(s)
+    yield tree(s.folder), read_manifest(s)
     s.call("SET", "d", "4")
-    with s.wire() as wire:
+    with s.connect() as wire:
         wire.call(b"MULTI")
         for words in ((b"CONFIG", b"SET", b"appendonly", b"yes"), (b"BGREWRITEAOF",), (b"BGSAVE",)):
             wire.call(*words)
         yield [reply.text for reply in wire.call(b"EXEC").items or ()]
     s.wait_for("aof_rewrite_scheduled", "0")
     s.wait_for("aof_rewrite_in_progress", "0")
-    wait((s.folder / "dump.rdb").exists)
+    wait_until((s.folder / "dump.rdb").exists)
     s.wait_for("rdb_bgsave_in_progress", "0")
-    yield tree(s.folder), manifest(s)
+    yield tree(s.folder), read_manifest(s)
     yield s.call("CONFIG", "SET", "aof-disable-auto-gc", "yes"), s.call("BGREWRITEAOF")
     s.wait_for("aof_rewrite_in_progress", "0")
-    yield tree(s.folder), manifest(s)
+    yield tree(s.folder), read_manifest(s)
     yield s.call("CONFIG", "SET", "aof-disable-auto-gc", "no")
-    wait(lambda: "h\n" not in manifest(s))
-    yield tree(s.folder), manifest(s)
+    wait_until(lambda: "h\n" not in read_manifest(s))
+    yield tree(s.folder), read_manifest(s)
     yield s.call("DEBUG", "LOADAOF"), s.text("DBSIZE"), s.info("rdb_changes_since_last_save")
     yield s.stop(), tree(s.folder)
 
 
-def manifest(s: Server) -> str:
+def read_manifest(s: Server) -> str:
     return (s.folder / "appendonlydir" / "appendonly.aof.manifest").read_text()
 
 
-def rewrite_fails(s: Server) -> Iterator[object]:
+def failed_rewrite_scenario(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
     (s.folder / "appendonlydir" / "appendonly.aof.2.base.rdb" / "x").mkdir(parents=True)
     yield s.call("BGREWRITEAOF")
     s.wait_for("aof_last_bgrewrite_status", "err")
     s.wait_for("aof_rewrite_in_progress", "0")
-    wait(lambda: not any("temp-" in name for name in tree(s.folder)))  # in the background
-    yield s.call("SET", "b", "2"), tree(s.folder), manifest(s), s.info("aof_rewrites")
+    wait_until(lambda: not any("temp-" in name for name in tree(s.folder)))  # in the background
+    yield s.call("SET", "b", "2"), tree(s.folder), read_manifest(s), s.info("aof_rewrites")
     yield s.info("aof_rewrites_consecutive_failures")
     (s.folder / "appendonlydir" / "appendonly.aof.3.incr.aof" / "x").mkdir(parents=True)
     yield s.call("BGREWRITEAOF"), s.info("aof_rewrites"), s.call("SET", "c", "3")
     s.wait_for("aof_buffer_length", "0")  # a write is postponed during an fsync
     s.kill()
-    yield s.start().text("DBSIZE"), tree(s.folder), manifest(s)
+    yield s.start().text("DBSIZE"), tree(s.folder), read_manifest(s)
 
 
 def shutdown_during_bgsave(s: Server) -> Iterator[object]:
     s.start()
     for number in range(5):
         s.call("SET", f"k{number}", "v")
-    s.call("CONFIG", "SET", "rdb-key-save-delay", SLOW)
+    s.call("CONFIG", "SET", "rdb-key-save-delay", KEY_SAVE_DELAY_US)
     yield s.call("BGSAVE")
-    wait(lambda: any("temp-" in name for name in tree(s.folder)))
+    wait_until(lambda: any("temp-" in name for name in tree(s.folder)))
     s.call("CONFIG", "SET", "rdb-key-save-delay", "0")
     yield s.stop(), tree(s.folder)
 
@@ -158,7 +158,7 @@ def shutdown_during_bgsave(s: Server) -> Iterator[object]:
 def shutdown_during_initial_rewrite(s: Server) -> Iterator[object]:
     s.start()
     s.call("SET", "a", "1")
-    s.call("CONFIG", "SET", "rdb-key-save-delay", SLOW)
+    s.call("CONFIG", "SET", "rdb-key-save-delay", KEY_SAVE_DELAY_US)
     yield s.call("CONFIG", "SET", "appendonly", "yes"), s.call("SHUTDOWN", "NOW")
     yield s.call("BGREWRITEAOF"), s.call("BGSAVE")
     yield s.call("CONFIG", "SET", "appendonly", "no"), s.info("aof_rewrite_in_progress")
@@ -169,15 +169,15 @@ def shutdown_during_initial_rewrite(s: Server) -> Iterator[object]:
     yield tree(s.folder)
 
 
-NO_SAVE = ("--save", "")
+NO_SAVE_OPTIONS = ("--save", "")
 SCENARIOS: dict[str, tuple[Scenario, tuple[str, ...]]] = {
-    "saves": (saves, NO_SAVE),
-    "save points": (save_points, NO_SAVE),
-    "disk refuses": (save_fails, ("--save", "900 1")),
-    "switched on and off": (aof_enabled_and_disabled, NO_SAVE),
-    "rewrite fails": (rewrite_fails, (*NO_SAVE, "--appendonly", "yes")),
-    "killed while it saves": (shutdown_during_bgsave, NO_SAVE),
-    "first rewrite under way": (shutdown_during_initial_rewrite, NO_SAVE),
+    "saves": (save_commands_scenario, NO_SAVE_OPTIONS),
+    "save points": (save_points_scenario, NO_SAVE_OPTIONS),
+    "disk refuses": (failed_save_scenario, ("--save", "900 1")),
+    "switched on and off": (aof_enabled_and_disabled, NO_SAVE_OPTIONS),
+    "rewrite fails": (failed_rewrite_scenario, (*NO_SAVE_OPTIONS, "--appendonly", "yes")),
+    "killed while it saves": (shutdown_during_bgsave, NO_SAVE_OPTIONS),
+    "first rewrite under way": (shutdown_during_initial_rewrite, NO_SAVE_OPTIONS),
 }
 
 

@@ -15,10 +15,10 @@ from redislab.wire.rdb.faults import RdbError, UnsupportedError
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.replies import ReplyParser
 from tests.engine.callers import TestCaller
-from tests.persistence.other_versions import FILES, LIBRARY, READS, plain
+from tests.persistence.other_versions import EXPECTED_READS, LUA_LIBRARY, RDB_FOLDER, plain
 from tests.wire.rdb.handmade import file_of, key_of
 
-NAMES = ("redis-6.2", "redis-8.2", "valkey-8.1", "valkey-9.1")
+SERVER_VERSIONS = ("redis-6.2", "redis-8.2", "valkey-8.1", "valkey-9.1")
 
 
 def load_rdb(data: bytes) -> tuple[TestCaller, RdbLoader]:
@@ -44,27 +44,27 @@ def call(caller: TestCaller, words: tuple[object, ...]) -> Any:
     return plain(ReplyParser().feed(reply)[0])
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SERVER_VERSIONS)
 def test_rdb_files_of_other_versions_are_loaded(name: str) -> None:
-    data = (FILES / f"{name}.rdb").read_bytes()
+    data = (RDB_FOLDER / f"{name}.rdb").read_bytes()
     caller, loader = load_rdb(data)
-    assert [(words, call(caller, words)) for words, _ in READS] == list(READS)
-    assert loader.libraries == ([] if name == "redis-6.2" else [LIBRARY.encode()])
+    assert [(words, call(caller, words)) for words, _ in EXPECTED_READS] == list(EXPECTED_READS)
+    assert loader.libraries == ([] if name == "redis-6.2" else [LUA_LIBRARY.encode()])
     # Saving the data again produces the Redis 7.0 format.
     written = b"".join(rdb_chunks(caller.engine, {}))
     assert written.startswith(b"REDIS0010")
     again, _ = load_rdb(written)
-    assert [(words, call(again, words)) for words, _ in READS] == list(READS)
+    assert [(words, call(again, words)) for words, _ in EXPECTED_READS] == list(EXPECTED_READS)
 
 
 # DUMP payloads of the set {a, b, c}, from Redis 8.2.3 and Valkey 9.1.2.
-SETS = (
+SET_PAYLOADS = (
     b"\x14\x10\x10\0\0\0\x03\0\x81a\x02\x81b\x02\x81c\x02\xff\x0c\0\xcf\x9c\xdd\xd4\xcc\xbd\xee\xf7",
     b"\x14\x10\x10\0\0\0\x03\0\x81a\x02\x81b\x02\x81c\x02\xffP\0\xcb\xc0 \x85\xa8\xc5\x17J",
 )
 # DUMP payloads of a hash whose field f expires: from Redis as a listpack, from Redis with a value
 # too long for a listpack, and from Valkey.
-HASHES = (
+EXPIRING_HASH_PAYLOADS = (
     (
         b"\x19\0\xd8\xc3,\xbb\x03\0\0\x1f\x1f\0\0\0\x06\0\x81f\x02\x81v\x02\xf4\0\xd8\xc3,\xbb\x03\0\0\t"
         b"\x81g\x02\x81w\x02\0\x01\xff\x0c\0\x846\xd9\x88\x88\x06\xec\x99"
@@ -78,13 +78,13 @@ HASHES = (
         b"\xe1\xb4ZY"
     ),
 )
-EXPIRING = (
+FIELD_EXPIRY_ERROR = (
     "Can't load key 'h': it is a hash with fields that expire (HEXPIRE), which this server does "
     "not support"
 )
 
 
-@pytest.mark.parametrize("payload", SETS)
+@pytest.mark.parametrize("payload", SET_PAYLOADS)
 def test_payloads_of_later_servers_are_restored(payload: bytes) -> None:
     caller = TestCaller()
     assert call(caller, ("RESTORE", "s", 0, payload)) == b"OK"
@@ -97,15 +97,15 @@ def test_payloads_of_later_servers_are_restored(payload: bytes) -> None:
     )
 
 
-@pytest.mark.parametrize("payload", HASHES)
+@pytest.mark.parametrize("payload", EXPIRING_HASH_PAYLOADS)
 def test_hash_with_expiring_fields_is_rejected_with_its_key(payload: bytes) -> None:
     caller = TestCaller()
-    assert call(caller, ("RESTORE", "h", 0, payload)) == f"ERR {EXPIRING}"
+    assert call(caller, ("RESTORE", "h", 0, payload)) == f"ERR {FIELD_EXPIRY_ERROR}"
     assert call(caller, ("EXISTS", "h")) == 0
     data = file_of(payload[:1] + string(b"h") + payload[1:-10], version=12)
     with pytest.raises(UnsupportedError) as caught:
         load_rdb(data)
-    assert caught.value.reason == EXPIRING
+    assert caught.value.reason == FIELD_EXPIRY_ERROR
 
 
 def test_cluster_slot_info_is_skipped() -> None:

@@ -17,8 +17,8 @@ from redislab.server.persistence.records import (
 from redislab.wire.resp import request
 from tests.persistence.server_process import server
 
-FAULTS = (TruncatedError, MalformedError, UnreadableError)
-COMMANDS = [
+PARSER_ERRORS = (TruncatedError, MalformedError, UnreadableError)
+SAMPLE_COMMANDS = [
     [b"SELECT", b"0"],
     [b"SET", b"key", b"value"],
     [b"SET", b"empty", b""],
@@ -28,9 +28,9 @@ COMMANDS = [
     [b"SET", b"long", b"x" * 3000],
     [b"EXEC"],
 ]
-FILE = b"".join(
+SAMPLE_AOF = b"".join(
     timestamp(1_700_000_000 + n) + request(words) if n % 3 == 1 else request(words)
-    for n, words in enumerate(COMMANDS)
+    for n, words in enumerate(SAMPLE_COMMANDS)
 )
 
 
@@ -50,25 +50,25 @@ def read(data: bytes, piece: int) -> tuple[list[list[bytes]], int, type | None]:
                 part = data[at : at + piece]
                 at, ended = at + len(part), not part
                 records.feed(part)
-    except FAULTS as fault:
+    except PARSER_ERRORS as fault:
         return found, records.offset, type(fault)
 
 
 @pytest.mark.parametrize("piece", [1, 2, 7, 100, 1 << 20])
 def test_parsing_is_independent_of_chunk_size(piece: int) -> None:
-    assert read(FILE, piece) == (COMMANDS, len(FILE), None)
+    assert read(SAMPLE_AOF, piece) == (SAMPLE_COMMANDS, len(SAMPLE_AOF), None)
 
 
 def test_truncation_is_detected_unless_at_a_command_boundary() -> None:
     ends = {0}
-    for words in COMMANDS:
-        begin = FILE.index(request(words), max(ends))
+    for words in SAMPLE_COMMANDS:
+        begin = SAMPLE_AOF.index(request(words), max(ends))
         ends.add(begin + len(request(words)))
-    for size in range(len(FILE)):
-        found, offset, fault = read(FILE[:size], 1 << 20)
+    for size in range(len(SAMPLE_AOF)):
+        found, offset, fault = read(SAMPLE_AOF[:size], 1 << 20)
         assert offset in ends
-        assert found == COMMANDS[: len(found)]
-        rest = FILE[offset:size]
+        assert found == SAMPLE_COMMANDS[: len(found)]
+        rest = SAMPLE_AOF[offset:size]
         if fault is None:
             # A truncated annotation is still an annotation.
             assert not rest or (rest.startswith(b"#") and b"\r\n*" not in rest)
@@ -80,7 +80,7 @@ def test_corrupt_files_parse_the_same_with_any_chunk_size() -> None:
     random = Random(1)
     faults: dict[type | None, int] = {}
     for _ in range(400):
-        data = bytearray(FILE[: random.randrange(300, 1200)])
+        data = bytearray(SAMPLE_AOF[: random.randrange(300, 1200)])
         for _ in range(random.randint(1, 3)):
             offset = random.randrange(len(data))
             match random.randrange(3):

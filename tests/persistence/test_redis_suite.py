@@ -27,7 +27,7 @@ pytestmark = [
 ]
 
 # By unit, the tests that cannot pass without a child process.
-UNITS: dict[str, tuple[str, ...]] = {
+SKIPPED_TESTS_BY_UNIT: dict[str, tuple[str, ...]] = {
     "integration/rdb": ("Test child sending info", "failed bgsave prevents writes"),
     "integration/aof": (),
     "unit/shutdown": ("Temp rdb will be deleted if we use bg_unlink when shutdown",),
@@ -53,14 +53,14 @@ UNITS: dict[str, tuple[str, ...]] = {
 }
 
 
-@pytest.mark.parametrize("unit", UNITS)
+@pytest.mark.parametrize("unit", SKIPPED_TESTS_BY_UNIT)
 def test_ours_passes_what_redis_passes(unit: str) -> None:
     source = require_source()
     with ThreadPoolExecutor(2) as pool:
         started = [
             pool.submit(
                 *(run_unit_with_program, source, unit, program, TIMEOUT_S),
-                without=UNITS[unit],
+                without=SKIPPED_TESTS_BY_UNIT[unit],
             )
             for program in (REAL_PROGRAM, OUR_PROGRAM)
         ]

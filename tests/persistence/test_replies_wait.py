@@ -12,9 +12,9 @@ import pytest
 from redislab import SingleLab
 from tests.persistence.server_process import server
 
-ALWAYS = {"save": "", "appendonly": "yes", "appendfsync": "always"}
-EVERYSEC = ALWAYS | {"appendfsync": "everysec"}
-INCREMENT = "*.incr.aof"
+FSYNC_ALWAYS_CONFIG = {"save": "", "appendonly": "yes", "appendfsync": "always"}
+FSYNC_EVERYSEC_CONFIG = FSYNC_ALWAYS_CONFIG | {"appendfsync": "everysec"}
+INCR_AOF_GLOB = "*.incr.aof"
 
 
 def syncs(lab: SingleLab) -> int:
@@ -23,10 +23,10 @@ def syncs(lab: SingleLab) -> int:
 
 
 def test_reply_waits_for_fsync_with_appendfsync_always() -> None:
-    with SingleLab("sim", config=ALWAYS) as lab:
+    with SingleLab("sim", config=FSYNC_ALWAYS_CONFIG) as lab:
         client = lab.client()
         client.set("a", 1)
-        lab.disk().inject("sync", INCREMENT, seconds=1.0)
+        lab.disk().inject("sync", INCR_AOF_GLOB, seconds=1.0)
         began = lab.now
         client.set("a", 2)
         assert 1.0 <= lab.now - began < 1.1
@@ -39,7 +39,7 @@ def test_reader_of_an_unsynced_write_waits_for_the_fsync() -> None:
     async def measure(lab: SingleLab) -> dict[str, float]:
         writer, reader, other = (lab.async_client() for _ in range(3))
         await asyncio.gather(writer.ping(), reader.ping(), other.ping())
-        lab.disk().inject("sync", INCREMENT, seconds=1.0)
+        lab.disk().inject("sync", INCR_AOF_GLOB, seconds=1.0)
         began = lab.now
         took: dict[str, float] = {}
 
@@ -59,7 +59,7 @@ def test_reader_of_an_unsynced_write_waits_for_the_fsync() -> None:
         await asyncio.gather(timed("set", writer.set("a", 1)), later(), even_later())
         return took
 
-    with SingleLab("sim", config=ALWAYS) as lab:
+    with SingleLab("sim", config=FSYNC_ALWAYS_CONFIG) as lab:
         took = lab.run(measure(lab))
     assert 1.0 <= took["set"] < 1.1
     assert 1.0 <= took["get"] < 1.1
@@ -70,11 +70,11 @@ def test_many_clients_share_an_fsync() -> None:
     async def load(lab: SingleLab) -> None:
         clients = [lab.async_client() for _ in range(40)]
         await asyncio.gather(*(client.ping() for client in clients))
-        lab.disk().inject("sync", INCREMENT, seconds=0.0, times=None)
+        lab.disk().inject("sync", INCR_AOF_GLOB, seconds=0.0, times=None)
         for _ in range(5):
             await asyncio.gather(*(client.incr("n") for client in clients))
 
-    with SingleLab("sim", config=ALWAYS) as lab:
+    with SingleLab("sim", config=FSYNC_ALWAYS_CONFIG) as lab:
         lab.run(load(lab))
         assert lab.client().get("n") == b"200"
         assert 5 <= syncs(lab) <= 40
@@ -83,7 +83,9 @@ def test_many_clients_share_an_fsync() -> None:
         assert lab.client().get("n") == b"200"
 
 
-@pytest.mark.parametrize("config", [ALWAYS, EVERYSEC], ids=["always", "everysec"])
+@pytest.mark.parametrize(
+    "config", [FSYNC_ALWAYS_CONFIG, FSYNC_EVERYSEC_CONFIG], ids=["always", "everysec"]
+)
 def test_replies_keep_their_order(config: dict[str, str]) -> None:
     with SingleLab("sim", config=config) as lab:
         raw = b"".join(b"SET k%d v\r\nGET k%d\r\nPING\r\n" % (n, n) for n in range(50))
@@ -98,7 +100,9 @@ def test_replies_keep_their_order(config: dict[str, str]) -> None:
         assert [subscriber.get_message(timeout=1)["data"] for _ in range(2)] == [b"one", b"two"]
 
 
-@pytest.mark.parametrize("config", [ALWAYS, EVERYSEC], ids=["always", "everysec"])
+@pytest.mark.parametrize(
+    "config", [FSYNC_ALWAYS_CONFIG, FSYNC_EVERYSEC_CONFIG], ids=["always", "everysec"]
+)
 def test_held_replies_are_sent_before_the_connection_closes(config: dict[str, str]) -> None:
     with SingleLab("sim", config=config) as lab:
         assert lab.exchange(b"SET a 1\r\nQUIT\r\nSET a 2\r\n") == b"+OK\r\n+OK\r\n"

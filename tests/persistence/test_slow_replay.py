@@ -11,14 +11,16 @@ from pathlib import Path
 import pytest
 
 from redislab.wire.resp import request
-from tests.persistence.server_process import KINDS, Kind, Server
+from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind
 from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
-OPTIONS = ("--save", "", "--appendonly", "yes", "--busy-reply-threshold", "20")
-SLOW = b"redis.call('SET', KEYS[1], 'y'); local n = 0; for i = 1, %d do n = n + i end; return n"
-ITERATIONS = {"ours": 150_000_000, "real": 150_000_000}  # a second or so each
+SERVER_OPTIONS = ("--save", "", "--appendonly", "yes", "--busy-reply-threshold", "20")
+SLOW_SCRIPT = (
+    b"redis.call('SET', KEYS[1], 'y'); local n = 0; for i = 1, %d do n = n + i end; return n"
+)
+SCRIPT_ITERATIONS = {"ours": 150_000_000, "real": 150_000_000}  # a second or so each
 # The expected error codes during loading: LOADING for most commands, and BUSY for those that are
 # normally allowed while loading. The script cannot be killed.
 EXPECTED_ERRORS = {
@@ -34,9 +36,9 @@ EXPECTED_ERRORS = {
 }
 
 
-def with_slow_script(kind: Kind, folder: Path, *, in_transaction: bool) -> Server:
+def with_slow_script(kind: ServerKind, folder: Path, *, in_transaction: bool) -> Server:
     """Start a server on an AOF with a slow script, and wait until it detects the script."""
-    script = request((b"EVAL", SLOW % ITERATIONS[kind], b"1", b"x"))
+    script = request((b"EVAL", SLOW_SCRIPT % SCRIPT_ITERATIONS[kind], b"1", b"x"))
     if in_transaction:
         script = request((b"MULTI",)) + script + request((b"EXEC",))
     (folder / "appendonly.aof").write_bytes(
@@ -45,7 +47,7 @@ def with_slow_script(kind: Kind, folder: Path, *, in_transaction: bool) -> Serve
         + script
         + request((b"INCR", b"before"))
     )
-    server = Server(kind, folder, list(OPTIONS))
+    server = Server(kind, folder, list(SERVER_OPTIONS))
     server.launch()
     until(lambda: "Slow script detected" in server.log(), server.log)
     return server
@@ -53,12 +55,12 @@ def with_slow_script(kind: Kind, folder: Path, *, in_transaction: bool) -> Serve
 
 @pytest.mark.turns(4)
 @pytest.mark.parametrize("in_transaction", [False, True])
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SERVER_KINDS)
 def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tmp_path):
     server = with_slow_script(kind, tmp_path, in_transaction=in_transaction)
     try:
         errors = {}
-        with server.wire() as wire:
+        with server.connect() as wire:
             for line in EXPECTED_ERRORS:
                 reply = wire.call(*line.encode().split())
                 errors[line] = (reply.text or b"").split()[0].decode()
@@ -76,7 +78,7 @@ def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tm
         server.kill()
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SERVER_KINDS)
 def test_shutdown_nosave_ends_slow_replay(kind, tmp_path):
     """Only SHUTDOWN NOSAVE can end the script, and it leaves the AOF intact."""
     server = with_slow_script(kind, tmp_path, in_transaction=False)

@@ -14,15 +14,15 @@ from tests.persistence.server_process import server
 
 pytestmark = pytest.mark.timeout(300)
 
-AOF = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
-FORMS = {
-    "rdb base": AOF,
-    "command base": AOF | {"aof-use-rdb-preamble": "no"},
-    "timestamps": AOF | {"aof-timestamp-enabled": "yes"},
-    "strict": AOF | {"aof-load-truncated": "no"},
+AOF_CONFIG = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
+PERSISTENCE_CONFIGS = {
+    "rdb base": AOF_CONFIG,
+    "command base": AOF_CONFIG | {"aof-use-rdb-preamble": "no"},
+    "timestamps": AOF_CONFIG | {"aof-timestamp-enabled": "yes"},
+    "strict": AOF_CONFIG | {"aof-load-truncated": "no"},
     "rdb": {"save": "3600 1"},
 }
-MANIFEST = "appendonlydir/appendonly.aof.manifest"
+MANIFEST_PATH = "appendonlydir/appendonly.aof.manifest"
 
 
 def write_files(crash: CrashLab, form: str, count: int) -> dict[str, bytes]:
@@ -43,7 +43,7 @@ def write_files(crash: CrashLab, form: str, count: int) -> dict[str, bytes]:
     return files
 
 
-def cuts(files: Mapping[str, bytes]) -> Iterator[tuple[str, int]]:
+def truncation_points(files: Mapping[str, bytes]) -> Iterator[tuple[str, int]]:
     for name, data in files.items():
         for size in range(len(data)):
             yield name, size
@@ -60,15 +60,15 @@ def is_undetectable_truncation(name: str, data: bytes, size: int) -> bool:
 
 
 @pytest.mark.turns(5)
-@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.parametrize("form", PERSISTENCE_CONFIGS)
 def test_each_file_truncated_at_each_byte(form: str) -> None:
     outcomes: dict[tuple[str, bool], int] = {}
-    with crash_lab(FORMS[form]) as crash:
+    with crash_lab(PERSISTENCE_CONFIGS[form]) as crash:
         files = write_files(crash, form, 6)
         whole = crash.start_on(files)
         assert whole is not None
         crash.check(whole, len(crash.acked))
-        for name, size in cuts(files):
+        for name, size in truncation_points(files):
             cut = dict(files) | {name: files[name][:size]}
             found = crash.start_on(cut)
             outcomes[name, found is not None] = outcomes.get((name, found is not None), 0) + 1
@@ -98,7 +98,7 @@ def test_each_file_truncated_at_each_byte(form: str) -> None:
 
 def test_large_files_truncated_at_random_offsets() -> None:
     random = Random(7)
-    with crash_lab(AOF, seed=3) as crash:
+    with crash_lab(AOF_CONFIG, seed=3) as crash:
         files = write_files(crash, "large", 1500)
         for _ in range(60):
             name = random.choice(sorted(files))
@@ -116,16 +116,16 @@ def test_large_files_truncated_at_random_offsets() -> None:
 
 @pytest.mark.redis
 @pytest.mark.slow
-@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.parametrize("form", PERSISTENCE_CONFIGS)
 def test_truncation_recovery_matches_redis(form: str, tmp_path: Path) -> None:
     random = Random(form)
-    config = FORMS[form]
+    config = PERSISTENCE_CONFIGS[form]
     options = [word for name, value in config.items() for word in (f"--{name}", value)]
     if "save" not in config:
         options += ["--save", ""]
     with crash_lab(config) as crash:
         files = write_files(crash, form, 6)
-        sample = random.sample(list(cuts(files)), 14)
+        sample = random.sample(list(truncation_points(files)), 14)
         for number, (name, size) in enumerate(sample):
             cut = dict(files) | {name: files[name][:size]}
             ours = crash.start_on(cut)

@@ -18,8 +18,8 @@ from tests.book.smallbook import notebook, write_book
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
-BREAK = signal.SIGQUIT  # stands in for Ctrl-Break
-LIMIT_SECONDS = 240
+CTRL_BREAK_SIGNAL = signal.SIGQUIT  # stands in for Ctrl-Break
+TIMEOUT_SECONDS = 240
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the emulation requires Linux")
 
@@ -30,14 +30,14 @@ def windows_environment(**extra: str) -> dict[str, str]:
     return {**os.environ, "PYTHONPATH": path, "PYTHONIOENCODING": "cp1252", **extra}
 
 
-def run(*arguments: str, text: str = "") -> subprocess.CompletedProcess[str]:
+def run_subprocess(*arguments: str, text: str = "") -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [sys.executable, *arguments],
         input=text,
         capture_output=True,
         encoding="cp1252",
         env=windows_environment(),
-        timeout=LIMIT_SECONDS,
+        timeout=TIMEOUT_SECONDS,
         check=False,
     )
 
@@ -61,7 +61,7 @@ def signal_after_log_line(
         while marker not in (line := process.stdout.readline()):
             assert line, "the process exited early"
         process.send_signal(signal_number)
-        return process.communicate(timeout=LIMIT_SECONDS)[0]
+        return process.communicate(timeout=TIMEOUT_SECONDS)[0]
     finally:
         process.kill()
 
@@ -81,7 +81,7 @@ try:
 except NotImplementedError:
     print("no handlers")
 """
-    done = run("-c", code)
+    done = run_subprocess("-c", code)
     assert done.stdout.split("\n")[:3] == ["win32 False False", "no resource", "no handlers"]
 
 
@@ -120,7 +120,7 @@ print(json.dumps(found))
 
 @pytest.mark.parametrize("world", ["sim", "live"])
 def test_labs_work_on_windows(world: str):
-    done = run("-c", LABS_PROGRAM, world)
+    done = run_subprocess("-c", LABS_PROGRAM, world)
     assert done.returncode == 0, done.stderr
     assert done.stderr == ""
     found = json.loads(done.stdout)
@@ -143,7 +143,9 @@ def test_server_and_benchmark_work_on_windows(tmp_path: Path):
             assert line, log
             log += line
         for options in (["-c", "5"], ["-c", "5", "--threads", "2"]):
-            done = run("-m", "redislab", "benchmark", "-p", port, "-t", "set", "-n", "99", *options)
+            done = run_subprocess(
+                "-m", "redislab", "benchmark", "-p", port, "-t", "set", "-n", "99", *options
+            )
             assert "99 requests completed" in done.stdout, done.stderr
         code = (
             "import asyncio, sys\n"
@@ -153,9 +155,9 @@ def test_server_and_benchmark_work_on_windows(tmp_path: Path):
             "    return sum([window.requests async for window in load])\n"
             "print(asyncio.run(count()))"
         )
-        assert run("-c", code, port).stdout == "99\n"
-        server.send_signal(BREAK)
-        log += server.communicate(timeout=LIMIT_SECONDS)[0]
+        assert run_subprocess("-c", code, port).stdout == "99\n"
+        server.send_signal(CTRL_BREAK_SIGNAL)
+        log += server.communicate(timeout=TIMEOUT_SECONDS)[0]
     finally:
         server.kill()
     assert "maxclients has been reduced to 480" in log
@@ -187,29 +189,31 @@ def test_sentinel_and_proxy_work_on_windows(tmp_path: Path):
             client.sendall(b"*1\r\n$4\r\nPING\r\n")
             assert client.recv(100) == b"+PONG\r\n"
         proxy.send_signal(signal.SIGINT)
-        assert "(SIGINT) received, exiting" in proxy.communicate(timeout=LIMIT_SECONDS)[0]
+        assert "(SIGINT) received, exiting" in proxy.communicate(timeout=TIMEOUT_SECONDS)[0]
     finally:
         proxy.kill()
 
 
 def test_unix_sockets_are_rejected_without_a_traceback(tmp_path: Path):
     path = str(tmp_path / "socket")
-    done = run("-m", "redislab", "server", "--port", "0", "--unixsocket", path)
+    done = run_subprocess("-m", "redislab", "server", "--port", "0", "--unixsocket", path)
     assert "Failed opening Unix socket" in done.stdout
     assert "Traceback" not in done.stderr
-    done = run("-m", "redislab", "benchmark", "-s", path)
+    done = run_subprocess("-m", "redislab", "benchmark", "-s", path)
     assert "Unix sockets are not supported" in done.stdout + done.stderr
     assert "Traceback" not in done.stderr
 
 
 def test_chaos_command_works_on_windows():
-    done = run("-m", "redislab", "chaos", "--seeds", "1..2", "--minutes", "0.05", "--jobs", "2")
+    done = run_subprocess(
+        "-m", "redislab", "chaos", "--seeds", "1..2", "--minutes", "0.05", "--jobs", "2"
+    )
     assert done.returncode == 0, done.stderr
     assert "2 schedules, 0 failed" in done.stdout
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(LIMIT_SECONDS)
+@pytest.mark.timeout(TIMEOUT_SECONDS)
 def test_book_builds_on_windows(tmp_path: Path):
     lesson = notebook(
         "import sys\nfrom redislab import SingleLab",
@@ -217,7 +221,7 @@ def test_book_builds_on_windows(tmp_path: Path):
         world="live",
     )
     write_book(tmp_path, {"lesson": lesson})
-    done = run("-m", "book.tools.build", "--root", str(tmp_path))
+    done = run_subprocess("-m", "book.tools.build", "--root", str(tmp_path))
     assert done.returncode == 0, done.stdout + done.stderr
     page = (tmp_path / "_build" / "html" / "lesson.html").read_text(encoding="utf-8")
     assert "True win32" in page

@@ -5,14 +5,14 @@ Random bytes rarely get past the first check, so most inputs are corrupted sampl
 
 from hypothesis import strategies as st
 
-AWKWARD_WORDS = [
+EDGE_CASE_WORDS = [
     *(b"", b"0", b"1", b"-1", b"+7", b"65536", b"16384", b"0x10", b"1.5", b"1e999", b"nan", b"5gb"),
     *(b"%d" % 2**64, b"9" * 5000, "٣".encode(), "²".encode(), b"yes", b"no", b"word", b"a" * 300),
     *(b"\0", b"\xff", b"\xff\xfe", b"\xef\xbb\xbf", b'"', b"'", b'""', b'"a b"', b"\\", b"#"),
     *(b'"\\x00"', b'"\\n"', b'"\\xff"', "“a”".encode(), "\u00a0".encode(), b"\r", b"\t", b"\x0b"),
     *(b":", b",", b"-", b"*", b"[", b"{", b"(", b"%"),
 ]
-words = st.sampled_from(AWKWARD_WORDS) | st.binary(max_size=6)
+words = st.sampled_from(EDGE_CASE_WORDS) | st.binary(max_size=6)
 
 
 @st.composite

@@ -11,35 +11,45 @@ from redislab.wire.bus import Gossip, Header, Kind, Message, MessageFlag, Update
 from tests.properties.strategies import damaged
 
 
-def unsigned(bits):
+def unsigned_integers(bits):
     return st.integers(0, 2**bits - 1)
 
 
-names = unsigned(160).map("{:040x}".format)
+node_ids = unsigned_integers(160).map("{:040x}".format)
 hosts = st.text("0123456789abcxyz.:-", max_size=45)
 slot_maps = st.sets(st.integers(0, bus.SLOTS - 1)).map(lambda some: sum(1 << n for n in some))
-gossip = st.builds(Gossip, names, unsigned(32), unsigned(32), hosts, *[unsigned(16)] * 4)
+gossip_entries = st.builds(
+    Gossip,
+    node_ids,
+    unsigned_integers(32),
+    unsigned_integers(32),
+    hosts,
+    *[unsigned_integers(16)] * 4,
+)
 headers = st.builds(
     Header,
-    *(names, unsigned(16), st.just("") | names, slot_maps),
-    *(unsigned(64), unsigned(64), unsigned(64), hosts),
-    *(unsigned(16), unsigned(16), unsigned(16), st.booleans()),
+    *(node_ids, unsigned_integers(16), st.just("") | node_ids, slot_maps),
+    *(unsigned_integers(64), unsigned_integers(64), unsigned_integers(64), hosts),
+    *(unsigned_integers(16), unsigned_integers(16), unsigned_integers(16), st.booleans()),
     st.sampled_from([0, MessageFlag.PAUSED, MessageFlag.FORCE_ACK]),
 )
-PING = {"gossip": st.lists(gossip, max_size=3).map(tuple), "hostname": hosts}
-PUBLISH = {"channel": st.binary(), "payload": st.binary()}
-BODIES = {
-    **dict.fromkeys([Kind.PING, Kind.PONG, Kind.MEET], PING),
-    **dict.fromkeys([Kind.PUBLISH, Kind.PUBLISHSHARD], PUBLISH),
-    Kind.FAIL: {"about": names},
-    Kind.UPDATE: {"update": st.builds(Update, names, unsigned(64), slot_maps)},
+PING_BODY_STRATEGIES = {
+    "gossip": st.lists(gossip_entries, max_size=3).map(tuple),
+    "hostname": hosts,
+}
+PUBLISH_BODY_STRATEGIES = {"channel": st.binary(), "payload": st.binary()}
+BODY_STRATEGIES_BY_KIND = {
+    **dict.fromkeys([Kind.PING, Kind.PONG, Kind.MEET], PING_BODY_STRATEGIES),
+    **dict.fromkeys([Kind.PUBLISH, Kind.PUBLISHSHARD], PUBLISH_BODY_STRATEGIES),
+    Kind.FAIL: {"about": node_ids},
+    Kind.UPDATE: {"update": st.builds(Update, node_ids, unsigned_integers(64), slot_maps)},
 }
 
 
 @st.composite
 def messages(draw):
     kind = draw(st.sampled_from(Kind))
-    body = draw(st.fixed_dictionaries(BODIES.get(kind, {})))
+    body = draw(st.fixed_dictionaries(BODY_STRATEGIES_BY_KIND.get(kind, {})))
     header = draw(headers)
     if body.get("hostname"):
         header = header._replace(marks=header.marks | MessageFlag.EXTENSIONS)

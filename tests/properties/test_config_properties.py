@@ -13,11 +13,11 @@ from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.sentinel import configrewrite
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.server.configuration.config import Config, ConfigError
-from redislab.server.configuration.directives import ALL
+from redislab.server.configuration.directives import ALL_DIRECTIVES
 from redislab.server.configuration.rewrite import rewritten
 from redislab.server.persistence import manifest
 from redislab.wire.clitext import quote
-from tests.properties.strategies import AWKWARD_WORDS, any_input
+from tests.properties.strategies import EDGE_CASE_WORDS, any_input
 
 REDIS_CONF = b"""\
 bind 127.0.0.1 -::1
@@ -65,8 +65,8 @@ def without_paths(text):
     return text.replace(b"/", b"_")
 
 
-def values(config):
-    return {directive.name: config.show(directive.name) for directive in ALL}
+def directive_values(config):
+    return {directive.name: config.show(directive.name) for directive in ALL_DIRECTIVES}
 
 
 def check_redis_conf(text, folder):
@@ -76,7 +76,9 @@ def check_redis_conf(text, folder):
     except ConfigError as error:
         assert error.stderr or error.log  # noqa: PT017 - only if it is refused
         return
-    assert values(Config.from_text(rewritten(config, [], b""), directory=folder)) == values(config)
+    assert directive_values(
+        Config.from_text(rewritten(config, [], b""), directory=folder)
+    ) == directive_values(config)
 
 
 @given(any_input(st.just(REDIS_CONF)).map(without_paths))
@@ -88,14 +90,14 @@ def test_any_redis_conf_is_refused_or_survives_a_rewrite(folder, text):
 
 def test_every_directive_accepts_or_rejects_every_awkward_word(folder):
     names = [
-        *(directive.name for directive in ALL),
+        *(directive.name for directive in ALL_DIRECTIVES),
         "include",
         "user",
         "user a",
         "rename-command a",
     ]
     for name in names:
-        for word in AWKWARD_WORDS:
+        for word in EDGE_CASE_WORDS:
             with contextlib.suppress(ConfigError):
                 Config.from_text(name.encode() + b" " + word, directory=folder)
     assert len(names) > 150
@@ -124,7 +126,7 @@ def test_any_sentinel_conf_is_refused_or_survives_a_rewrite(folder, text):
     assert list(configrewrite.lines(again.initial_state(0))) == list(configrewrite.lines(state))
 
 
-pools = st.fixed_dictionaries(
+pool_settings = st.fixed_dictionaries(
     {
         "hash": st.sampled_from(sorted(HASHES)),
         "distribution": st.sampled_from(sorted(DISTRIBUTIONS)),
@@ -146,14 +148,14 @@ def nutcracker_yml(pool, weights):
     return "\n".join(lines).encode() + b"\n"
 
 
-@given(pools, weights)
+@given(pool_settings, weights)
 def test_nutcracker_pool_round_trips(pool, weights):
     [read] = read_conf(nutcracker_yml(pool, weights), "nutcracker.yml").pools
     assert {name: getattr(read, name) for name in pool} == pool
     assert [server.weight for server in read.servers] == weights
 
 
-@given(any_input(st.builds(nutcracker_yml, pools, weights)))
+@given(any_input(st.builds(nutcracker_yml, pool_settings, weights)))
 def test_any_nutcracker_yml_gives_pools_or_a_conf_error(text):
     with contextlib.suppress(ConfError):
         assert all(pool.servers for pool in read_conf(text, "nutcracker.yml").pools)

@@ -9,27 +9,27 @@ from hypothesis import strategies as st
 
 from redislab.chaos.schedule import ClusterSetup, Schedule, Setup
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.kinds import DATACLASS_ARGUMENTS, KINDS, WORLD_OPTION_TYPES
+from redislab.labs.scenarios.kinds import DATACLASS_ARGUMENTS, LAB_KIND_BY_NAME, WORLD_OPTION_TYPES
 from redislab.labs.scenarios.scenario import Scenario
 from tests.properties.strategies import any_input
 
 pytestmark = pytest.mark.filterwarnings(r"ignore:.*has no option.*\(ignored\)")
 
-AWKWARD_VALUES = [
+EDGE_CASE_VALUES = [
     *(None, True, 0, -1, 3, 1e9, 1e308, 10**9, 10**400, float("nan"), float("inf")),
     *("", "redis-1", "\ud800", "\0", "a\nb", [], [[]], ["redis-1"], {}, {"a": {}}, {"packed": "?"}),
 ]
-json_values = st.sampled_from(AWKWARD_VALUES) | st.recursive(
+json_values = st.sampled_from(EDGE_CASE_VALUES) | st.recursive(
     st.none() | st.integers() | st.floats() | st.text(max_size=5),
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=3), inner),
     max_leaves=4,
 )
-times = st.floats(0, 1000)
+action_times = st.floats(0, 1000)
 
 
 @st.composite
-def faults(draw, nodes):
-    node, at = st.sampled_from(nodes), times
+def fault_actions(draw, nodes):
+    node, at = st.sampled_from(nodes), action_times
     action = (
         st.builds(Action, at, st.sampled_from(["kill", "pause", "resume"]), node)
         | st.builds(Action, at, st.just("restart"), node, wipe=st.booleans())
@@ -43,25 +43,31 @@ def faults(draw, nodes):
 
 @st.composite
 def scenarios(draw):
-    kind = KINDS[draw(st.sampled_from(sorted(KINDS)))]
+    kind = LAB_KIND_BY_NAME[draw(st.sampled_from(sorted(LAB_KIND_BY_NAME)))]
     config = st.dictionaries(st.sampled_from(["masterauth", "save"]), st.text(max_size=8))
     setup = draw(st.fixed_dictionaries({}, optional={"config": config}))
-    actions = draw(faults(kind.nodes(kind.default_arguments())))
+    actions = draw(fault_actions(kind.nodes(kind.default_arguments())))
     seed = draw(st.integers(-(2**63), 2**63))
-    return Scenario(seed, actions[-1].at + draw(times), setup, actions, kind.name)
+    return Scenario(seed, actions[-1].at + draw(action_times), setup, actions, kind.name)
 
 
 @st.composite
 def schedules(draw):
     setup = draw(st.sampled_from([Setup(), ClusterSetup(), Setup(lab="stack", proxies=2)]))
-    actions = draw(faults(setup.nodes))
-    return Schedule(draw(st.integers(0, 2**32)), actions[-1].at + draw(times), setup, actions)
+    actions = draw(fault_actions(setup.nodes))
+    return Schedule(
+        draw(st.integers(0, 2**32)), actions[-1].at + draw(action_times), setup, actions
+    )
 
 
 def setup_names(original):
     if isinstance(original, Schedule):
         return [each.name for each in fields(original.setup)]
-    return [*KINDS[original.lab].default_arguments(), *DATACLASS_ARGUMENTS, *WORLD_OPTION_TYPES]
+    return [
+        *LAB_KIND_BY_NAME[original.lab].default_arguments(),
+        *DATACLASS_ARGUMENTS,
+        *WORLD_OPTION_TYPES,
+    ]
 
 
 def check_rejected_or_round_trips(reader, text):
@@ -88,7 +94,7 @@ def test_any_value_in_any_field_is_read_or_refused(original, data):
     allowed = (
         original.setup.allowed_actions
         if isinstance(original, Schedule)
-        else KINDS[original.lab].supported_actions
+        else LAB_KIND_BY_NAME[original.lab].supported_actions
     )
     action["do"] = data.draw(st.sampled_from([action["do"], *allowed]))
     places = [
@@ -104,14 +110,14 @@ def test_any_value_in_any_field_is_read_or_refused(original, data):
 @pytest.mark.parametrize(
     "original",
     [
-        *(Scenario(lab=name) for name in KINDS),
+        *(Scenario(lab=name) for name in LAB_KIND_BY_NAME),
         *(Schedule(1, 1.0, setup) for setup in (Setup(), ClusterSetup())),
     ],
-    ids=[*KINDS, "schedule", "cluster schedule"],
+    ids=[*LAB_KIND_BY_NAME, "schedule", "cluster schedule"],
 )
 def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
     document = json.loads(original.to_json())
-    for value in AWKWARD_VALUES:
+    for value in EDGE_CASE_VALUES:
         for name in document:
             check_rejected_or_round_trips(type(original), json.dumps(document | {name: value}))
         for name in setup_names(original):

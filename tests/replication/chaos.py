@@ -25,11 +25,11 @@ import redis
 
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import WorldError
-from tests.differential.fuzz_generator import FAMILIES
+from tests.differential.fuzz_generator import TEMPLATES_BY_FAMILY
 from tests.differential.fuzz_values import ArgumentSource
 
 SETTLE_S = 60.0
-CONFIG = {
+NODE_CONFIG = {
     "repl-timeout": "4",
     "repl-ping-replica-period": "1",
     "repl-backlog-size": "16kb",
@@ -42,8 +42,10 @@ WRITE_FAMILIES = (
 )
 # Blocking commands are skipped, and so is BITFIELD ... OVERFLOW FAIL, which can grow a string
 # without propagating the change, in real Redis too.
-_BLOCKING = frozenset((b"blpop", b"brpop", b"blmove", b"brpoplpush", b"bzpopmin", b"bzpopmax"))
-_SKIPPED_COMMANDS = _BLOCKING | {
+_BLOCKING_COMMANDS = frozenset(
+    (b"blpop", b"brpop", b"blmove", b"brpoplpush", b"bzpopmin", b"bzpopmax")
+)
+_SKIPPED_COMMANDS = _BLOCKING_COMMANDS | {
     b"blmpop",
     b"bzmpop",
     b"xread",
@@ -51,7 +53,7 @@ _SKIPPED_COMMANDS = _BLOCKING | {
     b"wait",
     b"subscribe",
 }
-FUNCTION = (
+LUA_LIBRARY_TEMPLATE = (
     "#!lua name=chaos{0}\n"
     "redis.register_function('count{0}', function(keys) return redis.call('incr', keys[1]) end)"
 )
@@ -142,7 +144,7 @@ class Chaos:
             return
         number = random.randrange(1000)
         if number < 10:
-            self._call(name, ("FUNCTION", "LOAD", "REPLACE", FUNCTION.format(number)))
+            self._call(name, ("FUNCTION", "LOAD", "REPLACE", LUA_LIBRARY_TEMPLATE.format(number)))
             return
         if number < 20:
             self._call(name, ("FCALL", f"count{number - 10}", "1", "counted"))
@@ -150,7 +152,9 @@ class Chaos:
         if number < 40:
             self._call(name, ("SELECT", random.choice((0, 0, 3, 9))))
             return
-        for step in random.choice(FAMILIES[random.choice(WRITE_FAMILIES)]).draw(self._drawing, 0):
+        for step in random.choice(TEMPLATES_BY_FAMILY[random.choice(WRITE_FAMILIES)]).draw(
+            self._drawing, 0
+        ):
             if (
                 step.words
                 and step.words[0].lower() not in _SKIPPED_COMMANDS
@@ -189,37 +193,39 @@ class Chaos:
         match action:
             case "cut":
                 direction = random.choice(("both", "both", f"{node}->{other}"))
-                self._do(f"cut {node} {other} {direction}", lambda: lab.cut(node, other, direction))
+                self._run_step(
+                    f"cut {node} {other} {direction}", lambda: lab.cut(node, other, direction)
+                )
             case "heal":
-                self._do("heal", lab.heal)
+                self._run_step("heal", lab.heal)
             case "delay":
                 seconds = random.random() / 4
-                self._do(f"delay {node} {other}", lambda: lab.delay(node, other, seconds))
+                self._run_step(f"delay {node} {other}", lambda: lab.delay(node, other, seconds))
             case "kill" if node not in self._down and len(self._down) < 2 and node != self._root:
                 self._down.add(node)
                 self._paused.discard(node)
-                self._do(f"kill {node}", lambda: lab.kill(node))
+                self._run_step(f"kill {node}", lambda: lab.kill(node))
             case "restart" if self._down:
                 up = random.choice(sorted(self._down))
                 self._down.discard(up)
-                self._do(f"restart {up}", lambda: lab.restart(up))
+                self._run_step(f"restart {up}", lambda: lab.restart(up))
             case "pause" if node not in self._down and len(self._paused) < 1:
                 self._paused.add(node)
-                self._do(f"pause {node}", lambda: lab.pause(node))
+                self._run_step(f"pause {node}", lambda: lab.pause(node))
             case "resume" if self._paused:
                 up = self._paused.pop()
-                self._do(f"resume {up}", lambda: lab.resume(up))
+                self._run_step(f"resume {up}", lambda: lab.resume(up))
             case "promote" if self._is_up(node):
                 self._root = node
-                self._do(f"promote {node}", lambda: self._replicaof(node, "NO", "ONE"))
+                self._run_step(f"promote {node}", lambda: self._replicaof(node, "NO", "ONE"))
             case "follow" if self._is_up(node) and node != self._root:
-                self._do(f"follow {node} {other}", lambda: self._follow(node, other))
+                self._run_step(f"follow {node} {other}", lambda: self._follow(node, other))
         lab.run_for(random.choice((0.01, 0.05, 0.2, 0.5, 2.0)))
 
     def _is_up(self, name: str) -> bool:
         return name not in self._down and name not in self._paused
 
-    def _do(self, step: str, act: Any) -> None:
+    def _run_step(self, step: str, act: Any) -> None:
         self.report.steps.append(step)
         with contextlib.suppress(redis.RedisError, WorldError):
             act()
@@ -331,7 +337,7 @@ def run(
         seed=seed,
         sync=False,
         real_servers=chosen,
-        config=CONFIG | options(random),
+        config=NODE_CONFIG | options(random),
     ) as lab:
         return Chaos(lab, seed, steps=steps, writes=writes).run()
 

@@ -26,8 +26,8 @@ from tests.waiting import until
 WAIT_S = 20.0
 # No periodic PINGs, so that only the scenario adds to the stream.
 QUIET_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600")
-_ID = re.compile(r"\b(?!0{39})[0-9a-fA-F]{39,40}\b")
-_CLIENT = re.compile(r"id=\d+ addr=\S+ .* resp=\d")
+_HEX_ID_PATTERN = re.compile(r"\b(?!0{39})[0-9a-fA-F]{39,40}\b")
+_CLIENT_INFO_PATTERN = re.compile(r"id=\d+ addr=\S+ .* resp=\d")
 _NORMALIZATIONS = (
     (re.compile(r"lag=[0-2]\b"), "lag=soon"),
     (re.compile(r"(master_last_io_seconds_ago|master_sync_last_io_seconds_ago):[0-4]\b"), r"\1:s"),
@@ -194,13 +194,13 @@ class ServerGroup:
             self._logs[name] = len((self.folder(name) / "log").read_text().splitlines())
 
     def _normalize(self, text: str) -> str:
-        text = _CLIENT.sub("<client>", text)
+        text = _CLIENT_INFO_PATTERN.sub("<client>", text)
         for name, address in self.servers.items():
             text = re.sub(rf"\b{address.port}\b", f"@{name}", text)
         text = text.replace(str(self._folder), "<folder>")
-        for found in _ID.findall(text):
+        for found in _HEX_ID_PATTERN.findall(text):
             self._ids.setdefault(found, f"id-{len(self._ids) + 1}")
-        text = _ID.sub(lambda found: self._ids[found[0]], text)
+        text = _HEX_ID_PATTERN.sub(lambda found: self._ids[found[0]], text)
         for pattern, replacement in _NORMALIZATIONS:
             text = pattern.sub(replacement, text)
         return text

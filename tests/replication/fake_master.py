@@ -20,9 +20,9 @@ from redislab.wire.resp import bulks
 from redislab.worlds.base import NodeSpec
 from redislab.worlds.nodes import Runnable, redis_node
 
-ID = "a" * 40
-MARK = b"f" * 40
-MASTER, REPLICA = "master", "replica"
+REPLICATION_ID = "a" * 40
+EOF_MARK = b"f" * 40
+MASTER_NAME, REPLICA_NAME = "master", "replica"
 
 
 class ReplicaConnection:
@@ -64,7 +64,9 @@ class ReplicaConnection:
 
     def send_full_sync(self, payload: bytes, offset: int = 100) -> None:
         """Answer PSYNC with +FULLRESYNC and a length-prefixed payload."""
-        self.write(b"+FULLRESYNC %b %d\r\n$%d\r\n" % (ID.encode(), offset, len(payload)))
+        self.write(
+            b"+FULLRESYNC %b %d\r\n$%d\r\n" % (REPLICATION_ID.encode(), offset, len(payload))
+        )
         self.write(payload)
 
     def send(self, *words: bytes) -> None:
@@ -81,13 +83,13 @@ class ReplicaConnection:
         self._writer.close()
 
 
-Script = Callable[[ReplicaConnection], Coroutine[Any, Any, None]]
+MasterScript = Callable[[ReplicaConnection], Coroutine[Any, Any, None]]
 
 
 class FakeMaster:
     """A fake master that runs one script per connection, repeating the last script."""
 
-    def __init__(self, scripts: list[Script], config: Config) -> None:
+    def __init__(self, scripts: list[MasterScript], config: Config) -> None:
         self._scripts = scripts
         self._config = config
         self._tasks: list[asyncio.Task[None]] = []
@@ -132,23 +134,23 @@ class FakeMasterLab(Lab):
     _relayed = False
 
     def __init__(
-        self, *scripts: Script, config: Mapping[str, str] | None = None, follows: bool = True
+        self, *scripts: MasterScript, config: Mapping[str, str] | None = None, follows: bool = True
     ) -> None:
         self.fake_master: FakeMaster | None = None
 
         def make_node(file: str, environment: Environment) -> Runnable:
-            if environment.name == MASTER:
+            if environment.name == MASTER_NAME:
                 config = Config.from_text(environment.disk.read(file))
                 self.fake_master = FakeMaster(list(scripts), config)
                 return self.fake_master
             return redis_node(file, environment)
 
         super().__init__("sim", 3, make_node=make_node)
-        self._start(NodeSpec(MASTER, {}))
-        address = self.find(MASTER)
+        self._start(NodeSpec(MASTER_NAME, {}))
+        address = self.find(MASTER_NAME)
         directives = {"repl-timeout": "10", "enable-debug-command": "yes"} | dict(config or {})
-        self._start(NodeSpec(REPLICA, directives))
-        self.replica: redis.Redis = self.client(REPLICA)
+        self._start(NodeSpec(REPLICA_NAME, directives))
+        self.replica: redis.Redis = self.client(REPLICA_NAME)
         self.replica.set("mine", "old")  # data from before the first sync
         if follows:
             self.replica.execute_command("REPLICAOF", address.host, address.port)

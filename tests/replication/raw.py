@@ -21,7 +21,7 @@ from tests.servers import HOST, Address
 from tests.waiting import TIMEOUT_SCALE
 
 TIMEOUT_S = 15.0 * TIMEOUT_SCALE
-_ACKNOWLEDGE_S = 0.2
+_ACK_INTERVAL_S = 0.2
 REPLICATION_ID = "a" * 40
 # An empty RDB file with its checksum field, in the format of redis-server 7.0.
 EMPTY_RDB = b"REDIS0010\xff" + bytes(8)
@@ -149,7 +149,7 @@ class RawReplica:
     def _read(self) -> None:
         """Read more bytes, sending periodic ACKs while waiting, like a real replica."""
         deadline = time.monotonic() + TIMEOUT_S
-        while not select.select([self.socket], [], [], _ACKNOWLEDGE_S)[0]:
+        while not select.select([self.socket], [], [], _ACK_INTERVAL_S)[0]:
             if time.monotonic() > deadline:
                 raise TimeoutError("nothing came from the master")
             if self._streams:
@@ -202,7 +202,7 @@ class Session:
         self.write(b"$%d\r\n%b" % (len(payload), payload))
 
 
-Script = Callable[[Session], None]
+MasterScript = Callable[[Session], None]
 
 
 class RawMaster:
@@ -215,7 +215,7 @@ class RawMaster:
         problems: The exceptions that the scripts raised.
     """
 
-    def __init__(self, scripts: Sequence[Script]) -> None:
+    def __init__(self, scripts: Sequence[MasterScript]) -> None:
         self._scripts = scripts
         self._listener = socket.create_server((HOST, 0))
         self.port = int(self._listener.getsockname()[1])
@@ -257,7 +257,7 @@ class RawMaster:
 
 
 @contextlib.contextmanager
-def raw_master(*scripts: Script) -> Iterator[RawMaster]:
+def raw_master(*scripts: MasterScript) -> Iterator[RawMaster]:
     """Run a `RawMaster` with these scripts for the duration of the block."""
     master = RawMaster(scripts)
     try:

@@ -16,7 +16,7 @@ import re
 from random import Random
 
 from tests.differential import fuzz
-from tests.differential.fuzz_generator import FAMILIES, Atom, Plan, plan
+from tests.differential.fuzz_generator import TEMPLATES_BY_FAMILY, Plan, StepGroup, plan
 from tests.differential.fuzz_runner import (
     Runner,
     Side,
@@ -33,8 +33,8 @@ from tests.servers import Address, our_server, real_server
 # servers by the time between their calls.
 _TIMESTAMP = re.compile(rb"(\d{13})(-\d+)?")
 _TOLERANCE_MS = 3000
-_MARKER = b"redislab:marker"
-OPTIONS = (*fuzz.OPTIONS, "--repl-diskless-sync-delay", "0")
+_STREAM_END_MARKER = b"redislab:marker"
+SERVER_OPTIONS = (*fuzz.SERVER_OPTIONS, "--repl-diskless-sync-delay", "0")
 # The fuzzer's command families to draw writes from.
 WRITE_FAMILIES = (
     *("strings", "lists", "blocking", "sets", "hashes", "sorted_sets", "geo", "streams", "groups"),
@@ -65,8 +65,8 @@ class StreamRunner(Runner):
         self.markers += 1
         name = b"%d" % self.markers
         for side in sides:
-            side.query(b"PUBLISH", _MARKER, name)
-        return [each.read_until([b"PUBLISH", _MARKER, name]) for each in self.replicas]
+            side.query(b"PUBLISH", _STREAM_END_MARKER, name)
+        return [each.read_until([b"PUBLISH", _STREAM_END_MARKER, name]) for each in self.replicas]
 
 
 class _StreamRun(_Run):
@@ -95,7 +95,7 @@ class _StreamRun(_Run):
         self.where = "at the end"
         self.compare_data()
 
-    def compare_streams(self, atom: Atom, streams: list[list[Command]]) -> None:
+    def compare_streams(self, atom: StepGroup, streams: list[list[Command]]) -> None:
         """Compare what the two masters propagated for a group of commands."""
         is_random = any(step.mark == "?" and not uses_auto_id(step) for step in atom)
         # An auto-generated stream ID must match the one that was returned to the client.
@@ -104,7 +104,9 @@ class _StreamRun(_Run):
             for ids, stream in zip(self.clock_ids, streams, strict=True)
         ]
         if not same_streams(*streams, is_random=is_random):
-            self.report_difference(f"stream {_command_name(atom[0])}", *map(_lines, streams))
+            self.report_difference(
+                f"stream {_command_name(atom[0])}", *map(_format_commands, streams)
+            )
 
 
 def same_streams(one: list[Command], other: list[Command], *, is_random: bool = False) -> bool:
@@ -132,7 +134,7 @@ def _same_word(one: bytes, other: bytes) -> bool:
     return abs(int(timestamps[0][1]) - int(timestamps[1][1])) < _TOLERANCE_MS
 
 
-def _lines(commands: list[Command]) -> str:
+def _format_commands(commands: list[Command]) -> str:
     return "; ".join(b" ".join(command).decode("latin-1") for command in commands)
 
 
@@ -142,7 +144,9 @@ def writing_plan(seed: int) -> Plan:
     random = Random(f"more {seed}")
     drawing = ArgumentSource(random)
     more = [
-        random.choice(FAMILIES[random.choice(WRITE_FAMILIES)]).draw(drawing, random.randrange(3))
+        random.choice(TEMPLATES_BY_FAMILY[random.choice(WRITE_FAMILIES)]).draw(
+            drawing, random.randrange(3)
+        )
         for _ in range(100)
     ]
     return Plan(seed, base.settings, base.protocols, (*base.atoms, *more))
@@ -154,7 +158,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seconds", type=float, default=60, help="time limit in seconds")
     options = parser.parse_args()
-    with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
+    with real_server(*SERVER_OPTIONS) as real, our_server(*SERVER_OPTIONS) as ours:
         runner = StreamRunner(real, ours)
         plans = map(writing_plan, itertools.count(options.seed))
         fuzz.search_all(runner, plans, options.seconds)

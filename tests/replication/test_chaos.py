@@ -7,16 +7,16 @@ from random import Random
 import pytest
 
 from redislab.labs.replication.lab import ReplicationLab
-from tests.replication.chaos import CONFIG, SETTLE_S, Chaos, options, run
+from tests.replication.chaos import NODE_CONFIG, SETTLE_S, Chaos, options, run
 
-SEEDS = 60
-PARTS = 4
+SEED_COUNT = 60
+BATCH_COUNT = 4
 
 
 @pytest.mark.turns(4)
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(BATCH_COUNT))
 def test_nodes_converge_after_faults_stop(part: int) -> None:
-    reports = [run("sim", seed) for seed in range(part, SEEDS, PARTS)]
+    reports = [run("sim", seed) for seed in range(part, SEED_COUNT, BATCH_COUNT)]
     assert not [str(report) for report in reports if not report.agrees]
     assert max(report.settled_s for report in reports) <= SETTLE_S
     # The faults had an effect: links were lost and recovered by both full and partial resyncs.
@@ -29,7 +29,7 @@ def test_same_seed_reproduces_the_run(seed: int) -> None:
     histories = []
     for _ in range(2):
         with ReplicationLab(
-            "sim", replicas=3, seed=seed, sync=False, config=CONFIG | options(Random(seed))
+            "sim", replicas=3, seed=seed, sync=False, config=NODE_CONFIG | options(Random(seed))
         ) as lab:
             report = Chaos(lab, seed, steps=20, writes=8).run()
             histories.append((report, list(lab.journal), [lab.log(name) for name in lab.nodes]))

@@ -13,7 +13,7 @@ from redislab.server import Node
 from redislab.server.configuration.config import Config
 from redislab.server.main import environment
 from tests.replication.comparison import ServerGroup, compare_both
-from tests.replication.test_transfers import SYNC_LOG_PATTERN, fill
+from tests.replication.test_transfers import SYNC_LOG_PATTERN, fill_with_lists
 from tests.servers import HOST, free_port
 
 pytestmark = pytest.mark.redis
@@ -21,13 +21,13 @@ pytestmark = pytest.mark.redis
 ABORT_LOG_PATTERN = f"{SYNC_LOG_PATTERN}|terminated|lost|pipe"
 # On a panic, log only the reason, without a crash report.
 NO_CRASH_REPORT = ("--crash-log-enabled", "no", "--crash-memcheck-enabled", "no")
-SLOW_SAVE = ("--rdb-key-save-delay", "10000")
+SLOW_SAVE_OPTIONS = ("--rdb-key-save-delay", "10000")
 
 
 def begin_transfer(group: ServerGroup, *options: str) -> None:
     """Start a full sync from `a` to `b`, with a snapshot that takes two seconds."""
-    group.start("a", *SLOW_SAVE, *options)
-    fill(group, "a", 200)
+    group.start("a", *SLOW_SAVE_OPTIONS, *options)
+    fill_with_lists(group, "a", 200)
     group.skip_log("a")
     group.start("b", "--replicaof", f"{HOST} {group.servers['a'].port}", "--save", "")
     group.until(lambda: group.field("a", "rdb_bgsave_in_progress") == "1", "no BGSAVE started")
@@ -78,8 +78,8 @@ def test_disk_snapshot_after_its_last_replica_leaves(save: str) -> None:
 
 def test_config_set_restrictions_while_loading() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", *SLOW_SAVE)
-        fill(group, "a", 200, 50_000)
+        group.start("a", *SLOW_SAVE_OPTIONS)
+        fill_with_lists(group, "a", 200, 50_000)
         group.query("a", "CONFIG SET rdbcompression no")
         often = ("--loading-process-events-interval-bytes", "1024")
         options = ("--repl-diskless-load", "swapdb", "--enable-protected-configs", "yes")
@@ -109,7 +109,7 @@ def test_old_data_is_lazily_freed_after_a_full_sync() -> None:
         for lazily, load in (("yes", "disabled"), ("no", "disabled"), ("no", "swapdb")):
             name = f"{lazily}-{load}"
             group.start(name, "--replica-lazy-flush", lazily, "--repl-diskless-load", load)
-            fill(group, name, 1234, 1)
+            fill_with_lists(group, name, 1234, 1)
             group.call(name, "CONFIG GET slave-lazy-flush")
             group.query(name, f"REPLICAOF {HOST} @a")
             group.until_linked(name)

@@ -9,12 +9,12 @@ pytestmark = pytest.mark.parametrize(
     "world", ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 )
 
-CONFIG = {
+SERVER_CONFIG = {
     "enable-debug-command": "yes",
     "loading-process-events-interval-bytes": 1024,
     "repl-ping-replica-period": 3600,
 }
-KEYS = {f"key:{number}": "x" * 30 for number in range(500)}
+DATASET = {f"key:{number}": "x" * 30 for number in range(500)}
 
 
 def has_key_count(lab, replica, keys):
@@ -25,7 +25,7 @@ def has_key_count(lab, replica, keys):
 
 
 def test_replica_finishes_loading_after_its_master_dies(world):
-    with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
+    with ReplicationLab(world, replicas=1, config=SERVER_CONFIG) as lab:
         master, (replica,) = lab.master, lab.replicas
 
         def loads():
@@ -35,21 +35,21 @@ def test_replica_finishes_loading_after_its_master_dies(world):
             return lab.log(replica).rpartition("Loading DB in memory")[2]
 
         lab.promote(replica)
-        lab.client(master).mset(KEYS)
+        lab.client(master).mset(DATASET)
         lab.client(replica).config_set("key-load-delay", 6000)  # microseconds
         before = loads()
         lab.follow(replica, master)
         while loads() == before:
             lab.run_for(0.02)
         lab.kill(master)
-        lab.wait_until(lambda _: has_key_count(lab, replica, len(KEYS)), 30)
+        lab.wait_until(lambda _: has_key_count(lab, replica, len(DATASET)), 30)
         lab.wait_until(lambda _: "Connection with master lost" in since_the_load(), 30)
         assert "I/O error" not in since_the_load()
         assert lab.client(replica).get("key:499") == b"x" * 30
 
 
 def test_sleeping_replica_applies_buffered_stream_after_its_master_dies(world):
-    with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
+    with ReplicationLab(world, replicas=1, config=SERVER_CONFIG) as lab:
         master, (replica,) = lab.master, lab.replicas
         writer = lab.client(master)
         writer.set("first", 1)

@@ -9,23 +9,25 @@ import redis
 
 from redislab.wire.resp import bulks
 from tests.replication.fake_master import (
-    ID,
-    MARK,
-    REPLICA,
+    EOF_MARK,
+    REPLICA_NAME,
+    REPLICATION_ID,
     FakeMasterLab,
+    MasterScript,
     ReplicaConnection,
-    Script,
     rdb,
 )
 
 VALID_RDB = rdb(theirs="new")
-FULLRESYNC = b"+FULLRESYNC %b 100\r\n" % ID.encode()
+FULLRESYNC = b"+FULLRESYNC %b 100\r\n" % REPLICATION_ID.encode()
 CORRUPT_RDB = VALID_RDB[:20] + bytes([VALID_RDB[20] ^ 0xFF]) + VALID_RDB[21:]
 BAD_CHECKSUM_RDB = VALID_RDB.replace(b"theirs", b"theirz")
 LOAD_MODES = ("disabled", "swapdb")
 
 
-def reply_to_psync(data: bytes, *, hangs_up: bool = False, repeat_forever: bytes = b"") -> Script:
+def reply_to_psync(
+    data: bytes, *, hangs_up: bool = False, repeat_forever: bytes = b""
+) -> MasterScript:
     """Return a master script that answers PSYNC with these bytes."""
 
     async def script(connection: ReplicaConnection) -> None:
@@ -51,12 +53,18 @@ async def well_behaved_master(connection: ReplicaConnection) -> None:
 
 # Invalid replies to PSYNC, each with the text that the replica should log.
 BAD_REPLIES = {
-    "no offset": (b"+FULLRESYNC %b\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
+    "no offset": (b"+FULLRESYNC %b\r\n" % REPLICATION_ID.encode(), "wrong +FULLRESYNC syntax"),
     "a short id": (b"+FULLRESYNC abc 100\r\n", "wrong +FULLRESYNC syntax"),
-    "an offset in words": (b"+FULLRESYNC %b many\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
-    "a negative offset": (b"+FULLRESYNC %b -5\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
+    "an offset in words": (
+        b"+FULLRESYNC %b many\r\n" % REPLICATION_ID.encode(),
+        "wrong +FULLRESYNC syntax",
+    ),
+    "a negative offset": (
+        b"+FULLRESYNC %b -5\r\n" % REPLICATION_ID.encode(),
+        "wrong +FULLRESYNC syntax",
+    ),
     "an absurd offset": (
-        b"+FULLRESYNC %b %b\r\n" % (ID.encode(), b"9" * 30),
+        b"+FULLRESYNC %b %b\r\n" % (REPLICATION_ID.encode(), b"9" * 30),
         "wrong +FULLRESYNC syntax",
     ),
     "no data set": (
@@ -101,13 +109,13 @@ def test_invalid_full_sync_is_rejected(lie: str, load: str) -> None:
     reply, logged = BAD_REPLIES[lie]
     with FakeMasterLab(reply_to_psync(reply), config={"repl-diskless-load": load}) as lab:
         lab.run_for(40)
-        assert logged in lab.log(REPLICA)
+        assert logged in lab.log(REPLICA_NAME)
         assert not lab.is_linked
         assert lab.replica.get("mine") == b"old"
         assert lab.replica.dbsize() == 1
         # Exponential backoff.
         assert [round(pause) for pause in lab.retry_delays[:4]] == [1, 2, 4, 8]
-        assert "temp-" not in " ".join(lab.files(REPLICA))
+        assert "temp-" not in " ".join(lab.files(REPLICA_NAME))
 
 
 @pytest.mark.parametrize("load", LOAD_MODES)
@@ -129,7 +137,7 @@ def test_truncated_payload_is_requested_again(load: str, size: int) -> None:
     )
     with FakeMasterLab(cut, config={"repl-diskless-load": load}) as lab:
         lab.run_for(40)
-        log = lab.log(REPLICA)
+        log = lab.log(REPLICA_NAME)
         assert "I/O error trying to sync with MASTER: connection lost" in log
         assert "Reconnecting to MASTER" in log
         assert lab.replica.get("mine") == b"old"
@@ -141,7 +149,7 @@ def test_stalled_payload_times_out(load: str) -> None:
     stuck = reply_to_psync(FULLRESYNC + b"$%d\r\n%b" % (2**47, VALID_RDB[:30]))
     with FakeMasterLab(stuck, config={"repl-diskless-load": load}) as lab:
         lab.run_for(15)
-        assert "Timeout receiving bulk data from MASTER" in lab.log(REPLICA)
+        assert "Timeout receiving bulk data from MASTER" in lab.log(REPLICA_NAME)
         assert len(lab.master_connections) == 2
         if load == "disabled":
             assert lab.replica.get("mine") == b"old"
@@ -153,11 +161,11 @@ def test_stalled_payload_times_out(load: str) -> None:
 @pytest.mark.parametrize("load", LOAD_MODES)
 @pytest.mark.parametrize("mark", [b"e" * 40, b"f" * 39 + b"e", b"SET x y\r\n" * 5])
 def test_wrong_eof_mark_does_not_end_the_payload(load: str, mark: bytes) -> None:
-    reply = FULLRESYNC + b"$EOF:" + MARK + b"\r\n" + VALID_RDB + mark
+    reply = FULLRESYNC + b"$EOF:" + EOF_MARK + b"\r\n" + VALID_RDB + mark
     with FakeMasterLab(reply_to_psync(reply), config={"repl-diskless-load": load}) as lab:
         lab.run_for(30)
         assert not lab.is_linked
-        log = lab.log(REPLICA)
+        log = lab.log(REPLICA_NAME)
         if load == "swapdb":
             assert "Replication stream EOF marker is broken" in log
         else:
@@ -169,33 +177,37 @@ def test_wrong_eof_mark_does_not_end_the_payload(load: str, mark: bytes) -> None
 def test_endless_payload_does_not_exhaust_memory() -> None:
     """A diskless load detects garbage immediately; a load via disk stops when the disk is full."""
     garbage = reply_to_psync(
-        FULLRESYNC + b"$EOF:" + MARK + b"\r\n" + VALID_RDB[:9], repeat_forever=b"\x00" * 60_000
+        FULLRESYNC + b"$EOF:" + EOF_MARK + b"\r\n" + VALID_RDB[:9], repeat_forever=b"\x00" * 60_000
     )
     with FakeMasterLab(garbage, config={"repl-diskless-load": "swapdb"}) as lab:
         lab.run_for(10)
-        assert "Failed trying to load the MASTER synchronization DB from socket" in lab.log(REPLICA)
+        assert "Failed trying to load the MASTER synchronization DB from socket" in lab.log(
+            REPLICA_NAME
+        )
         assert lab.replica.get("mine") == b"old"
     with FakeMasterLab(garbage, follows=False) as lab:
-        lab.disk(REPLICA).capacity_bytes = 1_000_000
+        lab.disk(REPLICA_NAME).capacity_bytes = 1_000_000
         lab.replica.execute_command("REPLICAOF", "127.0.0.1", lab.find("master").port)
         lab.run_for(10)
-        assert re.search("Write error or short write writing to the DB dump", lab.log(REPLICA))
+        assert re.search("Write error or short write writing to the DB dump", lab.log(REPLICA_NAME))
         assert lab.replica.get("mine") == b"old"
         lab.replica.execute_command("REPLICAOF", "NO", "ONE")
-        assert "temp-" not in " ".join(lab.files(REPLICA))
+        assert "temp-" not in " ".join(lab.files(REPLICA_NAME))
         assert len(lab.master_connections) > 2
 
 
 def test_payload_without_rdb_signature_is_rejected_early() -> None:
     """The replica does not wait for the end of a payload that is not an RDB file."""
-    endless = reply_to_psync(FULLRESYNC + b"$EOF:" + MARK + b"\r\n", repeat_forever=b"x" * 60_000)
+    endless = reply_to_psync(
+        FULLRESYNC + b"$EOF:" + EOF_MARK + b"\r\n", repeat_forever=b"x" * 60_000
+    )
     with FakeMasterLab(endless) as lab:
         lab.run_for(3)
-        assert "Wrong signature trying to load DB from file" in lab.log(REPLICA)
+        assert "Wrong signature trying to load DB from file" in lab.log(REPLICA_NAME)
         assert lab.replica.get("mine") == b"old"
 
 
-REFUSALS = {
+LOG_BY_PSYNC_REFUSAL = {
     "-NOMASTERLINK Can't SYNC": "Master is currently unable to PSYNC but should be in the future",
     "-LOADING Redis is loading": "Master is currently unable to PSYNC but should be in the future",
     "-ERR unknown command": "Retrying with SYNC...",
@@ -206,11 +218,11 @@ REFUSALS = {
 }
 
 
-@pytest.mark.parametrize("answer", REFUSALS)
+@pytest.mark.parametrize("answer", LOG_BY_PSYNC_REFUSAL)
 def test_psync_replies_without_a_payload(answer: str) -> None:
     with FakeMasterLab(reply_to_psync(answer.encode() + b"\r\n", hangs_up=True)) as lab:
         lab.run_for(5)
-        assert REFUSALS[answer] in lab.log(REPLICA)
+        assert LOG_BY_PSYNC_REFUSAL[answer] in lab.log(REPLICA_NAME)
         assert lab.replica.get("mine") == b"old"
         assert len(lab.master_connections) > 2
 
@@ -238,7 +250,7 @@ def test_protocol_error_in_the_stream_drops_the_link(lie: bytes) -> None:
 
     with FakeMasterLab(script) as lab:
         lab.run_for(0.5)
-        assert BAD_STREAMS[lie] in lab.log(REPLICA)
+        assert BAD_STREAMS[lie] in lab.log(REPLICA_NAME)
         assert not lab.is_linked
         assert lab.replica.mget("theirs", "good", "bad") == [b"new", b"1", None]
         lab.run_for(20)
@@ -329,7 +341,7 @@ def test_silent_master_times_out() -> None:
 
     with FakeMasterLab(silent) as lab:
         lab.run_for(30)
-        assert "Timeout connecting to the MASTER..." in lab.log(REPLICA)
+        assert "Timeout connecting to the MASTER..." in lab.log(REPLICA_NAME)
         assert len(lab.master_connections) >= 2
 
     async def falls_silent(connection: ReplicaConnection) -> None:
@@ -339,7 +351,7 @@ def test_silent_master_times_out() -> None:
 
     with FakeMasterLab(falls_silent) as lab:
         lab.run_for(15)
-        assert "MASTER timeout: no data nor PING received..." in lab.log(REPLICA)
+        assert "MASTER timeout: no data nor PING received..." in lab.log(REPLICA_NAME)
         assert lab.replica.get("theirs") == b"new"
 
 
@@ -351,7 +363,7 @@ def test_rejected_masterauth_is_logged_and_retried() -> None:
     config = {"masterauth": "secret", "masteruser": "somebody"}
     with FakeMasterLab(script, config=config) as lab:
         lab.run_for(3)
-        assert "Unable to AUTH to MASTER: -WRONGPASS" in lab.log(REPLICA)
+        assert "Unable to AUTH to MASTER: -WRONGPASS" in lab.log(REPLICA_NAME)
         assert lab.master_connections[0].received[1] == [b"AUTH", b"somebody", b"secret"]
         assert len(lab.master_connections) >= 2
 

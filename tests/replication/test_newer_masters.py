@@ -11,7 +11,7 @@ import pytest
 
 from redislab.worlds.base import ProgramMissingError
 from redislab.worlds.programs import PACKAGED, SERVER_ENV_VAR, real_server
-from tests.persistence.other_versions import READS, call, fill
+from tests.persistence.other_versions import EXPECTED_READS, call, fill
 from tests.servers import HOST, Address, Wire, free_port, our_server, started
 from tests.versions.packages import server_path
 
@@ -55,7 +55,7 @@ def check_replica(master: Address, folder: Path) -> None:
     link = ("--replicaof", f"{HOST} {master.port}")
     with our_server(*options, *link) as replica, Wire(replica) as wire, Wire(master) as writer:
         wait_for_link(wire)
-        assert [(words, call(wire, words)) for words, _ in READS] == list(READS)
+        assert [(words, call(wire, words)) for words, _ in EXPECTED_READS] == list(EXPECTED_READS)
         call(writer, ("SPOP", "words", 2))
         call(writer, ("SETRANGE", "text", 1, "a"))
         call(writer, ("XREADGROUP", "GROUP", "group", "bob", "COUNT", 1, "STREAMS", "stream", ">"))

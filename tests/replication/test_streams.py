@@ -11,14 +11,14 @@ from tests.differential import fuzz
 from tests.differential.fuzz_generator import Plan, Step
 from tests.differential.fuzz_runner import MismatchError
 from tests.replication.raw import Command, RawReplica
-from tests.replication.streams import OPTIONS, StreamRunner, same_streams, writing_plan
+from tests.replication.streams import SERVER_OPTIONS, StreamRunner, same_streams, writing_plan
 from tests.servers import Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
-SEEDS = 48
-PARTS = 4
-LIBRARY = (
+SEED_COUNT = 48
+BATCH_COUNT = 4
+LUA_LIBRARY = (
     "#!lua name=lib\\n"
     "redis.register_function('put', function(keys, args) "
     "redis.call('set', keys[1], args[1]) return redis.call('incr', keys[2]) end)\\n"
@@ -27,11 +27,11 @@ LIBRARY = (
 )
 SCENARIOS = {
     "functions": (
-        f'FUNCTION LOAD "{LIBRARY}"',
+        f'FUNCTION LOAD "{LUA_LIBRARY}"',
         "FCALL put 2 a n x",
         "FCALL look 1 a",
-        f'FUNCTION LOAD "{LIBRARY}"',
-        f'FUNCTION LOAD REPLACE "{LIBRARY}"',
+        f'FUNCTION LOAD "{LUA_LIBRARY}"',
+        f'FUNCTION LOAD REPLACE "{LUA_LIBRARY}"',
         "FUNCTION DELETE nosuch",
         "FUNCTION DELETE lib",
         "FUNCTION FLUSH",
@@ -250,15 +250,17 @@ SCENARIOS = {
 
 @pytest.fixture(scope="module")
 def runner() -> Iterator[StreamRunner]:
-    with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
+    with real_server(*SERVER_OPTIONS) as real, our_server(*SERVER_OPTIONS) as ours:
         runner = StreamRunner(real, ours)
         yield runner
         runner.close()
 
 
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(BATCH_COUNT))
 def test_random_commands_propagate_like_redis(part: int, runner: StreamRunner) -> None:
-    found = [fuzz.search(runner, writing_plan(seed)) for seed in range(part, SEEDS, PARTS)]
+    found = [
+        fuzz.search(runner, writing_plan(seed)) for seed in range(part, SEED_COUNT, BATCH_COUNT)
+    ]
     assert not [str(finding) for finding in found if finding is not None]
 
 

@@ -22,7 +22,7 @@ SYNC_LOG_PATTERN = "MASTER|SYNC|Synchron|BGSAVE|RDB"
 SERVER_FACTORIES = {"ours": our_server, "real": real_server}
 
 
-def fill(group: ServerGroup, name: str, keys: int = 100, length: int = 100) -> None:
+def fill_with_lists(group: ServerGroup, name: str, keys: int = 100, length: int = 100) -> None:
     group.query(name, f'EVAL "{FILL_SCRIPT.format(keys, length)}" 0')
 
 
@@ -116,7 +116,7 @@ def test_master_serves_a_sync_only_replica() -> None:
 def test_second_replica_attaches_to_a_running_disk_snapshot() -> None:
     def scenario(group: ServerGroup) -> None:
         group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
-        fill(group, "a")
+        fill_with_lists(group, "a")
         group.skip_log("a")
         for name in "bc":  # start them first, since the save can be shorter than a startup
             group.start(name)
@@ -143,7 +143,7 @@ def test_second_replica_attaches_to_a_running_disk_snapshot() -> None:
 def test_replica_waits_for_a_running_bgsave() -> None:
     def scenario(group: ServerGroup) -> None:
         group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
-        fill(group, "a")
+        fill_with_lists(group, "a")
         group.skip_log("a")
         group.start("b")
         group.call("a", "BGSAVE")
@@ -163,7 +163,7 @@ def test_replica_waits_for_a_running_bgsave() -> None:
 def test_all_diskless_sync_and_load_modes(diskless: str, load: str) -> None:
     def scenario(group: ServerGroup) -> None:
         group.start("a", "--repl-diskless-sync", diskless)
-        fill(group, "a", 300)
+        fill_with_lists(group, "a", 300)
         group.start("b", "--repl-diskless-load", load)
         group.query("b", "SET own 1")
         group.skip_log("b")

@@ -39,11 +39,17 @@ from redislab.wire.replies import Reply
 from redislab.worlds.base import LogLine
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.tasks import cancel_task
-from tests.ring.chaosclient import BURSTS, WAITING_MAX, Client, TrackedRequest, matches_expected
+from tests.ring.chaosclient import (
+    BURST_SIZES,
+    PENDING_REQUESTS_MAX,
+    Client,
+    TrackedRequest,
+    matches_expected,
+)
 
 TIMEOUT_S = 0.4
 # The allowance for network latency on top of the timeout, excluding deliberately slowed links.
-MARGIN_S = 0.1
+LATENCY_MARGIN_S = 0.1
 # The time allowed to recover from a pause or partition. For a longer fault it is about the fault's
 # duration, because TCP doubles its retransmission timeout.
 RECOVERY_S = 4.0
@@ -59,7 +65,7 @@ ALLOWED_ERRORS = {
     b"ERR unknown",
     b"ERR Broken pipe",
 }
-_EJECTED = re.compile(r"update pool '\w+' to (delete|add) server '(\S+ )?(\S+)'")
+_EJECTION_LOG_PATTERN = re.compile(r"update pool '\w+' to (delete|add) server '(\S+ )?(\S+)'")
 
 
 @dataclass
@@ -144,7 +150,7 @@ class Chaos:
         tasks = lab.run(self._start_clients())
         while lab.now < self._seconds:
             lab.run_for(random.choice((0.02, 0.1, 0.3, 0.7, 2.0, 3.0)))
-            self._step()
+            self._run_random_step()
             self._check_bounds()
         self._recover_all()
         outages = [each for found in self._outages.values() for each in found]
@@ -184,7 +190,7 @@ class Chaos:
         """Check a reply's latency and content."""
         assert request.ended is not None
         took = request.ended - request.sent
-        if took > TIMEOUT_S + MARGIN_S and not self._overlaps_outage(client.proxy, request):
+        if took > TIMEOUT_S + LATENCY_MARGIN_S and not self._overlaps_outage(client.proxy, request):
             self.record_violation(f"{client.name} waited {took:.3f} s for {request}")
         if reply.is_error:
             self.report.errors[reply.text or b""] += 1
@@ -199,7 +205,7 @@ class Chaos:
         """Check that a closed connection was caused by an injected fault."""
         self.report.lost += len(client.waiting)
         # If a connection broke while being established, the client sees it start after the break.
-        if not any(at + MARGIN_S >= client.since for at in self._breaks[client.proxy]):
+        if not any(at + LATENCY_MARGIN_S >= client.since for at in self._breaks[client.proxy]):
             self.record_violation(f"{client.name} was disconnected: {exc!r}")
 
     def _overlaps_outage(self, proxy: str, request: TrackedRequest) -> bool:
@@ -229,12 +235,12 @@ class Chaos:
 
     # -- fault injection -------------------------------------------------------------------------
 
-    def _step(self) -> None:
+    def _run_random_step(self) -> None:
         random, lab = self.random, self.lab
         shard = random.choice(lab.shards).name
         proxy = random.choice(lab.proxies).name
         states = {name: lab.backend.state(name) for name in lab.nodes}
-        match random.choices(list(_STEPS), list(_STEPS.values()))[0]:
+        match random.choices(list(_STEP_WEIGHTS), list(_STEP_WEIGHTS.values()))[0]:
             case "kill shard" if states[shard] != "killed":
                 self._run_step(f"kill {shard}", lambda: lab.kill(shard))
             case "restart shard":
@@ -295,7 +301,12 @@ class Chaos:
                 {"server_retry_timeout_ms": random.choice((300, 2000, 10_000))},
                 {"auto_eject": random.random() < 0.8},
                 # No existing connection matches the new configuration, so all are retired.
-                *[{"proxy_config": OPTIONS | {"server_connections": str(random.randint(1, 3))}}]
+                *[
+                    {
+                        "proxy_config": PROXY_OPTIONS
+                        | {"server_connections": str(random.randint(1, 3))}
+                    }
+                ]
                 * 4,
             )
         )
@@ -340,7 +351,7 @@ class Chaos:
         history = self._history.get(name)
         if history is None:
             return
-        found = _EJECTED.search(line.text)
+        found = _EJECTION_LOG_PATTERN.search(line.text)
         if found is not None:
             history.change(line.time, found[3], is_live=found[1] == "add")
         elif line.text.endswith("is in force"):
@@ -388,7 +399,7 @@ class Chaos:
             )
             self.report.max_in_flight = max(self.report.max_in_flight, waiting)
             # A split request counts once per shard.
-            if waiting > len(clients) * (WAITING_MAX + max(BURSTS)) * SHARDS_MAX:
+            if waiting > len(clients) * (PENDING_REQUESTS_MAX + max(BURST_SIZES)) * SHARDS_MAX:
                 self.record_violation(f"{proxy} has {waiting} requests in flight")
             # After a pause, the proxy accepts all queued connections before it notices the closed
             # ones.
@@ -453,8 +464,8 @@ class PlacementHistory:
 
 
 # -v 6 logs ejections.
-OPTIONS = {"verbosity": "6"}
-_STEPS = {
+PROXY_OPTIONS = {"verbosity": "6"}
+_STEP_WEIGHTS = {
     "kill shard": 6,
     "restart shard": 4,
     "pause shard": 4,
@@ -490,7 +501,7 @@ def run(seed: int, seconds: float = 120.0) -> Report:
         timeout_ms=int(TIMEOUT_S * 1000),
         # With "everysec", an acknowledged write may not be in the file yet.
         config={"appendonly": "yes", "appendfsync": "always"},
-        proxy_config=OPTIONS | {"server_connections": str(random.choice((1, 1, 3)))},
+        proxy_config=PROXY_OPTIONS | {"server_connections": str(random.choice((1, 1, 3)))},
         faults=Faults(latency_seconds=random.choice((0.000_25, 0.01)), jitter_seconds=0.002),
         messages_max=1000,
     ) as lab:

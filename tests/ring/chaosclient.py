@@ -18,11 +18,11 @@ from redislab.wire.resp import bulks
 if TYPE_CHECKING:
     from tests.ring.chaos import Chaos
 
-WAITING_MAX = 200  # pending requests per client
-BURSTS = (1, 1, 1, 2, 5, 20)
-BIG = b"x" * 20_000
+PENDING_REQUESTS_MAX = 200  # pending requests per client
+BURST_SIZES = (1, 1, 1, 2, 5, 20)
+LARGE_VALUE = b"x" * 20_000
 # The kinds of request, with their relative frequencies.
-KINDS = {"incr": 30, "mset": 8, "big": 2, "get": 20, "mget": 12, "touch": 4, "ping": 6}
+REQUEST_WEIGHTS = {"incr": 30, "mset": 8, "big": 2, "get": 20, "mget": 12, "touch": 4, "ping": 6}
 
 
 @dataclass
@@ -75,7 +75,7 @@ class Client(asyncio.Protocol):
         loop, random = asyncio.get_running_loop(), self._random
         while True:
             await asyncio.sleep(random.expovariate(4.0))
-            if self.is_quiet or len(self.waiting) > WAITING_MAX:
+            if self.is_quiet or len(self.waiting) > PENDING_REQUESTS_MAX:
                 continue
             if self._transport is None:
                 try:
@@ -83,7 +83,7 @@ class Client(asyncio.Protocol):
                         await loop.create_connection(lambda: self, handle.host, handle.port)
                 except (OSError, TimeoutError):
                     continue
-            batch = [self._random_request() for _ in range(random.choice(BURSTS))]
+            batch = [self._random_request() for _ in range(random.choice(BURST_SIZES))]
             data = b"".join(bulks(each.words) for each in batch)
             self.requests += batch
             self.waiting += batch
@@ -102,7 +102,7 @@ class Client(asyncio.Protocol):
     def _random_request(self) -> TrackedRequest:
         random, now = self._random, self.chaos.lab.now
         known = random.choices(self._known, k=random.randint(1, 8)) if self._known else []
-        match random.choices(list(KINDS), list(KINDS.values()))[0]:
+        match random.choices(list(REQUEST_WEIGHTS), list(REQUEST_WEIGHTS.values()))[0]:
             case "get" if known:
                 key, value = known[0]
                 return TrackedRequest([b"GET", key], ("value", value), now)
@@ -121,7 +121,7 @@ class Client(asyncio.Protocol):
                 words = [word for pair in pairs for word in pair]
                 return TrackedRequest([b"MSET", *words], ("status", b"OK"), now)
             case "big":
-                key, value = self._new_pair(BIG)
+                key, value = self._new_pair(LARGE_VALUE)
                 return TrackedRequest([b"SET", key, value], ("status", b"OK"), now)
         key, value = self._new_pair()
         return TrackedRequest([b"INCRBY", key, value], ("number", value), now)

@@ -35,11 +35,13 @@ SERVERS_MAX = 100
 WEIGHT_MAX = 2**20
 # For each modula pool, nutcracker allocates one slot per unit of total weight.
 SLOTS_MAX = 300_000
-KEY_MAX = 5000
+KEY_LENGTH_MAX = 5000
 # The YAML is quoted, so a name may contain anything but a space. (After a NUL, nutcracker reads
 # arbitrary memory.)
-LETTERS = string.ascii_letters + string.digits + string.punctuation + "äß鍵ю🙂\u00a0\x01\n\t\x7f"
-TAGS = ("", "{}", "[]", "ab", "$$", "}{", "é", "::", "\x01\x02", '"\\')
+NAME_ALPHABET = (
+    string.ascii_letters + string.digits + string.punctuation + "äß鍵ю🙂\u00a0\x01\n\t\x7f"
+)
+HASH_TAGS = ("", "{}", "[]", "ab", "$$", "}{", "é", "::", "\x01\x02", '"\\')
 EJECTION_DIRECTIVES = """\
 preconnect: true
 auto_eject_hosts: true
@@ -57,7 +59,11 @@ def fuzz_placements(seed: int, folder: Path, keys_each: int) -> tuple[int, list[
             pool_servers = scale_down_weights(servers) if distribution == "modula" else servers
             pools.append(
                 Pool(
-                    pool_servers, hash_name, distribution, random.choice(TAGS), EJECTION_DIRECTIVES
+                    pool_servers,
+                    hash_name,
+                    distribution,
+                    random.choice(HASH_TAGS),
+                    EJECTION_DIRECTIVES,
                 )
             )
     return asyncio.run(_compare_pools(random, servers, pools, keys_each))
@@ -116,7 +122,7 @@ def random_servers(random: Random, folder: Path) -> list[Server]:
 def random_name(random: Random) -> str:
     # nutcracker truncates names at about 270 bytes.
     longest = random.choice((2, 40, 40, 300, 2000))
-    return "".join(random.choices(LETTERS, k=random.randint(1, longest)))
+    return "".join(random.choices(NAME_ALPHABET, k=random.randint(1, longest)))
 
 
 def random_weights(random: Random, count: int) -> list[int]:
@@ -147,7 +153,7 @@ def random_keys(random: Random, tag: str, count: int) -> list[bytes]:
     delimiters = tag.encode()
     found = [b"", delimiters, delimiters[:1], delimiters[1:], delimiters * 2]
     while len(found) < count:
-        longest = random.choice((16, 16, 40, 130, 130, 130, 600, KEY_MAX))
+        longest = random.choice((16, 16, 40, 130, 130, 130, 600, KEY_LENGTH_MAX))
         key = random.randbytes(random.randint(0, longest))
         if random.random() < 0.5:
             key = key.hex().encode()[:longest]
@@ -158,7 +164,7 @@ def random_keys(random: Random, tag: str, count: int) -> list[bytes]:
                 parts.append(random.choice((delimiters[:1], delimiters[1:])))
             at = random.randint(0, len(key))
             key = key[:at] + b"".join(parts) + key[at:]
-        found.append(key[:KEY_MAX])
+        found.append(key[:KEY_LENGTH_MAX])
     return found
 
 

@@ -12,22 +12,22 @@ from itertools import pairwise
 from random import Random
 from typing import TypeVar
 
-from redislab.ring.proxy.commands import COMMANDS, UNLIMITED, Command
+from redislab.ring.proxy.commands import COMMANDS, UNLIMITED_ARITY, Command
 from redislab.server.command_specs import COMMANDS as FACTS
 from tests.ring.proxy.proxies import request
 
 # The pool variants by name, with their directives. md5 spreads short keys over all servers.
-POOLS = {
+POOL_VARIANTS = {
     "plain": "hash: md5",
     "with tags": 'hash: md5\nhash_tag: "{}"',
     "with a password": "hash: md5\nredis_auth: secret",
 }
-NAMES = sorted(COMMANDS)
-SPLIT = [name for name in NAMES if COMMANDS[name].step]
-REFUSED = sorted(name for name in FACTS if b"|" not in name and name not in COMMANDS)
+SUPPORTED_COMMANDS = sorted(COMMANDS)
+MULTI_KEY_COMMANDS = [name for name in SUPPORTED_COMMANDS if COMMANDS[name].step]
+UNSUPPORTED_COMMANDS = sorted(name for name in FACTS if b"|" not in name and name not in COMMANDS)
 # The data size of nutcracker's input buffers (mbufs). It rejects a key that fills one.
 MBUF_DATA_SIZE = 16336
-SIZES = (
+BOUNDARY_SIZES = (
     100,
     512,
     4096,
@@ -43,15 +43,15 @@ TRICKY_WORDS = (
     *(b"", b"*", b"*1", b"$", b"$3", b"=", b"\r\n", b"\r", b"\n", b"\0"),
     *(b"*1\r\n$4\r\nPING\r\n", b"{a}b", b"{}b", b"{b", b"}{a}"),
 )
-GARBAGE = (
+MALFORMED_INPUTS = (
     *(b"PING\r\n", b"GET a\r\n", b"\r\n", b"\n", b"\0", b"+OK\r\n", b"$4\r\nPING\r\n"),
     *(b"*0\r\n", b"*-1\r\n", b"*1\r\n", b"*1\r\n$-1\r\n", b"*1\r\n$0\r\n\r\n"),
     *(b"*2\r\n$3\r\nGET\r\n" + word for word in (b"$-1\r\n", b":1\r\n", b"*1\r\n$1\r\na\r\n")),
 )
 # If a request contains one of these words, the fake server sends the matching canned reply.
-NULL = b"$-1\r\n"
-REPLIES = {
-    b"say null": NULL,
+NULL_REPLY = b"$-1\r\n"
+CANNED_REPLIES = {
+    b"say null": NULL_REPLY,
     b"say nulls": b"*-1\r\n",
     b"say none": b"*0\r\n",
     b"say empty": b"$0\r\n\r\n",
@@ -124,27 +124,29 @@ class Input:
 def random_input(seed: int) -> Input:
     """Generate the input for a seed."""
     random = Random(seed)
-    pool = random.choice(list(POOLS))
+    pool = random.choice(list(POOL_VARIANTS))
     parts = [_random_part(random) for _ in range(random.choice((1, 2, 3, 5, 8, 13)))]
     if pool == "with a password" and random.random() < 0.8:
         parts.insert(0, Part((b"AUTH", b"secret")))
     match random.randrange(4):
         case 0:
-            parts = [_add_cuts(random, part) for part in parts]
+            parts = [_add_split_points(random, part) for part in parts]
         case 1:
             at = random.randrange(len(parts))
-            parts[at] = _add_cuts(random, parts[at])
+            parts[at] = _add_split_points(random, parts[at])
     return Input(pool, tuple(parts), random.random() < 0.2)
 
 
 def _random_part(random: Random) -> Part:
     chance = random.random()
     if chance < 0.03:
-        return Part(raw=random.choice(GARBAGE))
+        return Part(raw=random.choice(MALFORMED_INPUTS))
     if chance < 0.06:
-        name = random.choice(REFUSED)
+        name = random.choice(UNSUPPORTED_COMMANDS)
         return Part((name, *(random_word(random) for _ in range(random.randrange(4)))))
-    words = _random_request(random, COMMANDS[random.choice(SPLIT if chance < 0.35 else NAMES)])
+    words = _random_request(
+        random, COMMANDS[random.choice(MULTI_KEY_COMMANDS if chance < 0.35 else SUPPORTED_COMMANDS)]
+    )
     return Part(raw=corrupt(random, request(*words))) if chance > 0.95 else Part(words)
 
 
@@ -154,14 +156,14 @@ def _random_request(random: Random, command: Command) -> tuple[bytes, ...]:
     count = min_arity + random.choice((0, 0, 0, 1, 1, 2, 2, 5, 20, 200)) * (command.step or 1)
     if random.random() < 0.03:
         count = random.randrange(1, min_arity + 3)
-    elif max_arity != UNLIMITED:
+    elif max_arity != UNLIMITED_ARITY:
         count = min(count, max_arity)
     name = random.choice((bytes.lower, bytes.upper, bytes.title))(command.name)
     word = random_word if count < 50 else _short_word
     words = [name, *(word(random) for _ in range(1, count))]
     if command.key == 3 and count > 2:
         if random.random() < 0.2:
-            words[1] = b"x" * _size(random)
+            words[1] = b"x" * _random_size(random)
         words[2] = random.choice((b"1", b"1", b"1", b"2", b"17", b"0", b"01", b"-1", b"+1", b""))
     if command.name == b"auth" and count == 2:
         words[1] = random.choice((b"secret", b"secret", b"secret\0", words[1]))
@@ -172,16 +174,16 @@ def random_word(random: Random) -> bytes:
     """Generate a key or other argument, usually from a small set."""
     match random.randrange(40):
         case 0:
-            size = _size(random)
+            size = _random_size(random)
             return (_short_word(random) + random.choice((b"x", b"\r\n", b"$")) * size)[:size]
         case 1 | 2 | 3:
             return random.choice(TRICKY_WORDS)
         case 4 | 5:
             return random.randbytes(random.randrange(30))
         case 6:
-            return random.choice(list(REPLIES))
+            return random.choice(list(CANNED_REPLIES))
         case 7:
-            return PADDING_PREFIX + b"%d" % _size(random)
+            return PADDING_PREFIX + b"%d" % _random_size(random)
         case 8 | 9:
             return b"%d{%d}" % (random.randrange(99), random.randrange(5))
         case _:
@@ -192,8 +194,8 @@ def _short_word(random: Random) -> bytes:
     return b"%d" % random.randrange(9)
 
 
-def _size(random: Random) -> int:
-    return random.choice((*SIZES, MBUF_DATA_SIZE - random.randrange(100)))
+def _random_size(random: Random) -> int:
+    return random.choice((*BOUNDARY_SIZES, MBUF_DATA_SIZE - random.randrange(100)))
 
 
 def corrupt(random: Random, data: bytes) -> bytes:
@@ -215,7 +217,7 @@ def corrupt(random: Random, data: bytes) -> bytes:
     return bytes(changed)
 
 
-def _add_cuts(random: Random, part: Part) -> Part:
+def _add_split_points(random: Random, part: Part) -> Part:
     size = len(part.data)
     count = random.choice((1, 1, 2, 5, size if size < 60 else 3))
     return replace(part, cuts=tuple(sorted({random.randint(0, size) for _ in range(count)})))

@@ -35,12 +35,12 @@ from dataclasses import dataclass
 from redislab.ring.proxy.commands import is_supported
 from redislab.ring.proxy.requests import InvalidRequestError, RequestReader
 from tests.ring.fuzz_inputs import (
+    CANNED_REPLIES,
     MBUF_DATA_SIZE,
-    NULL,
+    MULTI_KEY_COMMANDS,
+    NULL_REPLY,
     PADDING_PREFIX,
-    POOLS,
-    REPLIES,
-    SPLIT,
+    POOL_VARIANTS,
     Input,
     random_input,
     shrink_candidates,
@@ -48,8 +48,8 @@ from tests.ring.fuzz_inputs import (
 from tests.ring.proxy.fake_servers import Behavior, FakeConnection, fake_shard
 from tests.ring.proxy.proxies import HOST, Proxy, both_proxies, request
 
-SERVERS = 3
-TRIES_MAX = 2000
+SERVER_COUNT = 3
+SHRINK_ATTEMPTS_MAX = 2000
 # A request that is unanswered for this long counts as lost.
 REPLY_TIMEOUT_S = 30.0
 
@@ -134,7 +134,7 @@ def _refused_unfinished(found: Finding) -> bool:
     if found.theirs.is_closed == found.ours.is_closed:
         return False
     _, incomplete = _parse_input(found)
-    head = _HEAD(incomplete)
+    head = _match_request_head(incomplete)
     if found.ours.is_closed:
         return head is not None and not is_supported(head[2], int(head[1]))
     return incomplete.endswith(b"\r") or (
@@ -150,7 +150,7 @@ def _partial_mget_failure(found: Finding) -> bool:
         and b"-ERR Invalid argument\r\n" in found.theirs.data
         and found.ours.data.startswith(found.theirs.data)
         and any(words[0].lower() == b"mget" and len(words) > 2 for words in requests)
-        and any(REPLIES.get(word, b"")[:1] == b"-" for words in requests for word in words)
+        and any(CANNED_REPLIES.get(word, b"")[:1] == b"-" for words in requests for word in words)
     )
 
 
@@ -182,7 +182,7 @@ def _unauthenticated_move(found: Finding) -> bool:
     )
 
 
-_HEAD = re.compile(rb"\*(\d+)\r\n\$\d+\r\n(\w+)\r\n").match
+_match_request_head = re.compile(rb"\*(\d+)\r\n\$\d+\r\n(\w+)\r\n").match
 KNOWN_DIFFERENCES = (
     _refused_sooner,
     _refused_unfinished,
@@ -200,7 +200,7 @@ class OutOfSyncError(Exception):
     """A proxy has stopped answering, or has sent another client's reply."""
 
 
-_LINES = re.compile(rb"(?:(?:\+\w+|-ERR [^\r\n]*)\r\n)+").fullmatch
+_match_status_replies = re.compile(rb"(?:(?:\+\w+|-ERR [^\r\n]*)\r\n)+").fullmatch
 
 
 class Client(asyncio.Protocol):
@@ -240,7 +240,7 @@ class Client(asyncio.Protocol):
                 await self._answered
         except TimeoutError:
             raise OutOfSyncError(self.received) from None
-        if not _LINES(self.received):
+        if not _match_status_replies(self.received):
             raise OutOfSyncError(self.received)
 
 
@@ -293,7 +293,7 @@ class ProxyDriver:
         # A large input takes several rounds.
         while len(client.received) > before or client.transport.get_write_buffer_size():
             before = len(client.received)
-            await self._watcher.ask(self._probe_requests, SERVERS)
+            await self._watcher.ask(self._probe_requests, SERVER_COUNT)
             await self._watcher.ask(request(b"PING"), 1)
 
 
@@ -327,10 +327,10 @@ class ProxyComparator:
 async def run_comparator() -> AsyncIterator[ProxyComparator]:
     """Run nutcracker and our proxy in front of the same servers."""
     async with AsyncExitStack() as stack:
-        behaviors = [_echo_behavior(number) for number in range(SERVERS)]
+        behaviors = [_echo_behavior(number) for number in range(SERVER_COUNT)]
         servers = [await stack.enter_async_context(fake_shard(behavior)) for behavior in behaviors]
         drivers: dict[str, list[ProxyDriver]] = {}
-        for name, directives in POOLS.items():
+        for name, directives in POOL_VARIANTS.items():
             proxies = await stack.enter_async_context(
                 both_proxies([each.port for each in servers], directives)
             )
@@ -348,7 +348,7 @@ def _one_key_per_server(ours: Proxy) -> list[bytes]:
     assert ours.node is not None
     (pool,) = ours.node.pools.values()
     keys = {pool.index_of(key): key for key in (b"end %d" % number for number in range(100))}
-    assert len(keys) == SERVERS
+    assert len(keys) == SERVER_COUNT
     return list(keys.values())
 
 
@@ -359,31 +359,33 @@ def _echo_behavior(number: int) -> Behavior:
     """Return a server behavior whose replies contain the server's number and the request."""
 
     def behavior(connection: FakeConnection, words: list[bytes]) -> None:
-        connection.send(_reply(number, words))
+        connection.send(_fake_server_reply(number, words))
 
     return behavior
 
 
-def _reply(number: int, words: list[bytes]) -> bytes:
+def _fake_server_reply(number: int, words: list[bytes]) -> bytes:
     name, *keys = words
     name = name.lower()
     if name == b"auth" or (len(keys) == 1 and keys[0].startswith(b"end ")):
         return b"+OK\r\n"
-    canned = next((REPLIES[word] for word in words if word in REPLIES), None)
+    canned = next((CANNED_REPLIES[word] for word in words if word in CANNED_REPLIES), None)
     # A split request can only get a canned error, because other replies must be mergeable.
-    if canned is not None and (name not in SPLIT or canned[:1] == b"-"):
+    if canned is not None and (name not in MULTI_KEY_COMMANDS or canned[:1] == b"-"):
         return canned
     if name == b"mset":
         return b"+OK\r\n"
     if name == b"mget":
-        values = [NULL if key == b"say null" else _echo(number, [name, key]) for key in keys]
+        values = [
+            NULL_REPLY if key == b"say null" else _echo_reply(number, [name, key]) for key in keys
+        ]
         return b"*%d\r\n%b" % (len(values), b"".join(values))
-    if name in SPLIT:
+    if name in MULTI_KEY_COMMANDS:
         return b":%d\r\n" % len(keys)
-    return _echo(number, words)
+    return _echo_reply(number, words)
 
 
-def _echo(number: int, words: list[bytes]) -> bytes:
+def _echo_reply(number: int, words: list[bytes]) -> bytes:
     short = [word if len(word) < 40 else b"%x" % zlib.crc32(word) for word in words]
     paddings = [
         word.removeprefix(PADDING_PREFIX) for word in words if word.startswith(PADDING_PREFIX)
@@ -401,7 +403,7 @@ async def shrink(comparator: ProxyComparator, found: Finding) -> Finding:
     """Return the smallest input found that still shows a difference."""
     tries = 0
     has_shrunk = True
-    while has_shrunk and tries < TRIES_MAX:
+    while has_shrunk and tries < SHRINK_ATTEMPTS_MAX:
         has_shrunk = False
         for client_input in shrink_candidates(found.input):
             tries += 1

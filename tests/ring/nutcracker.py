@@ -31,12 +31,12 @@ from tests.waiting import TIMEOUT_SCALE
 START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
 EJECT_TIMEOUT_S = 60.0 * TIMEOUT_SCALE
 # With longer pipelines, nutcracker takes much longer per request.
-PIPELINE = 100
-ANSWER = b"$2\r\n%02d\r\n"
-ANSWER_BYTES = len(ANSWER % 0)
+PIPELINE_DEPTH = 100
+SERVER_NUMBER_REPLY = b"$2\r\n%02d\r\n"
+REPLY_BYTES = len(SERVER_NUMBER_REPLY % 0)
 
 
-def nutcracker() -> str:
+def nutcracker_path() -> str:
     program = shutil.which("nutcracker")
     if program is None:
         pytest.skip("nutcracker is not installed (Debian package nutcracker)")
@@ -53,7 +53,7 @@ class Pool:
     hash_tag: str = ""
     directives: str = ""  # extra lines for the file
 
-    def text(self, name: str, path: Path) -> str:
+    def to_yaml(self, name: str, path: Path) -> str:
         lines = [f"listen: {path}", f"hash: {self.hash}", f"distribution: {self.distribution}"]
         lines += [f"hash_tag: {quoted(self.hash_tag)}"] if self.hash_tag else []
         lines += ["redis: true", *self.directives.splitlines(), "servers:"]
@@ -71,7 +71,7 @@ class Backend(asyncio.Protocol):
     """A connection to a fake server that replies with the server's number."""
 
     def __init__(self, number: int, connected: set[asyncio.BaseTransport]) -> None:
-        self._answer = ANSWER % number
+        self._answer = SERVER_NUMBER_REPLY % number
         self._connected = connected
         self._parser = RequestParser()
 
@@ -123,10 +123,10 @@ async def run_nutcracker(
     with tempfile.TemporaryDirectory(prefix="redislab-nc-") as folder:
         paths = [Path(folder) / str(number) for number in range(len(pools))]
         file = Path(folder) / "nutcracker.yml"
-        texts = (pool.text(f"p{n}", paths[n]) for n, pool in enumerate(pools))
+        texts = (pool.to_yaml(f"p{n}", paths[n]) for n, pool in enumerate(pools))
         file.write_text("\n".join(texts), encoding="utf-8")
         process = await asyncio.create_subprocess_exec(
-            nutcracker(),
+            nutcracker_path(),
             *("-c", str(file), "-s", str(stats_port or free_port()), "-a", "127.0.0.1"),
             *("-i", "50", "-o", f"{folder}/log", "-p", f"{folder}/pid"),
         )
@@ -171,15 +171,15 @@ async def query_owners(path: Path, keys: Sequence[bytes]) -> list[int]:
     reader, writer = await asyncio.open_unix_connection(str(path))
     data = b""
     try:
-        for begin in range(0, len(keys), PIPELINE):
-            pipeline = keys[begin : begin + PIPELINE]
+        for begin in range(0, len(keys), PIPELINE_DEPTH):
+            pipeline = keys[begin : begin + PIPELINE_DEPTH]
             writer.write(b"".join(request([b"GET", key]) for key in pipeline))
-            data += await reader.readexactly(ANSWER_BYTES * len(pipeline))
+            data += await reader.readexactly(REPLY_BYTES * len(pipeline))
     finally:
         writer.close()
         await writer.wait_closed()
     numbers = [int(word) for word in data.split(b"\r\n")[1::2]]
-    assert data == b"".join(ANSWER % number for number in numbers)
+    assert data == b"".join(SERVER_NUMBER_REPLY % number for number in numbers)
     return numbers
 
 

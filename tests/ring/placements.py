@@ -31,7 +31,7 @@ SERVER_SETS = (
     *("three", "uneven weights", "names", "port 11211", "one", "forty", "sockets"),
     *("light and heavy", "names that are cut", "equals that have fewer points"),
 )
-TAGS = {"three": "{}", "uneven weights": "$$", "forty": "{}", "sockets": "}{"}
+HASH_TAG_BY_SERVER_SET = {"three": "{}", "uneven weights": "$$", "forty": "{}", "sockets": "}{"}
 
 
 class Difference(NamedTuple):
@@ -44,7 +44,7 @@ class Difference(NamedTuple):
     theirs: Server
 
 
-def set_of_servers(name: str, folder: Path) -> list[Server]:
+def make_server_set(name: str, folder: Path) -> list[Server]:
     match name:
         case "three":
             return free_servers(3)
@@ -100,9 +100,9 @@ def find_differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
         The number of lookups and the differences. Both `Placement.owner` and `Placement.indexes_of`
             are checked.
     """
-    servers = set_of_servers(name, folder)
+    servers = make_server_set(name, folder)
     pools = [
-        Pool(servers, hash_name, distribution, TAGS.get(name, ""))
+        Pool(servers, hash_name, distribution, HASH_TAG_BY_SERVER_SET.get(name, ""))
         for hash_name in HASHES
         for distribution in ("ketama", "modula")
     ]

@@ -6,13 +6,13 @@ import pytest
 
 from tests.ring.chaos import run
 
-SECONDS = 40.0
+RUN_SECONDS = 40.0
 
 
 @pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", [1, 2, 5, 8])
 def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
-    report = run(seed, SECONDS)
+    report = run(seed, RUN_SECONDS)
     assert report.violations == []
     # The faults had an effect: there were errors, but most requests still succeeded.
     assert 0 < sum(report.errors.values()) < report.requests / 2

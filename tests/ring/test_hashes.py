@@ -8,7 +8,7 @@ import pytest
 from redislab.ring import vectors
 from redislab.ring.hashes import CHARACTER_HASHES, HASHES, WORD_HASHES, get_hash_function
 
-PUBLISHED = {
+PUBLISHED_VECTORS = {
     # RFC 1321; the first word, little-endian.
     ("md5", b"abc"): int.from_bytes(bytes.fromhex("90015098"), "little"),
     # The check value from the CRC catalogs, for the digits 1 to 9.
@@ -43,9 +43,9 @@ def test_hashes_are_listed_in_nutcracker_order():
     ]
 
 
-@pytest.mark.parametrize(("name", "key"), PUBLISHED)
+@pytest.mark.parametrize(("name", "key"), PUBLISHED_VECTORS)
 def test_hashes_match_published_vectors(name, key):
-    assert HASHES[name](key) == PUBLISHED[name, key]
+    assert HASHES[name](key) == PUBLISHED_VECTORS[name, key]
 
 
 def test_crc16_has_xmodem_crc_in_low_half_and_keeps_high_half():

@@ -13,7 +13,7 @@ from tests.ring.nutcracker import (
     Backends,
     Pool,
     free_servers,
-    nutcracker,
+    nutcracker_path,
     query_owners,
     run_nutcracker,
 )
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.nutcracker
 
 @pytest.fixture(scope="module", autouse=True)
 def _require_nutcracker():
-    nutcracker()
+    nutcracker_path()
 
 
 @pytest.mark.turns(4)
@@ -122,7 +122,7 @@ def test_placement_after_ejection_matches_nutcracker(distribution):
 def test_server_syntax_is_accepted_or_rejected_like_nutcracker(text, tmp_path):
     file = tmp_path / "nutcracker.yml"
     file.write_text(f'p:\n  listen: 127.0.0.1:22121\n  redis: true\n  servers:\n  - "{text}"\n')
-    program = [nutcracker(), "-c", str(file)]
+    program = [nutcracker_path(), "-c", str(file)]
     result = subprocess.run([*program, "-t"], capture_output=True, check=False)
     try:
         Server.parse(text)

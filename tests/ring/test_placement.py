@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from redislab.ring import vectors
-from redislab.ring.cache import KEY_LENGTH_MAX, KEYS_MAX, KeyCache, KeyListCache
+from redislab.ring.cache import CACHED_KEYS_MAX, KEY_LENGTH_MAX, KeyCache, KeyListCache
 from redislab.ring.distributions import Continuum, Slots, ketama_counts, points_of
 from redislab.ring.hashes import HASHES
 from redislab.ring.placement import Placement
@@ -227,9 +227,9 @@ def test_key_cache_memoizes_within_its_limits():
     cache = KeyCache(find)
     assert [cache[b"ab"], cache[b"ab"]] == [2, 2]
     assert calls == [b"ab"]
-    for number in range(KEYS_MAX * 2):
+    for number in range(CACHED_KEYS_MAX * 2):
         assert cache[b"%d" % number] == len(str(number))
-        assert len(cache) <= KEYS_MAX
+        assert len(cache) <= CACHED_KEYS_MAX
     long = b"x" * (KEY_LENGTH_MAX + 1)
     assert cache[long] == cache[long] == len(long)
     assert calls.count(long) == 2
@@ -252,6 +252,6 @@ def test_key_list_cache_keeps_recent_lists_but_not_long_ones():
     assert cache("x", ["a", "bcd"]) == [1, 3]
     assert cache("x", ["a", "bc"]) == [1, 2]
     assert calls == ["xabc", "yabc", "xabcd", "z0", "z1", "z2", "xabc"]
-    long = ["k"] * (KEYS_MAX + 1)
+    long = ["k"] * (CACHED_KEYS_MAX + 1)
     assert cache("x", long) == cache("x", long)
     assert calls[-2:] == ["xkkk", "xkkk"]

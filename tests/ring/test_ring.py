@@ -20,12 +20,12 @@ from redislab.ring import (
     vectors,
 )
 from redislab.ring.alternatives import jump
-from redislab.ring.distributions import CIRCLE
+from redislab.ring.distributions import CIRCLE_SIZE
 from redislab.ring.hashes import HASHES
 from redislab.ring.sharding import Moved, cached_hashes
 
-KINDS = [Ring, Modulo, Rendezvous, Jump]
-WEIGHTED_KINDS = [Ring, Modulo, Rendezvous]
+SHARDING_SCHEMES = [Ring, Modulo, Rendezvous, Jump]
+WEIGHTED_SCHEMES = [Ring, Modulo, Rendezvous]
 KEYS = [f"user:{number * 7919}" for number in range(6000)]
 
 
@@ -35,7 +35,7 @@ def drop_numpy(patch):
     cached_hashes.clear()
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SHARDING_SCHEMES)
 def test_bulk_owners_match_single_key_owners(kind, monkeypatch):
     sharding = kind(["a", "b", "c", "d"])
     keys = [*KEYS[:800], "", b"", b"\xff\x80", "größer"]
@@ -47,7 +47,7 @@ def test_bulk_owners_match_single_key_owners(kind, monkeypatch):
     assert kind(["a", "b", "c", "d"]).owners(keys) == one_by_one
 
 
-@pytest.mark.parametrize("kind", WEIGHTED_KINDS)
+@pytest.mark.parametrize("kind", WEIGHTED_SCHEMES)
 def test_key_counts_are_proportional_to_weights(kind, monkeypatch):
     sharding = kind({"a": 1, "b": 2, "c": 5}, hash="md5")
     counts = sharding.counts(KEYS)
@@ -57,7 +57,7 @@ def test_key_counts_are_proportional_to_weights(kind, monkeypatch):
     assert kind({"a": 1, "b": 2, "c": 5}, hash="md5").counts(KEYS) == counts
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SHARDING_SCHEMES)
 def test_a_sharding_does_not_change_when_a_node_is_added(kind):
     sharding = kind(["a", "b"])
     before = sharding.owners(KEYS)
@@ -147,9 +147,9 @@ def test_removed_nodes_pass_their_shares_to_the_successor():
 def test_placed_ring_uses_the_given_positions():
     ring = Ring.placed({"A": [0.5, 0.9], "B": 0.25})
     assert [point.place for point in ring.points] == [
-        CIRCLE // 4,
-        CIRCLE // 2,
-        int(CIRCLE * 0.9),
+        CIRCLE_SIZE // 4,
+        CIRCLE_SIZE // 2,
+        int(CIRCLE_SIZE * 0.9),
     ]
     for invalid in ({"A": 1.0}, {"A": -0.1}, {"A": []}):
         with pytest.raises(ValueError, match="'A' needs positions in"):
@@ -223,7 +223,7 @@ def random_nodes(random, kind):
     return {name: random.randint(1, heaviest) for name in names}
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", SHARDING_SCHEMES)
 def test_sharding_invariants_hold_for_random_nodes_hashes_and_keys(kind, monkeypatch):
     random = Random(f"any {kind.__name__}")
     for _ in range(12):

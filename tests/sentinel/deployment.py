@@ -6,9 +6,9 @@ from redislab.worlds.base import NodeSpec
 from redislab.worlds.sim.world import SimWorld
 from tests.waiting import TIMEOUT_SCALE
 
-MASTER = "redis-6379"
-_LINE = re.compile(r"\d+:\S (\d+ \w+ \d+ [\d:.]+) ([.\-*#]) (.*)")
-_EVENT = re.compile(r"[+-][a-z]")
+MASTER_NODE_NAME = "redis-6379"
+_LOG_LINE_PATTERN = re.compile(r"\d+:\S (\d+ \w+ \d+ [\d:.]+) ([.\-*#]) (.*)")
+_EVENT_PATTERN = re.compile(r"[+-][a-z]")
 
 
 class Deployment:
@@ -43,7 +43,9 @@ class Deployment:
     ):
         self.world = world or SimWorld(seed=seed)
         self._clients = {}
-        self.master = self.world.start(NodeSpec(MASTER, config or {}, real=0 in real_servers))
+        self.master = self.world.start(
+            NodeSpec(MASTER_NODE_NAME, config or {}, real=0 in real_servers)
+        )
         self.replicas = [
             self.add_replica(6380 + at, config, real=at + 1 in real_servers)
             for at in range(replicas)
@@ -75,7 +77,9 @@ class Deployment:
 
     def lines_of(self, sentinel):
         """Return the (time, level marker, text) of each line of a Sentinel's log."""
-        return [_LINE.fullmatch(line).groups() for line in self.log(sentinel).splitlines()]
+        return [
+            _LOG_LINE_PATTERN.fullmatch(line).groups() for line in self.log(sentinel).splitlines()
+        ]
 
     def spec(self, name, *, port=0):
         """Return the spec for an extra node outside the deployment."""
@@ -89,7 +93,7 @@ class Deployment:
 
     def events(self, sentinel, *, since="+sdown master"):
         """Return the event names in a Sentinel's log, from the first one that matches `since`."""
-        found = [text for _, _, text in self.lines_of(sentinel) if _EVENT.match(text)]
+        found = [text for _, _, text in self.lines_of(sentinel) if _EVENT_PATTERN.match(text)]
         first = next(at for at, text in enumerate(found) if text.startswith(since))
         return [text.split(" ", 1)[0] for text in found[first:]]
 

@@ -8,9 +8,9 @@ from redislab.sentinel.watch import Watch
 from redislab.server.environment import Environment
 from redislab.server.log import DEBUG, Log
 
-NOW = 1_000_000_000
+NOW_MS = 1_000_000_000
 OWN_ID = "a" * 40
-MASTER = Address("10.0.0.1", 6379)
+MASTER_ADDRESS = Address("10.0.0.1", 6379)
 
 
 class FakeHost:
@@ -27,7 +27,7 @@ class FakeHost:
     port = 26379
     password = source_address = ""
 
-    def __init__(self, now=NOW, **state):
+    def __init__(self, now=NOW_MS, **state):
         self.now = now
         self.lines, self.published, self.started_scripts = [], [], []
         self.saved = self.exit_code = 0
@@ -74,7 +74,9 @@ class FakeHost:
         """The names of the events, in order."""
         return [channel for channel, _ in self.published]
 
-    def master(self, *, name="mymaster", address=MASTER, quorum=2, replicas=2, peers=2, **fields):
+    def master(
+        self, *, name="mymaster", address=MASTER_ADDRESS, quorum=2, replicas=2, peers=2, **fields
+    ):
         """Add a healthy master with healthy replicas and other Sentinels."""
         master = add_master(self.state, name, address, quorum, self.now)
         for number in range(replicas):

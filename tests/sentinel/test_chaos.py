@@ -26,8 +26,8 @@ needs_redis = pytest.mark.skipif(
     not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
     reason="no redis-server or no redis-sentinel",
 )
-MINUTES = 1.5
-A, B = "a" * 40, "b" * 40
+SCHEDULE_MINUTES = 1.5
+RUN_ID_A, RUN_ID_B = "a" * 40, "b" * 40
 
 
 # -- schedules as data -----------------------------------------------------------------------------
@@ -122,11 +122,16 @@ def feed_events(checks, name, *events, at=1.0):
 
 def test_double_vote_in_an_epoch_is_detected_across_a_restart():
     checks = SentinelChecks()
-    assert feed_events(checks, "one", f"+vote-for-leader {A} 1", f"+vote-for-leader {A} 1") == []
-    assert feed_events(checks, "one", f"+vote-for-leader {B} 2") == []
-    assert feed_events(checks, "two", f"+vote-for-leader {B} 1") == []
-    (failure,) = feed_events(checks, "one", f"+vote-for-leader {B} 1")
-    assert failure == f"one votes for {B} in epoch 1, after {A}"
+    assert (
+        feed_events(
+            checks, "one", f"+vote-for-leader {RUN_ID_A} 1", f"+vote-for-leader {RUN_ID_A} 1"
+        )
+        == []
+    )
+    assert feed_events(checks, "one", f"+vote-for-leader {RUN_ID_B} 2") == []
+    assert feed_events(checks, "two", f"+vote-for-leader {RUN_ID_B} 1") == []
+    (failure,) = feed_events(checks, "one", f"+vote-for-leader {RUN_ID_B} 1")
+    assert failure == f"one votes for {RUN_ID_B} in epoch 1, after {RUN_ID_A}"
 
 
 def test_two_leaders_in_an_epoch_are_detected():
@@ -160,9 +165,9 @@ def test_run_waits_for_a_replica_still_linked_to_a_restarted_master():
 @pytest.mark.parametrize("what", ["epoch", "config_epoch", "leader_epoch"])
 def test_epoch_regression_is_detected(what):
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
     checks.check_states(1.0, [sight])
-    checks.check_states(2.0, [replace(sight, leader=B)])
+    checks.check_states(2.0, [replace(sight, leader=RUN_ID_B)])
     assert not checks.failures
     checks.check_states(3.0, [replace(sight, **{what: 4})])
     assert f"at 3.000 s: the {what} of one goes back from 5 to 4" in map(str, checks.failures)
@@ -171,8 +176,15 @@ def test_epoch_regression_is_detected(what):
 def test_unobservable_vote_is_not_an_epoch_regression():
     """A real Sentinel can switch to another master between two queries."""
     checks = SentinelChecks()
-    sight = SentinelObservation("one", -1, 5, 5, A, "127.0.0.1:6379")
-    for epoch, leader in ((-1, ""), (5, A), (-1, ""), (-1, ""), (5, A), (6, B)):
+    sight = SentinelObservation("one", -1, 5, 5, RUN_ID_A, "127.0.0.1:6379")
+    for epoch, leader in (
+        (-1, ""),
+        (5, RUN_ID_A),
+        (-1, ""),
+        (-1, ""),
+        (5, RUN_ID_A),
+        (6, RUN_ID_B),
+    ):
         checks.check_states(1.0, [replace(sight, leader=leader, leader_epoch=epoch)])
     assert not checks.failures
     checks.check_states(2.0, [replace(sight, leader="", leader_epoch=-1)])
@@ -184,7 +196,7 @@ def test_unobservable_vote_is_not_an_epoch_regression():
 
 def test_two_masters_in_an_epoch_are_detected():
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
     checks.check_states(1.0, [sight, replace(sight, name="two")])
     assert not checks.failures
     checks.check_states(2.0, [replace(sight, name="two", master="127.0.0.1:6380")])
@@ -197,8 +209,8 @@ def test_overtaken_leader_is_only_a_note():
     checks = SentinelChecks()
     feed_events(checks, "one", "+new-epoch 5", "+try-failover master", "+elected-leader master")
     feed_events(checks, "two", "+new-epoch 6", "+try-failover master", "+elected-leader master")
-    leading = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6380", leads=True)
-    other = SentinelObservation("two", 6, 6, 6, B, "127.0.0.1:6379")
+    leading = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6380", leads=True)
+    other = SentinelObservation("two", 6, 6, 6, RUN_ID_B, "127.0.0.1:6379")
     checks.check_states(1.0, [leading])
     checks.check_states(2.0, [other, replace(leading, config_epoch=6)])
     checks.check_states(3.0, [replace(leading, config_epoch=6, leads=False)])
@@ -223,7 +235,7 @@ def test_leader_adopts_a_later_epoch_of_the_old_master_and_continues(world):
         lab.run_for(6)  # until it is no longer eligible
         lab.failover()
         lab.wait_until(lambda now: now.sentinels[0].failover == "reconf_slaves", timeout=30)
-        hello = f"127.0.0.1,26399,{B},9,{lab.service},{first.host},{first.port},9"
+        hello = f"127.0.0.1,26399,{RUN_ID_B},9,{lab.service},{first.host},{first.port},9"
         lab.sentinel_client().publish("__sentinel__:hello", hello)
         lab.resume(third)
         now = lab.wait_until(lambda now: not now.sentinels[0].failover, timeout=30)
@@ -233,7 +245,7 @@ def test_leader_adopts_a_later_epoch_of_the_old_master_and_continues(world):
 
 def test_regression_of_an_unsaved_epoch_is_only_a_note():
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, A, "127.0.0.1:6379")
+    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
     checks.check_states(1.0, [sight])
     checks.on_exit("one")
     checks.check_states(2.0, [replace(sight, config_epoch=4)])
@@ -249,7 +261,7 @@ def test_regression_of_an_unsaved_epoch_is_only_a_note():
 def test_config_epoch_change_alone_is_not_saved(world):
     with SentinelLab(world=world, seed=7, replicas=1, sentinels=1, quorum=1) as lab:
         first, _ = lab.servers
-        hello = f"127.0.0.1,26399,{B},0,{lab.service},{first.host},{first.port},"
+        hello = f"127.0.0.1,26399,{RUN_ID_B},0,{lab.service},{first.host},{first.port},"
         client = lab.sentinel_client()
         client.publish("__sentinel__:hello", hello + "0")  # registers the sender
         client.publish("__sentinel__:hello", hello + "9")
@@ -300,7 +312,7 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
 @pytest.mark.parametrize("first", range(1, 41, 5))
 def test_random_schedules_pass_all_checks(first):
     for seed in range(first, first + 5):
-        report = run_schedule(generate_schedule(seed, 60 * MINUTES))
+        report = run_schedule(generate_schedule(seed, 60 * SCHEDULE_MINUTES))
         assert report.is_good, f"{report.line()}\n{report.failures}"
         assert report.acknowledged > report.writes / 2
         assert report.reads

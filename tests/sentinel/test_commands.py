@@ -14,48 +14,50 @@ import pytest
 from redislab.server.command_specs import SENTINEL_COMMANDS
 from redislab.wire.replies import Reply
 from tests.differential.harness import Case, differences, read_cases
-from tests.differential.test_command_docs import comparable, fields, text
+from tests.differential.test_command_docs import comparable, reply_fields, reply_text
 from tests.sentinel.processes import OUR_SENTINEL, Sentinel, real_sentinel, sentinel
 from tests.servers import Wire
 
 pytestmark = pytest.mark.redis
 
-CASES = list(read_cases(Path(__file__).parent / "calls"))
+CALL_CASES = list(read_cases(Path(__file__).parent / "calls"))
 MIN_DISTINCT_CALLS = 240
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Sentinel]:
+def real_sentinel_address() -> Iterator[Sentinel]:
     with sentinel(real_sentinel()) as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Sentinel]:
+def our_sentinel_address() -> Iterator[Sentinel]:
     with sentinel(OUR_SENTINEL) as address:
         yield address
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-@pytest.mark.parametrize("case", CASES, ids=str)
-def test_same_replies(case: Case, protocol: int, real: Sentinel, ours: Sentinel) -> None:
-    found = differences(case, protocol, real, ours)
+@pytest.mark.parametrize("case", CALL_CASES, ids=str)
+def test_same_replies(
+    case: Case, protocol: int, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
+) -> None:
+    found = differences(case, protocol, real_sentinel_address, our_sentinel_address)
     assert not found, "\n".join(found)
 
 
 def test_enough_distinct_calls() -> None:
-    assert len({call.words for case in CASES for call in case.calls}) >= MIN_DISTINCT_CALLS
+    assert len({call.words for case in CALL_CASES for call in case.calls}) >= MIN_DISTINCT_CALLS
 
 
 def test_command_docs_match_redis_in_structure_but_not_in_wording(
-    real: Sentinel, ours: Sentinel
+    real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
-    with Wire(real, 3) as theirs, Wire(ours, 3) as mine:
+    with Wire(real_sentinel_address, 3) as theirs, Wire(our_sentinel_address, 3) as mine:
         for name in SENTINEL_COMMANDS:
             expected, got = (wire.call(b"COMMAND", b"DOCS", name) for wire in (theirs, mine))
             assert comparable(got) == comparable(expected), name
             summaries = {
-                text(fields(fields(docs)[name.decode()])["summary"]).lower()
+                reply_text(reply_fields(reply_fields(docs)[name.decode()])["summary"]).lower()
                 for docs in (expected, got)
             }
             assert len(summaries) == 2, name
@@ -70,8 +72,10 @@ def syntax_lines(reply: Reply) -> list[bytes]:
     ]
 
 
-def test_help_lists_the_same_subcommands_as_redis(real: Sentinel, ours: Sentinel) -> None:
-    with Wire(real) as theirs, Wire(ours) as mine:
+def test_help_lists_the_same_subcommands_as_redis(
+    real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
+) -> None:
+    with Wire(real_sentinel_address) as theirs, Wire(our_sentinel_address) as mine:
         expected, got = (syntax_lines(wire.call(b"SENTINEL", b"HELP")) for wire in (theirs, mine))
     assert got == expected
     assert len(got) > 20
@@ -79,9 +83,9 @@ def test_help_lists_the_same_subcommands_as_redis(real: Sentinel, ours: Sentinel
 
 @pytest.mark.parametrize("asked", ["", "all", "everything", "default", "server sentinel", "cpu"])
 def test_info_has_the_sections_and_fields_of_redis(
-    asked: str, real: Sentinel, ours: Sentinel
+    asked: str, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
-    with Wire(real, 3) as theirs, Wire(ours, 3) as mine:
+    with Wire(real_sentinel_address, 3) as theirs, Wire(our_sentinel_address, 3) as mine:
         replies = [wire.call(b"INFO", *asked.encode().split()) for wire in (theirs, mine)]
     expected, got = (
         re.sub(rb":.*|errorstat_.*", b"", reply.text or b"").split() for reply in replies
@@ -91,9 +95,11 @@ def test_info_has_the_sections_and_fields_of_redis(
 
 
 @pytest.mark.parametrize("protocol", [b"2", b"3"])
-def test_hello_reports_sentinel_mode(protocol: bytes, real: Sentinel, ours: Sentinel) -> None:
+def test_hello_reports_sentinel_mode(
+    protocol: bytes, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
+) -> None:
     greetings = []
-    for address in (real, ours):
+    for address in (real_sentinel_address, our_sentinel_address):
         with Wire(address) as wire:
             reply = wire.call(b"HELLO", protocol)
         found = {k.text: v for k, v in zip(*[iter(reply.items or ())] * 2, strict=True)}

@@ -17,13 +17,13 @@ from tests.servers import free_port
 
 pytestmark = pytest.mark.redis
 
-MASTER = "sentinel monitor m 127.0.0.1 1 2"
-NAME = "sentinel.conf"
+MONITOR_LINE = "sentinel monitor m 127.0.0.1 1 2"
+CONFIG_FILE_NAME = "sentinel.conf"
 
 # File contents that follow a `port 0` line, so that even a valid file makes the Sentinel exit.
-FILES = [
-    MASTER,
-    f"{MASTER}\n{MASTER}",
+CONFIG_TEXTS = [
+    MONITOR_LINE,
+    f"{MONITOR_LINE}\n{MONITOR_LINE}",
     "sentinel monitor m 127.0.0.1 1 0",
     "sentinel monitor m 127.0.0.1 1 -1",
     "sentinel monitor m 127.0.0.1 1 x",
@@ -42,12 +42,12 @@ FILES = [
     'sentinel ""',
     "sentinel monitor 'm",
     *(
-        f"{MASTER}\nsentinel {name} {value}"
+        f"{MONITOR_LINE}\nsentinel {name} {value}"
         for name in ("down-after-milliseconds", "failover-timeout", "parallel-syncs")
         for value in ("m 1000", "n 1000", "m 0", "m -1", "m x", "m", "m 1 2", "m 5000000000")
     ),
     *(
-        f"{MASTER}\nsentinel {name} {value}"
+        f"{MONITOR_LINE}\nsentinel {name} {value}"
         for name in ("notification-script", "client-reconfig-script")
         for value in (
             "m /bin/true",
@@ -61,31 +61,31 @@ FILES = [
         )
     ),
     *(
-        f"{MASTER}\nsentinel {name} {value}"
+        f"{MONITOR_LINE}\nsentinel {name} {value}"
         for name in ("auth-pass", "auth-user", "config-epoch", "leader-epoch")
         for value in ("m x", "n x", "m", "m 5 6", "m -1", "m 99999999999999999999")
     ),
     *(
-        f"{MASTER}\nsentinel master-reboot-down-after-period {value}"
+        f"{MONITOR_LINE}\nsentinel master-reboot-down-after-period {value}"
         for value in ("m 0", "m -1", "m 5", "n 5", "m x")
     ),
-    f"{MASTER}\nsentinel rename-command m CONFIG guess\nsentinel rename-command m config x",
-    f"{MASTER}\nsentinel rename-command n config x",
-    f"{MASTER}\nsentinel rename-command m config",
-    f"{MASTER}\nsentinel known-replica m 127.0.0.1 2\nsentinel known-slave m 127.0.0.1 2",
-    f"{MASTER}\nsentinel known-replica m 127.0.0.1 2\nsentinel known-slave m 127.0.0.1 3",
-    f"{MASTER}\nsentinel known-replica n 127.0.0.1 2",
-    f"{MASTER}\nsentinel known-replica m nosuch.invalid 2",
-    f"{MASTER}\nsentinel known-replica m 127.0.0.1 65536",
-    f"{MASTER}\nsentinel known-replica m 127.0.0.1",
-    f"{MASTER}\nsentinel known-sentinel m 127.0.0.1 2",
-    f"{MASTER}\nsentinel known-sentinel n 127.0.0.1 2",
-    f"{MASTER}\nsentinel known-sentinel n 127.0.0.1 2 {'a' * 40}",
-    f"{MASTER}\nsentinel known-sentinel m 127.0.0.1 2 x\nsentinel known-sentinel m 127.0.0.1 3 x",
-    f"{MASTER}\nsentinel known-sentinel m nosuch.invalid 2 x",
-    f"{MASTER}\nsentinel known-sentinel m 127.0.0.1 -2 x",
-    "sentinel down-after-milliseconds m 100\n" + MASTER,
-    "sentinel down-after-milliseconds m 0\nsentinel myid x\n" + MASTER,
+    f"{MONITOR_LINE}\nsentinel rename-command m CONFIG guess\nsentinel rename-command m config x",
+    f"{MONITOR_LINE}\nsentinel rename-command n config x",
+    f"{MONITOR_LINE}\nsentinel rename-command m config",
+    f"{MONITOR_LINE}\nsentinel known-replica m 127.0.0.1 2\nsentinel known-slave m 127.0.0.1 2",
+    f"{MONITOR_LINE}\nsentinel known-replica m 127.0.0.1 2\nsentinel known-slave m 127.0.0.1 3",
+    f"{MONITOR_LINE}\nsentinel known-replica n 127.0.0.1 2",
+    f"{MONITOR_LINE}\nsentinel known-replica m nosuch.invalid 2",
+    f"{MONITOR_LINE}\nsentinel known-replica m 127.0.0.1 65536",
+    f"{MONITOR_LINE}\nsentinel known-replica m 127.0.0.1",
+    f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 2",
+    f"{MONITOR_LINE}\nsentinel known-sentinel n 127.0.0.1 2",
+    f"{MONITOR_LINE}\nsentinel known-sentinel n 127.0.0.1 2 {'a' * 40}",
+    f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 2 x\nsentinel known-sentinel m 127.0.0.1 3 x",
+    f"{MONITOR_LINE}\nsentinel known-sentinel m nosuch.invalid 2 x",
+    f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 -2 x",
+    "sentinel down-after-milliseconds m 100\n" + MONITOR_LINE,
+    "sentinel down-after-milliseconds m 0\nsentinel myid x\n" + MONITOR_LINE,
     "sentinel resolve-hostnames yes\nsentinel monitor m nosuch.invalid 1 2",
     "sentinel monitor m localhost 1 2\nsentinel resolve-hostnames yes",
     "sentinel monitor m localhost 1 2",
@@ -151,13 +151,13 @@ def compare(folder: Path, text: str, options: list[str]) -> None:
     theirs, mine = folder / "theirs", folder / "mine"
     for directory in (theirs, mine):
         directory.mkdir()
-        (directory / NAME).write_bytes(to_bytes(text))
+        (directory / CONFIG_FILE_NAME).write_bytes(to_bytes(text))
         (directory / "other.conf").write_text(INCLUDED_FILE)
         script = directory / "script.sh"
         script.write_text("#!/bin/sh\n")
         script.chmod(0o755)
-    code, stderr, log = start_real_sentinel(theirs, [NAME, *options])
-    end = parse_with_redislab(mine, [NAME, *options])
+    code, stderr, log = start_real_sentinel(theirs, [CONFIG_FILE_NAME, *options])
+    end = parse_with_redislab(mine, [CONFIG_FILE_NAME, *options])
     assert code == 1
     if isinstance(end, SentinelConfig):
         assert not stderr
@@ -173,12 +173,12 @@ def compare(folder: Path, text: str, options: list[str]) -> None:
         assert log.count("Failed to resolve") == len([n for n in notes if "to resolve" in n])
 
 
-@pytest.mark.parametrize("text", FILES)
+@pytest.mark.parametrize("text", CONFIG_TEXTS)
 def test_config_errors_match_redis(text: str, tmp_path: Path) -> None:
     compare(tmp_path, f"port 0\n{text}\n", [])
 
 
-OPTIONS = [
+COMMAND_LINES = [
     ["--port", "0"],
     ["--port", "0", "--sentinel"],
     ["--sentinel", "--port", "0"],
@@ -190,11 +190,11 @@ OPTIONS = [
 ]
 
 
-@pytest.mark.parametrize("options", OPTIONS, ids=" ".join)
+@pytest.mark.parametrize("options", COMMAND_LINES, ids=" ".join)
 def test_command_line_options_are_applied_after_the_file(
     options: list[str], tmp_path: Path
 ) -> None:
-    compare(tmp_path, f"{MASTER}1\n", options)
+    compare(tmp_path, f"{MONITOR_LINE}1\n", options)
 
 
 def run_to_exit(
@@ -234,9 +234,10 @@ def test_startup_failures_match_redis_sentinel(argv: list[str], tmp_path: Path) 
 @pytest.mark.parametrize("rules", ["+get", "+sentinel|nosuch", "+x", "+@nosuch"])
 def test_acl_rules_for_unknown_commands_fail_like_redis(rules: str, tmp_path: Path) -> None:
     text = f"port {free_port()}\nrename-command sentinel x\nuser u on {rules}\n"
-    (tmp_path / NAME).write_text(text)
+    (tmp_path / CONFIG_FILE_NAME).write_text(text)
     expected, got = (
-        run_to_exit(program, tmp_path, [NAME]) for program in (real_sentinel(), OUR_SENTINEL)
+        run_to_exit(program, tmp_path, [CONFIG_FILE_NAME])
+        for program in (real_sentinel(), OUR_SENTINEL)
     )
     reasons = [[line for line in lines if "ACL" in line] for _, lines, _ in (expected, got)]
     assert reasons[0] == reasons[1]

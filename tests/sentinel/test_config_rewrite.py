@@ -27,7 +27,7 @@ from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 
-ID = "c" * 40
+PEER_RUN_ID = "c" * 40
 
 TUTORIAL_CONFIG = """bind 0.0.0.0
 sentinel monitor mymaster 192.168.200.128 6379 1
@@ -49,7 +49,7 @@ sentinel monitor m 127.0.0.1 1 2
 sentinel parallel-syncs m 1
 sentinel  known-replica m 127.0.0.1 2
 sentinel known-replica m 127.0.0.1 4
-sentinel known-sentinel m 127.0.0.1 3 {ID}
+sentinel known-sentinel m 127.0.0.1 3 {PEER_RUN_ID}
 sentinel known-sentinel m 127.0.0.1 5
 sentinel auth-pass m secret
 sentinel rename-command m CONFIG guess
@@ -64,11 +64,11 @@ sentinel announce-port 0
 user joe on +@all nopass ~* &*
 sentinel notification-script m /bin/true
 # the end"""
-OLD = """sentinel monitor m 127.0.0.1 1 2
+LEGACY_CONFIG = """sentinel monitor m 127.0.0.1 1 2
 sentinel known-slave m 127.0.0.1 2
 sentinel Quorum x
 """
-CALLS: dict[str, tuple[str, list[str]]] = {
+REWRITE_CASES: dict[str, tuple[str, list[str]]] = {
     "nothing": ("", []),
     "course": (TUTORIAL_CONFIG, ["sentinel flushconfig", "sentinel set mymaster parallel-syncs 2"]),
     "all kinds of lines": (
@@ -91,7 +91,7 @@ CALLS: dict[str, tuple[str, list[str]]] = {
             "acl setuser jim on >pw +ping",
             "acl deluser joe",
             "sentinel flushconfig",
-            f"sentinel is-master-down-by-addr 127.0.0.1 1 9 {ID}",
+            f"sentinel is-master-down-by-addr 127.0.0.1 1 9 {PEER_RUN_ID}",
             "sentinel reset m",
             "sentinel flushconfig",
             "sentinel remove m",
@@ -138,9 +138,9 @@ def run_with_both(
     return found[0], found[1]
 
 
-@pytest.mark.parametrize("case", CALLS)
+@pytest.mark.parametrize("case", REWRITE_CASES)
 def test_rewritten_file_matches_redis_after_every_command(case: str, tmp_path: Path) -> None:
-    text, calls = CALLS[case]
+    text, calls = REWRITE_CASES[case]
 
     def work(address: Sentinel) -> list[bytes]:
         files = [read_after_startup(address.file)]

@@ -5,46 +5,51 @@ import pytest
 from redislab.sentinel import failure_detection, replica_selection, votes
 from redislab.sentinel.model import Address, Reconf, Role
 from redislab.sentinel.timing import Timing
-from tests.sentinel.fake_host import MASTER, NOW, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER_ADDRESS, NOW_MS, OWN_ID, FakeHost
 
-TIMING = Timing()
-A, B, C = "b" * 40, "c" * 40, "d" * 40
+DEFAULT_TIMING = Timing()
+RUN_ID_A, RUN_ID_B, RUN_ID_C = "b" * 40, "c" * 40, "d" * 40
 
 # -- failure detection -----------------------------------------------------------------------------
 
 SDOWN_CASES = [
     ("it answers", {}, {}, False),
-    ("a PING waits, but not for long", {}, {"pending_ping_since": NOW - 30_000}, False),
-    ("a PING waits for too long", {}, {"pending_ping_since": NOW - 30_001}, True),
+    ("a PING waits, but not for long", {}, {"pending_ping_since": NOW_MS - 30_000}, False),
+    ("a PING waits for too long", {}, {"pending_ping_since": NOW_MS - 30_001}, True),
     (
         "no connection, and silence",
         {},
-        {"is_disconnected": True, "last_available": NOW - 30_001},
+        {"is_disconnected": True, "last_available": NOW_MS - 30_001},
         True,
     ),
-    ("no connection since lately", {}, {"is_disconnected": True, "last_available": NOW - 9}, False),
-    ("silence that nobody has asked into", {}, {"last_available": NOW - 99_999}, False),
+    (
+        "no connection since lately",
+        {},
+        {"is_disconnected": True, "last_available": NOW_MS - 9},
+        False,
+    ),
+    ("silence that nobody has asked into", {}, {"last_available": NOW_MS - 99_999}, False),
     (
         "it calls itself a replica for too long",
-        {"role_reported": Role.REPLICA, "role_reported_time": NOW - 50_001},
+        {"role_reported": Role.REPLICA, "role_reported_time": NOW_MS - 50_001},
         {},
         True,
     ),
     (
         "it calls itself a replica, but not for long",
-        {"role_reported": Role.REPLICA, "role_reported_time": NOW - 50_000},
+        {"role_reported": Role.REPLICA, "role_reported_time": NOW_MS - 50_000},
         {},
         False,
     ),
     (
         "it has restarted, and has not answered in time",
-        {"rebooted": True, "rebooted_since": NOW - 1001, "reboot_down_after": 1000},
+        {"rebooted": True, "rebooted_since": NOW_MS - 1001, "reboot_down_after": 1000},
         {},
         True,
     ),
     (
         "it has restarted just now",
-        {"rebooted": True, "rebooted_since": NOW - 1000, "reboot_down_after": 1000},
+        {"rebooted": True, "rebooted_since": NOW_MS - 1000, "reboot_down_after": 1000},
         {},
         False,
     ),
@@ -61,13 +66,13 @@ def test_a_master_is_subjectively_down(fields, link, expected):
     master.link.is_disconnected = False
     for name, value in link.items():
         setattr(master.link, name, value)
-    assert failure_detection.is_subjectively_down(master, NOW, TIMING) is expected
+    assert failure_detection.is_subjectively_down(master, NOW_MS, DEFAULT_TIMING) is expected
 
 
 def test_replica_reporting_the_master_role_is_not_down():
     replica = next(iter(FakeHost().master().replicas.values()))
     replica.role_reported, replica.role_reported_time = Role.MASTER, 0
-    assert not failure_detection.is_subjectively_down(replica, NOW, TIMING)
+    assert not failure_detection.is_subjectively_down(replica, NOW_MS, DEFAULT_TIMING)
 
 
 @pytest.mark.parametrize(
@@ -107,30 +112,37 @@ def test_quorum_and_majority_reachability(quorum, lost, expected):
 
 def test_command_connection_is_stale_after_half_of_down_after():
     link = FakeHost().master().link
-    link.has_commands, link.commands_since = True, NOW - 15_001
-    link.pending_ping_since = link.ping_answered = NOW - 15_001
-    assert failure_detection.commands_are_stale(link, 30_000, NOW, TIMING)
+    link.has_commands, link.commands_since = True, NOW_MS - 15_001
+    link.pending_ping_since = link.ping_answered = NOW_MS - 15_001
+    assert failure_detection.commands_are_stale(link, 30_000, NOW_MS, DEFAULT_TIMING)
     for field, value in (
         ("has_commands", False),
-        ("commands_since", NOW - 15_000),
+        ("commands_since", NOW_MS - 15_000),
         ("pending_ping_since", 0),
-        ("pending_ping_since", NOW - 15_000),
-        ("ping_answered", NOW - 15_000),
+        ("pending_ping_since", NOW_MS - 15_000),
+        ("ping_answered", NOW_MS - 15_000),
     ):
         before = getattr(link, field)
         setattr(link, field, value)
-        assert not failure_detection.commands_are_stale(link, 30_000, NOW, TIMING), (field, value)
+        assert not failure_detection.commands_are_stale(link, 30_000, NOW_MS, DEFAULT_TIMING), (
+            field,
+            value,
+        )
         setattr(link, field, before)
 
 
 def test_pubsub_is_stale_when_hellos_do_not_come_back():
     link = FakeHost().master().link
-    link.has_pubsub, link.pubsub_since, link.pubsub_last_activity = True, NOW - 15_001, NOW - 6001
-    assert failure_detection.pubsub_is_stale(link, NOW, TIMING)
-    link.pubsub_last_activity = NOW - 6000
-    assert not failure_detection.pubsub_is_stale(link, NOW, TIMING)
-    link.pubsub_last_activity, link.pubsub_since = 0, NOW - 15_000
-    assert not failure_detection.pubsub_is_stale(link, NOW, TIMING)
+    link.has_pubsub, link.pubsub_since, link.pubsub_last_activity = (
+        True,
+        NOW_MS - 15_001,
+        NOW_MS - 6001,
+    )
+    assert failure_detection.pubsub_is_stale(link, NOW_MS, DEFAULT_TIMING)
+    link.pubsub_last_activity = NOW_MS - 6000
+    assert not failure_detection.pubsub_is_stale(link, NOW_MS, DEFAULT_TIMING)
+    link.pubsub_last_activity, link.pubsub_since = 0, NOW_MS - 15_000
+    assert not failure_detection.pubsub_is_stale(link, NOW_MS, DEFAULT_TIMING)
 
 
 # -- votes -----------------------------------------------------------------------------------------
@@ -155,15 +167,15 @@ def test_one_vote_per_epoch(voted, current, asked, expected):
 def test_first_candidate_gets_the_vote():
     host = FakeHost()
     master = host.master()
-    assert votes.vote(host.watch, master, 1, A) == (A, 1)
-    assert votes.vote(host.watch, master, 1, B) == (A, 1)
-    assert votes.vote(host.watch, master, 2, B) == (B, 2)
-    assert votes.vote(host.watch, master, 1, C) == (B, 2)
+    assert votes.vote(host.watch, master, 1, RUN_ID_A) == (RUN_ID_A, 1)
+    assert votes.vote(host.watch, master, 1, RUN_ID_B) == (RUN_ID_A, 1)
+    assert votes.vote(host.watch, master, 2, RUN_ID_B) == (RUN_ID_B, 2)
+    assert votes.vote(host.watch, master, 1, RUN_ID_C) == (RUN_ID_B, 2)
     assert host.events == ["+new-epoch", "+vote-for-leader"] * 2
-    assert host.published[1] == ("+vote-for-leader", f"{A} 1")
+    assert host.published[1] == ("+vote-for-leader", f"{RUN_ID_A} 1")
     assert host.saved == 4
     # After voting for another Sentinel, this one delays its own attempt.
-    assert NOW <= master.failover_start < NOW + 1000
+    assert NOW_MS <= master.failover_start < NOW_MS + 1000
 
 
 def test_voting_for_itself_adds_no_delay():
@@ -174,25 +186,25 @@ def test_voting_for_itself_adds_no_delay():
 
 
 # The others' votes, our earlier vote (None if not cast), voters, quorum, and the expected leader.
-ELECTIONS = [
+ELECTION_CASES = [
     ([], None, 1, 1, OWN_ID),
     ([], None, 3, 2, ""),
     ([OWN_ID], None, 3, 2, OWN_ID),
     ([OWN_ID], None, 3, 3, ""),  # a majority, and less than the quorum
     ([OWN_ID, OWN_ID], None, 3, 3, OWN_ID),
-    ([A], None, 3, 2, A),  # our vote goes to the front-runner
-    ([A, B], None, 4, 2, ""),  # on a tie, to the first: 2 of 4
-    ([A, B, A], None, 4, 2, A),
-    ([B, A, A], None, 4, 2, A),
-    ([A], OWN_ID, 3, 2, ""),
-    ([A, A], OWN_ID, 3, 2, A),
-    ([OWN_ID], A, 3, 2, ""),
-    ([OWN_ID, A], OWN_ID, 5, 2, ""),  # enough for the quorum, not for a majority
-    ([OWN_ID, A, OWN_ID], OWN_ID, 5, 2, OWN_ID),
+    ([RUN_ID_A], None, 3, 2, RUN_ID_A),  # our vote goes to the front-runner
+    ([RUN_ID_A, RUN_ID_B], None, 4, 2, ""),  # on a tie, to the first: 2 of 4
+    ([RUN_ID_A, RUN_ID_B, RUN_ID_A], None, 4, 2, RUN_ID_A),
+    ([RUN_ID_B, RUN_ID_A, RUN_ID_A], None, 4, 2, RUN_ID_A),
+    ([RUN_ID_A], OWN_ID, 3, 2, ""),
+    ([RUN_ID_A, RUN_ID_A], OWN_ID, 3, 2, RUN_ID_A),
+    ([OWN_ID], RUN_ID_A, 3, 2, ""),
+    ([OWN_ID, RUN_ID_A], OWN_ID, 5, 2, ""),  # enough for the quorum, not for a majority
+    ([OWN_ID, RUN_ID_A, OWN_ID], OWN_ID, 5, 2, OWN_ID),
 ]
 
 
-@pytest.mark.parametrize(("others", "own", "voters", "quorum", "expected"), ELECTIONS)
+@pytest.mark.parametrize(("others", "own", "voters", "quorum", "expected"), ELECTION_CASES)
 def test_leader_election(others, own, voters, quorum, expected):
     host = FakeHost(current_epoch=7)
     master = host.master(peers=voters - 1, quorum=quorum)
@@ -216,86 +228,93 @@ def test_is_master_down_by_addr_reply():
     host = FakeHost()
     master = host.master()
     ask = votes.answer_is_master_down
-    assert ask(host.watch, MASTER, 0, "*") == (False, "*", 0)
+    assert ask(host.watch, MASTER_ADDRESS, 0, "*") == (False, "*", 0)
     master.s_down = True
-    assert ask(host.watch, MASTER, 0, "*") == (True, "*", 0)
-    assert ask(host.watch, Address("10.0.0.1", 1), 5, A) == (False, "*", 0)
-    assert ask(host.watch, MASTER, 5, A) == (True, A, 5)
-    assert ask(host.watch, MASTER, 5, B) == (True, A, 5)
+    assert ask(host.watch, MASTER_ADDRESS, 0, "*") == (True, "*", 0)
+    assert ask(host.watch, Address("10.0.0.1", 1), 5, RUN_ID_A) == (False, "*", 0)
+    assert ask(host.watch, MASTER_ADDRESS, 5, RUN_ID_A) == (True, RUN_ID_A, 5)
+    assert ask(host.watch, MASTER_ADDRESS, 5, RUN_ID_B) == (True, RUN_ID_A, 5)
     host.state.tilt = True
-    assert ask(host.watch, MASTER, 6, B) == (False, B, 6)
+    assert ask(host.watch, MASTER_ADDRESS, 6, RUN_ID_B) == (False, RUN_ID_B, 6)
 
 
 @pytest.mark.parametrize(
-    ("epoch", "candidate"), [(-1, A), (2**63 - 1, A), (3, "x\ny"), (3, ""), (3, "a" * 41)]
+    ("epoch", "candidate"),
+    [(-1, RUN_ID_A), (2**63 - 1, RUN_ID_A), (3, "x\ny"), (3, ""), (3, "a" * 41)],
 )
 def test_malformed_vote_request_gets_no_vote(epoch, candidate):
     host = FakeHost()
     master = host.master(s_down=True)
-    assert votes.answer_is_master_down(host.watch, MASTER, epoch, candidate) == (True, "*", 0)
+    assert votes.answer_is_master_down(host.watch, MASTER_ADDRESS, epoch, candidate) == (
+        True,
+        "*",
+        0,
+    )
     assert (master.leader, host.state.current_epoch, host.published) == ("", 0, [])
     assert len(host.lines) == 1
 
 
 # -- replica selection -----------------------------------------------------------------------------
 
-UNFIT = [
+INELIGIBLE_CASES = [
     ("it is down", {"s_down": True}),
     ("it is disconnected", {"is_disconnected": True}),
-    ("it has not replied to PING recently", {"last_available": NOW - 5001}),
+    ("it has not replied to PING recently", {"last_available": NOW_MS - 5001}),
     ("its priority is 0", {"priority": 0}),
-    ("its last INFO reply is too old", {"info_time": NOW - 30_001}),
+    ("its last INFO reply is too old", {"info_time": NOW_MS - 30_001}),
     ("its master link was down for too long", {"master_link_down": 300_001}),
 ]
-FIT = [
+ELIGIBLE_CASES = [
     {},
-    {"last_available": NOW - 5000},
+    {"last_available": NOW_MS - 5000},
     {"priority": 1},
-    {"info_time": NOW - 30_000},
+    {"info_time": NOW_MS - 30_000},
     {"master_link_down": 300_000},
     {"reconf": Reconf.DONE},
 ]
 
 
-def _replica(host, fields):
+def _make_replica(host, fields):
     replica = next(iter(host.master(replicas=1).replicas.values()))
     for name, value in fields.items():
         setattr(replica.link if hasattr(replica.link, name) else replica, name, value)
     return replica
 
 
-@pytest.mark.parametrize(("reason", "fields"), UNFIT, ids=[case[0] for case in UNFIT])
+@pytest.mark.parametrize(
+    ("reason", "fields"), INELIGIBLE_CASES, ids=[case[0] for case in INELIGIBLE_CASES]
+)
 def test_reasons_a_replica_is_ineligible(reason, fields):
-    replica = _replica(FakeHost(), fields)
-    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == reason
-    assert replica_selection.select_replica(replica.master, NOW, TIMING) is None
+    replica = _make_replica(FakeHost(), fields)
+    assert replica_selection.ineligibility_reason(replica, NOW_MS, DEFAULT_TIMING) == reason
+    assert replica_selection.select_replica(replica.master, NOW_MS, DEFAULT_TIMING) is None
 
 
-@pytest.mark.parametrize("fields", FIT, ids=str)
+@pytest.mark.parametrize("fields", ELIGIBLE_CASES, ids=str)
 def test_replica_is_eligible_at_the_limits(fields):
-    replica = _replica(FakeHost(), fields)
-    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == ""
-    assert replica_selection.select_replica(replica.master, NOW, TIMING) is replica
+    replica = _make_replica(FakeHost(), fields)
+    assert replica_selection.ineligibility_reason(replica, NOW_MS, DEFAULT_TIMING) == ""
+    assert replica_selection.select_replica(replica.master, NOW_MS, DEFAULT_TIMING) is replica
 
 
 def test_sdown_master_tightens_info_age_and_relaxes_link_downtime():
-    replica = _replica(FakeHost(), {"info_time": NOW - 5001, "master_link_down": 340_000})
-    replica.master.s_down, replica.master.s_down_since = True, NOW - 40_000
+    replica = _make_replica(FakeHost(), {"info_time": NOW_MS - 5001, "master_link_down": 340_000})
+    replica.master.s_down, replica.master.s_down_since = True, NOW_MS - 40_000
     assert (
-        replica_selection.ineligibility_reason(replica, NOW, TIMING)
+        replica_selection.ineligibility_reason(replica, NOW_MS, DEFAULT_TIMING)
         == "its last INFO reply is too old"
     )
-    replica.info_time = NOW - 5000
-    assert replica_selection.ineligibility_reason(replica, NOW, TIMING) == ""
+    replica.info_time = NOW_MS - 5000
+    assert replica_selection.ineligibility_reason(replica, NOW_MS, DEFAULT_TIMING) == ""
     replica.master_link_down = 340_001
     assert (
-        replica_selection.ineligibility_reason(replica, NOW, TIMING)
+        replica_selection.ineligibility_reason(replica, NOW_MS, DEFAULT_TIMING)
         == "its master link was down for too long"
     )
 
 
 # The priority, offset and run ID of each replica; the last one is the best.
-RANKS = [
+RANKING_CASES = [
     [(100, 5, "a"), (99, 0, "b")],  # the smaller priority, whatever the offset
     [(100, 5, "a"), (-1, 0, "b")],
     [(100, 5, "a"), (100, 6, "b")],  # the greater offset, whatever the run id
@@ -306,7 +325,7 @@ RANKS = [
 ]
 
 
-@pytest.mark.parametrize("replicas", RANKS, ids=str)
+@pytest.mark.parametrize("replicas", RANKING_CASES, ids=str)
 @pytest.mark.parametrize("is_reversed", [False, True])
 def test_replica_ranking(replicas, is_reversed):
     master = FakeHost().master(replicas=len(replicas))
@@ -315,14 +334,14 @@ def test_replica_ranking(replicas, is_reversed):
         found.reverse()
     for replica, (priority, offset, run_id) in zip(found, replicas, strict=True):
         replica.priority, replica.offset, replica.run_id = priority, offset, run_id
-    assert replica_selection.select_replica(master, NOW, TIMING) is found[-1]
+    assert replica_selection.select_replica(master, NOW_MS, DEFAULT_TIMING) is found[-1]
 
 
 def test_first_replica_wins_a_tie():
     master = FakeHost().master()
     for replica in master.replicas.values():
         replica.run_id = ""
-    assert replica_selection.select_replica(master, NOW, TIMING) is next(
+    assert replica_selection.select_replica(master, NOW_MS, DEFAULT_TIMING) is next(
         iter(master.replicas.values())
     )
 
@@ -331,4 +350,4 @@ def test_ineligible_replica_is_skipped_despite_a_higher_offset():
     master = FakeHost().master()
     first, second = master.replicas.values()
     first.offset, first.priority = 100, 0
-    assert replica_selection.select_replica(master, NOW, TIMING) is second
+    assert replica_selection.select_replica(master, NOW_MS, DEFAULT_TIMING) is second

@@ -7,7 +7,7 @@ import pytest
 from redislab.sentinel import report
 from redislab.sentinel.failover import STATES, Outcome, advance
 from redislab.sentinel.model import FailoverState, Reconf
-from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 from tests.sentinel.fake_host import FakeHost
 
 # The events of a real Sentinel that leads a failover, in order.
@@ -87,21 +87,21 @@ def test_failover_cannot_abort_after_promotion():
         } <= {Outcome.SWITCHED, Outcome.OVERTAKEN}
 
 
-def without(events, *prefixes):
+def without_prefixes(events, *prefixes):
     return [event for event in events if not event.startswith(prefixes)]
 
 
 def test_complete_failover():
     with Deployment() as deployment:
         deployment.world.run_for(20)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.world.run_for(60)
         leader = deployment.leader()
-        assert without(deployment.events(leader), "-odown") == LEADER_EVENTS
+        assert without_prefixes(deployment.events(leader), "-odown") == LEADER_EVENTS
         for follower in deployment.sentinels:
             if follower is leader:
                 continue
-            events = without(
+            events = without_prefixes(
                 deployment.events(follower, since=""), "+sdown", "+odown", "-odown", "+slave"
             )
             assert [event for event in events if event in FOLLOWER_EVENTS] == FOLLOWER_EVENTS
@@ -117,11 +117,11 @@ def test_complete_failover():
 def test_the_old_master_comes_back_as_a_replica():
     with Deployment(down_after_milliseconds=1000) as deployment:
         deployment.world.run_for(12)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: all("+sdown slave" in deployment.log(each) for each in deployment.sentinels)
         )
-        deployment.world.restart(MASTER)
+        deployment.world.restart(MASTER_NODE_NAME)
         deployment.world.run_for(20)
         role, host, port, *_ = deployment.call(deployment.master, "ROLE")
         assert (role, host.decode(), port) == (
@@ -173,7 +173,7 @@ def test_a_minority_is_not_elected():
         for each in (*others, deployment.master):
             deployment.world.kill(each.name)
         deployment.wait_for(first, "-failover-abort-not-elected", 30)
-        events = without(deployment.events(first), "+sdown")
+        events = without_prefixes(deployment.events(first), "+sdown")
         assert events == ["+odown", *LEADER_EVENTS[2:5], "-failover-abort-not-elected"]
         assert "Next failover delay: I will not start a failover before" not in deployment.log(
             first
@@ -191,7 +191,7 @@ def test_no_odown_without_quorum():
     with Deployment(quorum=3, down_after_milliseconds=1000) as deployment:
         deployment.world.run_for(12)
         deployment.world.kill(deployment.sentinels[2].name)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.world.run_for(30)
         for each in deployment.sentinels[:2]:
             assert "+sdown master" in deployment.log(each)
@@ -201,7 +201,7 @@ def test_no_odown_without_quorum():
 def test_failover_aborts_without_an_eligible_replica():
     with Deployment(config={"replica-priority": "0"}, down_after_milliseconds=1000) as deployment:
         deployment.world.run_for(12)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         leader = deployment.sentinels[0]
         deployment.wait(
             lambda: any(
@@ -209,7 +209,7 @@ def test_failover_aborts_without_an_eligible_replica():
             )
         )
         leader = deployment.leader()
-        events = without(deployment.events(leader), "-odown")
+        events = without_prefixes(deployment.events(leader), "-odown")
         assert events == [*LEADER_EVENTS[:7], "-failover-abort-no-good-slave"]
 
 
@@ -296,7 +296,7 @@ def test_simulated_failures(point):
         deployment.world.run_for(12)
         for each in deployment.sentinels:
             deployment.call(each, "SENTINEL", "SIMULATE-FAILURE", f"crash-after-{point}")
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: any("simulate-failure" in deployment.log(each) for each in deployment.sentinels)
         )
@@ -328,7 +328,7 @@ def test_clock_jump_causes_tilt():
         assert "+tilt #tilt mode entered" in deployment.log(first)
         assert "sdown" not in deployment.log(first)
         assert b"sentinel_tilt:1" in deployment.call(first, "INFO", "sentinel")
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.world.run_for(5)
         assert "+sdown master" in deployment.log(second)
         assert "+sdown" not in deployment.log(first)
@@ -351,7 +351,7 @@ def test_rebooted_master_that_answers_is_not_marked_down():
     settings = {"master_reboot_down_after_period": 1500, "down_after_milliseconds": 60_000}
     with Deployment(**settings) as deployment:
         deployment.world.run_for(12)
-        deployment.world.restart(MASTER)
+        deployment.world.restart(MASTER_NODE_NAME)
         deployment.world.run_for(12)
         for each in deployment.sentinels:
             assert "+reboot master mymaster" in deployment.log(each)
@@ -368,7 +368,7 @@ def test_several_masters_have_one_link_to_each_sentinel():
         for each in deployment.sentinels:
             peers = deployment.describe(each, "SENTINELS")
             assert [peer["link-refcount"] for peer in peers] == ["2", "2"]
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.world.run_for(60)
         assert {deployment.master_address(each)[1] for each in deployment.sentinels} <= {6380, 6381}
         for each in deployment.sentinels:
@@ -380,7 +380,7 @@ def test_histories_are_the_same_for_the_same_seed():
     def history(seed):
         with Deployment(seed=seed, down_after_milliseconds=3000) as deployment:
             deployment.world.run_for(12)
-            deployment.world.kill(MASTER)
+            deployment.world.kill(MASTER_NODE_NAME)
             deployment.world.run_for(20)
             return [deployment.log(each) for each in deployment.sentinels]
 

@@ -5,25 +5,25 @@ import pytest
 from redislab.sentinel import hello
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.sentinel.model import Address, FailoverState
-from tests.sentinel.fake_host import MASTER, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER_ADDRESS, OWN_ID, FakeHost
 
-NEW_ID = "e" * 40
+NEW_RUN_ID = "e" * 40
 
 
 def hello_text(
     *,
     host="10.0.2.9",
     port=26399,
-    run_id=NEW_ID,
+    run_id=NEW_RUN_ID,
     epoch=0,
     name="mymaster",
-    master=MASTER,
+    master=MASTER_ADDRESS,
     config_epoch=0,
 ):
     return f"{host},{port},{run_id},{epoch},{name},{master.host},{master.port},{config_epoch}"
 
 
-def sentinel_description(run_id=NEW_ID, host="10.0.2.9", port=26399):
+def sentinel_description(run_id=NEW_RUN_ID, host="10.0.2.9", port=26399):
     return f"sentinel {run_id} {host} {port} @ mymaster 10.0.0.1 6379"
 
 
@@ -34,8 +34,8 @@ def test_new_sentinel_is_discovered():
         hello.process(fake_host.watch, hello_text())
     assert fake_host.published == [("+sentinel", sentinel_description())]
     assert fake_host.saved == 1
-    peer = master.peers[NEW_ID]
-    assert (peer.address, peer.run_id, peer.name) == (("10.0.2.9", 26399), NEW_ID, NEW_ID)
+    peer = master.peers[NEW_RUN_ID]
+    assert (peer.address, peer.run_id, peer.name) == (("10.0.2.9", 26399), NEW_RUN_ID, NEW_RUN_ID)
 
 
 def test_non_hex_sentinel_id_is_accepted():
@@ -54,7 +54,7 @@ def test_last_hello_time_is_updated():
     hello.process(fake_host.watch, hello_text())
     fake_host.now += 2000
     hello.process(fake_host.watch, hello_text())
-    assert master.peers[NEW_ID].last_hello_time == fake_host.now
+    assert master.peers[NEW_RUN_ID].last_hello_time == fake_host.now
 
 
 def test_sentinel_address_change_applies_to_all_masters():
@@ -67,14 +67,16 @@ def test_sentinel_address_change_applies_to_all_masters():
     assert fake_host.published == [
         (
             "+sentinel-address-switch",
-            f"master mymaster 10.0.0.1 6379 ip 10.0.2.9 port 26400 for {NEW_ID}",
+            f"master mymaster 10.0.0.1 6379 ip 10.0.2.9 port 26400 for {NEW_RUN_ID}",
         ),
         (
             "+sentinel-address-update",
             f"{sentinel_description(port=26400)} 1 additional matching instances",
         ),
     ]
-    assert master.peers[NEW_ID].address == other.peers[NEW_ID].address == ("10.0.2.9", 26400)
+    assert (
+        master.peers[NEW_RUN_ID].address == other.peers[NEW_RUN_ID].address == ("10.0.2.9", 26400)
+    )
 
 
 def test_new_sentinel_replaces_another_at_the_same_address():
@@ -84,7 +86,7 @@ def test_new_sentinel_replaces_another_at_the_same_address():
     hello.process(fake_host.watch, hello_text(host="10.0.2.1", port=26380))
     assert fake_host.published == [
         ("+sentinel-invalid-addr", sentinel_description(first, "10.0.2.1", 26380)),
-        ("+sentinel", sentinel_description(NEW_ID, "10.0.2.1", 26380)),
+        ("+sentinel", sentinel_description(NEW_RUN_ID, "10.0.2.1", 26380)),
     ]
     assert first not in master.peers
     assert first not in other.peers
@@ -95,7 +97,7 @@ def test_two_masters_share_the_link_to_a_sentinel():
     master, other = fake_host.master(peers=0), fake_host.master(name="other", peers=0)
     hello.process(fake_host.watch, hello_text())
     hello.process(fake_host.watch, hello_text(name="other"))
-    one, two = master.peers[NEW_ID], other.peers[NEW_ID]
+    one, two = master.peers[NEW_RUN_ID], other.peers[NEW_RUN_ID]
     assert one.link is two.link
     assert one.link.refcount == 2
     fake_host.watch.links.release(two)
@@ -144,7 +146,11 @@ def test_an_older_configuration_changes_nothing(epoch, address):
     fake_host = FakeHost()
     master = fake_host.master(config_epoch=4)
     hello.process(fake_host.watch, hello_text(master=address, config_epoch=epoch))
-    assert (master.address, master.config_epoch, fake_host.events) == (MASTER, 4, ["+sentinel"])
+    assert (master.address, master.config_epoch, fake_host.events) == (
+        MASTER_ADDRESS,
+        4,
+        ["+sentinel"],
+    )
 
 
 def test_newer_configuration_of_the_same_master_only_updates_the_epoch():
@@ -161,7 +167,7 @@ def test_hello_about_an_unmonitored_master_is_ignored():
     assert (fake_host.published, fake_host.lines, fake_host.state.current_epoch) == ([], [], 0)
 
 
-GARBAGE = [
+INVALID_HELLOS = [
     "",
     ",,,,,,,",
     "hello",
@@ -189,7 +195,7 @@ GARBAGE = [
 ]
 
 
-@pytest.mark.parametrize("garbage", GARBAGE, ids=range(len(GARBAGE)))
+@pytest.mark.parametrize("garbage", INVALID_HELLOS, ids=range(len(INVALID_HELLOS)))
 def test_malformed_hello_is_logged_and_ignored(garbage):
     fake_host = FakeHost(current_epoch=2)
     master = fake_host.master(config_epoch=1)
@@ -198,7 +204,7 @@ def test_malformed_hello_is_logged_and_ignored(garbage):
     assert (fake_host.published, fake_host.saved, len(fake_host.lines)) == ([], 0, 1)
     assert len(fake_host.lines[0]) < 400
     assert "\n" not in fake_host.lines[0]
-    assert (len(master.peers), master.address, master.config_epoch) == (2, MASTER, 1)
+    assert (len(master.peers), master.address, master.config_epoch) == (2, MASTER_ADDRESS, 1)
     assert fake_host.state.current_epoch == 2
 
 
@@ -242,7 +248,7 @@ def test_hostnames_are_accepted_with_resolve_hostnames():
     assert fake_host.published == [
         ("+sentinel", sentinel_description(host="sentinel-1.example", port=26380))
     ]
-    assert master.peers[NEW_ID].address.host == "sentinel-1.example"
+    assert master.peers[NEW_RUN_ID].address.host == "sentinel-1.example"
 
 
 @pytest.mark.parametrize(
@@ -261,4 +267,4 @@ def test_master_name_may_be_invalid_utf8():
     master = fake_host.master(name=name, peers=0)
     message = hello_text(name=name).encode("utf-8", "surrogateescape")
     hello.on_pubsub_message(fake_host.watch, [b"message", b"__sentinel__:hello", message])
-    assert list(master.peers) == [NEW_ID]
+    assert list(master.peers) == [NEW_RUN_ID]

@@ -4,7 +4,7 @@ import pytest
 
 from redislab.sentinel import info
 from redislab.sentinel.model import Address, FailoverState, Reconf, Role
-from tests.sentinel.fake_host import MASTER, NOW, OWN_ID, FakeHost
+from tests.sentinel.fake_host import MASTER_ADDRESS, NOW_MS, OWN_ID, FakeHost
 
 RUN_ID = "9" * 40
 MASTER_INFO = (
@@ -17,8 +17,8 @@ MASTER_INFO = (
 def replica_info(**fields):
     shown = {
         "role": "slave",
-        "master_host": MASTER.host,
-        "master_port": MASTER.port,
+        "master_host": MASTER_ADDRESS.host,
+        "master_port": MASTER_ADDRESS.port,
         "master_link_status": "up",
         "slave_repl_offset": 77,
         "slave_priority": 90,
@@ -36,7 +36,7 @@ def test_master_info_is_parsed():
 
 def test_replica_info_is_parsed():
     report = info.parse(replica_info(master_link_down_since_seconds=12, master_link_status="down"))
-    assert (report.role, report.master_host, report.master_port) == (Role.REPLICA, *MASTER)
+    assert (report.role, report.master_host, report.master_port) == (Role.REPLICA, *MASTER_ADDRESS)
     assert (report.link_is_up, report.link_down_ms) == (False, 12_000)
     assert (report.offset, report.priority, report.announced) == (77, 90, True)
 
@@ -47,7 +47,7 @@ def test_replica_fields_are_ignored_for_a_master():
 
 
 # An INFO line, the report field that it sets, and the parsed value.
-NUMBERS = [
+NUMERIC_FIELD_CASES = [
     ("slave_repl_offset:-5", "offset", 0),
     ("slave_repl_offset:99999999999999999999999999", "offset", 2**63 - 1),
     ("slave_repl_offset:12abc", "offset", 12),
@@ -61,7 +61,7 @@ NUMBERS = [
 ]
 
 
-@pytest.mark.parametrize(("line", "field", "value"), NUMBERS)
+@pytest.mark.parametrize(("line", "field", "value"), NUMERIC_FIELD_CASES)
 def test_malformed_and_out_of_range_values(line, field, value):
     assert getattr(info.parse(b"role:slave\r\n" + line.encode()), field) == value
 
@@ -130,7 +130,7 @@ def test_another_run_id_is_a_reboot():
     assert (host.events[-1], master.run_id, master.rebooted) == ("+reboot", "8" * 40, False)
     master.reboot_down_after = 1000
     info.process(host.watch, master, MASTER_INFO)
-    assert (master.rebooted, master.rebooted_since) == (True, NOW)
+    assert (master.rebooted, master.rebooted_since) == (True, NOW_MS)
 
 
 def test_role_change_is_reported_once():
@@ -147,7 +147,7 @@ def test_role_change_is_reported_once():
     ]
     # It is logged only at the verbose level.
     assert [line[0] for line in host.lines] == ["-", "-"]
-    assert replica.role_reported_time == replica.conf_changed == NOW + 5
+    assert replica.role_reported_time == replica.conf_changed == NOW_MS + 5
 
 
 def test_master_reporting_the_replica_role_is_not_immediately_down():
@@ -155,7 +155,7 @@ def test_master_reporting_the_replica_role_is_not_immediately_down():
     master = host.master()
     info.process(host.watch, master, replica_info(master_host="10.9.9.9"))
     assert (host.events, master.role_reported) == (["-role-change"], Role.REPLICA)
-    assert (master.address, master.s_down, master.in_failover) == (MASTER, False, False)
+    assert (master.address, master.s_down, master.in_failover) == (MASTER_ADDRESS, False, False)
 
 
 def test_only_the_selected_replica_confirms_the_promotion():
@@ -209,17 +209,17 @@ def test_reconfiguration_can_start_and_finish_in_one_info():
 def test_conditions_for_a_master_to_look_sane():
     host = FakeHost()
     master = host.master()
-    master.info_time = NOW - 19_999
-    assert info.looks_sane(host.watch, master, NOW)
+    master.info_time = NOW_MS - 19_999
+    assert info.looks_sane(host.watch, master, NOW_MS)
     for field, value in (
         ("role_reported", Role.REPLICA),
         ("s_down", True),
         ("o_down", True),
-        ("info_time", NOW - 20_000),
+        ("info_time", NOW_MS - 20_000),
     ):
         before = getattr(master, field)
         setattr(master, field, value)
-        assert not info.looks_sane(host.watch, master, NOW)
+        assert not info.looks_sane(host.watch, master, NOW_MS)
         setattr(master, field, before)
 
 

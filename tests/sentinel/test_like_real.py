@@ -8,14 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from redislab.worlds.real.live import LiveWorld
-from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 
 pytestmark = [
     pytest.mark.redis,
     pytest.mark.slow,
     pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
 ]
-_ID = re.compile(r"\b[0-9a-f]{40}\b")
+_RUN_ID_PATTERN = re.compile(r"\b[0-9a-f]{40}\b")
 
 
 class EventListener:
@@ -37,7 +37,7 @@ class EventListener:
             message = self.pubsub.get_message(timeout=0.1)
             if message is None or message["type"] != "pmessage":
                 continue
-            text = _ID.sub("ID", message["data"].decode())
+            text = _RUN_ID_PATTERN.sub("ID", message["data"].decode())
             for port, name in self.names.items():
                 text = text.replace(port, name)
             line = f"{message['channel'].decode()} {text}"
@@ -83,9 +83,9 @@ def run_scenario(is_real):
         listener.until("-sdown slave")
         deployment.call(third, "CONFIG", "SET", "replica-priority", 20)
         deployment.wait(lambda: _priorities(deployment) == ["10", "20"], 20)
-        deployment.world.pause(MASTER)
+        deployment.world.pause(MASTER_NODE_NAME)
         listener.until("+switch-master")
-        deployment.world.resume(MASTER)
+        deployment.world.resume(MASTER_NODE_NAME)
         listener.until(f"+role-change slave 127.0.0.1:{first.name}")
         deployment.call(second, "CONFIG", "SET", "replica-priority", 0)
         deployment.wait(lambda: _priorities(deployment) == ["20", "30"], 20)

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 from tests.sentinel.fake_server import FakeServer, healthy_master_reply, world_with
 
 PORT = 6379
@@ -30,7 +30,7 @@ def test_connections_have_the_name_of_their_sentinel():
         )
 
 
-PASSWORDS = {
+AUTH_CASES = {
     "a password": ({"requirepass": "secret", "masterauth": "secret"}, {"auth_pass": "secret"}),
     "a user": (
         {
@@ -43,11 +43,11 @@ PASSWORDS = {
 }
 
 
-@pytest.mark.parametrize(("config", "settings"), PASSWORDS.values(), ids=PASSWORDS.keys())
+@pytest.mark.parametrize(("config", "settings"), AUTH_CASES.values(), ids=AUTH_CASES.keys())
 def test_failover_with_authentication(config, settings):
     with Deployment(config=config, down_after_milliseconds=2000, **settings) as deployment:
         deployment.world.run_for(12)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels)
         )
@@ -95,7 +95,7 @@ def test_a_failover_with_renamed_commands():
     config = {"rename-command": renamed}
     with Deployment(config=config, down_after_milliseconds=2000, lines=lines) as deployment:
         deployment.world.run_for(12)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels)
         )
@@ -108,25 +108,29 @@ def test_failover_with_hostnames(announce):
     with Deployment(
         replicas=0, sentinels=0, lines=names, down_after_milliseconds=2000
     ) as deployment:
-        deployment.call(deployment.master, "CONFIG", "SET", "replica-announce-ip", MASTER)
+        deployment.call(deployment.master, "CONFIG", "SET", "replica-announce-ip", MASTER_NODE_NAME)
         for port in (6380, 6381):
             config = {"replica-announce-ip": f"redis-{port}"}
-            deployment.replicas.append(deployment.add_replica(port, config, master=MASTER))
+            deployment.replicas.append(
+                deployment.add_replica(port, config, master=MASTER_NODE_NAME)
+            )
         for at in range(3):
-            directives = {"sentinel": (f"monitor mymaster {MASTER} {PORT} 2", *deployment.lines)}
+            directives = {
+                "sentinel": (f"monitor mymaster {MASTER_NODE_NAME} {PORT} 2", *deployment.lines)
+            }
             deployment.add_sentinel(f"sentinel-{at}", config=directives)
         deployment.world.run_for(40)
-        host = MASTER if announce == "yes" else "127.0.0.1"
+        host = MASTER_NODE_NAME if announce == "yes" else "127.0.0.1"
         for each in deployment.sentinels:
             assert f"+monitor master mymaster {host} {PORT} quorum 2" in deployment.log(each)
             assert deployment.describe(each)["num-slaves"] == "2"
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels)
         )
         ((host, port),) = {deployment.master_address(each) for each in deployment.sentinels}
         assert host == (f"redis-{port}" if announce == "yes" else "127.0.0.1")
-        deployment.world.restart(MASTER)
+        deployment.world.restart(MASTER_NODE_NAME)
         deployment.wait(
             lambda: deployment.call(deployment.master, "ROLE")[1:3] == [host.encode(), port]
         )
@@ -152,7 +156,7 @@ def test_hellos_come_every_two_seconds():
         sent = [
             each.sent
             for each in deployment.world.journal.messages
-            if each.target == MASTER and each.data.startswith(b"*3\r\n$7\r\nPUBLISH\r\n")
+            if each.target == MASTER_NODE_NAME and each.data.startswith(b"*3\r\n$7\r\nPUBLISH\r\n")
         ]
         assert 13 <= len(sent) <= 15
 
@@ -160,13 +164,13 @@ def test_hellos_come_every_two_seconds():
 def test_silent_connections_are_reopened():
     with Deployment(replicas=0, sentinels=1) as deployment:
         deployment.world.run_for(20)
-        deployment.world.pause(MASTER)
+        deployment.world.pause(MASTER_NODE_NAME)
         since = deployment.world.now
         deployment.world.run_for(18)
         opened = [
             each.sent - since
             for each in deployment.world.journal.messages
-            if each.kind == "open" and each.target == MASTER and each.sent > since
+            if each.kind == "open" and each.target == MASTER_NODE_NAME and each.sent > since
         ]
         # Pub/Sub after six seconds without our own hellos, commands after half of down-after.
         assert len(opened) == 2
@@ -195,7 +199,10 @@ def test_invalid_reply_only_closes_the_connection(command, answer):
         lambda words: answer if words[0] == command else healthy_master_reply(words), PORT
     )
     with Deployment(
-        world=world_with({MASTER: fake}), replicas=0, sentinels=1, down_after_milliseconds=3000
+        world=world_with({MASTER_NODE_NAME: fake}),
+        replicas=0,
+        sentinels=1,
+        down_after_milliseconds=3000,
     ) as deployment:
         deployment.world.run_for(10)
         log = deployment.log(deployment.sentinels[0])
@@ -211,7 +218,7 @@ def test_invalid_reply_only_closes_the_connection(command, answer):
         assert deployment.describe(deployment.sentinels[0])["flags"] == "master"
 
 
-PEER = "e" * 40
+PEER_RUN_ID = "e" * 40
 INVALID_VOTES = {
     "no array": b"+OK\r\n",
     "too short": b"*2\r\n:1\r\n$1\r\n*\r\n",
@@ -233,16 +240,16 @@ def test_malformed_vote_is_not_counted(vote):
     ) as deployment:
         deployment.world.start(deployment.spec("liar", port=26390))
         first = deployment.sentinels[0]
-        hello = f"127.0.0.1,26390,{PEER},0,mymaster,127.0.0.1,6379,0"
+        hello = f"127.0.0.1,26390,{PEER_RUN_ID},0,mymaster,127.0.0.1,6379,0"
         deployment.call(first, "PUBLISH", "__sentinel__:hello", hello)
         deployment.world.run_for(2)
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.world.run_for(5)
         log = deployment.log(first)
         assert [words[1] for words in fake.received if words[0] == b"SENTINEL"]
         assert "+sdown master" in log
         assert "+odown" not in log
-        assert log.count(f"sentinel {PEER}") == 2  # its discovery and the warning
+        assert log.count(f"sentinel {PEER_RUN_ID}") == 2  # its discovery and the warning
         assert deployment.describe(first, "SENTINELS")[0]["voted-leader"] == "?"
 
 
@@ -251,7 +258,10 @@ def test_a_busy_script_is_killed_once():
         lambda words: b"-BUSY x\r\n" if words[0] == b"PING" else healthy_master_reply(words), PORT
     )
     with Deployment(
-        world=world_with({MASTER: fake}), replicas=0, sentinels=1, down_after_milliseconds=1000
+        world=world_with({MASTER_NODE_NAME: fake}),
+        replicas=0,
+        sentinels=1,
+        down_after_milliseconds=1000,
     ) as deployment:
         deployment.world.run_for(10)
         assert "+sdown master" in deployment.log(deployment.sentinels[0])
@@ -265,7 +275,10 @@ def test_loading_and_masterdown_replies_count_as_alive(answer):
         lambda words: answer if words[0] == b"PING" else healthy_master_reply(words), PORT
     )
     with Deployment(
-        world=world_with({MASTER: fake}), replicas=0, sentinels=1, down_after_milliseconds=1000
+        world=world_with({MASTER_NODE_NAME: fake}),
+        replicas=0,
+        sentinels=1,
+        down_after_milliseconds=1000,
     ) as deployment:
         deployment.world.run_for(10)
         assert "sdown" not in deployment.log(deployment.sentinels[0])

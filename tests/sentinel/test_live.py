@@ -80,13 +80,13 @@ def quorum() -> Iterator[Quorum]:
         for each in both:
             with Wire(each) as wire:
                 wire.call(b"SENTINEL", b"DEBUG", b"INFO-PERIOD", b"300")
-                until(lambda wire=wire: len(ask(wire, "REPLICAS m")) == 2)  # type: ignore[misc]
-                until(lambda wire=wire: len(ask(wire, "SENTINELS m")) == 1)  # type: ignore[misc]
+                until(lambda wire=wire: len(call_sentinel(wire, "REPLICAS m")) == 2)  # type: ignore[misc]
+                until(lambda wire=wire: len(call_sentinel(wire, "SENTINELS m")) == 1)  # type: ignore[misc]
         time.sleep(0.5)  # for the first INFO of each replica
         yield found
 
 
-def ask(wire: Wire, call: str) -> tuple[Reply, ...]:
+def call_sentinel(wire: Wire, call: str) -> tuple[Reply, ...]:
     return wire.call(b"SENTINEL", *call.encode().split()).items or ()
 
 
@@ -110,7 +110,7 @@ def masked_fields(reply: Reply) -> object:
 def test_instance_reports_match(quorum: Quorum, call: str, protocol: int) -> None:
     with Wire(quorum.real, protocol) as theirs, Wire(quorum.ours, protocol) as mine:
         expected, got = (
-            sorted((masked_fields(each) for each in ask(wire, call)), key=repr)
+            sorted((masked_fields(each) for each in call_sentinel(wire, call)), key=repr)
             for wire in (theirs, mine)
         )
         assert got == expected
@@ -142,7 +142,7 @@ def test_info_cache_matches(quorum: Quorum, protocol: int) -> None:
     kinds = []
     for address in (quorum.real, quorum.ours):
         with Wire(address, protocol) as wire:
-            name, texts = ask(wire, "INFO-CACHE m nosuch")
+            name, texts = call_sentinel(wire, "INFO-CACHE m nosuch")
         assert name.text == b"m"
         for item in texts.items or ():
             age, text = item.items or ()
@@ -182,18 +182,18 @@ def test_redis_py_discovers_master_and_replicas_across_a_failover(quorum: Quorum
     with Wire(quorum.ours) as wire:
         assert not wire.call(b"SENTINEL", b"FAILOVER", b"m").is_error
         until(lambda: finder.discover_master("m") != (HOST, before))
-        until(lambda: not ask_master(wire).get(b"failover-state"))
+        until(lambda: not master_fields(wire).get(b"failover-state"))
     client.set("greeting", "again")
     assert client.get("greeting") == b"again"
     assert client.info("replication")["role"] == "master"
     with Wire(quorum.real) as wire:
-        until(lambda: ask_master(wire)[b"port"] == b"%d" % finder.discover_master("m")[1])
+        until(lambda: master_fields(wire)[b"port"] == b"%d" % finder.discover_master("m")[1])
     for each in (client, *finder.sentinels):
         each.close()
 
 
-def ask_master(wire: Wire) -> dict[bytes, bytes]:
-    words = [each.text or b"" for each in ask(wire, "MASTER m")]
+def master_fields(wire: Wire) -> dict[bytes, bytes]:
+    words = [each.text or b"" for each in call_sentinel(wire, "MASTER m")]
     return dict(zip(words[::2], words[1::2], strict=True))
 
 

@@ -5,8 +5,8 @@ import shutil
 import pytest
 
 from redislab.worlds.real.live import LiveWorld
-from tests.sentinel.deployment import MASTER, Deployment
-from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without
+from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
+from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without_prefixes
 
 pytestmark = [
     pytest.mark.redis,
@@ -15,7 +15,7 @@ pytestmark = [
 ]
 
 # The indexes of the real servers, of the real Sentinels, and of the leading Sentinel.
-CASES = {
+MIXED_DEPLOYMENTS = {
     "ours watch real servers": ((0, 1, 2), (), 0),
     "a real one leads, over servers of ours": ((), (0, 1), 0),
     "one of ours leads, with two real ones": ((0, 2), (1, 2), 0),
@@ -23,7 +23,9 @@ CASES = {
 
 
 @pytest.mark.parametrize(
-    ("real_servers", "real_sentinels", "leads"), CASES.values(), ids=CASES.keys()
+    ("real_servers", "real_sentinels", "leads"),
+    MIXED_DEPLOYMENTS.values(),
+    ids=MIXED_DEPLOYMENTS.keys(),
 )
 def test_failover_in_a_mixed_deployment(real_servers, real_sentinels, leads):
     # With one second, a Sentinel may mark the new master down before connecting to it: it
@@ -39,33 +41,35 @@ def test_failover_in_a_mixed_deployment(real_servers, real_sentinels, leads):
     ) as deployment:
         leader, *followers = deployment.sentinels
         deployment.wait(
-            lambda: all(_knows_all(deployment, each) for each in deployment.sentinels), 20
+            lambda: all(_has_discovered_all(deployment, each) for each in deployment.sentinels), 20
         )
-        deployment.world.kill(MASTER)
+        deployment.world.kill(MASTER_NODE_NAME)
         deployment.wait(
             lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels),
             20,
         )
         assert (
-            without(deployment.events(leader), "-odown", "+sdown slave")[: len(LEADER_EVENTS)]
+            without_prefixes(deployment.events(leader), "-odown", "+sdown slave")[
+                : len(LEADER_EVENTS)
+            ]
             == LEADER_EVENTS
         )
         for follower in followers:
-            events = without(
+            events = without_prefixes(
                 deployment.events(follower, since=""), "+sdown", "+odown", "-odown", "+slave"
             )
             assert [event for event in events if event in FOLLOWER_EVENTS] == FOLLOWER_EVENTS
-            assert f"voted for {_id(deployment, leader)} 1" in deployment.log(leader)
+            assert f"voted for {_run_id(deployment, leader)} 1" in deployment.log(leader)
         (address,) = {deployment.master_address(each) for each in deployment.sentinels}
         assert deployment.call(deployment.server(address[1]), "ROLE")[0] == b"master"
         (other,) = [each for each in deployment.replicas if each.port != address[1]]
         assert deployment.call(other, "ROLE")[2] == address[1]
 
 
-def _knows_all(deployment, sentinel):
+def _has_discovered_all(deployment, sentinel):
     shown = deployment.describe(sentinel)
     return (shown["num-slaves"], shown["num-other-sentinels"]) == ("2", "2")
 
 
-def _id(deployment, sentinel):
+def _run_id(deployment, sentinel):
     return deployment.call(sentinel, "SENTINEL", "MYID").decode()

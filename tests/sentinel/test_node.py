@@ -5,16 +5,16 @@ import errno
 import pytest
 import redis
 
-from tests.sentinel.deployment import MASTER, Deployment
+from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 
-FILE = "sentinel.conf"
+CONFIG_FILE_NAME = "sentinel.conf"
 
 
-def file_of(deployment, sentinel):
+def config_text(deployment, sentinel):
     (content,) = (
         data
         for path, data in deployment.world.disk(sentinel.name).files().items()
-        if path.endswith(FILE)
+        if path.endswith(CONFIG_FILE_NAME)
     )
     return content.decode()
 
@@ -29,11 +29,11 @@ def test_state_survives_a_power_failure_at_any_moment():
             watcher = deployment.sentinels[moment % 3]
             before = deployment.describe(watcher)
             my_id = deployment.call(watcher, "SENTINEL", "MYID")
-            deployment.world.kill(MASTER)
+            deployment.world.kill(MASTER_NODE_NAME)
             deployment.world.run_for(1.0 + moment * 0.15)
-            epoch = epoch_of(file_of(deployment, watcher))
+            epoch = saved_epoch(config_text(deployment, watcher))
             deployment.world.power_off(watcher.name, unsynced_fraction=0.0)
-            assert epoch_of(file_of(deployment, watcher)) == epoch
+            assert saved_epoch(config_text(deployment, watcher)) == epoch
             deployment.world.restart(watcher.name)
             deployment._clients.pop(watcher.name)
             deployment.wait(
@@ -48,7 +48,7 @@ def test_state_survives_a_power_failure_at_any_moment():
             assert after["num-slaves"] == before["num-slaves"]
 
 
-def epoch_of(text):
+def saved_epoch(text):
     return int(text.partition("sentinel current-epoch ")[2].split()[0])
 
 
@@ -69,17 +69,17 @@ def test_vote_is_durable_before_it_is_sent():
 def test_disk_error_is_reported_and_the_old_file_is_kept():
     with Deployment(replicas=0, sentinels=1) as deployment:
         (sentinel,) = deployment.sentinels
-        before = file_of(deployment, sentinel)
+        before = config_text(deployment, sentinel)
         for operation in ("open", "write", "sync", "rename"):
             deployment.world.disk(sentinel.name).inject(
                 operation, "sentinel.conf*", error=errno.ENOSPC
             )
             with pytest.raises(redis.ResponseError, match="Failed to save config file"):
                 deployment.call(sentinel, "SENTINEL", "SET", "mymaster", "quorum", "5")
-            assert file_of(deployment, sentinel) == before
+            assert config_text(deployment, sentinel) == before
             assert "No space left on device" in deployment.log(sentinel)
         deployment.call(sentinel, "SENTINEL", "FLUSHCONFIG")
-        assert " 6379 5\n" in file_of(deployment, sentinel)
+        assert " 6379 5\n" in config_text(deployment, sentinel)
 
 
 def test_command_rename_can_be_undone():
@@ -119,7 +119,7 @@ def test_requirepass_and_acl_users_are_enforced():
         for call in (("SENTINEL", "RESET", "*"), ("INFO",), ("SHUTDOWN",)):
             with pytest.raises(redis.exceptions.NoPermissionError):
                 deployment.call(sentinel, *call)
-        assert f"user joe on {'#'}" in file_of(deployment, sentinel)
+        assert f"user joe on {'#'}" in config_text(deployment, sentinel)
 
 
 def test_removed_master_is_disconnected_and_can_be_added_again():
@@ -130,7 +130,7 @@ def test_removed_master_is_disconnected_and_can_be_added_again():
         deployment.call(sentinel, "SENTINEL", "REMOVE", "mymaster")
         deployment.world.run_for(1)
         assert b"sentinel-" not in deployment.call(deployment.master, "CLIENT", "LIST")
-        assert "monitor" not in file_of(deployment, sentinel)
+        assert "monitor" not in config_text(deployment, sentinel)
         deployment.call(sentinel, "SENTINEL", "MONITOR", "mymaster", host, port, 1)
         deployment.wait(lambda: deployment.describe(sentinel)["num-slaves"] == "1")
 

@@ -6,7 +6,7 @@ import pytest
 
 from redislab.sentinel.reader import BULK_MAX, ErrorReply, InvalidReplyError, ReplyReader, Status
 
-REPLIES = [
+PARSED_REPLY_CASES = [
     (b"+PONG\r\n", b"PONG"),
     (b"-ERR no\r\n", b"ERR no"),
     (b":-12\r\n", -12),
@@ -20,7 +20,9 @@ REPLIES = [
 ]
 
 
-@pytest.mark.parametrize(("data", "reply"), REPLIES, ids=[str(reply) for _, reply in REPLIES])
+@pytest.mark.parametrize(
+    ("data", "reply"), PARSED_REPLY_CASES, ids=[str(reply) for _, reply in PARSED_REPLY_CASES]
+)
 def test_reply_can_be_split_anywhere(data, reply):
     assert list(ReplyReader().feed(data)) == [reply]
     for cut in range(1, len(data)):
@@ -32,8 +34,8 @@ def test_reply_can_be_split_anywhere(data, reply):
 
 
 def test_many_replies_at_once():
-    whole = b"".join(data for data, _ in REPLIES)
-    assert list(ReplyReader().feed(whole)) == [reply for _, reply in REPLIES]
+    whole = b"".join(data for data, _ in PARSED_REPLY_CASES)
+    assert list(ReplyReader().feed(whole)) == [reply for _, reply in PARSED_REPLY_CASES]
 
 
 def test_status_error_and_bulk_have_distinct_types():

@@ -8,11 +8,11 @@ from redislab.server.log import NOTICE, WARNING
 from tests.sentinel.fake_host import FakeHost
 
 
-def started(host):
+def started_script_arguments(host):
     return [arguments for arguments, _ in host.started_scripts]
 
 
-def run(host):
+def run_pending_scripts(host):
     host.watch.scripts.run(host.now)
 
 
@@ -26,9 +26,9 @@ def test_warning_about_a_master_or_its_instances_runs_its_notification_script():
     events.emit_for(host.watch, NOTICE, "+slave", replica)
     events.emit_for(host.watch, WARNING, "+sdown", host.state.masters["other"])
     events.emit(host.watch, WARNING, "+tilt", "#tilt mode entered")
-    run(host)
+    run_pending_scripts(host)
     at = "@ mymaster 10.0.0.1 6379"
-    assert started(host) == [
+    assert started_script_arguments(host) == [
         ("/notify", "+sdown", "master mymaster 10.0.0.1 6379"),
         ("/notify", "+sdown", f"slave 10.0.1.1:6380 10.0.1.1 6380 {at}"),
     ]
@@ -40,19 +40,19 @@ def test_leader_runs_the_client_reconfig_script():
     replica = next(iter(master.replicas.values()))
     master.promoted, replica.is_promoted = replica, True
     on_promoted(host.watch, master, replica)
-    run(host)
+    run_pending_scripts(host)
     expected = ("/moved", "mymaster", "leader", "start", "10.0.0.1", "6379", "10.0.1.1", "6380")
-    assert started(host) == [expected]
+    assert started_script_arguments(host) == [expected]
 
 
 def test_sixteen_scripts_run_at_once_and_a_full_queue_drops_the_oldest():
     host = FakeHost()
     for number in range(RUNNING_MAX):
         host.watch.scripts.schedule("/s", str(number))
-    run(host)
+    run_pending_scripts(host)
     for number in range(RUNNING_MAX, QUEUE_MAX + 4):
         host.watch.scripts.schedule("/s", str(number))
-    run(host)
+    run_pending_scripts(host)
     queue = host.watch.scripts.queue
     assert (len(queue), host.watch.scripts.running, len(host.started_scripts)) == (
         QUEUE_MAX,
@@ -61,8 +61,8 @@ def test_sixteen_scripts_run_at_once_and_a_full_queue_drops_the_oldest():
     )
     assert [int(job.arguments[1]) for job in queue[:18]] == [*range(16), 20, 21]
     host.started_scripts[3][1](4, 0, 0)
-    run(host)
-    assert started(host)[-1] == ("/s", "20")
+    run_pending_scripts(host)
+    assert started_script_arguments(host)[-1] == ("/s", "20")
 
 
 def test_exit_code_1_is_retried_with_exponential_backoff():
@@ -70,14 +70,14 @@ def test_exit_code_1_is_retried_with_exponential_backoff():
     host.watch.scripts.schedule("/s")
     delays = []
     for number in range(1, 11):
-        run(host)
+        run_pending_scripts(host)
         assert len(host.started_scripts) == number
         host.started_scripts[-1][1](number, 1, 0)
         if number < 10:
             (job,) = host.watch.scripts.queue
             delays.append((job.since - host.now) // 1000)
             host.now = job.since - 1
-            run(host)
+            run_pending_scripts(host)
             assert len(host.started_scripts) == number
             host.now += 1
     assert delays == [30, 60, 120, 240, 480, 960, 1920, 3840, 7680]
@@ -88,7 +88,7 @@ def test_exit_code_1_is_retried_with_exponential_backoff():
 def test_exit_code_2_is_not_retried():
     host = FakeHost()
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     host.started_scripts[0][1](1, 2, 0)
     assert host.watch.scripts.queue == []
     assert host.published == [("-script-error", "/s 0 2")]
@@ -97,7 +97,7 @@ def test_exit_code_2_is_not_retried():
 def test_successful_script_publishes_no_event():
     host = FakeHost()
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     host.started_scripts[0][1](1, 0, 0)
     assert (host.watch.scripts.queue, host.published) == ([], [])
     assert [line.split()[1] for line in host.lines] == ["+script-child", "-script-child"]
@@ -106,12 +106,12 @@ def test_successful_script_publishes_no_event():
 def test_script_that_times_out_is_killed_and_retried():
     host = FakeHost()
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     host.now += 60_000
-    run(host)
+    run_pending_scripts(host)
     assert host.published == []
     host.now += 1
-    run(host)
+    run_pending_scripts(host)
     assert host.published == [("-script-timeout", "/s 1")]
     (job,) = host.watch.scripts.queue
     assert (job.is_running, job.tries, job.since) == (False, 1, host.now + 30_000)
@@ -122,15 +122,15 @@ def test_timeout_is_reported_once_while_the_exit_is_pending():
     ends = []
     host.kill_script = ends.append
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     for _ in range(3):
         host.now += 60_001
-        run(host)
+        run_pending_scripts(host)
     assert (host.published, ends) == ([("-script-timeout", "/s 1")], [1])
     host.started_scripts[0][1](1, 0, 9)
     for _ in range(2):
         host.now += 60_001
-        run(host)
+        run_pending_scripts(host)
     assert host.events == ["-script-timeout", "-script-timeout"]
 
 
@@ -138,7 +138,7 @@ def test_script_is_dropped_if_the_host_cannot_run_programs():
     host = FakeHost()
     host.run_script = lambda _arguments, _ended: None
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     assert (host.watch.scripts.queue, host.watch.scripts.running) == ([], 0)
 
 
@@ -150,7 +150,7 @@ def test_script_is_retried_if_the_process_cannot_be_created():
 
     host.run_script = refuse
     host.watch.scripts.schedule("/s")
-    run(host)
+    run_pending_scripts(host)
     assert host.published == [("-script-error", "/s 99 0")]
     assert host.watch.scripts.queue[0].since == host.now + 30_000
 

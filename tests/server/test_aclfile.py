@@ -12,8 +12,8 @@ import pytest
 
 from tests.servers import Address, Wire, free_port, our_server, real_server
 
-Start = Callable[..., AbstractContextManager[Address]]
-USERS = """
+ServerFactory = Callable[..., AbstractContextManager[Address]]
+ACL_FILE_TEXT = """
 user alice on >secret ~cached:* &* +@all -flushall
 
   user bob off nopass %R~* +get (+set ~own:*)
@@ -31,37 +31,37 @@ INVALID_FILES = (
 
 
 @pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
-def start(request: pytest.FixtureRequest) -> Start:
+def start_server(request: pytest.FixtureRequest) -> ServerFactory:
     return our_server if request.param == "ours" else real_server
 
 
 @pytest.fixture
-def file(tmp_path: Path) -> Iterator[Path]:
+def acl_file(tmp_path: Path) -> Iterator[Path]:
     path = tmp_path / "users.acl"
-    path.write_text(USERS)
+    path.write_text(ACL_FILE_TEXT)
     return path
 
 
-def texts(wire: Wire, *words: bytes) -> list[bytes | None]:
+def call_for_strings(wire: Wire, *words: bytes) -> list[bytes | None]:
     return [item.text for item in wire.call(*words).items or ()]
 
 
-def test_acl_save_and_load_round_trip(start: Start, file: Path) -> None:
-    with start("--aclfile", str(file)) as server, Wire(server) as wire:
-        assert texts(wire, b"ACL", b"USERS") == [b"alice", b"bob", b"default"]
+def test_acl_save_and_load_round_trip(start_server: ServerFactory, acl_file: Path) -> None:
+    with start_server("--aclfile", str(acl_file)) as server, Wire(server) as wire:
+        assert call_for_strings(wire, b"ACL", b"USERS") == [b"alice", b"bob", b"default"]
         assert wire.call(b"ACL", b"SETUSER", b"carol", b"on", b">word", b"+ping").text == b"OK"
         assert wire.call(b"ACL", b"SAVE").text == b"OK"
-        saved = file.read_text()
+        saved = acl_file.read_text()
         assert saved.splitlines()[-2].startswith("user carol on #")
-        assert [path.name for path in file.parent.iterdir()] == ["users.acl"]
-        lines = texts(wire, b"ACL", b"LIST")
+        assert [path.name for path in acl_file.parent.iterdir()] == ["users.acl"]
+        lines = call_for_strings(wire, b"ACL", b"LIST")
         assert wire.call(b"ACL", b"DELUSER", b"alice").text == b"1"
         with Wire(server) as carol:
             assert carol.call(b"AUTH", b"carol", b"word").text == b"OK"
             assert wire.call(b"ACL", b"LOAD").text == b"OK"
             with pytest.raises(ConnectionError):
                 carol.call(b"PING")
-        assert texts(wire, b"ACL", b"LIST") == lines
+        assert call_for_strings(wire, b"ACL", b"LIST") == lines
         with Wire(server) as alice:
             assert alice.call(b"AUTH", b"alice", b"secret").text == b"OK"
             assert alice.call(b"ACL", b"LOAD").text == b"OK"
@@ -69,45 +69,45 @@ def test_acl_save_and_load_round_trip(start: Start, file: Path) -> None:
                 alice.call(b"PING")
 
 
-def test_invalid_acl_file_changes_nothing(start: Start, file: Path) -> None:
-    with start("--aclfile", str(file)) as server, Wire(server) as wire:
-        before = texts(wire, b"ACL", b"LIST")
+def test_invalid_acl_file_changes_nothing(start_server: ServerFactory, acl_file: Path) -> None:
+    with start_server("--aclfile", str(acl_file)) as server, Wire(server) as wire:
+        before = call_for_strings(wire, b"ACL", b"LIST")
         for content in INVALID_FILES:
-            file.write_text(content)
+            acl_file.write_text(content)
             assert wire.call(b"ACL", b"LOAD").is_error
-            assert texts(wire, b"ACL", b"LIST") == before
+            assert call_for_strings(wire, b"ACL", b"LIST") == before
 
 
 @pytest.mark.redis
 @pytest.mark.parametrize("content", INVALID_FILES)
-def test_acl_load_errors_match_redis(file: Path, content: str) -> None:
+def test_acl_load_errors_match_redis(acl_file: Path, content: str) -> None:
     errors = []
     for start in (real_server, our_server):
-        file.write_text(USERS)
-        with start("--aclfile", str(file)) as server, Wire(server) as wire:
+        acl_file.write_text(ACL_FILE_TEXT)
+        with start("--aclfile", str(acl_file)) as server, Wire(server) as wire:
             wire.call(b"PING")  # the port opens before the file is read
-            file.write_text(content)
+            acl_file.write_text(content)
             errors.append(wire.call(b"ACL", b"LOAD").text)
-            file.unlink()
+            acl_file.unlink()
             errors.append(wire.call(b"ACL", b"LOAD").text)
     assert errors[:2] == errors[2:]
 
 
 @pytest.mark.redis
-def test_invalid_acl_file_aborts_startup(file: Path) -> None:
+def test_invalid_acl_file_aborts_startup(acl_file: Path) -> None:
     def exit_code_and_error(program: list[str], *options: str) -> tuple[int, str]:
-        argv = [*program, "--port", str(free_port()), "--aclfile", str(file), *options]
+        argv = [*program, "--port", str(free_port()), "--aclfile", str(acl_file), *options]
         done = subprocess.run(argv, capture_output=True, check=False, text=True)
         (line,) = [each for each in done.stdout.splitlines() if "ACL" in each]
         return done.returncode, line.split(" # ")[1]
 
     ours = [sys.executable, "-m", "redislab", "server"]
-    for content in (None, "user a on\nuser a on\n", USERS):
+    for content in (None, "user a on\nuser a on\n", ACL_FILE_TEXT):
         if content is None:
-            file.unlink()
+            acl_file.unlink()
         else:
-            file.write_text(content)
-        options = ("--user", "x on") if content == USERS else ()
+            acl_file.write_text(content)
+        options = ("--user", "x on") if content == ACL_FILE_TEXT else ()
         assert exit_code_and_error(ours, *options) == exit_code_and_error(
             ["redis-server"], *options
         )

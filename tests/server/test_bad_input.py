@@ -10,7 +10,7 @@ import pytest
 from tests.servers import Address, Wire, our_server, real_server
 from tests.waiting import until
 
-GARBAGE = {
+MALFORMED_REQUESTS = {
     "an array length that is no number": b"*abc\r\n",
     "an array that is too long": b"*2147483648\r\n",
     "a negative array": b"*-5\r\nPING\r\n",
@@ -30,13 +30,13 @@ GARBAGE = {
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -63,28 +63,30 @@ def read_all(wire: Wire, count: int) -> None:
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("data", GARBAGE.values(), ids=GARBAGE.keys())
-def test_malformed_request_reply_matches_redis(data: bytes, real: Address, ours: Address) -> None:
-    assert reply_to(ours, data) == reply_to(real, data)
+@pytest.mark.parametrize("data", MALFORMED_REQUESTS.values(), ids=MALFORMED_REQUESTS.keys())
+def test_malformed_request_reply_matches_redis(
+    data: bytes, real_redis: Address, our_redis: Address
+) -> None:
+    assert reply_to(our_redis, data) == reply_to(real_redis, data)
 
 
-def test_malformed_requests_do_not_affect_other_clients(ours: Address) -> None:
-    with Wire(ours) as witness:
-        for data in GARBAGE.values():
-            reply_to(ours, data)
+def test_malformed_requests_do_not_affect_other_clients(our_redis: Address) -> None:
+    with Wire(our_redis) as witness:
+        for data in MALFORMED_REQUESTS.values():
+            reply_to(our_redis, data)
             assert witness.call(b"PING").text == b"PONG"
 
 
-def test_partial_command_waits_for_remaining_bytes(ours: Address) -> None:
-    with Wire(ours) as half, Wire(ours) as other:
+def test_partial_command_waits_for_remaining_bytes(our_redis: Address) -> None:
+    with Wire(our_redis) as half, Wire(our_redis) as other:
         half.send_raw(b"*2\r\n$4\r\nECHO\r\n$5\r\nhe")
         assert other.call(b"PING").text == b"PONG"
         half.send_raw(b"llo\r\n")
         assert half.read().text == b"hello"
 
 
-def test_a_million_arguments(ours: Address) -> None:
-    with Wire(ours, timeout_s=60) as wire:
+def test_a_million_arguments(our_redis: Address) -> None:
+    with Wire(our_redis, timeout_s=60) as wire:
         wire.send(b"RPUSH", b"long", *[b"x"] * 1_000_000)
         assert wire.read().text == b"1000000"
         assert wire.call(b"LLEN", b"long").text == b"1000000"
@@ -98,8 +100,8 @@ def await_clients(wire: Wire, count: int) -> None:
     )
 
 
-def test_only_the_slow_reader_is_disconnected(ours: Address) -> None:
-    with Wire(ours) as slow, Wire(ours) as other:
+def test_only_the_slow_reader_is_disconnected(our_redis: Address) -> None:
+    with Wire(our_redis) as slow, Wire(our_redis) as other:
         other.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 1000000 0 0")
         other.call(b"SET", b"big", b"x" * 500_000)
         for _ in range(60):

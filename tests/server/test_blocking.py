@@ -17,13 +17,13 @@ pytestmark = pytest.mark.redis
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -81,7 +81,7 @@ Scenario = Callable[[Harness], list[Any]]
 SCENARIOS: list[Scenario] = []
 
 
-def scenario(play: Scenario) -> Scenario:
+def register_scenario(play: Scenario) -> Scenario:
     SCENARIOS.append(play)
     return play
 
@@ -89,10 +89,10 @@ def scenario(play: Scenario) -> Scenario:
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("play", SCENARIOS, ids=lambda play: play.__name__)
 def test_blocking_scenario_matches_redis(
-    play: Scenario, protocol: int, real: Address, ours: Address
+    play: Scenario, protocol: int, real_redis: Address, our_redis: Address
 ) -> None:
     replies = []
-    for address in (real, ours):
+    for address in (real_redis, our_redis):
         harness = Harness(address, protocol)
         try:
             replies.append(play(harness))
@@ -101,40 +101,40 @@ def test_blocking_scenario_matches_redis(
     assert replies[1] == replies[0]
 
 
-@scenario
+@register_scenario
 def first_come_first_served(s: Harness) -> list[Any]:
     a, b, c = s.wait("BLPOP k 0"), s.wait("BRPOP k 0"), s.wait("BLPOP k 0")
     pushed = s.do("RPUSH k 1 2 3 4")
     return [pushed, a.read(), b.read(), c.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
+@register_scenario
 def one_push_serves_one_client(s: Harness) -> list[Any]:
     a, b = s.wait("BLPOP k 0"), s.wait("BLPOP k 0")
     first = [s.do("LPUSH k x"), a.read(), s.do("EXISTS k"), s.blocked_count()]
     return [*first, s.do("LPUSH k y"), b.read(), s.do("EXISTS k")]
 
 
-@scenario
+@register_scenario
 def pushed_elements_are_taken_after_the_whole_push(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k 0")
     return [s.do("LPUSH k 1 2 3"), a.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
-def several_keys(s: Harness) -> list[Any]:
+@register_scenario
+def blocking_on_several_keys(s: Harness) -> list[Any]:
     a = s.wait("BLPOP one two three 0")
     b = s.wait("BLPOP two one 0")
     return [s.do("RPUSH two x"), a.read(), s.do("RPUSH one y"), b.read(), s.do("DBSIZE")]
 
 
-@scenario
-def one_key_twice(s: Harness) -> list[Any]:
+@register_scenario
+def blocking_on_the_same_key_twice(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k k k 0")
     return [s.do("RPUSH k x y"), a.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
+@register_scenario
 def chained_moves_unblock_clients(s: Harness) -> list[Any]:
     last = s.wait("BLPOP c 0")
     middle = s.wait("BLMOVE b c LEFT RIGHT 0")
@@ -144,14 +144,14 @@ def chained_moves_unblock_clients(s: Harness) -> list[Any]:
     return [*replies, s.do("LRANGE a 0 -1"), s.do("EXISTS b c")]
 
 
-@scenario
+@register_scenario
 def move_to_the_same_list(s: Harness) -> list[Any]:
     a = s.wait("BLMOVE k k LEFT RIGHT 0")
     b = s.wait("BRPOPLPUSH k k 0")
     return [s.do("RPUSH k 1 2 3"), a.read(), b.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
+@register_scenario
 def a_move_onto_the_wrong_type(s: Harness) -> list[Any]:
     a = s.wait("BLMOVE k target LEFT RIGHT 0")
     b = s.wait("BLPOP k 0")
@@ -159,21 +159,21 @@ def a_move_onto_the_wrong_type(s: Harness) -> list[Any]:
     return [set_reply, s.do("RPUSH k 1"), a.read(), b.read(), s.do("EXISTS k"), s.do("GET target")]
 
 
-@scenario
+@register_scenario
 def blmpop_with_count(s: Harness) -> list[Any]:
     a = s.wait("BLMPOP 0 2 j k LEFT COUNT 2")
     b = s.wait("BLMPOP 0 1 k RIGHT COUNT 10")
     return [s.do("RPUSH k 1 2 3 4"), a.read(), b.read(), s.do("EXISTS k")]
 
 
-@scenario
-def sorted_sets(s: Harness) -> list[Any]:
+@register_scenario
+def blocking_sorted_set_pops(s: Harness) -> list[Any]:
     a, b, c = s.wait("BZPOPMIN z 0"), s.wait("BZPOPMAX y z 0"), s.wait("BZMPOP 0 1 z MIN COUNT 2")
     added = s.do("ZADD z 1 a 2 b 3.5 c 4 d 5 e")
     return [added, a.read(), b.read(), c.read(), s.do("ZRANGE z 0 -1 WITHSCORES")]
 
 
-@scenario
+@register_scenario
 def only_clients_of_the_matching_type_are_served(s: Harness) -> list[Any]:
     a, b, c = s.wait("BLPOP k 0"), s.wait("BZPOPMIN k 0"), s.wait("BLPOP k 0")
     replies = [s.do("ZADD k 1 m"), b.read(), s.blocked_count()]
@@ -181,7 +181,7 @@ def only_clients_of_the_matching_type_are_served(s: Harness) -> list[Any]:
     return [*replies, s.do("RPUSH k 1 2"), a.read(), c.read()]
 
 
-@scenario
+@register_scenario
 def keys_created_by_other_commands_unblock(s: Harness) -> list[Any]:
     a, b = s.wait("BLPOP k 0"), s.wait("BZPOPMIN z 0")
     replies = [s.do("RPUSH other 1"), s.do("RENAME other k"), a.read()]
@@ -196,14 +196,14 @@ def keys_created_by_other_commands_unblock(s: Harness) -> list[Any]:
     return [*replies, s.do("GEOADD places 13.361389 38.115556 Palermo"), g.read()]
 
 
-@scenario
-def other_databases(s: Harness) -> list[Any]:
+@register_scenario
+def blocking_across_databases(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k 0")
     replies = [s.do("SELECT 1"), s.do("RPUSH k 1"), s.blocked_count(), s.do("SWAPDB 0 1"), a.read()]
     return [*replies, s.do("EXISTS k"), s.do("SELECT 0"), s.do("EXISTS k")]
 
 
-@scenario
+@register_scenario
 def clients_are_served_after_exec(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k 0")
     replies = [s.do("MULTI"), s.do("LPUSH k 1"), s.do("LPUSH k 2"), s.do("EXEC"), a.read()]
@@ -218,13 +218,13 @@ def clients_are_served_after_exec(s: Harness) -> list[Any]:
     return [*replies, s.do("LPUSH gone 2"), b.read()]
 
 
-@scenario
+@register_scenario
 def commands_do_not_block_in_a_transaction(s: Harness) -> list[Any]:
     calls = ["BLPOP k 0", "BLMOVE k l LEFT LEFT 0", "BZMPOP 0 1 z MIN", "LPUSH k 1", "BLPOP k 0"]
     return [s.do("MULTI"), *map(s.do, calls), s.do("EXEC")]
 
 
-@scenario
+@register_scenario
 def blocking_commands_time_out(s: Harness) -> list[Any]:
     calls = [
         "BLPOP k 0.01",
@@ -237,7 +237,7 @@ def blocking_commands_time_out(s: Harness) -> list[Any]:
     return [*map(s.do, calls), s.blocked_count(), s.do("RPUSH k 1"), s.do("LLEN k")]
 
 
-@scenario
+@register_scenario
 def pipeline_resumes_after_unblocking(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k 0")
     a.send(b"PING")
@@ -248,7 +248,7 @@ def pipeline_resumes_after_unblocking(s: Harness) -> list[Any]:
     return [*replies, s.do("RPUSH k 2"), a.read(), a.read()]
 
 
-@scenario
+@register_scenario
 def disconnected_client_leaves_the_queue(s: Harness) -> list[Any]:
     a, b = s.wait("BLPOP k 0"), s.wait("BLPOP k 0")
     a.close()
@@ -256,7 +256,7 @@ def disconnected_client_leaves_the_queue(s: Harness) -> list[Any]:
     return [s.do("RPUSH k 1 2"), b.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
+@register_scenario
 def unblocked_by_another_client(s: Harness) -> list[Any]:
     replies = []
     for reason in ("", "TIMEOUT", "ERROR"):
@@ -270,14 +270,14 @@ def unblocked_by_another_client(s: Harness) -> list[Any]:
     return replies
 
 
-@scenario
-def a_script_that_pushes(s: Harness) -> list[Any]:
+@register_scenario
+def script_push_unblocks_client(s: Harness) -> list[Any]:
     a = s.wait("BLPOP k 0")
     script = b"redis.call('RPUSH', 'k', 'a', 'b') return redis.call('LLEN', 'k')"
     return [s.actor.call(b"EVAL", script, b"0"), a.read(), s.do("LRANGE k 0 -1")]
 
 
-@scenario
+@register_scenario
 def slowlog_records_served_commands(s: Harness) -> list[Any]:
     s.do("CONFIG SET slowlog-log-slower-than 0")
     a = s.wait("BLPOP k 0")
@@ -287,7 +287,7 @@ def slowlog_records_served_commands(s: Harness) -> list[Any]:
     return [*replies, *(entry.items[3] for entry in log.items[:2])]
 
 
-@scenario
+@register_scenario
 def key_expires_before_blocked_client_is_served(s: Harness) -> list[Any]:
     s.do("DEBUG SET-ACTIVE-EXPIRE 0")
     a = s.wait("BRPOP k 0")
@@ -297,7 +297,7 @@ def key_expires_before_blocked_client_is_served(s: Harness) -> list[Any]:
     return replies
 
 
-@scenario
+@register_scenario
 def invalidations_follow_the_unblocked_reply(s: Harness) -> list[Any]:
     waiter = Wire(s.address, 3)
     s.waiters.append(waiter)
@@ -307,7 +307,7 @@ def invalidations_follow_the_unblocked_reply(s: Harness) -> list[Any]:
     return [*replies, s.do("RPUSH from x"), waiter.read(), waiter.read()]
 
 
-@scenario
+@register_scenario
 def large_values_are_lazy_freed(s: Harness) -> list[Any]:
     s.do("CONFIG RESETSTAT")
     many = " ".join(f"member{n}" for n in range(600))

@@ -13,30 +13,30 @@ import pytest
 from tests.servers import HOST, Address, Wire, free_port, our_server, real_server
 from tests.waiting import TIMEOUT_SCALE, until
 
-Start = Callable[..., AbstractContextManager[Address]]
+ServerFactory = Callable[..., AbstractContextManager[Address]]
 
 
 @pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
-def start(request: pytest.FixtureRequest) -> Start:
+def start_server(request: pytest.FixtureRequest) -> ServerFactory:
     return our_server if request.param == "ours" else real_server
 
 
 @pytest.fixture
-def server(start: Start) -> Iterator[Address]:
-    with start() as address:
+def server(start_server: ServerFactory) -> Iterator[Address]:
+    with start_server() as address:
         yield address
 
 
-def names(wire: Wire) -> list[bytes]:
+def client_names(wire: Wire) -> list[bytes]:
     lines = (wire.call(b"CLIENT", b"LIST").text or b"").splitlines()
     return [line.split(b" name=")[1].split(b" ")[0] for line in lines]
 
 
 def wait_until_gone(wire: Wire, name: bytes) -> None:
-    until(lambda: name not in names(wire), f"{name!r} is still there")
+    until(lambda: name not in client_names(wire), f"{name!r} is still there")
 
 
-def evicted(wire: Wire) -> int:
+def evicted_client_count(wire: Wire) -> int:
     stats = wire.call(b"INFO", b"stats").text or b""
     return int(stats.split(b"evicted_clients:")[1].split(b"\r\n")[0])
 
@@ -50,8 +50,8 @@ def test_client_with_large_query_buffer_is_evicted(server: Address) -> None:
         with contextlib.suppress(ConnectionError):
             large.send_raw(b"*1\r\n$3000000\r\n" + b"x" * 2_000_000)
         wait_until_gone(wire, b"large")
-        assert b"small" in names(wire)
-        assert evicted(wire) == 1
+        assert b"small" in client_names(wire)
+        assert evicted_client_count(wire) == 1
 
 
 def test_large_transactions_are_evicted_except_with_no_evict(server: Address) -> None:
@@ -70,7 +70,7 @@ def test_large_transactions_are_evicted_except_with_no_evict(server: Address) ->
             wire.call(b"CONFIG", b"SET", b"maxmemory-clients", b"2mb")
             wait_until_gone(wire, b"one")
             wait_until_gone(wire, b"two")
-            assert b"spared" in names(wire)
+            assert b"spared" in client_names(wire)
             assert spared.call(b"EXEC").items is not None
 
 
@@ -85,7 +85,9 @@ def test_slow_subscribers_are_disconnected_and_others_keep_receiving(
             listener.call(b"SUBSCRIBE", b"news")
         sent = 0
         deadline = time.monotonic() + 20 * TIMEOUT_SCALE
-        while any(name in names(wire) for name in (b"listener-0", b"listener-1", b"listener-2")):
+        while any(
+            name in client_names(wire) for name in (b"listener-0", b"listener-1", b"listener-2")
+        ):
             assert time.monotonic() < deadline
             reply = wire.call(b"PUBLISH", b"news", b"x" * 10_000)
             assert not reply.is_error, reply
@@ -124,15 +126,15 @@ def test_config_set_port_rebinds_or_rolls_back(server: Address) -> None:
         )
 
 
-def test_debug_is_refused_unless_it_is_enabled(start: Start) -> None:
-    with start("--enable-debug-command", "no") as server, Wire(server) as wire:
+def test_debug_is_refused_unless_it_is_enabled(start_server: ServerFactory) -> None:
+    with start_server("--enable-debug-command", "no") as server, Wire(server) as wire:
         for words in ((b"DEBUG", b"SLEEP", b"0"), (b"DEBUG", b"HELP"), (b"DEBUG", b"nosuch")):
             assert wire.call(*words).text == (
                 b"ERR DEBUG command not allowed. If the enable-debug-command option is set to "
                 b'"local", you can run it from a local connection, otherwise you need to set this '
                 b"option in the configuration file, and then restart the server."
             )
-    with start("--enable-debug-command", "local") as server, Wire(server) as wire:
+    with start_server("--enable-debug-command", "local") as server, Wire(server) as wire:
         assert wire.call(b"DEBUG", b"SLEEP", b"0").text == b"OK"
 
 

@@ -16,8 +16,8 @@ def server(request: pytest.FixtureRequest) -> Iterator[Address]:
         yield address
 
 
-def texts(reply: Reply) -> object:
-    return [texts(item) for item in reply.items] if reply.items is not None else reply.text
+def reply_texts(reply: Reply) -> object:
+    return [reply_texts(item) for item in reply.items] if reply.items is not None else reply.text
 
 
 def test_change_to_watched_key_aborts_the_transaction(server: Address) -> None:
@@ -59,15 +59,15 @@ def test_client_kill_closes_the_connection(server: Address) -> None:
             two.call(b"PING")
 
 
-KILL_ME = b"CLIENT KILL TYPE normal SKIPME no"
+KILL_SELF_COMMAND = b"CLIENT KILL TYPE normal SKIPME no"
 
 
 @pytest.mark.parametrize(
     ("queued", "expected"),
     [
         # The client kills itself: later commands still run, but their replies are dropped.
-        ((b"PING", KILL_ME, b"SET d 1", b"SUBSCRIBE a"), b"*4\r\n+PONG\r\n:1\r\n"),
-        ((b"EVAL 'return 5' 0", KILL_ME, b"EVAL 'return 6' 0"), b"*3\r\n:5\r\n:1\r\n"),
+        ((b"PING", KILL_SELF_COMMAND, b"SET d 1", b"SUBSCRIBE a"), b"*4\r\n+PONG\r\n:1\r\n"),
+        ((b"EVAL 'return 5' 0", KILL_SELF_COMMAND, b"EVAL 'return 6' 0"), b"*3\r\n:5\r\n:1\r\n"),
         ((b"ACL DELUSER me", b"PING"), b"*2\r\n:1\r\n"),
         # The array may have fewer elements than its header announces.
         (
@@ -109,7 +109,7 @@ def test_tracking_client_gets_one_invalidation_per_read(server: Address) -> None
         reader.call(b"CLIENT", b"TRACKING", b"ON")
         reader.call(b"GET", b"cached")
         writer.call(b"SET", b"cached", b"1")
-        assert texts(reader.read()) == [b"invalidate", [b"cached"]]
+        assert reply_texts(reader.read()) == [b"invalidate", [b"cached"]]
         writer.call(b"SET", b"cached", b"2")
         assert reader.call(b"PING").text == b"PONG"
 
@@ -119,7 +119,7 @@ def test_own_invalidations_follow_the_reply(server: Address) -> None:
         client.call(b"CLIENT", b"TRACKING", b"ON")
         client.call(b"GET", b"mine")
         assert client.call(b"SET", b"mine", b"1").text == b"OK"
-        assert texts(client.read()) == [b"invalidate", [b"mine"]]
+        assert reply_texts(client.read()) == [b"invalidate", [b"mine"]]
 
 
 def test_broadcasts_by_prefix(server: Address) -> None:
@@ -127,7 +127,7 @@ def test_broadcasts_by_prefix(server: Address) -> None:
         listener.call(b"CLIENT", b"TRACKING", b"ON", b"BCAST", b"PREFIX", b"user:")
         writer.call(b"SET", b"other", b"1")
         writer.call(b"SET", b"user:1", b"1")
-        assert texts(listener.read()) == [b"invalidate", [b"user:1"]]
+        assert reply_texts(listener.read()) == [b"invalidate", [b"user:1"]]
 
 
 def test_invalidations_are_redirected(server: Address) -> None:
@@ -137,7 +137,7 @@ def test_invalidations_are_redirected(server: Address) -> None:
         reader.call(b"CLIENT", b"TRACKING", b"ON", b"REDIRECT", number)
         reader.call(b"GET", b"k")
         writer.call(b"SET", b"k", b"1")
-        assert texts(listener.read()) == [b"message", b"__redis__:invalidate", [b"k"]]
+        assert reply_texts(listener.read()) == [b"message", b"__redis__:invalidate", [b"k"]]
 
 
 def test_monitor_shows_commands_without_passwords(server: Address) -> None:
@@ -154,6 +154,6 @@ def test_keyspace_events(server: Address) -> None:
         writer.call(b"CONFIG", b"SET", b"notify-keyspace-events", b"KEA")
         listener.call(b"PSUBSCRIBE", b"__key*__:*")
         writer.call(b"SET", b"watched", b"1")
-        events = [texts(listener.read())[2:] for _ in range(2)]
+        events = [reply_texts(listener.read())[2:] for _ in range(2)]
         writer.call(b"CONFIG", b"SET", b"notify-keyspace-events", b"")
         assert events == [[b"__keyspace@0__:watched", b"set"], [b"__keyevent@0__:set", b"watched"]]

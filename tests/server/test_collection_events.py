@@ -10,9 +10,9 @@ from tests.servers import Address, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
-END = b"__keyevent@0__:set"
+END_MARKER_CHANNEL = b"__keyevent@0__:set"
 
-CALLS: dict[str, list[str]] = {
+COMMANDS_BY_TYPE: dict[str, list[str]] = {
     "lists": [
         "RPUSH l a b c d e f g",
         "LPUSH l z y",
@@ -109,13 +109,13 @@ CALLS: dict[str, list[str]] = {
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
+def real_redis() -> Iterator[Address]:
     with real_server() as address:
         yield address
 
 
 @pytest.fixture(scope="module")
-def ours() -> Iterator[Address]:
+def our_redis() -> Iterator[Address]:
     with our_server() as address:
         yield address
 
@@ -136,12 +136,14 @@ def collect_events(address: Address, lines: list[str]) -> list[str]:
                 message = listener.read()
                 assert message.items is not None
                 channel, key = message.items[2].text, message.items[3].text
-                if channel == END:
+                if channel == END_MARKER_CHANNEL:
                     break
                 found.append(f"{channel!r} {key!r}")
         return found
 
 
-@pytest.mark.parametrize("family", CALLS)
-def test_keyspace_events_match_redis(family: str, real: Address, ours: Address) -> None:
-    assert collect_events(ours, CALLS[family]) == collect_events(real, CALLS[family])
+@pytest.mark.parametrize("family", COMMANDS_BY_TYPE)
+def test_keyspace_events_match_redis(family: str, real_redis: Address, our_redis: Address) -> None:
+    assert collect_events(our_redis, COMMANDS_BY_TYPE[family]) == collect_events(
+        real_redis, COMMANDS_BY_TYPE[family]
+    )

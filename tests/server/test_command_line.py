@@ -17,7 +17,7 @@ from redislab import cli
 from redislab.server.files import open_text
 from tests.servers import free_port, started
 
-PROGRAM = [sys.executable, "-m", "redislab"]
+REDISLAB_COMMAND = [sys.executable, "-m", "redislab"]
 
 
 @pytest.mark.parametrize("name", cli.COMMANDS)
@@ -40,7 +40,7 @@ def test_log_and_pid_files_are_writable_only_by_the_owner(tmp_path: Path) -> Non
     files = ["--logfile", "log", "--pidfile", str(tmp_path / "pid"), "--dir", str(tmp_path)]
     before = os.umask(0)
     try:
-        with started([*PROGRAM, "server", "--port", str(port), *files], port) as server:
+        with started([*REDISLAB_COMMAND, "server", "--port", str(port), *files], port) as server:
             assert (tmp_path / "pid").read_text() == f"{server.process.pid}\n"
             modes = {each.name: stat.S_IMODE(each.stat().st_mode) for each in tmp_path.iterdir()}
             server.process.send_signal(signal.SIGTERM)
@@ -54,7 +54,7 @@ def test_log_and_pid_files_are_writable_only_by_the_owner(tmp_path: Path) -> Non
 def test_daemonize_runs_in_a_new_session(program: str, tmp_path: Path) -> None:
     port = free_port()
     (tmp_path / "x.conf").write_text(f"port {port}\ndaemonize yes\nlogfile log\npidfile pid\n")
-    subprocess.run([*PROGRAM, program, "x.conf"], cwd=tmp_path, timeout=60, check=True)
+    subprocess.run([*REDISLAB_COMMAND, program, "x.conf"], cwd=tmp_path, timeout=60, check=True)
     deadline = time.monotonic() + 60
     while not (tmp_path / "pid").exists() or not (tmp_path / "pid").read_text():
         assert time.monotonic() < deadline, (tmp_path / "log").read_text()
@@ -128,5 +128,5 @@ def test_well_formed_arguments_get_no_hint(
 
 
 def test_help_can_be_read_in_a_pager() -> None:
-    done = subprocess.run([*PROGRAM, "server", "--help"], capture_output=True, check=True)
+    done = subprocess.run([*REDISLAB_COMMAND, "server", "--help"], capture_output=True, check=True)
     assert done.stdout.startswith(b"Usage: redislab server")

@@ -18,13 +18,13 @@ from redislab.server.commands import build_table, load_commands
 from redislab.wire.replies import Reply, ReplyParser
 
 # Every flag that COMMAND INFO of Redis 7.0 can show.
-FLAGS = """
+COMMAND_FLAGS = """
     write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor skip_slowlog
     asking fast no_auth no_mandatory_keys no_async_loading no_multi movablekeys allow_busy
 """
 
 
-def keys(request: str) -> list[str]:
+def keys_in_request(request: str) -> list[str]:
     argv = request.encode().split()
     name = argv[0].lower()
     if COMMANDS[name].subcommands:
@@ -37,7 +37,7 @@ def test_every_command_spec_parses_and_is_consistent():
         docs = details(spec)
         assert spec.name == name
         assert spec.arity != 0
-        assert set(spec.flags) <= set(FLAGS.split())
+        assert set(spec.flags) <= set(COMMAND_FLAGS.split())
         assert set(spec.own_categories) <= set(CATEGORIES)
         assert docs.summary.endswith(".")
         assert docs.since[0].isdigit()
@@ -161,7 +161,7 @@ def test_invalid_argument_notation_is_rejected(text):
     ],
 )
 def test_keys_are_found(request_, expected):
-    assert keys(request_) == expected.split()
+    assert keys_in_request(request_) == expected.split()
 
 
 def test_channels_are_not_keys():

@@ -17,7 +17,7 @@ from redislab.server.configuration.config import (
     ConfigValueError,
     StartupExit,
 )
-from redislab.server.configuration.directives import ALL, DIRECTIVES
+from redislab.server.configuration.directives import ALL_DIRECTIVES, DIRECTIVES
 from redislab.server.configuration.file import options_as_lines
 from redislab.server.configuration.rewrite import SIGNATURE, rewrite_file, rewritten
 from redislab.server.configuration.value_types import format_memory, parse_memory
@@ -25,7 +25,7 @@ from redislab.server.configuration.values import Settings
 from redislab.server.files import FileSystem
 
 DEFAULT_USER = b"default on nopass sanitize-payload ~* &* +@all"
-TYPES = {
+PYTHON_TYPE_BY_KIND = {
     value_types.Bool: bool,
     value_types.Text: str,
     value_types.Choice: str,
@@ -42,19 +42,19 @@ TYPES = {
 }
 
 
-def change(config: Config, *words: str) -> list[str]:
+def config_set(config: Config, *words: str) -> list[str]:
     return config.change([(n, v.encode()) for n, v in zip(words[::2], words[1::2], strict=True)])
 
 
 def test_typed_attributes_match_the_directive_table():
     typed = typing.get_type_hints(Settings)
-    assert typed == {d.attribute: TYPES[type(d.kind)] for d in ALL}
-    assert list(typed) == [d.attribute for d in ALL]
+    assert typed == {d.attribute: PYTHON_TYPE_BY_KIND[type(d.kind)] for d in ALL_DIRECTIVES}
+    assert list(typed) == [d.attribute for d in ALL_DIRECTIVES]
 
 
 def test_every_default_round_trips_through_config_get():
     config = Config()
-    for directive in ALL:
+    for directive in ALL_DIRECTIVES:
         shown = config.show(directive.name)
         if directive.name == "replicaof":
             assert shown == b""
@@ -259,7 +259,7 @@ def test_callbacks_run_only_for_changed_directives():
     config.on_change("hz", lambda: calls.append(f"hz {config.hz}"))
     config.on_change("slave-priority", lambda: calls.append("priority"))
     config.on_change("timeout", lambda: calls.append("timeout"))
-    assert change(config, "hz", "20", "timeout", "0", "replica-priority", "7") == [
+    assert config_set(config, "hz", "20", "timeout", "0", "replica-priority", "7") == [
         "hz",
         "replica-priority",
     ]
@@ -276,7 +276,7 @@ def test_failing_callback_rolls_back_all_changes():
     config.on_change("hz", lambda: seen.append(config.hz))
     config.on_change("port", refuse)
     with pytest.raises(ConfigValueError, match=r"argument 'port'\) - Unable to listen"):
-        change(config, "hz", "20", "port", "7000", "timeout", "5")
+        config_set(config, "hz", "20", "port", "7000", "timeout", "5")
     assert (config.hz, config.port, config.timeout) == (10, 6379, 0)
     assert seen == [20, 10]
 
@@ -294,7 +294,7 @@ def test_failing_callback_rolls_back_all_changes():
 def test_config_set_is_atomic(words, message):
     config = Config()
     with pytest.raises(ConfigValueError, match=message):
-        change(config, *words)
+        config_set(config, *words)
     assert config.hz == 10
 
 
@@ -309,7 +309,7 @@ def test_protected_directives_can_be_enabled_for_local_clients(tmp_path):
 
 def test_hidden_directives_are_shown_by_their_exact_name_only():
     config = Config()
-    hidden = [d.name.encode() for d in ALL if d.hidden]
+    hidden = [d.name.encode() for d in ALL_DIRECTIVES if d.hidden]
     assert hidden
     assert not set(hidden) & set(config.matching([b"*"]))
     assert list(config.matching(hidden)) == hidden
@@ -334,11 +334,11 @@ def test_a_rewritten_file_reads_back_as_the_same_settings(tmp_path):
     path = tmp_path / "redis.conf"
     path.write_text("save 900 1\nclient-output-buffer-limit pubsub 1mb 1mb 1\n")
     config = Config.from_args(["redis.conf", "--maxmemory", "5gb"], directory=str(tmp_path))
-    change(config, "latency-tracking-info-percentiles", "50 99.5", "save", "1 2 3 4")
-    change(config, "masterauth", "é\x01", "maxmemory-clients", "7%", "bind", "127.0.0.1")
+    config_set(config, "latency-tracking-info-percentiles", "50 99.5", "save", "1 2 3 4")
+    config_set(config, "masterauth", "é\x01", "maxmemory-clients", "7%", "bind", "127.0.0.1")
     rewrite_file(config, [DEFAULT_USER], FileSystem())
     again = Config.from_args([str(path)], directory=str(tmp_path))
-    for directive in ALL:
+    for directive in ALL_DIRECTIVES:
         assert again.value(directive.name) == config.value(directive.name), directive.name
     rewrite_file(config, [DEFAULT_USER], FileSystem())
     assert path.read_bytes().count(SIGNATURE) == 1

@@ -17,8 +17,8 @@ from redislab.server.main import environment
 from redislab.server.node import Node
 from tests.servers import Wire, free_port, real_server
 
-PASSWORD = "requirepass pw"
-USER = "user default on >other ~* &* +@all"
+REQUIREPASS_LINE = "requirepass pw"
+DEFAULT_USER_LINE = "user default on >other ~* &* +@all"
 
 
 def make_node(text: str, *argv: str) -> Node:
@@ -36,11 +36,11 @@ def accepted(node: Node) -> list[bytes]:
 @pytest.mark.parametrize(
     ("text", "argv"),
     [
-        (f"{PASSWORD}\n{USER}\n", []),
-        (f"{USER}\n{PASSWORD}\n", []),
-        (USER, ["--requirepass", "pw"]),
-        (PASSWORD, ["--user", *USER.split()[1:]]),
-        ("", ["--requirepass", "pw", "--user", *USER.split()[1:]]),
+        (f"{REQUIREPASS_LINE}\n{DEFAULT_USER_LINE}\n", []),
+        (f"{DEFAULT_USER_LINE}\n{REQUIREPASS_LINE}\n", []),
+        (DEFAULT_USER_LINE, ["--requirepass", "pw"]),
+        (REQUIREPASS_LINE, ["--user", *DEFAULT_USER_LINE.split()[1:]]),
+        ("", ["--requirepass", "pw", "--user", *DEFAULT_USER_LINE.split()[1:]]),
     ],
 )
 def test_default_user_line_overrides_requirepass(text: str, argv: list[str]) -> None:
@@ -59,12 +59,12 @@ def test_default_user_line_overrides_requirepass(text: str, argv: list[str]) -> 
 @pytest.mark.parametrize(
     ("text", "warns"),
     [
-        (f"{PASSWORD}\n{USER}", True),
-        (f"{PASSWORD}\nuser default on nopass ~* &* +@all", True),
-        (f"{PASSWORD}\naclfile users.acl", True),
-        (f"{PASSWORD}\nuser default on >pw", False),
-        (f"{PASSWORD}\nuser amy on >other", False),
-        (USER, False),
+        (f"{REQUIREPASS_LINE}\n{DEFAULT_USER_LINE}", True),
+        (f"{REQUIREPASS_LINE}\nuser default on nopass ~* &* +@all", True),
+        (f"{REQUIREPASS_LINE}\naclfile users.acl", True),
+        (f"{REQUIREPASS_LINE}\nuser default on >pw", False),
+        (f"{REQUIREPASS_LINE}\nuser amy on >other", False),
+        (DEFAULT_USER_LINE, False),
     ],
 )
 def test_ignored_requirepass_logs_a_warning(text: str, warns: bool, tmp_path: Path) -> None:
@@ -77,15 +77,15 @@ def test_ignored_requirepass_logs_a_warning(text: str, warns: bool, tmp_path: Pa
 
 
 def test_other_users_do_not_affect_requirepass() -> None:
-    node = make_node(f"user amy on >other +@all\n{PASSWORD}\n")
+    node = make_node(f"user amy on >other +@all\n{REQUIREPASS_LINE}\n")
     assert accepted(node) == [b"pw"]
     assert node.acl.users[b"amy"].accepts(b"other")
-    assert accepted(make_node(f"{PASSWORD}\nuser default off")) == []
+    assert accepted(make_node(f"{REQUIREPASS_LINE}\nuser default off")) == []
 
 
 def test_a_sentinel_keeps_the_password_of_its_default_user(tmp_path: Path) -> None:
     file = tmp_path / "sentinel.conf"
-    file.write_text(f"{PASSWORD}\n{USER}\n")
+    file.write_text(f"{REQUIREPASS_LINE}\n{DEFAULT_USER_LINE}\n")
     for _ in range(2):
         config = SentinelConfig.from_args([str(file)], directory=str(tmp_path))
         node = SentinelNode(config, environment(lambda _: None, "node"))
@@ -97,7 +97,7 @@ def test_a_sentinel_keeps_the_password_of_its_default_user(tmp_path: Path) -> No
 @pytest.mark.redis
 @pytest.mark.parametrize("argv", [["--requirepass", "pw", "--user"], ["--user"]], ids=len)
 def test_default_user_matches_redis(argv: list[str]) -> None:
-    argv += USER.split()[1:]
+    argv += DEFAULT_USER_LINE.split()[1:]
     with real_server(*argv) as server, Wire(server) as wire:
         wire.call(b"AUTH", b"other")
         expected = [item.text for item in wire.call(b"ACL", b"LIST").items or ()]

@@ -10,13 +10,15 @@ import pytest
 from redislab.labs.single import SingleLab
 from tests.servers import Address, Wire, our_server, real_server
 
-HOT = [b"hot:%d" % number for number in range(100)]
-POLICIES = [
+HOT_KEYS = [b"hot:%d" % number for number in range(100)]
+EVICTION_POLICIES = [
     *(f"{keys}-{rule}" for keys in ("allkeys", "volatile") for rule in ("lru", "lfu", "random")),
     *("volatile-ttl", "noeviction"),
 ]
-ROOM_BYTES = 400_000
-WRITE_MANY = "for i = 1, 1500 do redis.call('set', 'k' .. i, ('x'):rep(100), 'ex', 1000 + i) end"
+HEADROOM_BYTES = 400_000
+WRITE_MANY_KEYS_LUA = (
+    "for i = 1, 1500 do redis.call('set', 'k' .. i, ('x'):rep(100), 'ex', 1000 + i) end"
+)
 
 
 @pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
@@ -31,7 +33,7 @@ def used_memory(wire: Wire) -> int:
     return int(text.split(b"used_memory:")[1].split(b"\r\n")[0])
 
 
-def pipeline(wire: Wire, requests: list[tuple[bytes, ...]]) -> None:
+def send_pipelined(wire: Wire, requests: list[tuple[bytes, ...]]) -> None:
     for at in range(0, len(requests), 500):
         some = requests[at : at + 500]
         for words in some:
@@ -41,26 +43,26 @@ def pipeline(wire: Wire, requests: list[tuple[bytes, ...]]) -> None:
 
 
 def fill(wire: Wire, count: int = 8000) -> int:
-    """Write more keys than fit in memory; return how many of the `HOT` keys survive."""
-    wire.call(b"CONFIG", b"SET", b"maxmemory", b"%d" % (used_memory(wire) + ROOM_BYTES))
-    pipeline(wire, [(b"SET", b"cold:%d" % number, b"x" * 100) for number in range(count)])
+    """Write more keys than fit in memory; return how many of the `HOT_KEYS` keys survive."""
+    wire.call(b"CONFIG", b"SET", b"maxmemory", b"%d" % (used_memory(wire) + HEADROOM_BYTES))
+    send_pipelined(wire, [(b"SET", b"cold:%d" % number, b"x" * 100) for number in range(count)])
     stats = wire.call(b"INFO", b"stats").text or b""
     assert int(stats.split(b"evicted_keys:")[1].split(b"\r\n")[0]) > count / 3
-    return int(wire.call(b"EXISTS", *HOT).text or 0)
+    return int(wire.call(b"EXISTS", *HOT_KEYS).text or 0)
 
 
 def test_lfu_keeps_frequently_used_keys(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lfu")
-        pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
-        pipeline(wire, [(b"GET", key) for key in HOT for _ in range(30)])
+        send_pipelined(wire, [(b"SET", key, b"x" * 100) for key in HOT_KEYS])
+        send_pipelined(wire, [(b"GET", key) for key in HOT_KEYS for _ in range(30)])
         assert fill(wire) >= 90
 
 
 def test_lru_evicts_idle_keys(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lru")
-        pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
+        send_pipelined(wire, [(b"SET", key, b"x" * 100) for key in HOT_KEYS])
         time.sleep(1.2)  # the LRU clock of real Redis has a resolution of one second
         assert fill(wire) <= 10
 
@@ -68,7 +70,7 @@ def test_lru_evicts_idle_keys(server: Address) -> None:
 def test_random_policy_evicts_any_key(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-random")
-        pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
+        send_pipelined(wire, [(b"SET", key, b"x" * 100) for key in HOT_KEYS])
         assert 10 <= fill(wire, 4000) <= 70
 
 
@@ -158,12 +160,12 @@ def test_idle_time_is_tracked_per_key() -> None:
         assert [lab.client().object("idletime", key) for key in keys] == [4, 2, 1, 0]
 
 
-@pytest.mark.parametrize("policy", POLICIES)
+@pytest.mark.parametrize("policy", EVICTION_POLICIES)
 def test_policy_evicts_only_eligible_keys_from_every_database(policy: str) -> None:
     with SingleLab(world="sim", config={"maxmemory-policy": policy}) as lab:
         clients = [lab.client(db=number) for number in (0, 3)]
         for client in clients:
-            client.eval(WRITE_MANY.replace("1500", "100"), 0)
+            client.eval(WRITE_MANY_KEYS_LUA.replace("1500", "100"), 0)
             client.persist("k1")
         lab.cli("CONFIG SET maxmemory 1")
         lab.run_for(1)
@@ -172,12 +174,12 @@ def test_policy_evicts_only_eligible_keys_from_every_database(policy: str) -> No
         assert lab.cli("SET more x").startswith("(error) OOM")
 
 
-@pytest.mark.parametrize("policy", [each for each in POLICIES if each != "noeviction"])
+@pytest.mark.parametrize("policy", [each for each in EVICTION_POLICIES if each != "noeviction"])
 def test_eviction_is_deterministic_for_a_seed(policy: str) -> None:
     def history() -> str:
         with SingleLab(world="sim", seed=11) as lab:
             lab.cli(f"CONFIG SET maxmemory-policy {policy} maxmemory 1000000")
-            lab.cli(f'EVAL "{WRITE_MANY}" 0')
+            lab.cli(f'EVAL "{WRITE_MANY_KEYS_LUA}" 0')
             lab.cli("SET one more EX 5")
             return lab.cli("KEYS *") + lab.cli("INFO stats")
 

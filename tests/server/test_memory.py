@@ -14,14 +14,14 @@ from redislab import ReplicationLab, SingleLab
 from redislab.engine.ledger import Ledger
 from redislab.engine.memory import MemoryMeter
 from redislab.server.clients import memory as client_memory
-from redislab.server.eviction import UNBOUNDED, extra_growth, growth_bound
+from redislab.server.eviction import UNBOUNDED_GROWTH_COMMANDS, extra_growth, growth_bound
 from tests.differential.harness import read_cases
 from tests.engine.recount import recount
 from tests.engine.test_ledger import RecountingCaller
 from tests.servers import our_server, real_server
 
 MB = 2**20
-EVERY_TYPE = """
+WRITE_EVERY_TYPE_LUA = """
 for i = 1, 200 do
   local text = ('x'):rep(i)
   redis.call('set', ARGV[1] .. i, text, 'ex', i)
@@ -56,10 +56,10 @@ def real() -> Iterator[redis.Redis]:
 
 @pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
 def client(request) -> redis.Redis:
-    return reset(request.getfixturevalue(request.param))
+    return reset_server(request.getfixturevalue(request.param))
 
 
-def reset(client: redis.Redis) -> redis.Redis:
+def reset_server(client: redis.Redis) -> redis.Redis:
     client.config_set("maxmemory", 0, "maxmemory-policy", "noeviction")
     client.config_set("maxmemory-eviction-tenacity", 10, "latency-monitor-threshold", 0)
     client.flushall()
@@ -67,7 +67,7 @@ def reset(client: redis.Redis) -> redis.Redis:
     return client
 
 
-def used(client: redis.Redis) -> int:
+def used_memory(client: redis.Redis) -> int:
     return client.info("memory")["used_memory"]
 
 
@@ -78,7 +78,7 @@ def wait_for(condition) -> None:
         time.sleep(0.02)
 
 
-def write(client: redis.Redis, prefix: str, count: int, size: int = 100) -> None:
+def write_keys(client: redis.Redis, prefix: str, count: int, size: int = 100) -> None:
     for begin in range(0, count, 500):
         keys = range(begin, min(begin + 500, count))
         client.mset({f"{prefix}:{number}": b"x" * size for number in keys})
@@ -92,20 +92,20 @@ def set_large(client: redis.Redis, size: int) -> None:
 @pytest.mark.parametrize("policy", ["noeviction", "allkeys-lru"])
 def test_one_large_value_among_small_ones_counts_once(client, policy):
     client.config_set("maxmemory", "100mb", "maxmemory-policy", policy)
-    write(client, "small", 10_000)
+    write_keys(client, "small", 10_000)
     set_large(client, 5_000_000)
-    write(client, "small", 10_000)
+    write_keys(client, "small", 10_000)
     assert client.info("stats")["evicted_keys"] == 0
-    assert 7 * MB < used(client) < 8.5 * MB
+    assert 7 * MB < used_memory(client) < 8.5 * MB
 
 
 def test_a_large_value_counts_at_once_without_maxmemory(client):
-    write(client, "small", 10_000)
-    before = used(client)
+    write_keys(client, "small", 10_000)
+    before = used_memory(client)
     set_large(client, 20_000_000)
-    assert 20e6 < used(client) - before < 22e6
+    assert 20e6 < used_memory(client) - before < 22e6
     client.delete("large")
-    assert abs(used(client) - before) < 100_000
+    assert abs(used_memory(client) - before) < 100_000
 
 
 def test_full_queue_causes_oom_until_deleted(client):
@@ -162,10 +162,10 @@ def test_data_uses_about_as_much_memory_as_in_redis(ours, real, call):
     script = f"for i = 1, ARGV[1] do local text = ('x'):rep(i % 300) redis.call({call}) end"
 
     def growth(client):
-        reset(client).eval(script, 0, 7000)
-        full = used(client)
+        reset_server(client).eval(script, 0, 7000)
+        full = used_memory(client)
         client.flushall()
-        return full - used(client)
+        return full - used_memory(client)
 
     assert growth(ours) == pytest.approx(growth(real), rel=0.12)
 
@@ -177,12 +177,12 @@ def test_data_uses_about_as_much_memory_as_in_redis(ours, real, call):
 )
 def test_stream_group_and_consumer_names_count_toward_memory(client, call):
     client.xgroup_create("s", "g", mkstream=True)
-    before = used(client)
+    before = used_memory(client)
     client.eval(
         f"for i = 1, 1000 do local name = i .. ('x'):rep(1000) redis.call('xgroup', {call}) end", 0
     )
     minimum = 1.9e6 if "consumer" in call else 1e6
-    assert minimum < used(client) - before < minimum + 0.6e6
+    assert minimum < used_memory(client) - before < minimum + 0.6e6
 
 
 def connect(client: redis.Redis) -> socket.socket:
@@ -196,9 +196,11 @@ def test_idle_connections_leave_room_for_data(client):
             connection = stack.enter_context(connect(client))
             connection.sendall(b"PING\r\n")
             connection.recv(7)
-        wait_for(lambda: used(client) < 2 * MB)  # Redis takes seconds to shrink their buffers
+        wait_for(
+            lambda: used_memory(client) < 2 * MB
+        )  # Redis takes seconds to shrink their buffers
         client.config_set("maxmemory", "4mb")
-        write(client, "key", 5000)
+        write_keys(client, "key", 5000)
         assert client.dbsize() == 5000
 
 
@@ -216,7 +218,7 @@ def test_replies_of_a_pipeline_count_toward_the_limit(client, read):
 
 
 def test_a_client_that_never_reads_causes_eviction_and_frees_memory_by_leaving(client):
-    write(client, "key", 1000)
+    write_keys(client, "key", 1000)
     set_large(client, 500_000)
     client.expire("key:0", 1000)
     client.config_set("maxmemory", "10mb", "maxmemory-policy", "volatile-lru")
@@ -228,7 +230,7 @@ def test_a_client_that_never_reads_causes_eviction_and_frees_memory_by_leaving(c
         assert events.get_message(timeout=10)["data"] == b"key:0"
         with pytest.raises(redis.OutOfMemoryError):
             client.set("a", 1)
-    wait_for(lambda: used(client) < 5 * MB)
+    wait_for(lambda: used_memory(client) < 5 * MB)
     assert client.set("a", 1)
     client.config_set("notify-keyspace-events", "")
 
@@ -254,24 +256,24 @@ def test_a_pipeline_of_small_requests_for_much_memory_stops_at_the_limit(client,
         first, *_, last = pipe.execute(raise_on_error=False)
     assert not isinstance(first, Exception)
     assert isinstance(last, redis.OutOfMemoryError)
-    assert used(client) < 7.2 * MB
+    assert used_memory(client) < 7.2 * MB
 
 
 def test_frequently_used_keys_all_survive(client):
     client.config_set("maxmemory-policy", "allkeys-lfu", "lfu-log-factor", 0, "lfu-decay-time", 0)
-    write(client, "hot", 1000, 1000)
-    write(client, "cold", 1000, 1000)
+    write_keys(client, "hot", 1000, 1000)
+    write_keys(client, "cold", 1000, 1000)
     hot = [f"hot:{number}" for number in range(1000)]
     for _ in range(10):
         client.mget(hot)
-    client.config_set("maxmemory", used(client))
+    client.config_set("maxmemory", used_memory(client))
     for begin in range(0, 6000, 10):
-        write(client, f"new:{begin}", 10, 1000)
+        write_keys(client, f"new:{begin}", 10, 1000)
     assert client.exists(*hot) >= 995  # without the pool, about 860
 
 
 def test_time_above_the_limit_and_eviction_cycles_are_reported(client):
-    write(client, "key", 20_000)
+    write_keys(client, "key", 20_000)
     client.config_set("latency-monitor-threshold", 1, "maxmemory-eviction-tenacity", 100)
     client.config_set("maxmemory-policy", "allkeys-lru", "maxmemory", 1)
     while (stats := client.info("stats"))["current_eviction_exceeded_time"] < 20:
@@ -287,14 +289,16 @@ def test_time_above_the_limit_and_eviction_cycles_are_reported(client):
 
 def test_keyspace_hash_table_does_not_grow_beyond_maxmemory(client):
     for begin in range(0, 16_384, 128):
-        write(client, f"key:{begin}", 128, 1)
-    client.config_set("maxmemory-policy", "allkeys-random", "maxmemory", used(client) + 80_000)
-    write(client, "more", 2, 1)  # twice the buckets would take 131,072 bytes more
+        write_keys(client, f"key:{begin}", 128, 1)
+    client.config_set(
+        "maxmemory-policy", "allkeys-random", "maxmemory", used_memory(client) + 80_000
+    )
+    write_keys(client, "more", 2, 1)  # twice the buckets would take 131,072 bytes more
     assert client.dbsize() == 16_386
 
 
 def test_nothing_is_evicted_inside_a_transaction(client):
-    write(client, "key", 100)
+    write_keys(client, "key", 100)
     with client.pipeline() as transaction:
         transaction.config_set("maxmemory-policy", "allkeys-random", "maxmemory", 1)
         assert transaction.eval("return 1", 0).dbsize().execute()[-1] == 100
@@ -309,13 +313,13 @@ def node_of(lab, handle=None):
     return lab.backend.running((handle or lab.find()).name)
 
 
-def assert_exact(node):
+def assert_memory_count_exact(node):
     assert MemoryMeter(node.engine).measure() == recount(node.engine) > 0
 
 
 def test_eviction_continues_without_commands():
     with SingleLab(config={"maxmemory-policy": "allkeys-lru"}) as lab:
-        write(lab.client(), "key", 3000)
+        write_keys(lab.client(), "key", 3000)
         lab.cli("CONFIG SET maxmemory 1")
         lab.run_for(2)
         assert not node_of(lab).engine.databases[0].values
@@ -327,18 +331,18 @@ def test_count_is_exact_after_scripts_transactions_expiry_and_loading(appendonly
     with SingleLab(config={"appendonly": appendonly, "enable-debug-command": "yes"}) as lab:
         client = lab.client()
         steps = [
-            lambda: client.eval(EVERY_TYPE, 0, "a"),
-            lambda: client.pipeline().eval(EVERY_TYPE, 0, "b").swapdb(0, 1).execute(),
+            lambda: client.eval(WRITE_EVERY_TYPE_LUA, 0, "a"),
+            lambda: client.pipeline().eval(WRITE_EVERY_TYPE_LUA, 0, "b").swapdb(0, 1).execute(),
             lambda: client.config_set("maxmemory", "1gb", "maxmemory-policy", "allkeys-lfu"),
             lambda: lab.run_for(20),
             lambda: lab.cli("DEBUG POPULATE 50"),
             lambda: lab.cli("DEBUG RELOAD"),
-            lambda: (client.swapdb(0, 1), client.eval(EVERY_TYPE, 0, "a"), client.save()),
+            lambda: (client.swapdb(0, 1), client.eval(WRITE_EVERY_TYPE_LUA, 0, "a"), client.save()),
             lab.restart,
         ]
         for step in steps:
             step()
-            assert_exact(node_of(lab))
+            assert_memory_count_exact(node_of(lab))
 
 
 @pytest.mark.parametrize("load", ["disabled", "swapdb"])
@@ -346,22 +350,22 @@ def test_count_is_exact_after_a_full_sync(load):
     with ReplicationLab(replicas=1, config={"repl-diskless-load": load}) as lab:
         master, (replica,) = lab.master, lab.replicas
         lab.promote(replica)
-        lab.client(replica).eval(EVERY_TYPE, 0, "diverged")
-        assert_exact(node_of(lab, replica))
-        lab.client(master).eval(EVERY_TYPE, 0, "a")
+        lab.client(replica).eval(WRITE_EVERY_TYPE_LUA, 0, "diverged")
+        assert_memory_count_exact(node_of(lab, replica))
+        lab.client(master).eval(WRITE_EVERY_TYPE_LUA, 0, "a")
         lab.follow(replica, master)
         lab.wait_until(lambda now: now.in_sync, 60)
-        assert_exact(node_of(lab, replica))
+        assert_memory_count_exact(node_of(lab, replica))
         assert not lab.client(replica).exists("divergedlist")
-        lab.client(master).eval(EVERY_TYPE, 0, "a")
+        lab.client(master).eval(WRITE_EVERY_TYPE_LUA, 0, "a")
         lab.run_for(1)
-        assert_exact(node_of(lab, replica))
+        assert_memory_count_exact(node_of(lab, replica))
 
 
 def test_replica_buffer_counts_as_used_memory_but_not_for_eviction():
     with ReplicationLab(replicas=1, config={"maxmemory-policy": "allkeys-random"}) as lab:
         client = lab.client(lab.master)
-        client.config_set("maxmemory", used(client) + 2 * MB)
+        client.config_set("maxmemory", used_memory(client) + 2 * MB)
         lab.pause(lab.replicas[0])
         for _ in range(100):
             client.set("key", b"x" * 100_000)
@@ -378,10 +382,10 @@ def test_count_is_exact_after_blocked_clients_are_served():
         client.xgroup_create("stream", "group", mkstream=True)
         lab.after(1, lambda: lab.client().xadd("stream", {"f": "v"}))
         assert client.xreadgroup("group", "consumer", {"stream": ">"}, block=2000)
-        assert_exact(node)
+        assert_memory_count_exact(node)
         lab.after(1, lambda: lab.client().rpush("list", "x" * 1000, "y"))
         assert client.blmove("list", "other", 2)
-        assert_exact(node)
+        assert_memory_count_exact(node)
 
 
 def test_peak_memory_includes_data_flushed_before_info():
@@ -455,7 +459,9 @@ def test_commands_stay_within_the_memory_that_they_are_charged():
     checked, ran = 0, set()
     for case in read_cases():
         c = RecountingCaller()
-        c.check = lambda _words: None  # it would settle the keys before they are charged for
+        c.assert_counts_match = lambda _words: (
+            None
+        )  # it would settle the keys before they are charged for
         for call in case.calls:
             before = c.meter.measure()
             c.run(call.words)
@@ -466,5 +472,7 @@ def test_commands_stay_within_the_memory_that_they_are_charged():
                 bound = growth_bound([call.words]) + extra_growth(entry.name, c.db, call.words)
                 # `has_room_for` keeps headroom equal to the memory in use, far more than 1000.
                 assert c.meter.measure() <= 2 * before + bound + 1000, call
-    assert ran >= UNBOUNDED | {entry.name for entry in quick.values() if "denyoom" in entry.flags}
+    assert ran >= UNBOUNDED_GROWTH_COMMANDS | {
+        entry.name for entry in quick.values() if "denyoom" in entry.flags
+    }
     assert checked > 1000

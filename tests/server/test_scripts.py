@@ -19,15 +19,15 @@ from tests.waiting import until
 pytest.importorskip("lupa")
 pytest.importorskip("greenlet")
 
-ENDLESS = b"while true do end"
-ENDLESS_PCALL = b"while true do pcall(function() while true do end end) end"
-IN_COROUTINE = b"coroutine.wrap(function() while true do end end)()"
-CALLING = b"while true do redis.call('ping') end"
-BUSY_SCRIPT = (
+ENDLESS_SCRIPT = b"while true do end"
+ENDLESS_PCALL_SCRIPT = b"while true do pcall(function() while true do end end) end"
+ENDLESS_COROUTINE_SCRIPT = b"coroutine.wrap(function() while true do end end)()"
+ENDLESS_PING_SCRIPT = b"while true do redis.call('ping') end"
+BUSY_SCRIPT_ERROR = (
     b"BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 )
-BUSY_FUNCTION = BUSY_SCRIPT.replace(b"SCRIPT KILL", b"FUNCTION KILL")
-LIBRARY = (
+BUSY_FUNCTION_ERROR = BUSY_SCRIPT_ERROR.replace(b"SCRIPT KILL", b"FUNCTION KILL")
+SLOW_LUA_LIBRARY = (
     b"#!lua name=slow\n"
     b"redis.register_function('endless', function() while true do end end)\n"
     b"redis.register_function('write', function(keys)"
@@ -43,7 +43,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[Address]:
         yield address
 
 
-def error(reply: Reply) -> bytes:
+def error_text(reply: Reply) -> bytes:
     assert reply.is_error
     assert reply.text is not None
     return reply.text
@@ -61,16 +61,16 @@ def wait_until_idle(wire: Wire) -> None:
     until(lambda: not wire.call(b"PING").is_error, "the script never ended")
 
 
-@pytest.mark.parametrize("script", [ENDLESS, ENDLESS_PCALL, CALLING])
+@pytest.mark.parametrize("script", [ENDLESS_SCRIPT, ENDLESS_PCALL_SCRIPT, ENDLESS_PING_SCRIPT])
 def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None:
     with Wire(server) as runner, Wire(server) as other:
         runner.send(b"EVAL", script, b"0")
         runner.send(b"ECHO", b"after")
-        assert error(wait_until_busy(other)) == BUSY_SCRIPT
+        assert error_text(wait_until_busy(other)) == BUSY_SCRIPT_ERROR
         with Wire(server) as late:  # connected while the script runs
-            assert error(late.call(b"GET", b"a")) == BUSY_SCRIPT
+            assert error_text(late.call(b"GET", b"a")) == BUSY_SCRIPT_ERROR
             assert late.call(b"SCRIPT", b"KILL").text == b"OK"
-        message = error(runner.read())
+        message = error_text(runner.read())
         assert message.startswith(b"ERR Error running script") or b"SCRIPT KILL..." in message
         assert runner.read().text == b"after"
         wait_until_idle(other)
@@ -83,15 +83,15 @@ def test_an_endless_coroutine_can_be_killed() -> None:
         Wire(ours) as runner,
         Wire(ours) as other,
     ):
-        runner.send(b"EVAL", IN_COROUTINE, b"0")
+        runner.send(b"EVAL", ENDLESS_COROUTINE_SCRIPT, b"0")
         wait_until_busy(other)
         assert other.call(b"SCRIPT", b"KILL").text == b"OK"
-        assert b"SCRIPT KILL..." in error(runner.read())
+        assert b"SCRIPT KILL..." in error_text(runner.read())
 
 
 def test_only_some_commands_are_allowed_while_busy(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
-        runner.send(b"EVAL", ENDLESS, b"0")
+        runner.send(b"EVAL", ENDLESS_SCRIPT, b"0")
         wait_until_busy(other)
         replies = [
             other.call(*words)
@@ -117,21 +117,21 @@ def test_only_some_commands_are_allowed_while_busy(server: Address) -> None:
     texts = [reply.text for reply in replies]
     assert texts[:4] == [
         b"OK",
-        BUSY_SCRIPT,
-        b"EXECABORT Transaction discarded because of: " + BUSY_SCRIPT,
+        BUSY_SCRIPT_ERROR,
+        b"EXECABORT Transaction discarded because of: " + BUSY_SCRIPT_ERROR,
         b"ERR DISCARD without MULTI",
     ]
     assert texts[4:6] == [b"OK", b"OK"]
-    assert texts[6:12] == [BUSY_SCRIPT] * 6
+    assert texts[6:12] == [BUSY_SCRIPT_ERROR] * 6
     assert texts[12].startswith(b"ERR AUTH <password> called without any password")
     assert texts[13] == b"RESET"
 
 
 def test_running_function_is_reported_and_killed(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
-        assert runner.call(b"FUNCTION", b"LOAD", LIBRARY).text == b"slow"
+        assert runner.call(b"FUNCTION", b"LOAD", SLOW_LUA_LIBRARY).text == b"slow"
         runner.send(b"FCALL", b"endless", b"0")
-        assert error(wait_until_busy(other)) == BUSY_FUNCTION
+        assert error_text(wait_until_busy(other)) == BUSY_FUNCTION_ERROR
         stats = other.call(b"FUNCTION", b"STATS").items
         assert stats is not None
         running = stats[1].items
@@ -140,17 +140,17 @@ def test_running_function_is_reported_and_killed(server: Address) -> None:
         assert name.text == b"endless"
         assert [word.text for word in words.items or ()] == [b"FCALL", b"endless", b"0"]
         assert int(took.text or 0) >= 20
-        assert error(other.call(b"SCRIPT", b"KILL")) == BUSY_FUNCTION
+        assert error_text(other.call(b"SCRIPT", b"KILL")) == BUSY_FUNCTION_ERROR
         assert other.call(b"FUNCTION", b"KILL").text == b"OK"
-        assert b"SCRIPT KILL..." in error(runner.read())
-        assert error(other.call(b"FUNCTION", b"KILL")).startswith(b"NOTBUSY")
+        assert b"SCRIPT KILL..." in error_text(runner.read())
+        assert error_text(other.call(b"FUNCTION", b"KILL")).startswith(b"NOTBUSY")
 
 
 def test_a_script_that_has_written_cannot_be_killed(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
         runner.send(b"EVAL", b"redis.call('set', 'a', 1) while true do end", b"0")
         wait_until_busy(other)
-        assert error(other.call(b"SCRIPT", b"KILL")).startswith(b"UNKILLABLE Sorry the script")
+        assert error_text(other.call(b"SCRIPT", b"KILL")).startswith(b"UNKILLABLE Sorry the script")
         other.send(b"SHUTDOWN", b"NOSAVE")
         with pytest.raises(ConnectionError):
             other.read()
@@ -185,24 +185,29 @@ def test_slow_script_replies_and_is_recorded_in_slowlog(server: Address) -> None
 
 def test_a_slow_script_in_a_transaction(server: Address) -> None:
     with Wire(server) as runner, Wire(server) as other:
-        for words in ((b"MULTI",), (b"INCR", b"n"), (b"EVAL", ENDLESS, b"0"), (b"INCR", b"n")):
+        for words in (
+            (b"MULTI",),
+            (b"INCR", b"n"),
+            (b"EVAL", ENDLESS_SCRIPT, b"0"),
+            (b"INCR", b"n"),
+        ):
             runner.call(*words)
         runner.send(b"EXEC")
-        assert error(wait_until_busy(other)) == BUSY_SCRIPT
+        assert error_text(wait_until_busy(other)) == BUSY_SCRIPT_ERROR
         other.call(b"SCRIPT", b"KILL")
         first, second, third = runner.read().items or ()
         assert (first.text, third.text) == (b"1", b"2")
-        assert b"SCRIPT KILL..." in error(second)
+        assert b"SCRIPT KILL..." in error_text(second)
         assert runner.call(b"GET", b"n").text == b"2"
 
 
 def test_a_script_outlives_its_client(server: Address) -> None:
     with Wire(server) as other:
         with Wire(server) as runner:
-            assert runner.call(b"FUNCTION", b"LOAD", LIBRARY).text == b"slow"
+            assert runner.call(b"FUNCTION", b"LOAD", SLOW_LUA_LIBRARY).text == b"slow"
             runner.send(b"FCALL", b"endless", b"0")
             wait_until_busy(other)
-        assert error(other.call(b"PING")) == BUSY_FUNCTION
+        assert error_text(other.call(b"PING")) == BUSY_FUNCTION_ERROR
         other.call(b"FUNCTION", b"KILL")
         wait_until_idle(other)
         clients = other.call(b"CLIENT", b"LIST").text or b""
@@ -221,7 +226,7 @@ def test_nothing_expires_while_a_script_runs(server: Address) -> None:
 
 def test_sigterm_stops_a_running_script() -> None:
     with our_server("--busy-reply-threshold", "20") as ours, Wire(ours) as runner:
-        runner.send(b"EVAL", ENDLESS_PCALL, b"0")
+        runner.send(b"EVAL", ENDLESS_PCALL_SCRIPT, b"0")
         with Wire(ours) as other:
             wait_until_busy(other)
         ours.process.terminate()
@@ -252,12 +257,12 @@ def test_in_a_simulation_time_passes_while_a_script_runs() -> None:
     assert [str(each) for each in first] == [str(each) for each in second]
 
 
-@pytest.mark.parametrize("script", [ENDLESS, ENDLESS_PCALL, IN_COROUTINE])
+@pytest.mark.parametrize("script", [ENDLESS_SCRIPT, ENDLESS_PCALL_SCRIPT, ENDLESS_COROUTINE_SCRIPT])
 @pytest.mark.parametrize("has_greenlet", [True, False])
 def test_endless_script_is_killed_in_a_simulation(
     script: bytes, has_greenlet: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(slow, "LIMIT_S", 0.05)
+    monkeypatch.setattr(slow, "RUN_TIME_LIMIT_S", 0.05)
     if not has_greenlet:
         monkeypatch.setattr(slow, "greenlet", None)
     with SingleLab(world="sim") as lab:

@@ -20,10 +20,10 @@ from redislab.server.files import FileSystem
 from redislab.server.main import environment
 from redislab.server.node import Node
 
-CONF = 'timeout 7\nrequirepass gehéim\nsave 900 1\nuser amy on ">pé" ~* +@all\n'
+REDIS_CONF = 'timeout 7\nrequirepass gehéim\nsave 900 1\nuser amy on ">pé" ~* +@all\n'
 SENTINEL_CONF = "port 7\nsentinel monitor m 127.0.0.1 1 2\nsentinel auth-pass m gehéim\n"
-USERS = "user amy on >gehéim ~* +@all\nuser bob on >x\n"
-POOL = """alpha:
+ACL_FILE_TEXT = "user amy on >gehéim ~* +@all\nuser bob on >x\n"
+NUTCRACKER_YML = """alpha:
   listen: 127.0.0.1:22121
   redis: true
   redis_auth: gehéim
@@ -52,50 +52,52 @@ ENCODERS: dict[str, Callable[[str], bytes]] = {
 
 
 @pytest.fixture(params=ENCODERS.values(), ids=list(ENCODERS))
-def saved(request: pytest.FixtureRequest) -> Callable[[str], bytes]:
+def encode_text(request: pytest.FixtureRequest) -> Callable[[str], bytes]:
     encoder: Callable[[str], bytes] = request.param
     return encoder
 
 
-def node_with(tmp_path: Path, users: bytes) -> Node:
+def node_with_acl_file(tmp_path: Path, users: bytes) -> Node:
     (tmp_path / "users.acl").write_bytes(users)
     config = Config.from_args(["--aclfile", "users.acl"], directory=str(tmp_path))
     return Node(config, environment(lambda _: None, "node"))
 
 
 def test_every_parser_accepts_common_encodings(
-    saved: Callable[[str], bytes], tmp_path: Path
+    encode_text: Callable[[str], bytes], tmp_path: Path
 ) -> None:
     file = tmp_path / "redis.conf"
-    file.write_bytes(saved(CONF))
+    file.write_bytes(encode_text(REDIS_CONF))
     for config in (
         Config.from_args(["redis.conf"], directory=str(tmp_path)),
-        Config.from_args(["-"], stdin=lambda: saved(CONF)),
+        Config.from_args(["-"], stdin=lambda: encode_text(REDIS_CONF)),
         Config.from_args(["--include", str(file)]),
-        Config.from_text(saved(CONF)),
+        Config.from_text(encode_text(REDIS_CONF)),
     ):
         assert (config.timeout, config.requirepass, config.save) == (7, "gehéim", ((900, 1),))
         assert config.users == [[b"amy", b"on", ">pé".encode(), b"~*", b"+@all"]]
         assert not config.notes[1:]
 
-    watched = SentinelConfig.from_text(saved(SENTINEL_CONF)).initial_state(0).masters["m"]
+    watched = SentinelConfig.from_text(encode_text(SENTINEL_CONF)).initial_state(0).masters["m"]
     assert (watched.quorum, watched.auth_pass) == (2, "gehéim")
 
-    node = node_with(tmp_path, saved(USERS))
+    node = node_with_acl_file(tmp_path, encode_text(ACL_FILE_TEXT))
     _load(node)
     assert list(node.acl.users) == [b"default", b"amy", b"bob"]
     assert node.acl.users[b"amy"].accepts("gehéim".encode())
 
-    (pool,) = read_conf(saved(POOL), "nutcracker.yml").pools
+    (pool,) = read_conf(encode_text(NUTCRACKER_YML), "nutcracker.yml").pools
     assert (pool.redis_auth, pool.servers[0].name) == ("gehéim".encode(), "é")
 
     scenario = Scenario(7, 0.0, {"config": {"requirepass": "gehéim"}})
-    assert Scenario.from_json(saved(SCENARIO_JSON)) == scenario
+    assert Scenario.from_json(encode_text(SCENARIO_JSON)) == scenario
 
 
-def test_a_file_is_rewritten_as_plain_text(saved: Callable[[str], bytes], tmp_path: Path) -> None:
+def test_a_file_is_rewritten_as_plain_text(
+    encode_text: Callable[[str], bytes], tmp_path: Path
+) -> None:
     file = tmp_path / "redis.conf"
-    file.write_bytes(saved("# schön\ntimeout 7\nhz 20\n"))
+    file.write_bytes(encode_text("# schön\ntimeout 7\nhz 20\n"))
     config = Config.from_args(["redis.conf"], directory=str(tmp_path))
     rewrite_file(config, [], FileSystem())
     assert file.read_text(encoding="utf-8").startswith("# schön\ntimeout 7\nhz 20\n")
@@ -109,11 +111,11 @@ def test_typographic_quotes_are_rejected_with_character_and_line(tmp_path: Path)
     with pytest.raises(ConfigError) as sentinel:
         SentinelConfig.from_text(f"{SENTINEL_CONF}sentinel auth-pass m “secret”".encode())
     assert hint + '"secret"\n' in sentinel.value.stderr
-    node = node_with(tmp_path, "\nuser amy on >“secret” ~*\n".encode())
+    node = node_with_acl_file(tmp_path, "\nuser amy on >“secret” ~*\n".encode())
     with pytest.raises(AclFileError, match=r"users\.acl:2: “ .* write secret "):
         _load(node)
     with pytest.raises(ConfError) as pool:
-        read_conf(POOL.replace("gehéim", "“secret”  # “so”").encode(), "nutcracker.yml")
+        read_conf(NUTCRACKER_YML.replace("gehéim", "“secret”  # “so”").encode(), "nutcracker.yml")
     assert str(pool.value) == f'conf: {hint}"secret" (line 4, column 15)'
     with pytest.raises(
         ValueError, match=r"line 2 column 2 .*; “ \(U\+201C\) is not an ASCII quote"
@@ -127,13 +129,13 @@ def test_non_utf8_code_page_is_reported(tmp_path: Path) -> None:
     assert config.show("requirepass") == b"geh\xe9im"
     (note,) = config.notes
     assert "line 3 of the configuration is not UTF-8" in note
-    node = node_with(tmp_path, USERS.encode("cp1252"))
+    node = node_with_acl_file(tmp_path, ACL_FILE_TEXT.encode("cp1252"))
     log_lines: list[str] = []
     node.environment.log = log_lines.append
     _load(node)
     assert "line 1 of users.acl is not UTF-8 text" in log_lines[0]
     with pytest.raises(ConfError, match=r"not UTF-8 text: save .* \(line 4, column 1\)"):
-        read_conf(POOL.encode("cp1252"), "nutcracker.yml")
+        read_conf(NUTCRACKER_YML.encode("cp1252"), "nutcracker.yml")
     for reader in (Scenario.from_json, Schedule.from_json):
         with pytest.raises(ValueError, match="line 2: the file is not UTF-8 text: save"):
             reader(SCENARIO_JSON.encode("cp1252"))
@@ -144,7 +146,7 @@ def test_mixed_encodings_are_rejected_with_the_line_number(tmp_path: Path) -> No
     with pytest.raises(ConfigError, match=r"at line 3\n.*\nthe file is not UTF-8 text: save it"):
         Config.from_text(mixed)
     with pytest.raises(AclFileError, match=r"users\.acl:3: the file is not UTF-8 text"):
-        _load(node_with(tmp_path, mixed))
+        _load(node_with_acl_file(tmp_path, mixed))
 
 
 def test_windows_path_in_double_quotes_gets_a_hint() -> None:
@@ -157,7 +159,7 @@ def test_windows_path_in_double_quotes_gets_a_hint() -> None:
 
 
 def test_quotes_in_an_acl_file_are_part_of_the_password(tmp_path: Path) -> None:
-    node = node_with(tmp_path, b'user amy on >"pw" ~*\nuser bob on >it\'s\n')
+    node = node_with_acl_file(tmp_path, b'user amy on >"pw" ~*\nuser bob on >it\'s\n')
     log_lines: list[str] = []
     node.environment.log = log_lines.append
     _load(node)

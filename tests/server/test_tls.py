@@ -16,16 +16,16 @@ from tests.servers import HOST, our_server
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def certificate_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return make_certificates(tmp_path_factory.mktemp("certificates"))
 
 
-def files(folder: Path) -> dict[str, str]:
+def tls_file_directives(folder: Path) -> dict[str, str]:
     named = {"tls-cert-file": "node.crt", "tls-key-file": "node.key", "tls-ca-cert-file": "ca.crt"}
     return {directive: str(folder / name) for directive, name in named.items()}
 
 
-def client(folder: Path, port: int, *, with_certificate: bool = True) -> redis.Redis:
+def tls_client(folder: Path, port: int, *, with_certificate: bool = True) -> redis.Redis:
     certificate = (
         {"ssl_certfile": folder / "node.crt", "ssl_keyfile": folder / "node.key"}
         if with_certificate
@@ -41,25 +41,31 @@ def client(folder: Path, port: int, *, with_certificate: bool = True) -> redis.R
     )
 
 
-def test_client_certificates_and_runtime_reconfiguration(folder: Path) -> None:
+def test_client_certificates_and_runtime_reconfiguration(certificate_folder: Path) -> None:
     port, other = free_port(), free_port()
-    options = [word for name, path in files(folder).items() for word in (f"--{name}", path)]
+    options = [
+        word
+        for name, path in tls_file_directives(certificate_folder).items()
+        for word in (f"--{name}", path)
+    ]
     with our_server("--tls-port", str(port), *options) as address:
-        assert client(folder, port).ping()
+        assert tls_client(certificate_folder, port).ping()
         plain = redis.Redis(host=HOST, port=address.port)
         with pytest.raises(redis.ConnectionError):
-            client(folder, port, with_certificate=False).ping()
+            tls_client(certificate_folder, port, with_certificate=False).ping()
         with pytest.raises(redis.ConnectionError):
             redis.Redis(host=HOST, port=port, socket_timeout=5).ping()
         with pytest.raises(redis.ResponseError, match="Unable to update TLS configuration"):
             plain.config_set("tls-cert-file", "/nowhere.crt")
-        assert plain.config_get("tls-cert-file")["tls-cert-file"] == str(folder / "node.crt")
+        assert plain.config_get("tls-cert-file")["tls-cert-file"] == str(
+            certificate_folder / "node.crt"
+        )
         plain.config_set("tls-auth-clients", "optional")
-        assert client(folder, port, with_certificate=False).ping()
+        assert tls_client(certificate_folder, port, with_certificate=False).ping()
         plain.config_set("tls-port", other)
-        assert client(folder, other).ping()
+        assert tls_client(certificate_folder, other).ping()
         with pytest.raises(redis.ConnectionError):
-            client(folder, port).ping()
+            tls_client(certificate_folder, port).ping()
 
 
 @pytest.mark.parametrize(
@@ -75,14 +81,16 @@ def test_client_certificates_and_runtime_reconfiguration(folder: Path) -> None:
         ({"tls-dh-params-file": "/nowhere"}, "Failed to load /nowhere"),
     ],
 )
-def test_invalid_tls_config_is_rejected(folder: Path, change: dict[str, str], message: str) -> None:
+def test_invalid_tls_config_is_rejected(
+    certificate_folder: Path, change: dict[str, str], message: str
+) -> None:
     with pytest.raises(TlsError, match=message.replace("(", r"\(")):
-        make_contexts(Config.from_mapping(files(folder) | change))
+        make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | change))
 
 
-def test_directives_configure_the_ssl_contexts(folder: Path) -> None:
+def test_directives_configure_the_ssl_contexts(certificate_folder: Path) -> None:
     chosen = {"tls-protocols": "TLSv1.3", "tls-auth-clients": "no"}
-    contexts = make_contexts(Config.from_mapping(files(folder) | chosen))
+    contexts = make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | chosen))
     assert contexts.clients.verify_mode is ssl.CERT_NONE
     assert contexts.nodes.verify_mode is contexts.outgoing.verify_mode is ssl.CERT_REQUIRED
     assert contexts.outgoing.options & ssl.OP_NO_TLSv1_2

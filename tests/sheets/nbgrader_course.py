@@ -13,25 +13,25 @@ from pathlib import Path
 
 from tests.conventions.tree import ROOT
 
-FOLDER = ROOT / "_build" / "nbgrader"
+INSTALL_FOLDER = ROOT / "_build" / "nbgrader"
 PACKAGES = ("nbgrader==0.9.6", "alembic==1.20.1", "Mako==1.4.3", "RapidFuzz==4.0.1")
 
 
 def install():
     """Install nbgrader into its folder if needed. Return an error message, or ""."""
-    if (FOLDER / "complete").exists():
+    if (INSTALL_FOLDER / "complete").exists():
         return ""
-    shutil.rmtree(FOLDER, ignore_errors=True)
+    shutil.rmtree(INSTALL_FOLDER, ignore_errors=True)
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
     done = subprocess.run(
-        [*pip, "--no-deps", "--target", str(FOLDER), *PACKAGES],
+        [*pip, "--no-deps", "--target", str(INSTALL_FOLDER), *PACKAGES],
         capture_output=True,
         text=True,
         check=False,
     )
     if done.returncode:
         return done.stderr.strip().splitlines()[-1]
-    (FOLDER / "complete").touch()
+    (INSTALL_FOLDER / "complete").touch()
     return ""
 
 
@@ -58,13 +58,13 @@ class Course:
     def run(self, command):
         """Run an nbgrader command and return its log."""
         # It looks for `alembic` on the PATH, and for Jupyter's files at home.
-        paths = [str(FOLDER / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
+        paths = [str(INSTALL_FOLDER / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
         done = subprocess.run(
             [sys.executable, "-m", "nbgrader", command, *self._arguments(command)],
             cwd=self.folder,
             env=os.environ
             | {
-                "PYTHONPATH": os.pathsep.join([str(FOLDER), str(ROOT)]),
+                "PYTHONPATH": os.pathsep.join([str(INSTALL_FOLDER), str(ROOT)]),
                 "PATH": os.pathsep.join(paths),
                 "HOME": str(self.folder),
             },

@@ -4,13 +4,15 @@ from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.seeds import seed_of
 
-KEY = "a key for tests"
+COURSE_KEY = "a key for tests"
 EDITIONS = [(name, n + 1) for name, each in SHEETS.items() for n in range(each.edition)]
 
 
 def sheet_of(name, student, edition=None):
     """Return the sheet of a student."""
-    return Sheet(name, student=str(student), seed=seed_of(KEY, name, str(student)), edition=edition)
+    return Sheet(
+        name, student=str(student), seed=seed_of(COURSE_KEY, name, str(student)), edition=edition
+    )
 
 
 def solutions(sheet):

@@ -10,10 +10,10 @@ from redislab.sheets.records import Grade, Mark
 from redislab.sheets.results import finalize_grades
 from redislab.sheets.seeds import seed_of
 from redislab.sheets.sheet import Sheet
-from tests.sheets.students import KEY
+from tests.sheets.students import COURSE_KEY
 
 
-def notebook(student, *code, sheet="5", edition=1, key=KEY):
+def notebook_json(student, *code, sheet="5", edition=1, key=COURSE_KEY):
     about = {"sheet": sheet, "edition": edition, "student": student}
     about["seed"] = seed_of(key, sheet, student)
     cells = [{"cell_type": "code", "source": each} for each in code]
@@ -33,7 +33,7 @@ def zipped(files):
     return out.getvalue()
 
 
-def write(folder, files):
+def write_files(folder, files):
     for name, data in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(zipped(data) if isinstance(data, dict) else data)
@@ -42,7 +42,7 @@ def write(folder, files):
 
 def match_and_grade(source, students, **options):
     """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
-    batch = match_submissions(source, KEY, students, **options)
+    batch = match_submissions(source, COURSE_KEY, students, **options)
     graded = []
     for task in batch.tasks:
         worth = re.search(r"worth (\d+)", "".join(task.work.cells))

@@ -16,17 +16,17 @@ from tests.sheets.submissions import (
     gradebook,
     match_and_grade,
     moodle_path,
-    notebook,
-    write,
+    notebook_json,
+    write_files,
     zipped,
 )
 
-SHEET = notebook("1", "worth 2")
-VALID_ZIP = zipped({"x.ipynb": SHEET})
+SAMPLE_NOTEBOOK = notebook_json("1", "worth 2")
+VALID_ZIP = zipped({"x.ipynb": SAMPLE_NOTEBOOK})
 
 
 def nested_zips(depth):
-    return {"x.ipynb": SHEET} if depth == 0 else {"inner.zip": nested_zips(depth - 1)}
+    return {"x.ipynb": SAMPLE_NOTEBOOK} if depth == 0 else {"inner.zip": nested_zips(depth - 1)}
 
 
 def patched(offset, data):
@@ -48,13 +48,16 @@ def patched(offset, data):
         (nested_zips(DEPTH_MAX - 1), "nested more than"),
         ({f"{n}.pdf": b"" for n in range(UPLOAD_MAX.files + 1)}, "more than 1,000 files"),
         ({"x.rar": b"Rar!"}, "only zip archives"),
-        ({".x.ipynb": SHEET}, "hidden"),
+        ({".x.ipynb": SAMPLE_NOTEBOOK}, "hidden"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_a_bad_upload_is_explained_and_affects_only_its_sender(tmp_path, upload, reason):
-    files = {moodle_path("Ada", 1, "a.zip"): upload, moodle_path("Bo", 2): notebook("2", "worth 1")}
-    write(tmp_path, {"all.zip": files})
+    files = {
+        moodle_path("Ada", 1, "a.zip"): upload,
+        moodle_path("Bo", 2): notebook_json("2", "worth 1"),
+    }
+    write_files(tmp_path, {"all.zip": files})
     batch, grades = match_and_grade(tmp_path / "all.zip", [Student("1", "Ada"), Student("2", "Bo")])
     assert gradebook(grades) == {"1": None, "2": 1}
     ((name, found),) = batch.strays.items()
@@ -63,7 +66,7 @@ def test_a_bad_upload_is_explained_and_affects_only_its_sender(tmp_path, upload,
 
 
 def test_the_deepest_allowed_zip_is_read(tmp_path):
-    (file,) = collect(write(tmp_path, nested_zips(DEPTH_MAX)))
+    (file,) = collect(write_files(tmp_path, nested_zips(DEPTH_MAX)))
     assert (file.name, file.work.student) == ("inner.zip/" * DEPTH_MAX + "x.ipynb", "1")
 
 
@@ -74,14 +77,14 @@ def test_nested_zips_share_the_upload_size_limit(tmp_path, monkeypatch):
         moodle_path("A", 1, "a.zip"): {"1.zip": half, "2.zip": half},
         moodle_path("B", 2, "b.zip"): half,
     }
-    first, second = collect(write(tmp_path, files))
+    first, second = collect(write_files(tmp_path, files))
     assert first.reason == "the zip file unpacks to more than 1 MB"
     assert second.parts[-1] == "x.txt"
 
 
 def test_a_damaged_download_is_an_error(tmp_path):
     with pytest.raises(ValueError, match=r"all\.zip: the zip file is damaged"):
-        collect(write(tmp_path, {"all.zip": VALID_ZIP[:50]}) / "all.zip")
+        collect(write_files(tmp_path, {"all.zip": VALID_ZIP[:50]}) / "all.zip")
 
 
 @pytest.mark.parametrize(
@@ -97,10 +100,10 @@ def test_a_damaged_download_is_an_error(tmp_path):
 )
 def test_names_without_the_utf8_flag_are_matched_to_students(tmp_path, name, encoding):
     raw = name.encode(encoding)
-    data = zipped({moodle_path("Q" * len(raw), 1): SHEET}).replace(b"Q" * len(raw), raw)
+    data = zipped({moodle_path("Q" * len(raw), 1): SAMPLE_NOTEBOOK}).replace(b"Q" * len(raw), raw)
     name = unicodedata.normalize("NFC", name)
     _, grades = match_and_grade(
-        write(tmp_path, {"all.zip": data}) / "all.zip", [Student("1", name)]
+        write_files(tmp_path, {"all.zip": data}) / "all.zip", [Student("1", name)]
     )
     assert (grades["1"].points, grades["1"].file) == (2, moodle_path(name, 1))
 
@@ -109,8 +112,13 @@ def test_every_file_is_reported_and_nothing_extracted_remains(tmp_path, monkeypa
     scratch = tmp_path / "scratch"
     scratch.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(scratch))
-    inside = {"../../up.ipynb": SHEET, "a\\b.ipynb": SHEET, "__MACOSX/a": b"", "__MACOSX/b": b""}
-    write(tmp_path / "in", {"z.zip": inside, "n.pdf": b"", "renamed.ipynb": VALID_ZIP})
+    inside = {
+        "../../up.ipynb": SAMPLE_NOTEBOOK,
+        "a\\b.ipynb": SAMPLE_NOTEBOOK,
+        "__MACOSX/a": b"",
+        "__MACOSX/b": b"",
+    }
+    write_files(tmp_path / "in", {"z.zip": inside, "n.pdf": b"", "renamed.ipynb": VALID_ZIP})
     assert {each.name: bool(each.work) for each in collect(tmp_path / "in")} == {
         "n.pdf": False,
         "renamed.ipynb/x.ipynb": True,
@@ -124,14 +132,16 @@ def test_every_file_is_reported_and_nothing_extracted_remains(tmp_path, monkeypa
 def test_zip_members_with_duplicate_names_are_both_read(tmp_path):
     out = io.BytesIO(VALID_ZIP)
     with zipfile.ZipFile(out, "a") as archive, pytest.warns(UserWarning, match="Duplicate"):
-        archive.writestr("x.ipynb", notebook("2"))
-    found = collect(write(tmp_path, {"all.zip": out.getvalue()}))
+        archive.writestr("x.ipynb", notebook_json("2"))
+    found = collect(write_files(tmp_path, {"all.zip": out.getvalue()}))
     assert len({each.name for each in found}) == len({each.work.student for each in found}) == 2
 
 
 @given(st.integers(0, len(VALID_ZIP) - 1), st.binary(min_size=1, max_size=4))
 def test_any_corruption_gives_a_sheet_or_a_reason(tmp_path_factory, at, data):
     folder = tmp_path_factory.getbasetemp() / "corrupt"
-    found = collect(write(folder, {"a.zip": VALID_ZIP[:at] + data + VALID_ZIP[at + len(data) :]}))
+    found = collect(
+        write_files(folder, {"a.zip": VALID_ZIP[:at] + data + VALID_ZIP[at + len(data) :]})
+    )
     assert found
     assert all(each.work or each.reason for each in found)

@@ -20,7 +20,7 @@ from redislab.sheets.sandbox import Limits, running
 from redislab.sheets.submission import Submission, read
 
 # In each, X ends up as 7. All run in one notebook, with a variable of their own for X.
-MAGICS = [
+MAGIC_CELLS = [
     "%%time\nX = 7",
     "\n# a comment\n%%time\n%matplotlib inline\nX = 7",
     "%%capture --no-stderr out\nX = 7\nprint(out.stdout)",
@@ -63,7 +63,7 @@ MAGICS = [
 ]
 
 # Code cells, Markdown cells, the value that counts, and words from the note.
-CHOICES = [
+ANSWER_SELECTION_CASES = [
     (["X = 1\nX += 6"], [], 7, ""),
     (["X = 7", "X = None  # a number"], [], 7, "reset"),
     (["X = 7\nX = None"], [], 7, "reset"),
@@ -95,7 +95,9 @@ def submission_of(cells, prose=(), sheet="1"):
 
 
 def test_magics_and_missing_packages_do_not_cost_an_answer():
-    cases = {f"v{n}": [case] if isinstance(case, str) else case for n, case in enumerate(MAGICS)}
+    cases = {
+        f"v{n}": [case] if isinstance(case, str) else case for n, case in enumerate(MAGIC_CELLS)
+    }
     cells = [cell.replace("X", name) for name, case in cases.items() for cell in case]
     with running(submission_of(cells), dict.fromkeys(cases, ""), Limits()) as sandbox:
         last = {name: [v.answer for v in values][-1:] for name, values in sandbox.values.items()}
@@ -109,7 +111,7 @@ def test_any_text_is_parsed_or_has_a_syntax_error(text):
 
 
 def test_the_right_value_is_chosen_and_a_note_explains_it():
-    cases = {f"v{n}": case for n, case in enumerate(CHOICES)}
+    cases = {f"v{n}": case for n, case in enumerate(ANSWER_SELECTION_CASES)}
     cells, prose = (
         [text.replace("X", name) for name, case in cases.items() for text in case[kind]]
         for kind in (0, 1)
@@ -131,7 +133,7 @@ def test_sheet_prose_is_never_parsed_as_an_answer(name):
 
 
 SHEET = Sheet("2", edition=1)
-BASKET = SHEET.solved("basket").answer
+BASKET_SOLUTION = SHEET.solved("basket").answer
 
 
 def grade_of(*cells, limits=None):
@@ -155,7 +157,7 @@ def test_duplicated_starter_and_answer_in_a_heading_still_earn_points(tmp_path):
     notebook = notebooks.for_student(find_sheet("2"), SHEET)
     answers = {notebooks.question_of(cell): cell for cell in notebook["cells"]}
     notebook["cells"].append(dict(answers["basket"]))
-    notebooks.set_text(answers["basket"], BASKET)
+    notebooks.set_text(answers["basket"], BASKET_SOLUTION)
     answers["waiting"].update(cell_type="markdown", source=f"# {correct_waiting_cell()}")
     path = tmp_path / "sheet.ipynb"
     path.write_text(json.dumps(notebook), encoding="utf-8")
@@ -174,7 +176,7 @@ def test_overwriting_a_correct_answer_is_flagged_for_review():
 
 
 def test_function_still_works_after_its_module_name_is_rebound():
-    basket = BASKET.replace("master.wait(1, 1000)", "pause()")
+    basket = BASKET_SOLUTION.replace("master.wait(1, 1000)", "pause()")
     grade, marks = grade_of("import time\ndef pause():\n    time.sleep(0.2)", basket, "time = 3.5")
     assert marks["basket"].points == marks["basket"].possible
     assert "uses time" in grade.notes[0]

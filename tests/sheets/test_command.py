@@ -10,8 +10,8 @@ from redislab.sheets import notebooks
 from redislab.sheets.printing import find_browser
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submission import read
-from tests.sheets.students import KEY
-from tests.sheets.submissions import moodle_path, notebook, write
+from tests.sheets.students import COURSE_KEY
+from tests.sheets.submissions import moodle_path, notebook_json, write_files
 
 
 @pytest.fixture(autouse=True)
@@ -21,14 +21,17 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def run(capsys, *args):
+def run_sheets_command(capsys, *args):
     code = main(["sheets", *args])
     captured = capsys.readouterr()
     return code, captured.out + captured.err
 
 
 def test_a_class_gets_sheets_and_grades(folder, capsys):
-    assert run(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0] == 0
+    assert (
+        run_sheets_command(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0]
+        == 0
+    )
     generated = sorted(path.name for path in (folder / "sheets").iterdir())
     assert generated == ["sheet-5-0042.ipynb", "sheet-5-43.ipynb", "sheet-5-44.ipynb"]
 
@@ -42,7 +45,7 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
     solved.write_text(notebooks.dumps(text), encoding="utf-8")
     (folder / "sheets" / "sheet-5-44.ipynb").unlink()
 
-    code, output = run(
+    code, output = run_sheets_command(
         capsys, "grade", "sheets", "--students", "class.csv", "--out", "grades.csv", "--jobs", "2"
     )
     assert code == 0, output
@@ -57,12 +60,12 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
 
 def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
     for key, out in (("one", "a"), ("one", "b"), ("two", "c")):
-        run(capsys, "make", "1", "--student", "0042", "--key", key, "--out", out)
+        run_sheets_command(capsys, "make", "1", "--student", "0042", "--key", key, "--out", out)
     first, again, other = (
         (folder / out / "sheet-1-0042.ipynb").read_bytes() for out in ("a", "b", "c")
     )
     assert first == again != other
-    output = run(capsys, "answers", "1", "--student", "42", "--key", "one")[1]
+    output = run_sheets_command(capsys, "answers", "1", "--student", "42", "--key", "one")[1]
     assert (
         f"{Sheet('1', seed=read(folder / 'a/sheet-1-0042.ipynb').seed).numbers('request')['key']}"
         in output
@@ -70,7 +73,7 @@ def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
 
 
 def test_a_sheet_can_be_printed(folder, capsys):
-    assert run(capsys, "make", "1", "--student", "7", "--print")[0] == 0
+    assert run_sheets_command(capsys, "make", "1", "--student", "7", "--print")[0] == 0
     page = (folder / "sheet-1-7.html").read_text(encoding="utf-8")
     assert "How much memory will it take?" in page
     assert "sheet.check" not in page
@@ -97,7 +100,7 @@ def test_a_sheet_can_be_printed(folder, capsys):
     ],
 )
 def test_usage_errors_are_reported(capsys, words, message):
-    code, output = run(capsys, *words)
+    code, output = run_sheets_command(capsys, *words)
     assert code == 2
     assert message in output
 
@@ -107,39 +110,39 @@ def test_usage_errors_are_reported(capsys, words, message):
     [["make", "5", "--student", "7"], ["answers", "5", "--student", "7", "--out", "mine.ipynb"]],
 )
 def test_an_edited_notebook_is_not_overwritten(folder, capsys, command):
-    assert run(capsys, *command, "--key", "one")[0] == 0
-    assert run(capsys, *command, "--key", "two")[0] == 0
+    assert run_sheets_command(capsys, *command, "--key", "one")[0] == 0
+    assert run_sheets_command(capsys, *command, "--key", "two")[0] == 0
     (path,) = folder.glob("*.ipynb")
     fresh = path.read_text(encoding="utf-8")
     edited = json.loads(fresh)
     notebooks.set_text(next(filter(notebooks.question_of, edited["cells"])), "answer = 12")
     for text in (notebooks.dumps(edited), fresh[:300], "[]"):
         path.write_text(text, encoding="utf-8")
-        code, output = run(capsys, *command, "--key", "two")
+        code, output = run_sheets_command(capsys, *command, "--key", "two")
         assert (code, path.read_text(encoding="utf-8")) == (1, text)
         assert f"Did not overwrite {path.name}" in output
-    assert run(capsys, *command, "--key", "two", "--force")[0] == 0
+    assert run_sheets_command(capsys, *command, "--key", "two", "--force")[0] == 0
     assert path.read_text(encoding="utf-8") == fresh
 
 
 def test_a_wrong_key_writes_no_grades(folder, capsys):
-    write(folder / "in", {"a.ipynb": notebook("43")})
-    code, output = run(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
+    write_files(folder / "in", {"a.ipynb": notebook_json("43")})
+    code, output = run_sheets_command(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
     assert code == 2
     assert "was made with this course key" in output
     assert not (folder / "grades.csv").exists()
 
 
 def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secrets(folder, capsys):
-    (folder / "secret.txt").write_text(KEY, encoding="utf-8")
+    (folder / "secret.txt").write_text(COURSE_KEY, encoding="utf-8")
     (folder / "overrides.csv").write_text(
         "student;sheet;question;points;reason\n43;5;1;1,5;Right idea\n44;5;;7;Oral exam\n",
         encoding="utf-8",
     )
     secrets = [folder / name for name in ("secret.txt", "overrides.csv", "in.zip", "class.csv")]
     cells = [f"open({str(path)!r}, 'rb')" for path in secrets]
-    write(folder, {"in.zip": {moodle_path("Bo", 1): notebook("43", *cells)}})
-    code, output = run(
+    write_files(folder, {"in.zip": {moodle_path("Bo", 1): notebook_json("43", *cells)}})
+    code, output = run_sheets_command(
         capsys,
         "grade",
         "in.zip",
@@ -161,7 +164,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
 
 
 def test_synthetic_class_gets_the_expected_grades(folder, capfd):
-    outcome = benchmark.run(folder, len(benchmark.ROLES), "5")
+    outcome = benchmark.run(folder, len(benchmark.STUDENT_ROLES), "5")
     assert outcome.mismatches == []
     assert list(outcome.found.values()).count(None) == 2
     assert len(set(outcome.found.values())) > 3

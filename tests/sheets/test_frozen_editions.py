@@ -22,14 +22,14 @@ from tests.sheets.students import EDITIONS, sheet_of
 FROZEN_SHEETS = ROOT / "tests" / "sheets" / "kept"
 
 
-def path_of(name, edition):
+def frozen_sheet_path(name, edition):
     return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
 
 
 @pytest.mark.turns(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_earns_full_points(name, edition):
-    work = read(path_of(name, edition))
+    work = read(frozen_sheet_path(name, edition))
     assert (work.sheet, work.edition) == (name, edition)
     sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)
     names = {}
@@ -43,7 +43,7 @@ def test_frozen_sheet_still_earns_full_points(name, edition):
 @pytest.mark.turns(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_shows_the_same_numbers(name, edition):
-    frozen = json.loads(path_of(name, edition).read_text(encoding="utf-8"))
+    frozen = json.loads(frozen_sheet_path(name, edition).read_text(encoding="utf-8"))
     metadata = frozen["metadata"]["redislab"]
     sheet = Sheet(name, student=metadata["student"], seed=metadata["seed"], edition=edition)
     assert numbers_in(notebooks.for_student(SHEETS[name], sheet)) == numbers_in(frozen)
@@ -65,10 +65,10 @@ def write_frozen_sheet(name, edition):
             code = f"import time\n\nimport redis\n{answer}" if is_program else answer
             notebooks.set_text(cell, code if is_program else f"{question} = {answer!r}")
     text = notebooks.dumps(notebook).replace(notebooks.repository(), "ADDRESS")
-    path_of(name, edition).write_text(text, encoding="utf-8")
+    frozen_sheet_path(name, edition).write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":
     for each in EDITIONS:
-        if not path_of(*each).exists():
+        if not frozen_sheet_path(*each).exists():
             write_frozen_sheet(*each)

@@ -21,7 +21,7 @@ from redislab.sheets.questions import Verdict
 from redislab.sheets.sandbox import Limits, running
 from redislab.sheets.submission import Submission
 
-HELPERS = """
+HELPER_CELL = """
 import datetime, functools, time, redis
 import time as t
 from time import monotonic, sleep
@@ -46,7 +46,7 @@ def anything(action):
 """
 
 # Each takes seven seconds of the lab's time.
-WAITS = {
+SLEEP_VARIANTS = {
     "module": "time.sleep(7)",
     "imported": "sleep(7)",
     "renamed": "nap(3); t.sleep(4)",
@@ -91,27 +91,30 @@ ENDLESS_LOOPS = {
     "calling": "while True: anything(lambda: show(1))",
 }
 
-BODIES = {
-    **WAITS,
+FUNCTION_BODIES = {
+    **SLEEP_VARIANTS,
     **ENDLESS_LOOPS,
     **{name: f"show(repr(({code})))" for name, (code, _) in CLIENT_CALLS.items()},
     "files": "r.set('a', 1); r.save(); r.bgrewriteaof(); sleep(1)\n"
     " show([error_of(lambda: r.execute_command(*words.split())) for words in ("
     "'CONFIG SET dir .', 'DEBUG RELOAD', 'MODULE LOAD x', 'EVAL io.open(\"x\",\"w\") 0')])",
 }
-CELLS = (HELPERS, *(f"def f_{name}(r, copy, show):\n {body}" for name, body in BODIES.items()))
+NOTEBOOK_CELLS = (
+    HELPER_CELL,
+    *(f"def f_{name}(r, copy, show):\n {body}" for name, body in FUNCTION_BODIES.items()),
+)
 
 
 @pytest.fixture(scope="module", params=["notebook", "grader"])
 def functions(request):
     if request.param == "notebook":
         names = {"__name__": "__main__"}
-        exec("\n".join(CELLS), names)
-        yield {name: names[f"f_{name}"] for name in BODIES}
+        exec("\n".join(NOTEBOOK_CELLS), names)
+        yield {name: names[f"f_{name}"] for name in FUNCTION_BODIES}
         return
-    work = Submission(Path("x"), CELLS, "1", 1, "", "")
-    with running(work, {f"f_{name}": "" for name in BODIES}, Limits()) as sandbox:
-        yield {name: sandbox.values[f"f_{name}"][-1].answer for name in BODIES}
+    work = Submission(Path("x"), NOTEBOOK_CELLS, "1", 1, "", "")
+    with running(work, {f"f_{name}": "" for name in FUNCTION_BODIES}, Limits()) as sandbox:
+        yield {name: sandbox.values[f"f_{name}"][-1].answer for name in FUNCTION_BODIES}
 
 
 def run(function):
@@ -128,7 +131,7 @@ def run(function):
         return shown, lab.now - began
 
 
-@pytest.mark.parametrize("name", WAITS)
+@pytest.mark.parametrize("name", SLEEP_VARIANTS)
 def test_waiting_advances_the_lab_clock(functions, name):
     assert run(functions[name])[1] == pytest.approx(7, abs=0.2)
 

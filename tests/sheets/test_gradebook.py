@@ -5,7 +5,7 @@ import pytest
 from redislab.sheets.classlist import ClassListError, read_roster
 from redislab.sheets.gradebook import export
 
-CANVAS = """\
+CANVAS_EXPORT = """\
 Student,ID,SIS User ID,SIS Login ID,Section,Notes,Sheet 30 (7),Sheet 3 (8),Final Score
     Points Possible,,,,,,10.00,50.00,(read only)
 "Lund, Ida",501,0070001,ilund,A,late,1.00,,10
@@ -13,13 +13,13 @@ Student,ID,SIS User ID,SIS Login ID,Section,Notes,Sheet 30 (7),Sheet 3 (8),Final
 "Kay, Jo",503,0070003,jkay,A,,3.00,EX,30
 "Student, Test",599,,0a1b2c3d,A,,,,
 """
-MOODLE = """\
+MOODLE_EXPORT = """\
 First name,Last name,ID number,Email address,Quiz: Sheet 30 (Real),\
 Assignment: Sheet 3 (Percentage),Assignment: Sheet 3 (Real),Last downloaded from this course
 Ida,Lund,0070001,ida@example.edu,1.00,-,-,1790000000
 Max,Roy,,max@example.edu,2.00,-,-,1790000000
 """
-WORKSHEET = """\
+MOODLE_WORKSHEET = """\
 Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,\
 Online text,Last modified (grade),Feedback comments
 Participant 5,Ida Lund,ida@example.edu,Submitted,,100.00,No,hello,-,old remark
@@ -36,7 +36,7 @@ def exported(tmp_path, text, points, item="Sheet 3", **options):
 
 
 def test_canvas_gets_one_assignment_scaled_to_its_points_possible(tmp_path):
-    lines, notes = exported(tmp_path, CANVAS, {"501": 18.5, "502": None, "503": 0, "9": 1})
+    lines, notes = exported(tmp_path, CANVAS_EXPORT, {"501": 18.5, "502": None, "503": 0, "9": 1})
     assert lines == [
         "Student,ID,SIS User ID,SIS Login ID,Section,Sheet 3 (8)",
         "Points Possible,,,,,50",
@@ -50,7 +50,7 @@ def test_canvas_gets_one_assignment_scaled_to_its_points_possible(tmp_path):
 
 
 def test_a_new_canvas_assignment_gets_the_sheets_maximum(tmp_path):
-    lines, _ = exported(tmp_path, CANVAS, {"501": 0, "502": 20}, "Sheet 4")
+    lines, _ = exported(tmp_path, CANVAS_EXPORT, {"501": 0, "502": 20}, "Sheet 4")
     assert [line.rpartition(",")[2] for line in lines] == ["Sheet 4", "25", "0", "20", ""]
 
 
@@ -61,7 +61,7 @@ def test_an_unknown_canvas_maximum_is_not_overwritten(tmp_path):
 
 
 def test_moodle_gets_the_points_column_and_a_field_that_every_student_has(tmp_path):
-    lines, notes = exported(tmp_path, MOODLE, {"max@example.edu": 18.5})
+    lines, notes = exported(tmp_path, MOODLE_EXPORT, {"max@example.edu": 18.5})
     assert lines == [
         (
             "First name,Last name,ID number,Email address,Assignment: Sheet 3 (Real),"
@@ -74,7 +74,7 @@ def test_moodle_gets_the_points_column_and_a_field_that_every_student_has(tmp_pa
 
 
 def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
-    lines, notes = exported(tmp_path, WORKSHEET, {"ida@example.edu": 18.5})
+    lines, notes = exported(tmp_path, MOODLE_WORKSHEET, {"ida@example.edu": 18.5})
     assert lines == [
         (
             "Identifier,Full name,Email address,Status,Grade,Maximum Grade,Grade can be changed,"
@@ -110,13 +110,15 @@ def test_a_plain_list_gives_a_table_for_the_instructors_spreadsheet(tmp_path):
 
 @pytest.mark.parametrize("other", ["Sheet 3 bonus", "Sheet 3.1", "Sheet 13", "Worksheet 3"])
 def test_a_similar_assignment_is_filled_only_when_chosen(tmp_path, other):
-    text = CANVAS.replace("Sheet 3 (8)", f"{other} (8)")
+    text = CANVAS_EXPORT.replace("Sheet 3 (8)", f"{other} (8)")
     assert exported(tmp_path, text, {})[0][0].endswith("Section,Sheet 3")
     for choice in (other, f"{other} (8)", "8"):
         assert exported(tmp_path, text, {}, column=choice)[0][0].endswith(f"Section,{other} (8)")
 
 
-@pytest.mark.parametrize("text", [CANVAS, MOODLE, WORKSHEET], ids=["canvas", "moodle", "worksheet"])
+@pytest.mark.parametrize(
+    "text", [CANVAS_EXPORT, MOODLE_EXPORT, MOODLE_WORKSHEET], ids=["canvas", "moodle", "worksheet"]
+)
 def test_a_name_never_becomes_a_formula(tmp_path, text):
     text = text.replace("Ida Lund", "=1+1").replace("Ida,", "=1+1,").replace("Lund, Ida", "=1+1")
     cells = ",".join(exported(tmp_path, text, {})[0]).split(",")
@@ -126,11 +128,11 @@ def test_a_name_never_becomes_a_formula(tmp_path, text):
 @pytest.mark.parametrize(
     ("text", "column", "reason"),
     [
-        (CANVAS.replace("Sheet 30", "sheet 03"), None, "could each be"),
-        (CANVAS, "Sheet 9", 'no column "Sheet 9"'),
-        (CANVAS, "ID", "cannot take points"),
-        (CANVAS, "Final Score", "cannot take points"),
-        (WORKSHEET.replace("Maximum Grade", "Scale"), None, "graded with a scale"),
+        (CANVAS_EXPORT.replace("Sheet 30", "sheet 03"), None, "could each be"),
+        (CANVAS_EXPORT, "Sheet 9", 'no column "Sheet 9"'),
+        (CANVAS_EXPORT, "ID", "cannot take points"),
+        (CANVAS_EXPORT, "Final Score", "cannot take points"),
+        (MOODLE_WORKSHEET.replace("Maximum Grade", "Scale"), None, "graded with a scale"),
     ],
     ids=["ambiguous", "missing", "identity", "computed", "scale"],
 )

@@ -11,10 +11,10 @@ from redislab.sheets.classlist import Student
 from redislab.sheets.grading import grade_task, match_submissions
 from redislab.sheets.sandbox import Limits
 from redislab.sheets.submission import UnreadableError, read
-from tests.sheets.students import KEY, sheet_of
+from tests.sheets.students import COURSE_KEY, sheet_of
 
 QUICK_LIMITS = Limits(seconds=600, cell_seconds=3)
-ANN, BO = Student("4711", "Ann"), Student("4712", "Bo")
+STUDENT_ANN, STUDENT_BO = Student("4711", "Ann"), Student("4712", "Bo")
 
 
 def notebook_of(student, **answers):
@@ -31,14 +31,14 @@ def correct_cell(student, name):
     return f"{name} = {sheet_of('1', student).solved(name).answer!r}"
 
 
-def grade_of(folder, notebook, student=ANN, **options):
+def grade_of(folder, notebook, student=STUDENT_ANN, **options):
     path = folder / f"sheet-1-{student.id}.ipynb"
     path.write_text(notebooks.dumps(notebook), encoding="utf-8")
-    (task,) = match_submissions(folder, KEY, [ANN, BO]).tasks
+    (task,) = match_submissions(folder, COURSE_KEY, [STUDENT_ANN, STUDENT_BO]).tasks
     return grade_task(task, QUICK_LIMITS, [folder], **options)
 
 
-def points(grade):
+def points_by_question(grade):
     return {mark.question: mark.points for mark in grade.marks}
 
 
@@ -60,7 +60,7 @@ def test_failing_cell_costs_only_its_own_points(tmp_path):
         grade = grade_of(tmp_path, notebook)
         with pytest.raises(TimeoutError):
             server.accept()
-    found = points(grade)
+    found = points_by_question(grade)
     assert found.pop("request") == 3
     assert found.pop("cache") == 4
     assert set(found.values()) == {0}
@@ -88,7 +88,7 @@ def test_grading_survives_reordered_cells_and_lost_metadata(tmp_path):
     ]
     notebook["cells"] = remaining
     grade = grade_of(tmp_path, notebook)
-    found = points(grade)
+    found = points_by_question(grade)
     assert (found["request"], found["received"]) == (3, 3)
     words = {mark.question: mark.words for mark in grade.marks}
     assert words["memory"] == "No answer was found: the notebook never sets `memory`."

@@ -10,7 +10,7 @@ from tests.sheets.nbgrader_course import Course, install
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"
 
-NOISE = """
+STDERR_NOISE_CODE = """
 import logging, sys, warnings
 logging.basicConfig()
 quiet = {name}
@@ -29,7 +29,7 @@ def solved_noisily(entry):
     for cell in notebook["cells"]:
         name = notebooks.question_of(cell)
         if name and isinstance(sheet.question(name).form, Program):
-            notebooks.set_text(cell, notebooks.text_of(cell) + NOISE.format(name=name))
+            notebooks.set_text(cell, notebooks.text_of(cell) + STDERR_NOISE_CODE.format(name=name))
     return notebook
 
 

@@ -10,21 +10,27 @@ from redislab.sheets.matching import match_submissions
 from redislab.sheets.overrides import COLUMNS, Overrides, OverridesError
 from redislab.sheets.records import Grade, Mark
 from redislab.sheets.results import finalize_grades
-from tests.sheets.students import KEY
-from tests.sheets.submissions import gradebook, match_and_grade, moodle_path, notebook, write
+from tests.sheets.students import COURSE_KEY
+from tests.sheets.submissions import (
+    gradebook,
+    match_and_grade,
+    moodle_path,
+    notebook_json,
+    write_files,
+)
 
-CLASS = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
-FILES = {
-    moodle_path("Ada", 1): notebook("41", "worth 2"),
-    moodle_path("Bo", 2): notebook("41", "worth 1"),
-    moodle_path("Cyril", 3): notebook("43", "worth 2"),
+ROSTER = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
+SUBMITTED_FILES = {
+    moodle_path("Ada", 1): notebook_json("41", "worth 2"),
+    moodle_path("Bo", 2): notebook_json("41", "worth 1"),
+    moodle_path("Cyril", 3): notebook_json("43", "worth 2"),
 }
 
 
 def overrides_of(folder, *rows):
     path = folder / "overrides.csv"
     path.write_text("\n".join([",".join(COLUMNS), *rows]), encoding="utf-8")
-    return Overrides(path, CLASS)
+    return Overrides(path, ROSTER)
 
 
 @pytest.mark.parametrize(
@@ -42,7 +48,9 @@ def overrides_of(folder, *rows):
 )
 def test_overrides_decide_grades(tmp_path, rows, expected):
     overrides = overrides_of(tmp_path, *rows)
-    _, grades = match_and_grade(write(tmp_path / "in", FILES), CLASS, overrides=overrides)
+    _, grades = match_and_grade(
+        write_files(tmp_path / "in", SUBMITTED_FILES), ROSTER, overrides=overrides
+    )
     assert list(gradebook(grades).values()) == expected
 
 
@@ -68,7 +76,9 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
 def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
     def load():
         overrides = overrides_of(tmp_path, "41,5,1,1,,Fine", ",,,,,", row)
-        batch = match_submissions(write(tmp_path / "in", FILES), KEY, CLASS, overrides=overrides)
+        batch = match_submissions(
+            write_files(tmp_path / "in", SUBMITTED_FILES), COURSE_KEY, ROSTER, overrides=overrides
+        )
         overrides.check(batch, has_class_list=True)
 
     with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
@@ -81,7 +91,7 @@ def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, en
     text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
     path = tmp_path / "o.csv"
     path.write_bytes(text.replace(";", separator).encode(encoding))
-    (row,) = Overrides(path, CLASS).rows
+    (row,) = Overrides(path, ROSTER).rows
     assert (row.student, row.sheet, row.points, row.reason) == ("0041", "5", 7.5, "Mündlich")
 
 
@@ -89,7 +99,7 @@ def test_a_misspelled_heading_is_refused(tmp_path):
     path = tmp_path / "o.csv"
     path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
     with pytest.raises(OverridesError, match="with the headings"):
-        Overrides(path, CLASS)
+        Overrides(path, ROSTER)
 
 
 @pytest.mark.parametrize(
@@ -97,9 +107,11 @@ def test_a_misspelled_heading_is_refused(tmp_path):
     [([], True), (["41,5,2,1,,Why"], True), (["41,5,1,0,,Why"], False), (["41,5,,0,,Why"], False)],
 )
 def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held):
-    batch = match_submissions(write(tmp_path / "in", {"x.ipynb": notebook("41")}), KEY, CLASS)
+    batch = match_submissions(
+        write_files(tmp_path / "in", {"x.ipynb": notebook_json("41")}), COURSE_KEY, ROSTER
+    )
     marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
     note = f"{NEEDS_REVIEW}: Question 1 (remapped): the grader failed."
-    possible = finalize_grades(replace(batch, tasks=[]), [], CLASS)[0].possible
-    graded = Grade(CLASS[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
-    assert finalize_grades(batch, [graded], CLASS, overrides_of(tmp_path, *rows))[0].held is held
+    possible = finalize_grades(replace(batch, tasks=[]), [], ROSTER)[0].possible
+    graded = Grade(ROSTER[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
+    assert finalize_grades(batch, [graded], ROSTER, overrides_of(tmp_path, *rows))[0].held is held

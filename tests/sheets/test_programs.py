@@ -9,7 +9,7 @@ import redis
 from tests.sheets.students import sheet_of
 
 
-def survivor(*, port=int, pause=0.5, tries=10**6, value="paid", confirm=False):
+def make_failover_client(*, port=int, pause=0.5, tries=10**6, value="paid", confirm=False):
     def program(orders, ask_sentinel, connect):
         client = connect(port(ask_sentinel()))
         for order in orders:
@@ -28,7 +28,7 @@ def survivor(*, port=int, pause=0.5, tries=10**6, value="paid", confirm=False):
     return program
 
 
-def never_asks_again(orders, ask_sentinel, connect):
+def ignores_master_changes(orders, ask_sentinel, connect):
     client = connect(ask_sentinel())
     for order in orders:
         while True:
@@ -45,7 +45,7 @@ def skips_the_failed_order(orders, ask_sentinel, connect):
             time.sleep(10)
 
 
-def router(port_type=int, value="x"):
+def make_redirect_client(port_type=int, value="x"):
     def program(send, port, command):
         command = command.removesuffix("x") + value
         reply = send(port, command)
@@ -55,7 +55,7 @@ def router(port_type=int, value="x"):
     return program
 
 
-def asks_everybody(send, port, command):
+def sends_to_every_node(send, port, command):
     for each in range(6379, 6382):
         send(each, command)
 
@@ -75,7 +75,7 @@ def shows_without_storing(master, replica, item, show):
     show([*master.lrange("basket", 0, -1), item])
 
 
-def payments(record, *, retries=True):
+def make_payment_client(record, *, retries=True):
     def program(client, numbers):
         for number in list(numbers):
             while True:
@@ -90,49 +90,49 @@ def payments(record, *, retries=True):
     return program
 
 
-def push(client, number):
+def push_payment(client, number):
     client.rpush("paid", number)
 
 
 def push_if_missing(client, number):
     if number.encode() not in client.lrange("paid", 0, -1):
-        push(client, number)
+        push_payment(client, number)
 
 
-CORRECT = {
-    "port as text": ("3", "survivor", survivor(port=str)),
-    "confirms with WAIT": ("3", "survivor", survivor(confirm=True)),
-    "retries without sleeping": ("3", "survivor", survivor(pause=0)),
-    "redirect's port as text": ("4", "router", router(str)),
+CORRECT_PROGRAMS = {
+    "port as text": ("3", "survivor", make_failover_client(port=str)),
+    "confirms with WAIT": ("3", "survivor", make_failover_client(confirm=True)),
+    "retries without sleeping": ("3", "survivor", make_failover_client(pause=0)),
+    "redirect's port as text": ("4", "router", make_redirect_client(str)),
     "reads the master": ("2", "basket", reads_the_master),
-    "hash": ("final", "payments", payments(lambda client, n: client.hset("paid", n, 1))),
-    "checks before it pushes": ("final", "payments", payments(push_if_missing)),
+    "hash": ("final", "payments", make_payment_client(lambda client, n: client.hset("paid", n, 1))),
+    "checks before it pushes": ("final", "payments", make_payment_client(push_if_missing)),
 }
-FLAWED = {
-    "gives up": ("3", "survivor", survivor(tries=2, pause=0), 0.25),
+FLAWED_PROGRAMS = {
+    "gives up": ("3", "survivor", make_failover_client(tries=2, pause=0), 0.25),
     "skips an order": ("3", "survivor", skips_the_failed_order, 0.5),
-    "stores another value": ("3", "survivor", survivor(value="x"), 0.25),
-    "never asks again": ("3", "survivor", never_asks_again, 0),
-    "routes another value": ("4", "router", router(value="y"), 0),
-    "asks everybody": ("4", "router", asks_everybody, 0.5),
+    "stores another value": ("3", "survivor", make_failover_client(value="x"), 0.25),
+    "never asks again": ("3", "survivor", ignores_master_changes, 0),
+    "routes another value": ("4", "router", make_redirect_client(value="y"), 0),
+    "asks everybody": ("4", "router", sends_to_every_node, 0.5),
     "sleeps too long": ("2", "basket", sleeps_too_long, 0.5),
     "shows without storing": ("2", "basket", shows_without_storing, 0),
-    "pushes twice": ("final", "payments", payments(push), 0),
+    "pushes twice": ("final", "payments", make_payment_client(push_payment), 0),
     "crashes": ("final", "payments", lambda client, numbers: client.rpush("paid", *numbers), 0),
-    "never retries": ("final", "payments", payments(push, retries=False), 0.5),
+    "never retries": ("final", "payments", make_payment_client(push_payment, retries=False), 0.5),
 }
 
 
 @pytest.mark.parametrize("edition", [1, 2])
-@pytest.mark.parametrize("case", CORRECT)
+@pytest.mark.parametrize("case", CORRECT_PROGRAMS)
 def test_a_correct_variant_gets_full_marks(case, edition):
-    name, question, program = CORRECT[case]
+    name, question, program = CORRECT_PROGRAMS[case]
     verdict = sheet_of(name, 0, edition).judge(question, program)
     assert verdict.share == 1, verdict.words
 
 
-@pytest.mark.parametrize("case", FLAWED)
+@pytest.mark.parametrize("case", FLAWED_PROGRAMS)
 def test_flawed_function_gets_the_expected_partial_credit(case):
-    name, question, program, share = FLAWED[case]
+    name, question, program, share = FLAWED_PROGRAMS[case]
     verdict = sheet_of(name, 0).judge(question, program)
     assert verdict.share == share, verdict.words

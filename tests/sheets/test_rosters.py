@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from redislab.sheets.classlist import ClassListError, read_roster, students_in
 
-CANVAS = """\
+CANVAS_EXPORT = """\
 Student,ID,SIS User ID,SIS Login ID,Section,Sheet 1 (70),Current Score
 ,,,,,Manual Posting,
     Points Possible,,,,,20.00,(read only)
@@ -17,7 +17,7 @@ Student,ID,SIS User ID,SIS Login ID,Section,Sheet 1 (70),Current Score
 "Roy, Max",502,,mroy,A,,
 "Student, Test",599,,0a1b2c3d,A,,
 """
-WORKSHEET = """\
+MOODLE_WORKSHEET = """\
 Identifier,Full name,Email address,Status,Grade,Maximum Grade,Online text
 Participant 501,Ida Lund,ida@example.edu,Submitted,,100.00,"a; b; c
 d; e; f
@@ -27,13 +27,13 @@ j; k; l"
 TWO_STUDENTS = [("0070001", "Ida Lund"), ("0070002", "Max Roy")]
 
 
-def read(tmp_path, text, encoding="utf-8", **options):
+def read_roster_text(tmp_path, text, encoding="utf-8", **options):
     path = tmp_path / "class.csv"
     path.write_bytes(text if isinstance(text, bytes) else text.encode(encoding))
     return read_roster(path, **options)
 
 
-def pairs(students):
+def ids_and_names(students):
     return [(each.id, each.name) for each in students]
 
 
@@ -41,7 +41,7 @@ def pairs(students):
     ("text", "encoding", "platform", "expected"),
     [
         (
-            CANVAS,
+            CANVAS_EXPORT,
             "utf-8-sig",
             "canvas",
             [("501", "Lund, Ida", ("0070001", "ilund")), ("502", "Roy, Max", ("mroy",))],
@@ -55,7 +55,7 @@ def pairs(students):
             "canvas",
             [("501", "Ida Lund", ("71", "il"))],
         ),
-        (WORKSHEET, "utf-8-sig", "moodle", [("ida@example.edu", "Ida Lund", ("501",))]),
+        (MOODLE_WORKSHEET, "utf-8-sig", "moodle", [("ida@example.edu", "Ida Lund", ("501",))]),
         (
             "Identifier,Status,Grade\nParticipant 501,Submitted,\n",
             "utf-8",
@@ -112,20 +112,20 @@ def pairs(students):
     ],
 )
 def test_exports_give_students_and_aliases(tmp_path, text, encoding, platform, expected):
-    roster = read(tmp_path, text, encoding)
+    roster = read_roster_text(tmp_path, text, encoding)
     assert [(each.id, each.name, each.aliases) for each in roster.students] == expected
     assert roster.platform == platform
 
 
-TITLES = ["", "Databases 101\n", "Name:,Databases\nTerm,2026\n\n", "Student\n", "ID,CS101\n"]
-TABLES = [
+TITLE_ROWS = ["", "Databases 101\n", "Name:,Databases\nTerm,2026\n\n", "Student\n", "ID,CS101\n"]
+STUDENT_TABLES = [
     "student id,name,Sheet 2\n0070001,Ida Lund,12\n0070002,Max Roy,9\n",
     "No.,ID,Name\n1,0070001,Ida Lund\n3,0070002,Max Roy\n",
     "Nr,Kod,Name\n1.,0070001,Ida Lund\n2.,0070002,Max Roy\n",
     "Name,ID,1,2,2026-10-01\nIda Lund,0070001,x,,\nMax Roy,0070002,,x,\n",
     "ID,Name,Late\n0070001,Ida Lund,No\nID,Name,Late\n0070002,Max Roy,No\n",
 ]
-FOOTERS = [
+FOOTER_ROWS = [
     "",
     "Total,2\n",
     ",Total,21\n",
@@ -142,9 +142,9 @@ FOOTERS = [
 
 def test_every_combination_of_title_table_and_footer_gives_the_same_students():
     wrong = {}
-    for text in (a + b + c for a in TITLES for b in TABLES for c in FOOTERS):
+    for text in (a + b + c for a in TITLE_ROWS for b in STUDENT_TABLES for c in FOOTER_ROWS):
         try:
-            found = pairs(students_in(text))
+            found = ids_and_names(students_in(text))
         except ClassListError as refusal:
             found = str(refusal)
         if found != TWO_STUDENTS:
@@ -192,7 +192,9 @@ def test_id_column_choice_is_stable_for_sheets_already_handed_out(text, expected
 
 
 def test_the_description_names_the_columns_and_every_skipped_row(tmp_path):
-    lines = [line.strip() for line in read(tmp_path, CANVAS).describe().splitlines()]
+    lines = [
+        line.strip() for line in read_roster_text(tmp_path, CANVAS_EXPORT).describe().splitlines()
+    ]
     assert lines[:3] == [
         "Class list: 2 students (Canvas gradebook)",
         'ID: column 2 "ID", such as 501',
@@ -219,22 +221,26 @@ def test_the_description_names_the_columns_and_every_skipped_row(tmp_path):
     ],
 )
 def test_questionable_id_columns_produce_a_warning(tmp_path, text, remark):
-    assert remark in read(tmp_path, text).describe()
+    assert remark in read_roster_text(tmp_path, text).describe()
 
 
 @pytest.mark.parametrize(("id_column", "name_column"), [("kod", "Etu, Suku"), ("4", "3,2")])
 def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_column):
     text = "Kurssi 1\nRyhmä,Suku,Etu,Kod\n9001,Lund,Ida,0070001\n9002,Roy,Max,0070002\n"
-    roster = read(tmp_path, text, id_column=id_column, name_column=name_column)
-    assert pairs(roster.students) == TWO_STUDENTS
+    roster = read_roster_text(tmp_path, text, id_column=id_column, name_column=name_column)
+    assert ids_and_names(roster.students) == TWO_STUDENTS
 
 
 @pytest.mark.parametrize(
     ("content", "options", "reason"),
     [
-        (CANVAS, {"id_column": "Kod"}, 'no column "Kod"; the columns are 1 "Student", 2 "ID"'),
-        (CANVAS, {"name_column": "0"}, 'no column "0"'),
-        (CANVAS, {"id_column": "SIS User ID"}, "row 5 has no student number in column 3"),
+        (
+            CANVAS_EXPORT,
+            {"id_column": "Kod"},
+            'no column "Kod"; the columns are 1 "Student", 2 "ID"',
+        ),
+        (CANVAS_EXPORT, {"name_column": "0"}, 'no column "0"'),
+        (CANVAS_EXPORT, {"id_column": "SIS User ID"}, "row 5 has no student number in column 3"),
         ("id,name,Sheet 2\n", {}, "headings but no students"),
         ("id,id\n1,2\n", {"id_column": "id"}, "columns 1 and 2"),
         ("id,name\n,Ida\n,Max\n", {}, 'column 1 "id" is empty'),
@@ -251,7 +257,7 @@ def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_colum
 )
 def test_unusable_lists_are_refused_with_the_cause(tmp_path, content, options, reason):
     with pytest.raises(ClassListError) as refusal:
-        read(tmp_path, content, **options)
+        read_roster_text(tmp_path, content, **options)
     assert reason in str(refusal.value)
 
 
@@ -273,14 +279,27 @@ def test_students_survive_any_column_order_and_dialect(people, order, separator,
     out = io.StringIO()
     writer = csv.writer(out, delimiter=separator, lineterminator=newline)
     writer.writerows([row[at] for at in order] for row in rows)
-    assert pairs(students_in(out.getvalue())) == list(people.items())
+    assert ids_and_names(students_in(out.getvalue())) == list(people.items())
 
 
-CELLS = ["", "ID", "No", "Name", "Student", "Section", "Total", "1", "70001", "²", '"', "a@b"]
+SAMPLE_CELLS = [
+    "",
+    "ID",
+    "No",
+    "Name",
+    "Student",
+    "Section",
+    "Total",
+    "1",
+    "70001",
+    "²",
+    '"',
+    "a@b",
+]
 
 
 @settings(max_examples=100)
-@given(st.lists(st.lists(st.sampled_from(CELLS), max_size=4).map(",".join), max_size=5))
+@given(st.lists(st.lists(st.sampled_from(SAMPLE_CELLS), max_size=4).map(",".join), max_size=5))
 def test_any_table_gives_distinct_students_or_a_class_list_error(lines):
     try:
         ids = [each.id for each in students_in("\n".join(lines))]

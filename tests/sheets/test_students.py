@@ -8,13 +8,13 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.questions import matches
 from tests.sheets.students import EDITIONS, sheet_of, solutions, unanswered
 
-STUDENTS = 50
+STUDENT_COUNT = 50
 BATCH_SIZE = 2
 
 
 @pytest.mark.parametrize("name", SHEETS)
 def test_no_two_students_have_the_same_numbers(name):
-    sheets = [sheet_of(name, student) for student in range(STUDENTS)]
+    sheets = [sheet_of(name, student) for student in range(STUDENT_COUNT)]
     for question in SHEETS[name].questions():
         visible = [
             {k: v for k, v in sheet.numbers(question.name).items() if not k.startswith("_")}
@@ -24,8 +24,8 @@ def test_no_two_students_have_the_same_numbers(name):
         assert not any(same), question.name
 
 
-@pytest.mark.turns(STUDENTS // BATCH_SIZE)
-@pytest.mark.parametrize("begin", range(0, STUDENTS, BATCH_SIZE))
+@pytest.mark.turns(STUDENT_COUNT // BATCH_SIZE)
+@pytest.mark.parametrize("begin", range(0, STUDENT_COUNT, BATCH_SIZE))
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_the_solutions_get_full_points(name, edition, begin):
     for student in range(begin, begin + BATCH_SIZE):

@@ -10,7 +10,7 @@ from redislab.sheets.classlist import ClassListError, read_roster, separator_of
 from redislab.sheets.gradebook import export
 
 
-def workbook(*rows):
+def make_workbook(*rows):
     book = openpyxl.Workbook()
     for row in rows:
         book.active.append(row)
@@ -46,7 +46,7 @@ def saved(tmp_path, book, *replacements):
     ],
 )
 def test_ids_read_as_the_spreadsheet_shows_them(tmp_path, value, number_format, expected):
-    book = workbook(["Databases 101"], [], ["No.", "ID", "Name"], ["=ROW()-3", value, "Ida"])
+    book = make_workbook(["Databases 101"], [], ["No.", "ID", "Name"], ["=ROW()-3", value, "Ida"])
     book.active.merge_cells("A1:C1")
     book.active["B4"].number_format = number_format
     [student] = read_roster(saved(tmp_path, book)).students
@@ -54,7 +54,7 @@ def test_ids_read_as_the_spreadsheet_shows_them(tmp_path, value, number_format, 
 
 
 def test_the_worksheet_with_ids_is_read_and_the_others_are_named(tmp_path):
-    book = workbook(["Read me first"])
+    book = make_workbook(["Read me first"])
     for title, number in (("Old", 1), ("Group A", 2), ("Group B", 3)):
         book.create_sheet(title).append(["ID"])
         book[title].append([number])
@@ -65,7 +65,7 @@ def test_the_worksheet_with_ids_is_read_and_the_others_are_named(tmp_path):
 
 
 def test_a_formula_gives_its_stored_result_and_is_refused_without_one(tmp_path):
-    book = workbook(["ID", "Email"], ["=70000+1", "ida@example.edu"])
+    book = make_workbook(["ID", "Email"], ["=70000+1", "ida@example.edu"])
     with pytest.raises(ClassListError, match="row 2: the ID is a formula without a stored result"):
         read_roster(saved(tmp_path, book))
     path = saved(tmp_path, book, (b"</f><v />", b"</f><v>70001</v>"))
@@ -73,7 +73,7 @@ def test_a_formula_gives_its_stored_result_and_is_refused_without_one(tmp_path):
 
 
 def test_a_wrong_declared_size_loses_no_student(tmp_path):
-    path = saved(tmp_path, workbook(["ID"], [7], [8]), (b'ref="A1:A3"', b'ref="A1:A2"'))
+    path = saved(tmp_path, make_workbook(["ID"], [7], [8]), (b'ref="A1:A3"', b'ref="A1:A2"'))
     assert [each.id for each in read_roster(path).students] == ["7", "8"]
 
 
@@ -89,11 +89,11 @@ def test_a_wrong_declared_size_loses_no_student(tmp_path):
 )
 def test_unusable_workbooks_are_refused(tmp_path, old, new, reason):
     with pytest.raises(ClassListError, match=reason):
-        read_roster(saved(tmp_path, workbook(["ID"], [7]), (old, new)))
+        read_roster(saved(tmp_path, make_workbook(["ID"], [7]), (old, new)))
 
 
 def test_missing_openpyxl_error_suggests_installing_it(tmp_path, monkeypatch):
-    path = saved(tmp_path, workbook(["ID"], [7]))
+    path = saved(tmp_path, make_workbook(["ID"], [7]))
     monkeypatch.setitem(sys.modules, "openpyxl", None)
     with pytest.raises(ClassListError, match="pip install openpyxl"):
         read_roster(path)
@@ -101,7 +101,7 @@ def test_missing_openpyxl_error_suggests_installing_it(tmp_path, monkeypatch):
 
 def test_a_moodle_workbook_is_exported_as_csv(tmp_path):
     headings = ["First name", "Last name", "Email address", "Assignment: Sheet 3 (Real)"]
-    path = saved(tmp_path, workbook(headings, ["Ida", "Lund", "ida@example.edu", 2.5]))
+    path = saved(tmp_path, make_workbook(headings, ["Ida", "Lund", "ida@example.edu", 2.5]))
     data = export(read_roster(path), "Sheet 3", 25, {"ida@example.edu": 20}).data
     assert data.decode().splitlines() == [",".join(headings), "Ida,Lund,ida@example.edu,20"]
     assert separator_of(path) == ","

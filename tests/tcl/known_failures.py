@@ -6,22 +6,22 @@ can't regress unnoticed later.
 
 from collections.abc import Iterable
 
-NO_FORKED_CHILD = (
+NO_FORK_REASON = (
     "It looks for the child process that Redis forks for a save. Ours saves in one process."
 )
-BROKEN_UPSTREAM = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects too."
-SCRIPT_TEST = "Fullsync should not free scripting engine on a replica while a {} is running"
+BROKEN_UPSTREAM_REASON = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects too."
+SCRIPT_TEST_NAME = "Fullsync should not free scripting engine on a replica while a {} is running"
 
 KNOWN_FAILURES = {
     "unit/type/string": {
         "trim on SET with big value": "It runs only if INFO names jemalloc. Ours has none.",
     },
     "integration/replication": {
-        "diskless replication child being killed is collected": NO_FORKED_CHILD,
-        "replication child dies when parent is killed - diskless: yes": NO_FORKED_CHILD,
-        "replication child dies when parent is killed - diskless: no": NO_FORKED_CHILD,
+        "diskless replication child being killed is collected": NO_FORK_REASON,
+        "replication child dies when parent is killed - diskless: yes": NO_FORK_REASON,
+        "replication child dies when parent is killed - diskless: no": NO_FORK_REASON,
         # The suite reports the failed `ps` of those three under this cut-off name, too.
-        "ess exited abnormally": NO_FORKED_CHILD,
+        "ess exited abnormally": NO_FORK_REASON,
         "diskless loading short read": (
             "It waits for the error that Redis's blocking RDB reader logs when a transfer is cut."
             " Ours reads without blocking, and logs the lost connection instead."
@@ -29,8 +29,8 @@ KNOWN_FAILURES = {
         "replica can handle EINTR if use diskless load": (
             "It waits for the watchdog's signal to interrupt a blocking read. Ours has none."
         ),
-        SCRIPT_TEST.format("script"): BROKEN_UPSTREAM,
-        SCRIPT_TEST.format("function"): BROKEN_UPSTREAM,
+        SCRIPT_TEST_NAME.format("script"): BROKEN_UPSTREAM_REASON,
+        SCRIPT_TEST_NAME.format("function"): BROKEN_UPSTREAM_REASON,
     },
 }
 MAY_FAIL = {

@@ -30,7 +30,7 @@ import pytest
 from redislab.worlds.real.ports import port_block
 from tests.servers import HOST
 
-SOURCE_VARIABLE = "REDISLAB_REDIS_SOURCE"
+SOURCE_ENV_VAR = "REDISLAB_REDIS_SOURCE"
 SOURCE_FOLDER = Path(__file__).parents[2] / "_build" / "redis-source"
 PROGRAMS = ("server", "cli", "benchmark", "sentinel", "check-aof", "check-rdb")
 
@@ -45,11 +45,12 @@ OUR_SENTINEL = (sys.executable, "-m", "redislab", "sentinel")
 _ANSI_COLORS = re.compile(r"\x1b\[[0-9;]*m")
 # A result in the Sentinel and cluster suites: a timestamp, the test's name, and its outcome. The
 # test's own output, possibly many lines, comes before the outcome.
-_TIME = r"^\d\d:\d\d:\d\d> "
-_TIMED_OUTCOME = re.compile(
-    rf"{_TIME}([^\n]*?): .*?(OK$|FAILED|(?={_TIME})|\Z)", re.MULTILINE | re.DOTALL
+_TIMESTAMP_PATTERN = r"^\d\d:\d\d:\d\d> "
+_TIMESTAMPED_RESULT_LINE = re.compile(
+    rf"{_TIMESTAMP_PATTERN}([^\n]*?): .*?(OK$|FAILED|(?={_TIMESTAMP_PATTERN})|\Z)",
+    re.MULTILINE | re.DOTALL,
 )
-_OUTCOME = re.compile(
+_RESULT_LINE = re.compile(
     r"^\[(ok|err|exception)\]: (.*?)(?: \(\d+ ms\)| in tests/\S+\.tcl)?$", re.MULTILINE
 )
 
@@ -73,7 +74,7 @@ class Outcome:
 
 def find_source() -> Path | None:
     """Return the folder of Redis's sources, or None if they are not available."""
-    named = os.environ.get(SOURCE_VARIABLE)
+    named = os.environ.get(SOURCE_ENV_VAR)
     folders = [Path(named)] if named else sorted(SOURCE_FOLDER.glob("redis-*/"))
     return next((folder for folder in folders if (folder / "runtest").is_file()), None)
 
@@ -84,7 +85,7 @@ def require_source() -> Path:
     if found is None:
         reason = (
             f"the sources of Redis are not in {SOURCE_FOLDER} (.ci/run gets them), nor where "
-            f"{SOURCE_VARIABLE} points"
+            f"{SOURCE_ENV_VAR} points"
         )
     elif shutil.which("tclsh") is not None:
         return found
@@ -274,7 +275,7 @@ def parse_outcome(output: str, *, finished: bool) -> Outcome:
     """Parse the suite's output. A test that failed even once counts as failed."""
     plain = _ANSI_COLORS.sub("", output)
     outcomes: dict[str, bool] = {}
-    for status, name in _OUTCOME.findall(plain):
+    for status, name in _RESULT_LINE.findall(plain):
         outcomes[name] = outcomes.get(name, True) and status == "ok"
     return Outcome(
         passed=tuple(name for name, ok in outcomes.items() if ok),
@@ -287,7 +288,7 @@ def parse_outcome(output: str, *, finished: bool) -> Outcome:
 def parse_timed_outcome(output: str, *, finished: bool) -> Outcome:
     """Parse the output of the Sentinel or cluster suite, which ends in `GOOD!` on success."""
     plain = _ANSI_COLORS.sub("", output)
-    outcomes = _TIMED_OUTCOME.findall(plain)
+    outcomes = _TIMESTAMPED_RESULT_LINE.findall(plain)
     return Outcome(
         passed=tuple(name for name, status in outcomes if status == "OK"),
         failed=tuple(name for name, status in outcomes if status != "OK"),

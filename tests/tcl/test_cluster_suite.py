@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(2000)]
 
 # Groups of units that share their nodes, with the minimum number of tests in each. Redis itself
 # disables units 20 and 21.
-GROUPS = {
+MIN_PASSES_BY_UNIT_GROUP = {
     ("00", "01", "02"): 44,
     ("03",): 140,
     ("04",): 16,
@@ -34,7 +34,7 @@ GROUPS = {
     ("27", "28"): 31,
 }
 # The number of tests in each cluster unit of the main suite.
-UNITS = {
+TEST_COUNT_BY_UNIT = {
     "cluster": 13,
     "cluster-scripting": 3,
     "cluster/announced-endpoints": 2,
@@ -48,18 +48,18 @@ TIMEOUT_S = 1800.0
 # Two such clusters at once starve each other into failovers that the suite doesn't expect.
 @pytest.mark.xdist_group("twenty-nodes")
 @pytest.mark.turns(20)
-@pytest.mark.parametrize("units", GROUPS, ids=" ".join)
+@pytest.mark.parametrize("units", MIN_PASSES_BY_UNIT_GROUP, ids=" ".join)
 def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) -> None:
     outcome = run_cluster_units(source, units, OUR_PROGRAM, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]
     assert outcome.finished, outcome.output[-3000:]
-    assert len(outcome.passed) >= GROUPS[units], outcome.passed
+    assert len(outcome.passed) >= MIN_PASSES_BY_UNIT_GROUP[units], outcome.passed
 
 
 @pytest.mark.turns(12)
-@pytest.mark.parametrize("unit", UNITS)
+@pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
 def test_our_nodes_pass_the_cluster_units_of_the_main_suite(unit: str, source: Path) -> None:
     outcome = run_unit_with_program(source, f"unit/{unit}", OUR_PROGRAM, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]
     assert outcome.finished, outcome.output[-3000:]
-    assert len(outcome.passed) == UNITS[unit], outcome.passed
+    assert len(outcome.passed) == TEST_COUNT_BY_UNIT[unit], outcome.passed

@@ -28,7 +28,7 @@ from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(360)]
 
-UNITS = (
+SUITE_UNITS = (
     "unit/type/list",
     "unit/expire",
     "unit/type/string",
@@ -56,12 +56,12 @@ UNITS = (
     "unit/bitfield",
     "unit/info-command",
 )
-UNITS_WITH_PROGRAM = ("unit/acl", "unit/acl-v2", "unit/info")
+UNITS_THAT_START_SERVERS = ("unit/acl", "unit/acl-v2", "unit/info")
 UNIT_TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 
 @pytest.mark.turns(5)
-@pytest.mark.parametrize("unit", UNITS)
+@pytest.mark.parametrize("unit", SUITE_UNITS)
 def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     with ExitStack() as stack:
         addresses = [stack.enter_context(start()) for start in (real_server, our_server)]
@@ -75,7 +75,7 @@ def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
 
 
 @pytest.mark.turns(5)
-@pytest.mark.parametrize("unit", UNITS_WITH_PROGRAM)
+@pytest.mark.parametrize("unit", UNITS_THAT_START_SERVERS)
 def test_our_server_passes_what_redis_passes_when_the_suite_starts_it(
     unit: str, source: Path
 ) -> None:

@@ -16,7 +16,7 @@ from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
 
 # The minimum number of distinct test names in each unit.
-UNITS = {
+MIN_TESTS_BY_UNIT = {
     "replication-2": 7,
     "replication-3": 7,
     "replication-psync": 22,
@@ -24,7 +24,7 @@ UNITS = {
     "failover": 13,
     "psync2-master-restart": 4,
 }
-LONG_UNITS = {
+MIN_TESTS_BY_SLOW_UNIT = {
     "replication-4": 12,
     "block-repl": 2,
     "psync2": 20,
@@ -39,12 +39,12 @@ UNIT_TIMEOUT_S = 900.0
 @pytest.mark.parametrize(
     "unit",
     [
-        *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in UNITS),
-        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in LONG_UNITS),
+        *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in MIN_TESTS_BY_UNIT),
+        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in MIN_TESTS_BY_SLOW_UNIT),
     ],
 )
 def test_our_servers_pass_the_replication_units(unit: str, source: Path) -> None:
-    minimum_counts = UNITS | LONG_UNITS
+    minimum_counts = MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT
     name = f"integration/{unit}"
     outcome = run_unit_with_program(source, name, OUR_PROGRAM, UNIT_TIMEOUT_S)
     assert outcome.finished, f"{unit} hangs or aborts:\n{outcome.output[-2000:]}"

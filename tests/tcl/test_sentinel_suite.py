@@ -30,8 +30,8 @@ COMBINATIONS = {
     "real Sentinels over our servers": (REAL_PROGRAM, OUR_PROGRAM),
 }
 # The number of tests in each unit.
-UNITS = {"01": 10, "02": 16, "05": 11}
-MORE_UNITS = {
+TEST_COUNT_BY_UNIT = {"01": 10, "02": 16, "05": 11}
+TEST_COUNT_BY_EXTRA_UNIT = {
     "00": 17,
     "03": 12,
     "06": 10,
@@ -51,12 +51,14 @@ def check_unit_passes(source: Path, combination: str, unit: str) -> None:
     outcome = run_sentinel_units(source, (unit,), sentinel, server, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]
     assert outcome.finished, outcome.output[-3000:]
-    assert len(outcome.passed) == (UNITS | MORE_UNITS)[unit], outcome.passed
+    assert len(outcome.passed) == (TEST_COUNT_BY_UNIT | TEST_COUNT_BY_EXTRA_UNIT)[unit], (
+        outcome.passed
+    )
 
 
 @pytest.mark.xdist_group("sentinel-suite")
 @pytest.mark.turns(18)
-@pytest.mark.parametrize("unit", UNITS)
+@pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
 @pytest.mark.parametrize("combination", COMBINATIONS)
 def test_every_combination_passes_the_core_units(combination: str, unit: str, source: Path) -> None:
     check_unit_passes(source, combination, unit)
@@ -64,7 +66,7 @@ def test_every_combination_passes_the_core_units(combination: str, unit: str, so
 
 @pytest.mark.xdist_group("sentinel-suite")
 @pytest.mark.turns(20)
-@pytest.mark.parametrize("unit", MORE_UNITS)
+@pytest.mark.parametrize("unit", TEST_COUNT_BY_EXTRA_UNIT)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
     check_unit_passes(source, "our Sentinels over real servers", unit)
 

@@ -14,8 +14,8 @@ from packaging.requirements import Requirement
 
 from tests.conventions.tree import ROOT
 
-FOLDER = ROOT / "_build" / "redis-py"
-RANGE_ENDS = ("oldest", "newest")
+INSTALL_FOLDER = ROOT / "_build" / "redis-py"
+VERSION_RANGE_ENDS = ("oldest", "newest")
 
 
 class UnavailableError(Exception):
@@ -35,11 +35,11 @@ def requirement(end):
 def install(end):
     """Return the folder with that release, for PYTHONPATH. Raises UnavailableError."""
     spec = str(requirement(end))
-    folder = FOLDER / f"{end}-{hashlib.sha256(spec.encode()).hexdigest()[:8]}"
+    folder = INSTALL_FOLDER / f"{end}-{hashlib.sha256(spec.encode()).hexdigest()[:8]}"
     if folder.exists():
         return folder
-    FOLDER.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=FOLDER) as scratch:
+    INSTALL_FOLDER.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=INSTALL_FOLDER) as scratch:
         target = Path(scratch, "packages")
         pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
         done = subprocess.run(
@@ -55,6 +55,6 @@ def install(end):
 
 
 if __name__ == "__main__":
-    for each in RANGE_ENDS:
+    for each in VERSION_RANGE_ENDS:
         [found] = install(each).glob("redis-*.dist-info")
         sys.stdout.write(f"{found.stem}: installed\n")

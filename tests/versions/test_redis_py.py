@@ -11,7 +11,7 @@ from tests.conventions.tree import ROOT
 from tests.versions import redis_py
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
-EXAMPLES = re.findall(r"(?ms)^```python\n(.*?)^```", README)
+README_EXAMPLES = re.findall(r"(?ms)^```python\n(.*?)^```", README)
 
 # Behavior that has differed between redis-py releases, beyond the README's examples.
 PROGRAMS = {
@@ -81,7 +81,7 @@ with ClusterLab(node_timeout_ms=1000) as lab:
 }
 
 
-@pytest.fixture(scope="module", params=redis_py.RANGE_ENDS)
+@pytest.fixture(scope="module", params=redis_py.VERSION_RANGE_ENDS)
 def python(request):
     """Return a function that runs code with the oldest or newest redis-py and `-W error`."""
     try:
@@ -100,8 +100,8 @@ def python(request):
 
 
 def test_every_example_of_the_readme_runs(python):
-    assert len(EXAMPLES) == README.count("```py") > 0
-    for example in EXAMPLES:
+    assert len(README_EXAMPLES) == README.count("```py") > 0
+    for example in README_EXAMPLES:
         done = python(example)
         assert (done.returncode, done.stderr) == (0, ""), example
         assert done.stdout

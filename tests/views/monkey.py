@@ -19,30 +19,44 @@ from random import Random
 
 from redislab.views.core import lab_view
 from redislab.views.core.channel import Channel
-from redislab.views.core.errors import UNEXPECTED, describe
+from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe
 from redislab.views.core.recording import Recording
 from redislab.views.core.scenarios import ScenarioView
-from redislab.views.core.timed import PLAY, TICK_SECONDS
-from redislab.views.lessons.partition import CHOICES, QUESTIONS
+from redislab.views.core.timed import PLAY_BUTTON_LABEL, TICK_SECONDS
+from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
 from tests.views.sample_views import VIEW_FACTORIES
 
-CLASS_NAME = re.compile(r"\b[A-Z]\w*(Error|Exception)\b")
-PYTHON = re.compile(
-    CLASS_NAME.pattern
+EXCEPTION_NAME_PATTERN = re.compile(r"\b[A-Z]\w*(Error|Exception)\b")
+PYTHON_WORDING_PATTERN = re.compile(
+    EXCEPTION_NAME_PATTERN.pattern
     + r"|Traceback|\b(lab|view|watch|self)\.\w|\w\(\)|\w=['\"\w]|\b(None|True|False|NoneType)\b"
     + r"|<\w[\w.]* |__\w+__|Errno|\bb'|`"
 )
 """Exception names, attribute access, calls, keyword arguments, constants and representations."""
 
-TEXTS = ["", " ", "A", " B ", "x" * 300, "a:b c", "é日本🙂", "{}", "<b>", "'", "\0", "\ud83d", "-1"]
-NUMBERS = [0, 1, 2, 5, 16, -3, 1.5, 1e9, 1e300, None]  # JSON turns a NaN into null
-COMMANDS = [
+TEXT_INPUTS = [
+    "",
+    " ",
+    "A",
+    " B ",
+    "x" * 300,
+    "a:b c",
+    "é日本🙂",
+    "{}",
+    "<b>",
+    "'",
+    "\0",
+    "\ud83d",
+    "-1",
+]
+NUMBER_INPUTS = [0, 1, 2, 5, 16, -3, 1.5, 1e9, 1e300, None]  # JSON turns a NaN into null
+COMMAND_INPUTS = [
     *("SET a 1", "GET a", "LPUSH a x", "nonsense", 'GET "a', "HELLO 3", "QUIT", "SHUTDOWN NOSAVE"),
     *("MULTI", "SUBSCRIBE c", "MONITOR", "BLPOP q 0", "CLIENT REPLY OFF", "RESET", "SYNC", "INFO"),
-    *("CONFIG SET requirepass x", "CLIENT PAUSE 9000", "CLIENT KILL SKIPME no", *TEXTS),
+    *("CONFIG SET requirepass x", "CLIENT PAUSE 9000", "CLIENT KILL SKIPME no", *TEXT_INPUTS),
 ]
-ODD_JSON = [None, True, -1, 0, 2.5, 60, "", "nobody", "client", [], [1], {}, {"x": 1}]
+UNEXPECTED_JSON_VALUES = [None, True, -1, 0, 2.5, 60, "", "nobody", "client", [], [1], {}, {"x": 1}]
 SPEED_MAX = 10  # faster steps run the same code, and only take longer
 
 
@@ -86,7 +100,8 @@ class Monkey(logging.Handler):
         self.check(not self.logged, "\n".join(self.logged))
         for text in answers:
             self.check(
-                UNEXPECTED not in text and not PYTHON.search(text), f"the reader saw: {text}"
+                UNEXPECTED_ERROR_MESSAGE not in text and not PYTHON_WORDING_PATTERN.search(text),
+                f"the reader saw: {text}",
             )
         return answers
 
@@ -98,16 +113,16 @@ class Monkey(logging.Handler):
     def play(self, count):
         """Make `count` random moves, then check the clock and the recording."""
         controls = [each for row in self.view.panel.rows for each in row if each.kind != "progress"]
-        moves = [partial(self.use, each) for each in controls]
+        moves = [partial(self.use_control, each) for each in controls]
         moves += {
             "choosing": [self.set_needs],
-            "partition": [self.answer] * 3,
-            "predict": [self.guess],
+            "partition": [self.answer_partition_questions] * 3,
+            "predict": [self.submit_prediction],
             "wire": [self.type_command],
         }.get(self.view.recording.kind, [])
         if self.hosts():
-            moves += [self.pick] * 3
-        if PLAY in self.view.panel:
+            moves += [self.click_random_target] * 3
+        if PLAY_BUTTON_LABEL in self.view.panel:
             moves += [self.check_clock] * 3
         if isinstance(self.view, ScenarioView):
             moves += [self.fork, self.import_scenario]
@@ -133,15 +148,17 @@ class Monkey(logging.Handler):
         self.check_clock()
         recording = self.view.recording
         meta = {name: each for name, each in recording.meta.items() if name in {"writes", "errors"}}
-        drawn = CLASS_NAME.search(json.dumps(meta))
+        drawn = EXCEPTION_NAME_PATTERN.search(json.dumps(meta))
         self.check(not drawn, f"the drawing shows {drawn}")
         assert self.view.html
 
-    def use(self, control):
+    def use_control(self, control):
         if control.kind == "button":
             self.press(control.name)
             return
-        odd = {"text": TEXTS, "number": NUMBERS, "check": [True, False]}.get(control.kind)
+        odd = {"text": TEXT_INPUTS, "number": NUMBER_INPUTS, "check": [True, False]}.get(
+            control.kind
+        )
         values = odd or [*control.values, "one that was offered a moment ago"]
         if control.name == "speed":
             values = [each for each in control.values if each <= SPEED_MAX]
@@ -163,19 +180,21 @@ class Monkey(logging.Handler):
             return [*self.view.watch.lab.nodes]
         return [name for field in fields for name in field.values]
 
-    def pick(self):
+    def click_random_target(self):
         a, b = (self.random.choice([*self.hosts(), "client"]) for _ in range(2))
         self.send(type="pick", target=self.random.choice([a, a, f"{a} - {b}"]))
 
-    def answer(self):
-        self.send(type="commit", answers={key: self.random.choice(CHOICES) for key in QUESTIONS})
+    def answer_partition_questions(self):
+        self.send(
+            type="commit", answers={key: self.random.choice(SIDE_CHOICES) for key in QUESTIONS}
+        )
 
-    def guess(self):
-        guesses = [*self.view.question.choices, *TEXTS, "3", "1e999"]
+    def submit_prediction(self):
+        guesses = [*self.view.question.choices, *TEXT_INPUTS, "3", "1e999"]
         self.send(type="commit", guess=self.random.choice(guesses))
 
     def type_command(self):
-        self.send(type="command", command=self.random.choice(COMMANDS))
+        self.send(type="command", command=self.random.choice(COMMAND_INPUTS))
 
     def set_needs(self):
         needs = {
@@ -202,15 +221,17 @@ class Monkey(logging.Handler):
             if self.view.cell_thread_only:
                 self.check(answers[-1].startswith("Imported"), f"no import: {answers}")
         else:
-            self.check(self.send(type="load", text=self.damaged(self.exported)), "no answer")
+            self.check(
+                self.send(type="load", text=self.corrupt_scenario(self.exported)), "no answer"
+            )
 
-    def damaged(self, text):
+    def corrupt_scenario(self, text):
         if not text or self.random.random() < 0.3:
-            return self.random.choice([*TEXTS, "[]", '{"version": 9}', (text or "")[:50]])
+            return self.random.choice([*TEXT_INPUTS, "[]", '{"version": 9}', (text or "")[:50]])
         scenario = json.loads(text)
         parts = [scenario, scenario["setup"], *scenario["actions"][-4:]]
         part = self.random.choice([each for each in parts if each])
-        part[self.random.choice(list(part))] = self.random.choice(ODD_JSON)
+        part[self.random.choice(list(part))] = self.random.choice(UNEXPECTED_JSON_VALUES)
         return json.dumps(scenario)
 
     # -- the clock -------------------------------------------------------------------------------
@@ -227,12 +248,12 @@ class Monkey(logging.Handler):
 
     def check_clock(self):
         """Play four steps. Each must ask for the next one, and the clock must follow."""
-        if PLAY not in self.view.panel or not self.can_run:
+        if PLAY_BUTTON_LABEL not in self.view.panel or not self.can_run:
             return
         if self.turn is not None:
             self.send(type="step", turn=self.turn)  # which pauses time if the lab was closed
         if self.turn is None:
-            self.press(PLAY)
+            self.press(PLAY_BUTTON_LABEL)
         before = self.now
         for _ in range(4):
             turn = self.turn

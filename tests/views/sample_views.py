@@ -29,10 +29,10 @@ from redislab.views.topologies.sentinel import SentinelView
 from redislab.views.topologies.server import ServerView
 from redislab.views.topologies.stack import StackView
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
-def replication(kind, keep, seed):
+def replication_view(kind, keep, seed):
     config = [{}, {"repl-backlog-size": "16kb"}, {"min-replicas-to-write": 1}][seed % 3]
     view = kind.of(keep(ReplicationLab(seed=seed, replicas=1 + seed % 2, config=config)))
     view.panel["writes"].set_options([1000, 0, 10_000])  # higher rates only take longer
@@ -40,18 +40,18 @@ def replication(kind, keep, seed):
     return view
 
 
-def failover(keep, seed):
-    lab = keep(SentinelLab(seed=seed, **QUICK))
+def failover_view(keep, seed):
+    lab = keep(SentinelLab(seed=seed, **FAST_FAILOVER))
     lab.writer(rate=5)
     return FailoverView.of(lab)
 
 
-def manual_failover(kind, keep, seed):
+def manual_failover_view(kind, keep, seed):
     lab = keep(ReplicationLab(seed=seed, config={"appendonly": "yes"}))
     return kind(ManualFailoverWatch(lab, rate=5, boot_seconds=2), clock=count(0, 0.5).__next__)
 
 
-def messages(keep, seed):
+def spacetime_view(keep, seed):
     lab = keep(SingleLab(seed=seed))
     lab.client().ping()
     return spacetime(lab)
@@ -64,7 +64,7 @@ def attached_to(keep, lab, node):
     return keep(attach(f"redis://{handle.host}:{handle.port}", drills=True))
 
 
-def attached_replicas(keep, picture):
+def attached_replication_view(keep, picture):
     lab = ReplicationLab("live", replicas=1)
     return attached_to(keep, lab, lambda own: own.master).view(picture)
 
@@ -75,31 +75,31 @@ VIEW_FACTORIES = {
     BenchmarkDashboard: lambda keep, seed: BenchmarkDashboard.of(
         keep(SingleLab(seed=seed)), seconds=0.002
     ),
-    TopologyView: lambda keep, seed: replication(TopologyView, keep, seed),
-    BacklogView: lambda keep, seed: replication(BacklogView, keep, seed),
+    TopologyView: lambda keep, seed: replication_view(TopologyView, keep, seed),
+    BacklogView: lambda keep, seed: replication_view(BacklogView, keep, seed),
     StaleReadMeter: lambda keep, seed: StaleReadMeter(
         keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2
     ),
-    ManualFailoverView: lambda keep, seed: manual_failover(ManualFailoverView, keep, seed),
-    Drill: lambda keep, seed: manual_failover(Drill, keep, seed + 1000),
-    SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **QUICK)).view(),
-    FailoverView: failover,
-    PartitionView: lambda keep, seed: PartitionView(keep(SentinelLab(seed=seed, **QUICK))),
+    ManualFailoverView: lambda keep, seed: manual_failover_view(ManualFailoverView, keep, seed),
+    Drill: lambda keep, seed: manual_failover_view(Drill, keep, seed + 1000),
+    SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **FAST_FAILOVER)).view(),
+    FailoverView: failover_view,
+    PartitionView: lambda keep, seed: PartitionView(keep(SentinelLab(seed=seed, **FAST_FAILOVER))),
     ClusterView: lambda keep, seed: keep(ClusterLab(seed=seed, replicas=seed % 2)).view(),
     ProxyView: lambda keep, seed: keep(RingLab(seed=seed, shards=2)).view(),
-    StackView: lambda keep, seed: keep(StackLab(seed=seed, shards=1, **QUICK)).view(),
+    StackView: lambda keep, seed: keep(StackLab(seed=seed, shards=1, **FAST_FAILOVER)).view(),
     RingView: lambda _, seed: RingView("ABC"[: 1 + seed % 3], sample=100),
     GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
     ChoosingView: lambda *_: ChoosingView(),
     Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
     DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
-    SpaceTimeView: messages,
+    SpaceTimeView: spacetime_view,
     StatesView: lambda *_: handshake(),
     attached.AttachedServerView: lambda keep, _: attached_to(
         keep, SingleLab("live"), lambda own: own.node
     ).view(),
-    attached.AttachedTopologyView: lambda keep, _: attached_replicas(keep, "topology"),
-    attached.AttachedBacklogView: lambda keep, _: attached_replicas(keep, "backlog"),
+    attached.AttachedTopologyView: lambda keep, _: attached_replication_view(keep, "topology"),
+    attached.AttachedBacklogView: lambda keep, _: attached_replication_view(keep, "backlog"),
     attached.AttachedSentinelView: lambda keep, _: attached_to(
         keep,
         SentinelLab(world="live", replicas=1, sentinels=1, quorum=1),

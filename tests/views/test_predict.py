@@ -71,7 +71,7 @@ def test_no_module_hides_a_public_name():
     import redislab.views.predictions
 
     assert callable(redislab.views.predict)
-    modules = set(redislab.views._MODULE_OF.values())
+    modules = set(redislab.views._MODULE_BY_EXPORT.values())
     assert modules.isdisjoint(redislab.views.__all__)
 
 

@@ -23,12 +23,12 @@ from tests.views.sample_views import VIEW_FACTORIES
 BASE_CLASSES = {TimedView, LabView, ScenarioView, WriterView, _ReplicationView, _SafeControlsView}
 """Views that exist only through their subclasses."""
 
-WITH_NODE_BUTTONS = [
+VIEWS_WITH_NODE_BUTTONS = [
     kind
     for kind in VIEW_FACTORIES
     if issubclass(kind, ScenarioView) and not issubclass(kind, _SafeControlsView)
 ]
-MOVES = 40
+MOVE_COUNT = 40
 
 
 @pytest.fixture(autouse=True)
@@ -37,8 +37,8 @@ def whole_steps(monkeypatch):
     monkeypatch.setattr(lab_view, "TICK_WORK_SECONDS", float("inf"))
 
 
-def descendants(kind):
-    return {each for child in kind.__subclasses__() for each in (child, *descendants(child))}
+def all_subclasses(kind):
+    return {each for child in kind.__subclasses__() for each in (child, *all_subclasses(child))}
 
 
 def name_of(kind):
@@ -49,7 +49,7 @@ def test_every_view_class_has_a_factory():
     for module in pkgutil.walk_packages(redislab.__path__, "redislab."):
         if not module.name.endswith("__main__"):
             import_module(module.name)
-    kinds = {each for each in descendants(View) if each.__module__.startswith("redislab.")}
+    kinds = {each for each in all_subclasses(View) if each.__module__.startswith("redislab.")}
     assert kinds - BASE_CLASSES == set(VIEW_FACTORIES)
 
 
@@ -57,11 +57,11 @@ def test_every_view_class_has_a_factory():
 def test_random_controls(kind):
     in_real_time = kind.__module__ == _SafeControlsView.__module__
     for seed in (1,) if in_real_time else (1, 2):
-        assert type(exercise(VIEW_FACTORIES[kind], seed, MOVES).view) is kind
+        assert type(exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT).view) is kind
 
 
 @pytest.mark.parametrize("button", ["kill -9", "pause"])
-@pytest.mark.parametrize("kind", WITH_NODE_BUTTONS, ids=name_of)
+@pytest.mark.parametrize("kind", VIEWS_WITH_NODE_BUTTONS, ids=name_of)
 def test_time_passes_with_every_node_down(kind, button):
     with ExitStack() as labs:
         monkey = Monkey(VIEW_FACTORIES[kind](labs.enter_context, 2), seed=2)

@@ -15,7 +15,7 @@ from redislab.views.resume import resume_recording, resume_scenario
 from redislab.worlds.base import OBSERVER
 from tests.views.monkey import Monkey
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def run_and_kill(view, kill, start=None):
@@ -47,13 +47,13 @@ def replication_view(kind):
 
 
 def failover_view():
-    lab = SentinelLab(seed=3, replicas=1, **QUICK)
+    lab = SentinelLab(seed=3, replicas=1, **FAST_FAILOVER)
     lab.writer(rate=20)
     return run_and_kill(FailoverView(FailoverWatch(lab)), "redis-1")
 
 
 def partition_view():
-    view = PartitionView(SentinelLab(seed=3, replicas=1, **QUICK))
+    view = PartitionView(SentinelLab(seed=3, replicas=1, **FAST_FAILOVER))
     view.watch.put("A", "sentinel-2")
     view.watch.split(2.0)
     return view
@@ -85,19 +85,21 @@ def gossip_view():
     return view
 
 
-VIEWS = {
+VIEW_FACTORIES = {
     "server": server_view,
     "replication": lambda: replication_view("topology"),
     "backlog": lambda: replication_view("backlog"),
     "sentinel": lambda: run_and_kill(
-        SentinelLab(seed=3, replicas=1, **QUICK).view(), "redis-1", lambda w: w.start_writer()
+        SentinelLab(seed=3, replicas=1, **FAST_FAILOVER).view(),
+        "redis-1",
+        lambda w: w.start_writer(),
     ),
     "failover": failover_view,
     "cluster": lambda: run_and_kill(
         ClusterLab(seed=3, replicas=0).view(), "redis-2", lambda w: w.start_writer()
     ),
     "proxy": lambda: run_and_kill(RingLab(seed=3).view(), "redis-2", lambda w: w.start_load()),
-    "stack": lambda: run_and_kill(StackLab(seed=3, shards=1, **QUICK).view(), "redis-1"),
+    "stack": lambda: run_and_kill(StackLab(seed=3, shards=1, **FAST_FAILOVER).view(), "redis-1"),
     "partition": partition_view,
     "byhand": manual_failover_view,
     "ring": ring_view,
@@ -105,10 +107,10 @@ VIEWS = {
 }
 
 
-@pytest.mark.parametrize("name", VIEWS)
+@pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_any_frame(name):
     """The resumed view has the same state as the recording."""
-    view = VIEWS[name]()
+    view = VIEW_FACTORIES[name]()
     recording = Recording.from_json(view.recording.to_json())
     for frame in (recording.frames[len(recording.frames) * 2 // 3], recording.frames[-1]):
         resumed = resume_recording(recording.to_json(), frame.time)
@@ -129,9 +131,9 @@ def test_recording_can_be_resumed_at_any_frame(name):
         resumed.close()
 
 
-@pytest.mark.parametrize("name", VIEWS)
+@pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_its_first_frame(name):
-    view = VIEWS[name]()
+    view = VIEW_FACTORIES[name]()
     resumed = resume_recording(view.recording, view.recording.frames[0].time)
     assert type(resumed) is type(view)
     Monkey(resumed, seed=0).finish()
@@ -151,7 +153,7 @@ def comparable_frames(recording):
 
 
 def test_resumed_view_diverges_without_changing_the_original():
-    view = VIEWS["replication"]()
+    view = VIEW_FACTORIES["replication"]()
     began = view.recording.frames[2].time
     resumed = resume_recording(view.recording, began)
     resumed.watch.kill("redis-6380")
@@ -161,7 +163,7 @@ def test_resumed_view_diverges_without_changing_the_original():
 
 
 def test_invalid_recording_or_script_is_rejected():
-    view = VIEWS["ring"]()
+    view = VIEW_FACTORIES["ring"]()
     with pytest.raises(ValueError, match="the kind 'wire' cannot be resumed"):
         resume_scenario("wire", "{}")
     with pytest.raises(ValueError, match="not a view script"):

@@ -14,12 +14,12 @@ from redislab.worlds.real.ports import free_port
 from tests.book.conftest import SECURE_HOST, skip_or_fail
 from tests.waiting import until
 
-FOLDER = "course"
-YEAR = 365 * 24 * 3600
+SITE_SUBFOLDER = "course"
+YEAR_SECONDS = 365 * 24 * 3600
 
 # The settings of Debian's nginx.conf that a browser can notice. A single process keeps its user,
 # so it can read the test's folder whether or not that user is root.
-CONFIG = """\
+NGINX_CONFIG = """\
 daemon off;
 master_process off;
 pid "{home}/nginx.pid";
@@ -37,7 +37,7 @@ http {{
     }}
 }}
 """
-TEMP_KINDS = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+NGINX_TEMP_PATH_KINDS = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
 
 
 class Nginx:
@@ -51,22 +51,24 @@ class Nginx:
         self._home = home
         self._process = None
         self.port = free_port()
-        self.folder = shutil.copytree(site, home / "www" / FOLDER)
+        self.folder = shutil.copytree(site, home / "www" / SITE_SUBFOLDER)
         self.age()
-        temp_paths = " ".join(f'{kind}_temp_path "{home}/{kind}";' for kind in TEMP_KINDS)
-        config = CONFIG.format(
-            home=home, port=self.port, types=self._stock_types(), temp_paths=temp_paths
+        temp_paths = " ".join(
+            f'{kind}_temp_path "{home}/{kind}";' for kind in NGINX_TEMP_PATH_KINDS
+        )
+        config = NGINX_CONFIG.format(
+            home=home, port=self.port, types=self._mime_types_path(), temp_paths=temp_paths
         )
         (home / "nginx.conf").write_text(config, encoding="utf-8")
 
     def address(self, host=SECURE_HOST):
         """Return the site's root address, without the final slash."""
-        return f"http://{host}:{self.port}/{FOLDER}"
+        return f"http://{host}:{self.port}/{SITE_SUBFOLDER}"
 
     def start(self):
         command = [self._program, "-e", "stderr", "-p", self._home, "-c", self._home / "nginx.conf"]
         self._process = subprocess.Popen(command)
-        until(self._listens, "nginx did not start")
+        until(self._is_listening, "nginx did not start")
 
     def stop(self):
         if self._process:
@@ -76,7 +78,7 @@ class Nginx:
 
     def age(self):
         """Backdate all files by a year, so that browsers consider them fresh for weeks."""
-        then = time.time() - YEAR
+        then = time.time() - YEAR_SECONDS
         for path in self.folder.rglob("*"):
             os.utime(path, (then, then))
 
@@ -84,14 +86,14 @@ class Nginx:
         """Return the status and the path within the site of each request so far."""
         lines = (self._home / "access.log").read_text(encoding="utf-8").splitlines()
         pairs = (line.split(" ", 1) for line in lines)
-        return [(int(status), path.removeprefix(f"/{FOLDER}/")) for status, path in pairs]
+        return [(int(status), path.removeprefix(f"/{SITE_SUBFOLDER}/")) for status, path in pairs]
 
     def downloads(self):
         """Return the paths of the files that were sent in full."""
         return [path for status, path in self.requests() if status == 200]
 
     def manifest(self):
-        return json.loads((self.folder / manifest.NAME).read_text(encoding="utf-8"))
+        return json.loads((self.folder / manifest.MANIFEST_NAME).read_text(encoding="utf-8"))
 
     def edit(self, name, change):
         """Replace a text file's content with the result of calling `change` on it."""
@@ -100,13 +102,13 @@ class Nginx:
 
     def publish(self):
         """Regenerate the manifest of the changed site, as the build's last step does."""
-        (self.folder / manifest.NAME).write_bytes(manifest.manifest(self.folder))
+        (self.folder / manifest.MANIFEST_NAME).write_bytes(manifest.manifest(self.folder))
 
-    def _stock_types(self):
+    def _mime_types_path(self):
         built = subprocess.run([self._program, "-V"], capture_output=True, text=True, check=True)
         return Path(re.search(r"--conf-path=(\S+)", built.stderr)[1]).with_name("mime.types")
 
-    def _listens(self):
+    def _is_listening(self):
         assert self._process.poll() is None, "nginx has exited"
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", self.port)) == 0

@@ -59,7 +59,7 @@ class LessonPage:
         """Return the number of the first cell whose code contains this text."""
         return next(index for index, cell in enumerate(self.cells()) if code in cell["code"])
 
-    def first_answer(self):
+    def first_answer_index(self):
         return next(index for index, cell in enumerate(self.cells()) if cell["answer"])
 
     def press(self, cell, label):

@@ -7,7 +7,7 @@ from selenium.webdriver.common.keys import Keys
 from tests.waiting import until
 from tests.website.visitor import HELPERS_SCRIPT, Visitor
 
-PAGE = "book/solve-a-sheet.html"
+SHEET_PAGE = "book/solve-a-sheet.html"
 RUN_SECONDS = 120
 
 PASTE_SCRIPT = """
@@ -32,7 +32,7 @@ class SheetPage(Visitor):
         self.browser, self.address, self._downloads = browser, address, downloads
         behavior = {"behavior": "allow", "downloadPath": str(downloads)}
         browser.execute_cdp_cmd("Browser.setDownloadBehavior", behavior)
-        self.open(PAGE)
+        self.open(SHEET_PAGE)
         self._wait_for_page()
 
     def reload(self):
@@ -90,7 +90,7 @@ class SheetPage(Visitor):
         cell = self.answer_cell(question)
         self.write(cell, code)
         output = self.execute(cell)
-        return self.verdict(question) or output or self._statuses()
+        return self.verdict(question) or output or self._status_texts()
 
     def verdict(self, question):
         check = f".sheet-check[data-question={question}]"

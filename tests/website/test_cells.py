@@ -13,7 +13,7 @@ pytestmark = pytest.mark.timeout(300)
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
 GET_CELL_CODE = "GET city"  # identifies the cell that sends a GET to each node
-RELEASED_STORAGE = Path(__file__).with_name("storage-c9c7d44.json")
+OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
 
 
 @pytest.fixture
@@ -22,7 +22,7 @@ def page(reader, labs):
     return LessonPage(reader.browser)
 
 
-def count(page, cell, selector):
+def count_elements(page, cell, selector):
     script = "return cells[arguments[0]].querySelectorAll(arguments[1]).length"
     return page.run(script, cell, selector)
 
@@ -74,11 +74,11 @@ def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
     page.edit(cell, failing)
     failed = page.run_cell(cell)
     assert failed["report"].startswith("so far\nZeroDivisionError")
-    assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
+    assert (count_elements(page, cell, recording), count_elements(page, cell, live)) == (1, 0)
 
     page.edit(cell, code)
     assert not page.run_cell(cell)["report"]
-    assert (count(page, cell, recording), count(page, cell, live)) == (0, 1)
+    assert (count_elements(page, cell, recording), count_elements(page, cell, live)) == (0, 1)
 
     page.run_cell(cell + 1)  # so that the next run starts from the top
     page.edit(cell, failing)
@@ -95,7 +95,7 @@ def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
     page.press(cell, "Reset")
     reset = page.cells()[cell]
     assert (reset["code"], reset["report"], reset["stale"]) == (code, "", "")
-    assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
+    assert (count_elements(page, cell, recording), count_elements(page, cell, live)) == (1, 0)
     assert reader.browser_errors() == []
 
 
@@ -116,7 +116,7 @@ def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page)
 
 
 def test_input_is_refused_with_a_reason(page):
-    page.edit(cell := page.first_answer(), "input('name?')")
+    page.edit(cell := page.first_answer_index(), "input('name?')")
     assert "cannot ask for input" in page.run_cell(cell)["error"]
 
 
@@ -126,12 +126,12 @@ def test_lesson_cells_print_the_same_in_any_order(page):
     for cell in (printing[2], printing[0], printing[0], printing[1]):
         ran = page.run_cell(cell)
         assert (ran["error"], ran["text"]) == ("", published[cell]["text"])
-        assert count(page, cell, "[data-stream]")
+        assert count_elements(page, cell, "[data-stream]")
 
 
 def test_endless_output_is_capped_and_can_be_stopped(page):
     page.run_cell(view_cell := page.find(".view()"))
-    cell = page.first_answer()
+    cell = page.first_answer_index()
     page.edit(cell, "while True: print('x')")
     page.press(cell, "Run")
     page.wait("return cells[arguments[0]].textContent.includes('at most 1,000 lines')", cell)
@@ -139,15 +139,15 @@ def test_endless_output_is_capped_and_can_be_stopped(page):
     page.press(cell, "Stop")
     assert page.finish(cell)["error"] == "You stopped this cell."
     # The live view stopped with the Python worker, so its recording is shown again.
-    assert count(page, view_cell, ".lab-living") == 0
-    assert count(page, view_cell, ".rl-stage") == 1
+    assert count_elements(page, view_cell, ".lab-living") == 0
+    assert count_elements(page, view_cell, ".rl-stage") == 1
 
     page.edit(cell, "print(seed, 'again')")
     assert page.run_cell(cell)["text"].endswith(" again\n")
 
 
 def test_code_that_needs_a_real_machine_shows_only_a_notice(page):
-    cell = page.first_answer()
+    cell = page.first_answer_index()
     for code in (
         "from redislab import SingleLab\nSingleLab('live')",
         "from redislab import SingleLab\nSingleLab('redis')",
@@ -169,14 +169,14 @@ SingleLab('sim').view()"""
 
 
 def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
-    cell = page.first_answer()
+    cell = page.first_answer_index()
     page.edit(cell, VIEW_CELL_CODE)
     page.run_cell(cell)
     others = int(page.cells()[cell]["text"].split()[3])  # views of the answer's dependencies
     # The previous run's view is closed once the next run has succeeded.
     for run in (2, 3):
         assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
-        assert count(page, cell, ".lab-living .rl-stage svg")
+        assert count_elements(page, cell, ".lab-living .rl-stage svg")
     assert reader.browser_errors() == []
 
 
@@ -186,7 +186,7 @@ def test_two_tabs_keep_their_edits_of_different_cells(page):
     browser.switch_to.new_window("tab")
     try:
         browser.get(address)
-        LessonPage(browser).edit(page.first_answer(), "from_the_second_tab")
+        LessonPage(browser).edit(page.first_answer_index(), "from_the_second_tab")
     finally:
         browser.close()
         browser.switch_to.window(first_tab)
@@ -197,7 +197,7 @@ def test_two_tabs_keep_their_edits_of_different_cells(page):
 
 def test_progress_and_edits_of_the_released_site_survive(page):
     """The file is what a browser stored for this lesson on the site of commit c9c7d44."""
-    key, text = f"redislab:/:{LESSON}", RELEASED_STORAGE.read_text(encoding="utf-8")
+    key, text = f"redislab:/:{LESSON}", OLD_RELEASE_STORAGE_FILE.read_text(encoding="utf-8")
     old = json.loads(text)
     page.run("localStorage.setItem(...arguments)", key, text)
     page = page.reload()

@@ -9,7 +9,7 @@ from bs4 import BeautifulSoup
 
 from book.tools.lessons import pages
 from tests.book.conftest import INSECURE_HOST, ROOT
-from tests.website.visitor import HOW_TO_RUN, WELCOME, Visitor
+from tests.website.visitor import HOW_TO_RUN_PAGE, WELCOME_PAGE, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
@@ -32,7 +32,7 @@ def test_welcome_lab_uses_the_startup_mode_that_suits_the_connection(
     nginx, new_browser, labs, connection, start
 ):
     visitor = Visitor(new_browser, nginx.address(), **connection)
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     assert startup_files_downloaded(nginx, labs) == [start]
     assert visitor.browser_errors() == []
@@ -42,7 +42,7 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     nginx, new_browser, labs
 ):
     visitor = Visitor(new_browser, nginx.address(), downlink=4)
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     visitor.go(CLUSTER_LESSON)
     visitor.button("Take over")
@@ -59,12 +59,12 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
 
 def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address(INSECURE_HOST))
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
     visitor.kill_the_master()
     visitor.go(CLUSTER_LESSON)
     visitor.run_cell(visitor.cell_with(".output.stream"))
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.wait_for_text("only from an https address", ".lab-keep")
     assert visitor.run("return document.querySelector('.lab-keep button').disabled")
     assert visitor.browser_errors() == []

@@ -38,7 +38,7 @@ document.addEventListener('redislab:drawn', ({ target, detail: { recording } }) 
 });
 """
 
-READ_OUTPUTS = """
+READ_OUTPUTS_SCRIPT = """
 return cells.filter((cell) => !cell.matches('.lab-answer')).map((cell) =>
   [...cell.querySelectorAll('.cell_output > :not(.lab-cover)')].flatMap((node) => {
     if (published.has(node)) return [['published', '']];
@@ -80,7 +80,7 @@ def open_lesson(request, address, labs):
     return open_lesson
 
 
-def tags(cell):
+def cell_tags(cell):
     return cell.metadata.get("tags", [])
 
 
@@ -91,13 +91,13 @@ def code_cells(notebook):
 def reference_run(lesson, site, folder, processors):
     """Return the page's notebook with the outputs of a Jupyter kernel in the world `sim`."""
     notebook = nbformat.read(site / "_sources" / f"{lesson.name}.ipynb", as_version=4)
-    settings = [cell for cell in notebook.cells if "parameters" in " ".join(tags(cell))]
+    settings = [cell for cell in notebook.cells if "parameters" in " ".join(cell_tags(cell))]
     if re.findall(r'(?m)^world = "(\w+)"', "\n".join(c.source for c in settings))[-1] == "sim":
         return notebook
     # A browser may count the processors of this machine differently; that's input, like the seed.
     settings[-1].source += f'\nworld = "sim"\nimport os\nos.cpu_count = lambda: {processors}'
     for cell in code_cells(notebook):
-        if NEEDS_MACHINE in tags(cell):
+        if NEEDS_MACHINE in cell_tags(cell):
             cell.source = "pass"
     notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "", "language": "python"}
     nbformat.write(notebook, folder / "lesson.ipynb")
@@ -105,7 +105,7 @@ def reference_run(lesson, site, folder, processors):
         folder / "lesson.ipynb",
         None,
         kernel_name="python3",
-        engine_name=engine.NAME,
+        engine_name=engine.ENGINE_NAME,
         progress_bar=False,
         start_timeout=120,
         execution_timeout=300,
@@ -178,13 +178,13 @@ def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesso
     progress = page.run("return [...progress]")
     assert f"Running cell {len(cells)} of {len(cells)}" in progress
 
-    shown = page.run(READ_OUTPUTS)
+    shown = page.run(READ_OUTPUTS_SCRIPT)
     processors = page.run("return navigator.hardwareConcurrency")
     expected = code_cells(reference_run(lesson, site, tmp_path, processors))
     published = [cell for cell in before if not cell["answer"]]
     differences = []
     for cell, outputs, reference_cell, old in zip(cells, shown, expected, published, strict=True):
-        if NEEDS_MACHINE in tags(reference_cell):
+        if NEEDS_MACHINE in cell_tags(reference_cell):
             assert "needs real ports or programs" in cell["needs_machine"], cell["code"]
             assert all(kind == "published" for kind, _ in outputs), cell["code"]
             assert (cell["text"], bool(cell["html"])) == (old["text"], bool(old["html"]))

@@ -9,7 +9,13 @@ from selenium.webdriver.common.keys import Keys
 from book.tools.lessons import pages
 from tests.book.conftest import ROOT
 from tests.waiting import until
-from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN, LAB_SECONDS, WELCOME, Visitor
+from tests.website.visitor import (
+    DOWNLOAD_COMPLETE_TEXT,
+    HOW_TO_RUN_PAGE,
+    LAB_TIMEOUT_SECONDS,
+    WELCOME_PAGE,
+    Visitor,
+)
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
@@ -50,9 +56,9 @@ def test_the_manifest_lists_every_file_of_the_labs(site, labs):
 
 @pytest.mark.timeout(300)
 def test_saved_book_works_without_the_server(visitor, nginx, tmp_path):
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     label = visitor.button("Keep the book").text
-    visitor.keep_the_book()
+    visitor.save_for_offline()
     stated = int(label.rpartition("(")[2].removesuffix(" MB)"))
     assert abs(visitor.run(STORED_BYTES_SCRIPT) / 1e6 - stated) < 0.7
     disconnect(visitor, nginx)
@@ -63,15 +69,15 @@ def test_saved_book_works_without_the_server(visitor, nginx, tmp_path):
     check_both_startup_modes(visitor)
     check_chart(visitor)
     check_editing(visitor, tmp_path / "downloads")
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
     assert visitor.browser_errors() == []
 
 
 def check_addresses_open(visitor):
     for address, page in [
-        ("", WELCOME),
-        ("book/", WELCOME),
+        ("", WELCOME_PAGE),
+        ("book/", WELCOME_PAGE),
         ("notebooks/04-cluster", "notebooks/04-cluster/build-a-cluster.html"),
     ]:
         visitor.go(address)
@@ -92,7 +98,7 @@ def check_search(visitor):
 
 def check_both_startup_modes(visitor):
     visitor.connect(downlink=4)
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     visitor.connect(downlink=10)
     visitor.go(f"{CLUSTER_LESSON}.html")
@@ -111,7 +117,9 @@ def check_editing(visitor, downloads):
     """Edit a cell of the open lesson, complete a name, run the cell, and download the lesson."""
     cell = visitor.wait("return document.querySelector('.cell.tag_parameters')")
     visitor.press("Edit", cell)
-    visitor.wait("return document.activeElement.classList.contains('cm-content')", LAB_SECONDS)
+    visitor.wait(
+        "return document.activeElement.classList.contains('cm-content')", LAB_TIMEOUT_SECONDS
+    )
     keys = ActionChains(visitor.browser).key_down(Keys.CONTROL).send_keys(Keys.END)
     keys.key_up(Keys.CONTROL).send_keys("\nprint('off' + 'line')\nseed.bit_l", Keys.TAB).perform()
     visitor.wait_for_text("bit_length", ".cm-tooltip-autocomplete")
@@ -131,7 +139,7 @@ def test_failed_downloads_are_listed_and_a_retry_fetches_only_those(visitor, ngi
     originals = {name: (nginx.folder / name).read_bytes() for name in (missing, damaged)}
     (nginx.folder / missing).unlink()
     (nginx.folder / damaged).write_text("<html>A host's error page</html>", encoding="utf-8")
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.press("Keep the book")
     visitor.wait_for_text("could not be stored", ".lab-keep")
     status = visitor.text(".lab-keep")
@@ -162,12 +170,12 @@ def test_a_full_disk_is_reported_and_ends_the_download(visitor, nginx):
     origin = nginx.address().rpartition("/")[0]
     quota = {"origin": origin, "quotaSize": nginx.manifest()["bytes"] // 2}
     visitor.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", quota)
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.press("Keep the book")
     visitor.wait_for_text("no room on this device", ".lab-keep")
     assert DOWNLOAD_COMPLETE_TEXT not in visitor.text(".lab-keep")
     assert nginx.manifest()["files"][-2] not in nginx.downloads()
 
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.button("Keep the book on this device")  # an automatic retry would say "try again"
     assert "incomplete" in visitor.text(".lab-keep")

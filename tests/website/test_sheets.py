@@ -19,12 +19,12 @@ from redislab.sheets import Sheet, command, notebooks
 from redislab.sheets.catalog import SHEETS
 from tests.book.conftest import ROOT
 from tests.waiting import until
-from tests.website.sheet_page import PAGE, SheetPage
+from tests.website.sheet_page import SHEET_PAGE, SheetPage
 
 pytestmark = pytest.mark.timeout(600)
 
 COURSE_KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
-STUDENT = "4711"
+STUDENT_ID = "4711"
 
 
 @pytest.fixture(scope="module")
@@ -47,7 +47,7 @@ def make_sheet(folder, name, *options):
         "make",
         name,
         "--student",
-        STUDENT,
+        STUDENT_ID,
         "--key",
         COURSE_KEY,
         "--out",
@@ -55,7 +55,7 @@ def make_sheet(folder, name, *options):
         *options,
     ]
     assert command.main(arguments) == 0
-    return folder / f"sheet-{name}-{STUDENT}.ipynb"
+    return folder / f"sheet-{name}-{STUDENT_ID}.ipynb"
 
 
 def grade(folder):
@@ -67,12 +67,12 @@ def grade(folder):
     return {row["sheet"]: row for row in rows}
 
 
-def read(path):
+def read_notebook(path):
     return json.loads(path.read_text(encoding="utf-8"))
 
 
-def edit(path, change):
-    notebook = read(path)
+def edit_notebook(path, change):
+    notebook = read_notebook(path)
     change(notebook)
     path.write_text(json.dumps(notebook), encoding="utf-8")
     return path
@@ -83,7 +83,7 @@ def cell_for(notebook, question):
 
 
 def sheet_of(path):
-    metadata = read(path)["metadata"]["redislab"]
+    metadata = read_notebook(path)["metadata"]["redislab"]
     return Sheet(
         metadata["sheet"], **{name: metadata[name] for name in ("student", "seed", "edition")}
     )
@@ -116,11 +116,11 @@ def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name
     solve(page, sheet)
     handed_in = page.download(given.name, tmp_path / "handed-in")
 
-    nbformat.validate(read(handed_in))
-    assert without_answers(read(handed_in)) == without_answers(read(given))
+    nbformat.validate(read_notebook(handed_in))
+    assert without_answers(read_notebook(handed_in)) == without_answers(read_notebook(given))
     row = grade(handed_in.parent)[name]
     points = sum(question.points for question in sheet.questions.values())
-    assert (row["student"], row["points"]) == (STUDENT, str(points)), row
+    assert (row["student"], row["points"]) == (STUDENT_ID, str(points)), row
 
     # The page gets this file and the website's. The fixture checks that it asks for no others.
     assert sheet.seed in page.storage()
@@ -129,12 +129,12 @@ def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name
 
 
 def test_the_website_has_neither_the_key_nor_the_code_of_solutions(site, labs):
-    files = [site / PAGE, *(site / "alive").iterdir()]
+    files = [site / SHEET_PAGE, *(site / "alive").iterdir()]
     for path in files:
         content = path.read_bytes()
         content = gzip.decompress(content) if path.suffix == ".bin" else content
         assert COURSE_KEY.encode() not in content, path.name
-    templates = read(site / "alive" / labs["sheetTemplates"])
+    templates = read_notebook(site / "alive" / labs["sheetTemplates"])
     assert [template["name"] for template in templates] == list(SHEETS)
     assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
 
@@ -149,7 +149,7 @@ def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page
         path = page.download("sheet-1-practice.ipynb", tmp_path / attempt)
         seeds.add(sheet_of(path).seed)
     assert len(seeds) == 2
-    sheet, notebook = sheet_of(path), read(path)
+    sheet, notebook = sheet_of(path), read_notebook(path)
     nbformat.validate(notebook)
     assert "This is a practice sheet" in notebooks.text_of(notebook["cells"].pop(1))
     assert notebook == notebooks.for_student(sheet.entry, sheet)
@@ -178,8 +178,8 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
     page.finish()
     assert re.match("received: (noted|wrong)\\.", page.verdict("received"))
     downloaded = page.download(given.name, tmp_path / "downloaded")
-    nbformat.validate(read(downloaded))
-    assert "half = 21" in map(notebooks.text_of, read(downloaded)["cells"])
+    nbformat.validate(read_notebook(downloaded))
+    assert "half = 21" in map(notebooks.text_of, read_notebook(downloaded)["cells"])
 
     page.drop(make_sheet(tmp_path, "6"))
     page.wait_for_text("Exercise Sheet 6")
@@ -219,7 +219,7 @@ def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path)
     code = f"received = 1  # {'.' * 100}"
     page.write(page.answer_cell("received"), code)
     assert "could not save" in page.text(".sheet-warning")
-    downloaded = read(page.download(given.name, tmp_path / "downloaded"))
+    downloaded = read_notebook(page.download(given.name, tmp_path / "downloaded"))
     assert cell_for(downloaded, "received")["source"] == [code]
 
 
@@ -297,8 +297,8 @@ def test_a_half_solved_file_without_metadata_keeps_its_answers(page, tmp_path):
         for cell in notebook["cells"]:
             cell["metadata"] = {}
 
-    path = edit(make_sheet(tmp_path, "1", "--edition", "1"), resave)
-    path.write_text(json.dumps(read(path), ensure_ascii=False), encoding="utf-16")
+    path = edit_notebook(make_sheet(tmp_path, "1", "--edition", "1"), resave)
+    path.write_text(json.dumps(read_notebook(path), ensure_ascii=False), encoding="utf-16")
     page.open_sheet(path)
     cell = page.answer_cell("received")
     assert page.code(cell) == "received = 7  # Grüße\n"
@@ -363,7 +363,7 @@ def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
             for text in texts
         ]
 
-    page.open_sheet(edit(make_sheet(tmp_path, "1"), inject_payloads))
+    page.open_sheet(edit_notebook(make_sheet(tmp_path, "1"), inject_payloads))
     page.wait_for_text("Python is ready", ".sheet-toolbar", seconds=120)
     assert page.count(".sheet :is(script, img, svg, style, iframe), .sheet-text [id]") == 0
     links = page.run("return [...document.querySelectorAll('.sheet a')].map((one) => one.href)")

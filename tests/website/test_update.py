@@ -10,18 +10,18 @@ from pathlib import Path
 import pytest
 
 from tests.book.conftest import INSECURE_HOST, SECURE_HOST
-from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN, WELCOME, Visitor
+from tests.website.visitor import DOWNLOAD_COMPLETE_TEXT, HOW_TO_RUN_PAGE, WELCOME_PAGE, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 OTHER_PAGE = "book/about.html"
 VIEW_SCRIPT = "_static/redislab/redislab-view.js"  # its address has no checksum
-NEW = "Second edition"
+NEW_EDITION_TEXT = "Second edition"
 
-FIRST_WORKER = Path(__file__).parent / "released" / "offline.js.txt"
+FIRST_SERVICE_WORKER = Path(__file__).parent / "released" / "offline.js.txt"
 """The first service worker that was published. Visitors' browsers still have it."""
 
-KEEP_WITH_FIRST_WORKER = """
+FIRST_OFFLINE_SAVE_SCRIPT = """
 return (async () => {
   const root = new URL("../", location.href);
   await navigator.serviceWorker.register(new URL("offline.js", root));
@@ -38,8 +38,10 @@ return (async () => {
 
 def update(nginx):
     """Publish new pages, a new script and a new file of the labs. Returns that file's path."""
-    for page in (WELCOME, OTHER_PAGE):
-        nginx.edit(page, lambda html: html.replace("</article>", f"<p>{NEW}</p></article>"))
+    for page in (WELCOME_PAGE, OTHER_PAGE):
+        nginx.edit(
+            page, lambda html: html.replace("</article>", f"<p>{NEW_EDITION_TEXT}</p></article>")
+        )
     nginx.edit(VIEW_SCRIPT, lambda script: f"{script}\nwindow.newViewScript = true;")
     labs = nginx.folder / "alive"
     old = json.loads((labs / "alive.json").read_text(encoding="utf-8"))["page"]
@@ -53,17 +55,17 @@ def update(nginx):
 
 
 def read_two_pages(visitor):
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.button("Kill the master")
     visitor.go(OTHER_PAGE)
 
 
 def check_new_edition(visitor):
-    visitor.go(WELCOME)
-    visitor.wait_for_text(NEW, seconds=20)
+    visitor.go(WELCOME_PAGE)
+    visitor.wait_for_text(NEW_EDITION_TEXT, seconds=20)
     visitor.wait("return window.newViewScript")
     visitor.go(OTHER_PAGE)
-    visitor.wait_for_text(NEW, seconds=20)
+    visitor.wait_for_text(NEW_EDITION_TEXT, seconds=20)
 
 
 def disconnect(visitor, nginx):
@@ -86,19 +88,19 @@ def test_navigation_shows_new_pages_and_scripts(nginx, new_browser, labs, host):
 
 def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address())
-    visitor.keep_the_book()
+    visitor.save_for_offline()
     new_file = nginx.folder / update(nginx)
     withheld = new_file.rename(new_file.with_name("withheld"))
     check_new_edition(visitor)
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.wait_for_text(f"{new_file.name} (HTTP 404)", ".lab-keep")
     assert "earlier version" in visitor.text(".lab-keep")
     assert DOWNLOAD_COMPLETE_TEXT not in visitor.text(".lab-keep")
 
     disconnect(visitor, nginx)
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
-    assert NEW not in visitor.text()
+    assert NEW_EDITION_TEXT not in visitor.text()
     assert not visitor.run("return window.newViewScript || window.newLabScript")
 
     # Any page completes the update, with only the files that have changed.
@@ -112,16 +114,16 @@ def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_bro
 
     disconnect(visitor, nginx)
     check_new_edition(visitor)
-    visitor.go(WELCOME)
+    visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     assert visitor.run("return window.newLabScript")
 
 
 def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address(), saveData=True)
-    visitor.keep_the_book()
+    visitor.save_for_offline()
     new_file = update(nginx)
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.button("Keep the book up to date (1 MB)")
     assert "earlier version" in visitor.text(".lab-keep")
     assert new_file not in nginx.downloads()
@@ -132,26 +134,26 @@ def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs
     disconnect(visitor, nginx)
     with socket.create_server(("127.0.0.1", nginx.port)):
         visitor.go(OTHER_PAGE)
-        assert NEW in visitor.text()
+        assert NEW_EDITION_TEXT in visitor.text()
 
 
 def test_visitor_with_the_first_service_worker_gets_the_update_and_a_complete_book(
     site, nginx, new_browser, labs
 ):
-    shutil.copyfile(FIRST_WORKER, nginx.folder / "offline.js")
+    shutil.copyfile(FIRST_SERVICE_WORKER, nginx.folder / "offline.js")
     new_scripts = re.compile(r'<script src="[^"]*/(keep|revalidate)\.js[^>]*></script>')
-    for page in (WELCOME, OTHER_PAGE):
+    for page in (WELCOME_PAGE, OTHER_PAGE):
         nginx.edit(page, lambda html: new_scripts.sub("", html))
     nginx.age()
     visitor = Visitor(new_browser, nginx.address())
     read_two_pages(visitor)
-    visitor.run(KEEP_WITH_FIRST_WORKER, [WELCOME, OTHER_PAGE, VIEW_SCRIPT, "objects.inv"])
+    visitor.run(FIRST_OFFLINE_SAVE_SCRIPT, [WELCOME_PAGE, OTHER_PAGE, VIEW_SCRIPT, "objects.inv"])
     assert visitor.run("return caches.keys()") == ["redislab-book"]
 
-    for name in ("offline.js", WELCOME, OTHER_PAGE):
+    for name in ("offline.js", WELCOME_PAGE, OTHER_PAGE):
         shutil.copyfile(site / name, nginx.folder / name)
     update(nginx)
     check_new_edition(visitor)
-    visitor.go(HOW_TO_RUN)
+    visitor.go(HOW_TO_RUN_PAGE)
     visitor.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
     assert "redislab-book" not in visitor.run("return caches.keys()")

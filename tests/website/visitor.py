@@ -5,10 +5,10 @@ import json
 from tests.book.conftest import Reader
 from tests.waiting import until
 
-WELCOME = "book/welcome.html"
-HOW_TO_RUN = "book/how-to-run.html"
+WELCOME_PAGE = "book/welcome.html"
+HOW_TO_RUN_PAGE = "book/how-to-run.html"
 DOWNLOAD_COMPLETE_TEXT = "All of it is here"
-LAB_SECONDS = 60
+LAB_TIMEOUT_SECONDS = 60
 
 HELPERS_SCRIPT = """
 window.findButton = (label, within) => [...(within ?? document).querySelectorAll("article button")]
@@ -46,7 +46,7 @@ class Visitor(Reader):
     def text(self, selector="article"):
         return self.run("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
 
-    def wait_for_text(self, expected, selector="article", seconds=LAB_SECONDS):
+    def wait_for_text(self, expected, selector="article", seconds=LAB_TIMEOUT_SECONDS):
         until(
             lambda: expected in self.text(selector),
             lambda: f"{expected!r} is not in {self.text(selector)[-600:]!r}",
@@ -57,8 +57,8 @@ class Visitor(Reader):
         """Wait for an enabled button whose label starts with `label`, and return it."""
         return until(
             lambda: self.run("return findButton(...arguments)", label, within),
-            lambda: f"there is no button {label!r}; the page says {self._statuses()}",
-            LAB_SECONDS,
+            lambda: f"there is no button {label!r}; the page says {self._status_texts()}",
+            LAB_TIMEOUT_SECONDS,
         )
 
     def press(self, label, within=None):
@@ -68,8 +68,8 @@ class Visitor(Reader):
     def wait_for_service_worker(self):
         self.wait("return navigator.serviceWorker.controller?.state === 'activated'")
 
-    def keep_the_book(self):
-        self.go(HOW_TO_RUN)
+    def save_for_offline(self):
+        self.go(HOW_TO_RUN_PAGE)
         self.press("Keep the book")
         self.wait_for_text(DOWNLOAD_COMPLETE_TEXT, ".lab-keep")
 
@@ -82,8 +82,10 @@ class Visitor(Reader):
         """Resume the page's first recording as a live lab."""
         self.press(label)
         # The button is disabled until the lab has started or failed.
-        self.wait("return !document.querySelector('.lab-alive button:disabled')", LAB_SECONDS)
-        assert self.run("return findButton('Back to')"), self._statuses()
+        self.wait(
+            "return !document.querySelector('.lab-alive button:disabled')", LAB_TIMEOUT_SECONDS
+        )
+        assert self.run("return findButton('Back to')"), self._status_texts()
 
     def cell_with(self, selector):
         """Return the first cell that contains such an element."""
@@ -99,9 +101,9 @@ class Visitor(Reader):
             return document.querySelector('.lab-error')
               || (output && !output.old && findButton('Run', arguments[0]));
         """
-        until(lambda: self.run(script, cell), self._statuses, LAB_SECONDS)
+        until(lambda: self.run(script, cell), self._status_texts, LAB_TIMEOUT_SECONDS)
         assert self.text(".lab-error") == ""
 
-    def _statuses(self):
+    def _status_texts(self):
         script = "return [...document.querySelectorAll('[role=status]')].map((e) => e.textContent)"
         return repr([text for text in self.run(script) if text])

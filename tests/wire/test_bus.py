@@ -20,7 +20,7 @@ from redislab.wire.bus import (
     encode,
 )
 
-HEADER = Header(
+SAMPLE_HEADER = Header(
     "a" * 40,
     Flag.MASTER | Flag.MYSELF,
     slots=1 << 16383 | 5,
@@ -32,33 +32,37 @@ HEADER = Header(
     bus_port=17001,
     is_ok=True,
 )
-GOSSIP = Gossip("b" * 40, 1, 2, "10.0.0.2", 7002, 17002, Flag.REPLICA | Flag.PFAIL)
-MESSAGES = [
-    Message(Kind.PING, HEADER, gossip=(GOSSIP, GOSSIP._replace(name="c" * 40))),
-    Message(Kind.PONG, HEADER),
+SAMPLE_GOSSIP = Gossip("b" * 40, 1, 2, "10.0.0.2", 7002, 17002, Flag.REPLICA | Flag.PFAIL)
+SAMPLE_MESSAGES = [
+    Message(
+        Kind.PING, SAMPLE_HEADER, gossip=(SAMPLE_GOSSIP, SAMPLE_GOSSIP._replace(name="c" * 40))
+    ),
+    Message(Kind.PONG, SAMPLE_HEADER),
     Message(
         Kind.MEET,
-        HEADER._replace(marks=MessageFlag.EXTENSIONS),
-        gossip=(GOSSIP,),
+        SAMPLE_HEADER._replace(marks=MessageFlag.EXTENSIONS),
+        gossip=(SAMPLE_GOSSIP,),
         hostname="db.example",
     ),
-    Message(Kind.FAIL, HEADER, about="d" * 40),
-    Message(Kind.PUBLISH, HEADER, channel=b"news", payload=b"\0\r\n"),
-    Message(Kind.PUBLISHSHARD, HEADER, channel=b"", payload=b"x"),
-    Message(Kind.AUTH_REQUEST, HEADER._replace(marks=MessageFlag.FORCE_ACK, master="e" * 40)),
-    Message(Kind.AUTH_ACK, HEADER),
-    Message(Kind.MFSTART, HEADER),
-    Message(Kind.UPDATE, HEADER, update=Update("f" * 40, 9, 1 << 100)),
+    Message(Kind.FAIL, SAMPLE_HEADER, about="d" * 40),
+    Message(Kind.PUBLISH, SAMPLE_HEADER, channel=b"news", payload=b"\0\r\n"),
+    Message(Kind.PUBLISHSHARD, SAMPLE_HEADER, channel=b"", payload=b"x"),
+    Message(
+        Kind.AUTH_REQUEST, SAMPLE_HEADER._replace(marks=MessageFlag.FORCE_ACK, master="e" * 40)
+    ),
+    Message(Kind.AUTH_ACK, SAMPLE_HEADER),
+    Message(Kind.MFSTART, SAMPLE_HEADER),
+    Message(Kind.UPDATE, SAMPLE_HEADER, update=Update("f" * 40, 9, 1 << 100)),
 ]
 
 
-@pytest.mark.parametrize("message", MESSAGES, ids=lambda message: Kind(message.kind).label)
+@pytest.mark.parametrize("message", SAMPLE_MESSAGES, ids=lambda message: Kind(message.kind).label)
 def test_message_round_trips(message):
     assert decode(encode(message)) == message
 
 
 def test_stream_is_split_into_messages_regardless_of_chunking():
-    raw = [encode(message) for message in MESSAGES]
+    raw = [encode(message) for message in SAMPLE_MESSAGES]
     stream, random = b"".join(raw), Random(1)
     reader, found = BusReader(), []
     while stream:
@@ -76,7 +80,7 @@ def test_bad_signature_or_length_raises_bus_error(data):
         BusReader().feed(data)
 
 
-def altered(message, at, data):
+def encode_and_patch(message, at, data):
     raw = bytearray(encode(message))
     raw[at : at + len(data)] = data
     return bytes(raw)
@@ -85,13 +89,22 @@ def altered(message, at, data):
 @pytest.mark.parametrize(
     ("data", "why"),
     [
-        (altered(MESSAGES[0], 14, b"\0\x09"), "gossip count 9"),
-        (altered(MESSAGES[0], 14, b"\0\x01"), "expected length"),
-        (encode(MESSAGES[3])[:-1], "invalid fail packet"),
-        (altered(MESSAGES[4], HEADER_BYTES, b"\xff" * 4), "invalid publish packet"),
-        (altered(MESSAGES[2], HEADER_BYTES + 104, b"\0\0\0\x07"), "without proper padding (7"),
-        (altered(MESSAGES[2], HEADER_BYTES + 104, b"\0\0\x10\x00"), "extension data that exceeds"),
-        (altered(MESSAGES[2], len(encode(MESSAGES[2])) - 8, b"x" * 8), "missing null terminator"),
+        (encode_and_patch(SAMPLE_MESSAGES[0], 14, b"\0\x09"), "gossip count 9"),
+        (encode_and_patch(SAMPLE_MESSAGES[0], 14, b"\0\x01"), "expected length"),
+        (encode(SAMPLE_MESSAGES[3])[:-1], "invalid fail packet"),
+        (encode_and_patch(SAMPLE_MESSAGES[4], HEADER_BYTES, b"\xff" * 4), "invalid publish packet"),
+        (
+            encode_and_patch(SAMPLE_MESSAGES[2], HEADER_BYTES + 104, b"\0\0\0\x07"),
+            "without proper padding (7",
+        ),
+        (
+            encode_and_patch(SAMPLE_MESSAGES[2], HEADER_BYTES + 104, b"\0\0\x10\x00"),
+            "extension data that exceeds",
+        ),
+        (
+            encode_and_patch(SAMPLE_MESSAGES[2], len(encode(SAMPLE_MESSAGES[2])) - 8, b"x" * 8),
+            "missing null terminator",
+        ),
     ],
 )
 def test_corrupt_message_is_rejected(data, why):
@@ -113,12 +126,12 @@ def test_corrupt_message_is_rejected(data, why):
 )
 def test_invalid_version_name_or_host_is_rejected(at, data, why):
     with pytest.raises(InvalidMessageError, match=why):
-        decode(altered(MESSAGES[0], at, data))
+        decode(encode_and_patch(SAMPLE_MESSAGES[0], at, data))
 
 
 def test_oversized_length_is_rejected_early_except_for_publish():
-    for message in MESSAGES:
-        raw = altered(message, 4, b"\x3f\xff\xff\xff")
+    for message in SAMPLE_MESSAGES:
+        raw = encode_and_patch(message, 4, b"\x3f\xff\xff\xff")
         if message.kind in {Kind.PUBLISH, Kind.PUBLISHSHARD}:
             assert BusReader().feed(raw) == []
         else:

@@ -10,39 +10,39 @@ import pytest
 
 from redislab.wire.plaintext import TextError, find_smart_quotes, first_smart_quote, normalize_text
 
-TEXT = "# Übergröße, 上\nport 7000\nrequirepass gehéim\n"
-PLAIN = TEXT.encode()
-UTF16 = TEXT.encode("utf-16-le")
+SAMPLE_TEXT = "# Übergröße, 上\nport 7000\nrequirepass gehéim\n"
+UTF8_BYTES = SAMPLE_TEXT.encode()
+UTF16_BYTES = SAMPLE_TEXT.encode("utf-16-le")
 
 
 @pytest.mark.parametrize(
     "data",
     [
-        PLAIN,
-        codecs.BOM_UTF8 + PLAIN,
-        codecs.BOM_UTF16_LE + UTF16,
-        codecs.BOM_UTF16_BE + TEXT.encode("utf-16-be"),
-        codecs.BOM_UTF32_LE + TEXT.encode("utf-32-le"),
-        codecs.BOM_UTF32_BE + TEXT.encode("utf-32-be"),
-        UTF16,
-        TEXT.encode("utf-16-be"),
-        codecs.BOM_UTF16_LE + TEXT.replace("\n", "\r\n").encode("utf-16-le"),
-        PLAIN.replace(b"\n", b"\r\n"),
-        PLAIN.replace(b"\n", b"\r"),
-        TEXT,
-        "\ufeff" + TEXT,
-        "\u200e" + TEXT.replace(" ", "\u00a0").replace("\n", "\u2028"),
-        TEXT.replace(" 7000", "\u20097000\u200b"),
+        UTF8_BYTES,
+        codecs.BOM_UTF8 + UTF8_BYTES,
+        codecs.BOM_UTF16_LE + UTF16_BYTES,
+        codecs.BOM_UTF16_BE + SAMPLE_TEXT.encode("utf-16-be"),
+        codecs.BOM_UTF32_LE + SAMPLE_TEXT.encode("utf-32-le"),
+        codecs.BOM_UTF32_BE + SAMPLE_TEXT.encode("utf-32-be"),
+        UTF16_BYTES,
+        SAMPLE_TEXT.encode("utf-16-be"),
+        codecs.BOM_UTF16_LE + SAMPLE_TEXT.replace("\n", "\r\n").encode("utf-16-le"),
+        UTF8_BYTES.replace(b"\n", b"\r\n"),
+        UTF8_BYTES.replace(b"\n", b"\r"),
+        SAMPLE_TEXT,
+        "\ufeff" + SAMPLE_TEXT,
+        "\u200e" + SAMPLE_TEXT.replace(" ", "\u00a0").replace("\n", "\u2028"),
+        SAMPLE_TEXT.replace(" 7000", "\u20097000\u200b"),
         # Decoded as Windows-1252, as `read_text()` does on Windows.
-        (codecs.BOM_UTF8 + PLAIN.replace("上".encode(), b"?")).decode("cp1252"),
+        (codecs.BOM_UTF8 + UTF8_BYTES.replace("上".encode(), b"?")).decode("cp1252"),
         # UTF-16 appended by PowerShell to a UTF-8 file.
-        PLAIN[:30] + PLAIN[30:].decode().encode("utf-16-le"),
-        PLAIN.replace(b"7000", b"7000\0\0\0") + b"\0",
+        UTF8_BYTES[:30] + UTF8_BYTES[30:].decode().encode("utf-16-le"),
+        UTF8_BYTES.replace(b"7000", b"7000\0\0\0") + b"\0",
     ],
     ids=repr,
 )
 def test_all_encodings_normalize_to_the_same_text(data: bytes | str) -> None:
-    assert normalize_text(data).replace(b"?", "上".encode()) == PLAIN
+    assert normalize_text(data).replace(b"?", "上".encode()) == UTF8_BYTES
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])

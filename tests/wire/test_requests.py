@@ -96,7 +96,7 @@ def test_unfinished_counts_the_bytes_of_a_partial_command(seed):
 
 
 # Other RESP types in place of bulk strings, with payloads that supply the markers they lack.
-CRAFTED = [
+WRONG_TYPE_REQUESTS = [
     b"*2\r\n+a\r\n$4\r\n\r\n$x\r\n",
     b"*2\r\n+a$b\r\n$3\r\na\rb\r\n",
     b"*2\r\n:5\r\n$2\r\n\r$\r\n",
@@ -132,13 +132,13 @@ CRAFTED = [
 ]
 
 
-@pytest.mark.parametrize("data", CRAFTED)
+@pytest.mark.parametrize("data", WRONG_TYPE_REQUESTS)
 def test_other_resp_types_are_not_accepted_as_bulk_strings(data):
     assert outcome(RequestParser(), [data]) == parse_in_python(data)
 
 
 # Fragments that hiredis parses, or skips without checking.
-PARTS = [
+RESP_FRAGMENTS = [
     *(b"*1\r\n", b"*2\r\n", b"*3\r\n", b"*0\r\n", b"*-1\r\n", b"*1\r\n$4\r\nPING\r\n"),
     *(b"$1\r\n", b"$0\r\n", b"$-1\r\n", b"$0\r\n\r\n", b"$4\r\nPING\r\n", b"$1\r\na\r\n"),
     *(b"$1\r\na--", b"$1\r\na\r\r", b"$1\r\na\n\n", b"$1\r\na\r", b"$2\r\n$$--", b"$2\r\n$$\r\n"),
@@ -168,7 +168,7 @@ PARTS = [
 def random_parts(random: Random) -> bytes:
     """Return an array header followed by random fragments."""
     return b"*%d\r\n" % random.choice((1, 2)) + b"".join(
-        random.choices(PARTS, k=random.randrange(9))
+        random.choices(RESP_FRAGMENTS, k=random.randrange(9))
     )
 
 
@@ -201,7 +201,7 @@ NONCANONICAL_FORMS = [
 def test_canonical_flag_has_no_false_positives(start):
     canonical = encoded(b"SET", b"key", b"") + encoded(b"GET", b"key")
     big = encoded(b"SET", b"key", b"x" * 20_000) + b"*1\r\n$4\r\nPI"
-    for chunk in [canonical, big, *CRAFTED, *NONCANONICAL_FORMS]:
+    for chunk in [canonical, big, *WRONG_TYPE_REQUESTS, *NONCANONICAL_FORMS]:
         parser = RequestParser()
         outcome(parser, [start] if start else [])
         commands, error = outcome(parser, [chunk])

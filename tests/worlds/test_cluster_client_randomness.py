@@ -6,13 +6,13 @@ from redis.cluster import LoadBalancingStrategy
 
 from redislab import ClusterLab
 
-STRATEGY = {"load_balancing_strategy": LoadBalancingStrategy.RANDOM_REPLICA}
+RANDOM_REPLICA_OPTIONS = {"load_balancing_strategy": LoadBalancingStrategy.RANDOM_REPLICA}
 
 
 def test_blocking_client_does_not_use_global_random():
     with ClusterLab(seed=3, replicas=2) as lab:
         before = random.getstate()
-        client = lab.client(**STRATEGY)
+        client = lab.client(**RANDOM_REPLICA_OPTIONS)
         assert len({client.get_random_node().name for _ in range(20)}) > 1
         client.nodes_manager.initialize()
         client.get("a")
@@ -31,5 +31,5 @@ def test_asyncio_client_does_not_use_global_random():
 
     with ClusterLab(seed=3, replicas=2) as lab:
         before = random.getstate()
-        lab.run(use(lab.async_client(**STRATEGY)))
+        lab.run(use(lab.async_client(**RANDOM_REPLICA_OPTIONS)))
         assert random.getstate() == before

@@ -34,9 +34,9 @@ class ToyServer:
             saved = self.environment.disk.open(self.file, "read").read(65536)
             self.data = dict(line.split(b" ", 1) for line in saved.splitlines())
         self.environment.log("ready")
-        self.cron = asyncio.create_task(self.tick())
+        self.cron = asyncio.create_task(self.count_ticks())
 
-    async def tick(self):
+    async def count_ticks(self):
         while True:
             await asyncio.sleep(0.1)
             self.ticks += 1

@@ -21,7 +21,7 @@ from importlib.util import module_from_spec
 from pathlib import Path
 from typing import Any
 
-HERE = str(Path(__file__).resolve().parent)
+RECORDER_FOLDER = str(Path(__file__).resolve().parent)
 
 
 def install_hooks(folder: str, root: str) -> None:
@@ -81,7 +81,7 @@ def install_hooks(folder: str, root: str) -> None:
 
 def import_shadowed_sitecustomize() -> None:
     """Import the system's own `sitecustomize`, which this module shadows."""
-    sys.path[:] = [folder for folder in sys.path if folder != HERE]
+    sys.path[:] = [folder for folder in sys.path if folder != RECORDER_FOLDER]
     spec = PathFinder.find_spec("sitecustomize", sys.path)
     if spec and spec.loader:
         spec.loader.exec_module(module_from_spec(spec))

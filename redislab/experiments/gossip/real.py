@@ -28,7 +28,7 @@ from redislab.worlds.real.processes import RedisWorld
 SLOTS = 16384
 _SIGNATURE = b"RCmb"
 _MESSAGE_TYPES = {0: "ping", 1: "pong", 2: "meet", 3: "fail"}
-_PREFIX_BYTES = 16
+_HEADER_PREFIX_BYTES = 16
 _READY_SECONDS = 10.0
 _POLL_SECONDS = 0.02
 _POLLS_PER_TIMEOUT = 100
@@ -103,7 +103,7 @@ class _MessageSplitter:
     def feed(self, data: bytes) -> None:
         self._meter.bytes += len(data)
         self._buffer += data
-        while len(self._buffer) >= _PREFIX_BYTES and self._buffer[:4] == _SIGNATURE:
+        while len(self._buffer) >= _HEADER_PREFIX_BYTES and self._buffer[:4] == _SIGNATURE:
             size = int.from_bytes(self._buffer[4:8])
             if len(self._buffer) < size:
                 break

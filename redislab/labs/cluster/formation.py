@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import redis
 
-from redislab.cluster.slots import ALL
+from redislab.cluster.slots import ALL_SLOTS_MASK
 from redislab.labs.cluster.snapshot import ClusterSnapshot
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ def create_cluster(lab: ClusterLab, masters: int) -> None:
     names = list(lab.nodes)
     for epoch, name in enumerate(names, 1):
         lab.cluster_command(name, "SET-CONFIG-EPOCH", epoch)
-    count = ALL.bit_length()
+    count = ALL_SLOTS_MASK.bit_length()
     for index, name in enumerate(names[:masters]):
         first, end = (round(count * at / masters) for at in (index, index + 1))
         try:

@@ -35,7 +35,9 @@ MIGRATE_BATCH_SIZE = 10
 MIGRATE_TIMEOUT_SECONDS = 60.0
 """The default timeout of one MIGRATE."""
 CLIENT_TIMEOUT_SECONDS = 1.0
-_TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
+_CLIENT_TIMEOUT_OPTIONS = dict.fromkeys(
+    ("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS
+)
 
 
 class ClusterLab(FailoverLab[ClusterWriter]):
@@ -344,7 +346,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.client(self.find(node).name, at, **options)
-        start, options = self._seed_node(first), _TIMEOUTS | options
+        start, options = self._seed_node(first), _CLIENT_TIMEOUT_OPTIONS | options
         retry = options.pop("retry", None)
         connection = self._world.connection_class(at, options)
         client: redis.RedisCluster = cluster_client(
@@ -377,7 +379,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.async_client(self.find(node).name, at, **options)
-        start, options = self._seed_node(first), _TIMEOUTS | options
+        start, options = self._seed_node(first), _CLIENT_TIMEOUT_OPTIONS | options
         connection = self._world.async_connection_class(at, options)
         client: redis.asyncio.RedisCluster = async_cluster_client(
             connection, start.host, start.port, options, self.seed
@@ -392,7 +394,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
         """Return an asyncio client that exposes its slot map and counts redirects."""
-        options = {"password": self._password, **_TIMEOUTS, **options}
+        options = {"password": self._password, **_CLIENT_TIMEOUT_OPTIONS, **options}
         names = {(each.host, each.port): each.name for each in self.nodes.values()}
 
         def connect(address: Address) -> redis.asyncio.Redis:
@@ -443,7 +445,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def snapshot(self) -> ClusterSnapshot:
         """Return the current state of every node and its view of the cluster."""
         with self._record_poll("look"):
-            members = tuple(self._member(handle) for handle in self.nodes.values())
+            members = tuple(self._member_snapshot(handle) for handle in self.nodes.values())
             return ClusterSnapshot(self.now, members, self.cuts, self.delays)
 
     def topology(self) -> ClusterSnapshot:
@@ -560,7 +562,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         state = self._world.state(handle.name)
         return NodeSnapshot(handle.name, handle.host, handle.port, state == "running", state)
 
-    def _member(self, handle: NodeHandle) -> Member:
+    def _member_snapshot(self, handle: NodeHandle) -> Member:
         node = self._snapshot_of(handle)
         if not node.up:
             return Member(node, None, {})

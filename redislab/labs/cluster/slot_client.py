@@ -135,7 +135,7 @@ class SlotClient:
                 continue
             self._ranges = sorted(
                 (int(first), int(last_error), (_text(owner[0]) or address[0], int(owner[1])))
-                for first, last_error, owner, *_ in _rows(rows)
+                for first, last_error, owner, *_ in _as_slot_rows(rows)
             )
             self._overrides.clear()
             owners = [owner for _, _, owner in self._ranges]
@@ -189,6 +189,6 @@ def _text(value: bytes | str | None) -> str:
     return value.decode() if isinstance(value, bytes) else value or ""
 
 
-def _rows(reply: Any) -> list[list[Any]]:
+def _as_slot_rows(reply: Any) -> list[list[Any]]:
     assert isinstance(reply, list), "CLUSTER SLOTS returns a list"
     return reply

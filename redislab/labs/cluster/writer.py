@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.labs.cluster.lab import ClusterLab
 
 
-_ELECTED = re.compile(r"Failover election won|Taking over the master")
+_ELECTED_LOG = re.compile(r"Failover election won|Taking over the master")
 _CONNECTING_TO_MASTER = re.compile(r"Connecting to MASTER (\S+)")
 
 
@@ -41,7 +41,7 @@ def shard_master_history(
     until, successor = float("inf"), ""
     while owner:
         lines = [line for line in logs[owner] if line.time < until]
-        elected = [line.time for line in lines if _ELECTED.search(line.text)]
+        elected = [line.time for line in lines if _ELECTED_LOG.search(line.text)]
         since = elected[-1] if elected else 0.0
         found.append(MasterTerm(since, owner, until, successor))
         before = [line for line in lines if line.time < since]

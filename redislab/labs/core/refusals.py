@@ -16,7 +16,7 @@ from typing import TypeVar
 
 E = TypeVar("E", bound=BaseException)
 
-_ATTRIBUTE = "_redislab_reason"
+_REASON_ATTRIBUTE = "_redislab_reason"
 
 
 def refusal(error: E, reason: str = "") -> E:
@@ -26,11 +26,11 @@ def refusal(error: E, reason: str = "") -> E:
         error: The exception that callers get.
         reason: The message that views show. Defaults to the exception's own message.
     """
-    setattr(error, _ATTRIBUTE, reason or str(error))
+    setattr(error, _REASON_ATTRIBUTE, reason or str(error))
     return error
 
 
 def reason_of(error: BaseException) -> str | None:
     """Return the user-facing message of a refusal, or None if the exception is not marked."""
-    reason: str | None = getattr(error, _ATTRIBUTE, None)
+    reason: str | None = getattr(error, _REASON_ATTRIBUTE, None)
     return reason

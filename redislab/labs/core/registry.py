@@ -15,7 +15,7 @@ from contextvars import ContextVar
 from typing import Any
 
 _UNTRACKED: ContextVar[bool] = ContextVar("redislab_apart", default=False)
-_labs: dict[str, list[tuple[int, weakref.ref[Any]]]] = {}
+_labs_by_cell: dict[str, list[tuple[int, weakref.ref[Any]]]] = {}
 
 
 _cell_provider: Callable[[], tuple[str, int]] | None = None
@@ -34,7 +34,7 @@ def register(lab: Any) -> None:
         return
     cell, run = current
     alive = []
-    for earlier_run, reference in _labs.get(cell, []):
+    for earlier_run, reference in _labs_by_cell.get(cell, []):
         earlier = reference()
         if earlier is None:
             continue
@@ -42,7 +42,7 @@ def register(lab: Any) -> None:
             alive.append((earlier_run, reference))
         else:
             earlier.close()
-    _labs[cell] = [*alive, (run, weakref.ref(lab))]
+    _labs_by_cell[cell] = [*alive, (run, weakref.ref(lab))]
 
 
 @contextmanager

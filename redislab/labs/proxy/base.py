@@ -45,7 +45,7 @@ CLIENT_TIMEOUT_SECONDS = 1.0
 # How often a running lab polls the statistics, which show only the latest ejection.
 _POLL_SECONDS = 0.25
 # Statistics younger than this are not fetched again.
-_FRESH_SECONDS = 0.05
+_STATS_CACHE_SECONDS = 0.05
 
 
 class ProxyLab(RecordedLab):
@@ -74,7 +74,7 @@ class ProxyLab(RecordedLab):
         super().__init__(arguments, password=password, **options)
         self._loads: list[Load] = []
         self._ejections = EjectionTracker(retry_ms / 1000)
-        self._polled_at = -_FRESH_SECONDS
+        self._polled_at = -_STATS_CACHE_SECONDS
         # Shard names by the label that the proxies use for them.
         self._labels: dict[str, str] = {}
 
@@ -277,7 +277,7 @@ class ProxyLab(RecordedLab):
     @property
     def events(self) -> EventTable:
         """The injected faults and the shard ejections, in time order."""
-        if not self.closed and self.now - self._polled_at > _FRESH_SECONDS:
+        if not self.closed and self.now - self._polled_at > _STATS_CACHE_SECONDS:
             self.topology()
         found = [*self.journal.events, *self.log_events()]
         return EventTable(sorted(found, key=lambda event: event.time))

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 LoadKind = Literal["set", "get", "cache"]
 LOAD_KINDS: tuple[LoadKind, ...] = ("set", "get", "cache")
-VALUE = "x" * 100
+WRITTEN_VALUE = "x" * 100
 CLIENTS_MAX = 10_000
 
 
@@ -191,7 +191,7 @@ class Load:
             assert request.ended is not None, "pending requests were filtered out"
             groups.setdefault(int((request.ended - begin) // every), []).append(request)
         return [
-            _interval(begin + index * every, every, groups.get(index, []))
+            _interval_stats(begin + index * every, every, groups.get(index, []))
             for index in range(max(0, min(groups)), max(groups) + 1)
         ]
 
@@ -275,11 +275,11 @@ class Load:
         self.requests.append(request)
         try:
             if self.kind == "set":
-                await client.set(key, VALUE)
+                await client.set(key, WRITTEN_VALUE)
             else:
                 request.hit = await client.get(key) is not None
                 if self.kind == "cache" and not request.hit:
-                    await client.set(key, VALUE)
+                    await client.set(key, WRITTEN_VALUE)
         # redis-py can raise any exception type when a connection breaks.
         except Exception as failure:
             request.error = _error_text(failure)
@@ -331,7 +331,7 @@ def _error_text(failure: BaseException) -> str:
     return f"{type(failure).__name__}: {failure}"
 
 
-def _interval(since: float, every: float, ended: Sequence[Request]) -> Interval:
+def _interval_stats(since: float, every: float, ended: Sequence[Request]) -> Interval:
     return Interval(
         since,
         since + every,

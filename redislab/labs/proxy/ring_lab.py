@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
 # A removed shard gets this long to drain, and as long again to shut down. The second value is the
 # polling interval.
-_RETIRE_SECONDS = 1.0
-_RETIRE_STEP_SECONDS = 0.01
+_DRAIN_TIMEOUT_SECONDS = 1.0
+_DRAIN_POLL_SECONDS = 0.01
 
 
 class RingLab(ProxyLab):
@@ -291,15 +291,15 @@ class RingLab(ProxyLab):
 
     def _drain_and_stop(self, name: str) -> None:
         """Stop a server as soon as the proxies have disconnected from it."""
-        deadline = self.now + _RETIRE_SECONDS
+        deadline = self.now + _DRAIN_TIMEOUT_SECONDS
         while self.now < deadline and (info := self._fetch_info(name)) is not None:
             if info["connected_clients"] <= 1:  # the lab's own connection
                 break
-            self.run_for(_RETIRE_STEP_SECONDS)
-        deadline = self.now + _RETIRE_SECONDS
+            self.run_for(_DRAIN_POLL_SECONDS)
+        deadline = self.now + _DRAIN_TIMEOUT_SECONDS
         with suppress(redis.RedisError):
             self._observer(name).shutdown()
         while self.now < deadline and self._world.state(name) == "running":
-            self.run_for(_RETIRE_STEP_SECONDS)
+            self.run_for(_DRAIN_POLL_SECONDS)
         if self._world.state(name) in {"running", "paused"}:
             self.kill(name)

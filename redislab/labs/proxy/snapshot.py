@@ -13,9 +13,9 @@ from typing import Any, TypeVar
 
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.worlds.base import Event
-from redislab.worlds.proxies import POOL
+from redislab.worlds.proxies import POOL_NAME
 
-_SECOND_US = 1e6
+_US_PER_SECOND = 1e6
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,13 +186,13 @@ def proxy_state(
         began_at: The Unix time at which the lab started.
         is_ejected: Returns whether an ejection at the given lab time is still in effect.
     """
-    pool = stats[POOL]
+    pool = stats[POOL_NAME]
     servers = []
     for label, counters in pool.items():
         if not isinstance(counters, Mapping):
             continue
         ejected_us = int(counters["server_ejected_at"])
-        ejected_at = ejected_us / _SECOND_US - began_at if ejected_us else None
+        ejected_at = ejected_us / _US_PER_SECOND - began_at if ejected_us else None
         servers.append(
             ServerStats(
                 name=names(label),

@@ -75,15 +75,15 @@ def _read_commands(client: Any) -> frozenset[str]:
     """Return the names of the commands that the server flags as `readonly`."""
     rows = client.execute_command("COMMAND")
     found = rows.values() if isinstance(rows, dict) else rows
-    return frozenset(_name(row) for row in found if "readonly" in _flags(row))
+    return frozenset(_command_name(row) for row in found if "readonly" in _command_flags(row))
 
 
-def _name(row: Any) -> str:
+def _command_name(row: Any) -> str:
     name = row["name"] if isinstance(row, dict) else row[0]
     return name.decode() if isinstance(name, bytes) else str(name)
 
 
-def _flags(row: Any) -> set[str]:
+def _command_flags(row: Any) -> set[str]:
     flags = row["flags"] if isinstance(row, dict) else row[2]
     return {flag.decode() if isinstance(flag, bytes) else str(flag) for flag in flags}
 

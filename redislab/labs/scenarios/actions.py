@@ -193,10 +193,10 @@ class Action:
 
     def code(self) -> str:
         """Return the action as Python code: empty for a poll, and a comment if it was rejected."""
-        line = self._line()
+        line = self._code_line()
         return f"# {line}  was refused: {self.refused}" if self.refused else line
 
-    def _line(self) -> str:
+    def _code_line(self) -> str:
         match self.do:
             case "look" | "ask":
                 return ""

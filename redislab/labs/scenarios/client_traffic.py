@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 # Traffic beyond these limits is most likely a benchmark, and is not recorded.
 TRAFFIC_BYTES_MAX = 16 * 1024 * 1024
 TRAFFIC_SENDS_MAX = 10_000
-_UNPACKED_BYTES_MAX = 400
+_UNCOMPRESSED_BYTES_MAX = 400
 _SHOWN_COMMANDS = 5
 _INVALID_PACKED_MESSAGE = "option 'packed' of say must be base64-encoded deflate data"
 
@@ -109,7 +109,7 @@ def encode_traffic(connection_id: int, data: bytes | None) -> dict[str, Any]:
     """Encode sent bytes as the JSON options of a "say" action."""
     if not data:
         return {"line": connection_id} if data is None else {"line": connection_id, "begins": True}
-    if len(data) <= _UNPACKED_BYTES_MAX:
+    if len(data) <= _UNCOMPRESSED_BYTES_MAX:
         commands = RequestParser().feed(data)
         try:
             words = [[word.decode() for word in command] for command in commands]

@@ -4,7 +4,7 @@ A `LabKind` describes a type of lab: its name in scenario files, its initial nod
 that it supports beyond the common ones. Argument names and types come from the lab's constructor;
 the kind adds the bounds of the numeric ones.
 
-To support another lab, add an entry to `KINDS`, and add its specific actions to `actions.py`.
+To support another lab, add an entry to `LAB_KIND_BY_NAME`, and add its specific actions to `actions.py`.
 """
 
 from __future__ import annotations
@@ -131,7 +131,7 @@ class LabKind:
         check_config(arguments.get("config") or {})
 
 
-def _numbered(name: str, count: int) -> list[str]:
+def _numbered_names(name: str, count: int) -> list[str]:
     return [f"{name}-{index + 1}" for index in range(count)]
 
 
@@ -164,8 +164,8 @@ SENTINEL = LabKind(
     "redislab.labs.sentinel.lab",
     "SentinelLab",
     lambda arguments: [
-        *_numbered("redis", arguments["replicas"] + 1),
-        *_numbered("sentinel", arguments["sentinels"]),
+        *_numbered_names("redis", arguments["replicas"] + 1),
+        *_numbered_names("sentinel", arguments["sentinels"]),
     ],
     extra_actions=("failover", "write", "stop", "find_lost"),
     bounds={
@@ -182,8 +182,8 @@ RING = LabKind(
     "redislab.labs.proxy.ring_lab",
     "RingLab",
     lambda arguments: [
-        *_numbered("redis", arguments["shards"]),
-        *_numbered("proxy", arguments["proxies"]),
+        *_numbered_names("redis", arguments["shards"]),
+        *_numbered_names("proxy", arguments["proxies"]),
     ],
     extra_actions=("load", "stop_load", "find_lost", "add_shard", "remove_shard", "reload"),
     bounds={
@@ -200,7 +200,7 @@ CLUSTER = LabKind(
     "cluster",
     "redislab.labs.cluster.lab",
     "ClusterLab",
-    lambda arguments: _numbered("redis", arguments["masters"] * (1 + arguments["replicas"])),
+    lambda arguments: _numbered_names("redis", arguments["masters"] * (1 + arguments["replicas"])),
     extra_actions=(
         *("failover", "write", "stop", "find_lost"),
         *("reshard", "add_master", "add_replica", "remove"),
@@ -216,9 +216,9 @@ STACK = LabKind(
     "redislab.labs.stack.lab",
     "StackLab",
     lambda arguments: [
-        *_numbered("redis", arguments["shards"] * (1 + arguments["replicas"])),
-        *_numbered("proxy", arguments["proxies"]),
-        *_numbered("sentinel", arguments["sentinels"]),
+        *_numbered_names("redis", arguments["shards"] * (1 + arguments["replicas"])),
+        *_numbered_names("proxy", arguments["proxies"]),
+        *_numbered_names("sentinel", arguments["sentinels"]),
     ],
     extra_actions=("load", "stop_load", "find_lost"),
     bounds={
@@ -230,7 +230,9 @@ STACK = LabKind(
     },
     needs_polling=True,
 )
-KINDS = {each.name: each for each in (SENTINEL, RING, CLUSTER, STACK, SINGLE, REPLICATION)}
+LAB_KIND_BY_NAME = {
+    each.name: each for each in (SENTINEL, RING, CLUSTER, STACK, SINGLE, REPLICATION)
+}
 
 
 def defaults(function: Callable[..., Any]) -> dict[str, Any]:

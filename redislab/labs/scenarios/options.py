@@ -24,7 +24,7 @@ _FIXED_OPTIONS: dict[str, tuple[str, ...]] = {
     "cli": ("command", "password"),
 }
 # The lab sets these for the clients that it starts.
-_SET_BY_LAB = frozenset({"host", "port", "connection_pool", "retry"})
+_OPTIONS_SET_BY_LAB = frozenset({"host", "port", "connection_pool", "retry"})
 # Options of "write" that are fields of the action.
 _FIELDS_OF_WRITE = {"rate": "rate", "at": "a"}
 
@@ -91,7 +91,7 @@ def _client_options(kind: LabKind) -> list[str]:
         classes = [redis.asyncio.Connection, AbstractConnection]
         names = ["max_connections", "check_connection"]
     names += [each.name for cls in classes for each in _parameters(cls.__init__)]
-    return [name for name in names if name not in _SET_BY_LAB]
+    return [name for name in names if name not in _OPTIONS_SET_BY_LAB]
 
 
 def _parameters(method: Callable[..., Any]) -> list[Parameter]:

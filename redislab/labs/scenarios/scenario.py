@@ -40,7 +40,7 @@ from redislab.labs.scenarios.client_traffic import encode_traffic
 from redislab.labs.scenarios.kinds import (
     CLUSTER,
     DATACLASS_ARGUMENTS,
-    KINDS,
+    LAB_KIND_BY_NAME,
     REPLICATION,
     SENTINEL,
     SINGLE,
@@ -66,7 +66,7 @@ if TYPE_CHECKING:
 _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
 # as version 1, which older releases can read.
-VERSIONS = (1, 2)
+FORMAT_VERSIONS = (1, 2)
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 # The keys of "setup" in a file that differ from the name of the lab's argument.
@@ -134,7 +134,7 @@ class Scenario:
         polls.
         """
         actions = [each for each in self.actions if each.do not in POLL_ACTIONS]
-        if KINDS[self.lab].needs_polling:
+        if LAB_KIND_BY_NAME[self.lab].needs_polling:
             actions = [replace(e, do="ask") if e.do in POLL_ACTIONS else e for e in self.actions]
         return replace(self, actions=tuple(actions))
 
@@ -149,7 +149,7 @@ class Scenario:
         arguments = {name: deserialize_argument(name, value) for name, value in self.setup.items()}
         if world is not None:
             arguments["world"] = world
-        lab: RecordedLab = KINDS[self.lab].lab_class(seed=self.seed, **arguments)
+        lab: RecordedLab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
         return lab
 
     def play(self, until: float | None = None, *, world: str | None = None) -> RecordedLab:
@@ -216,7 +216,7 @@ class Scenario:
 
     def code(self) -> str:
         """Return a Python program that repeats the actions at the same times, without polls."""
-        class_name = KINDS[self.lab].lab
+        class_name = LAB_KIND_BY_NAME[self.lab].lab
         words = [f"{name}={argument_source(name, value)}" for name, value in self.setup.items()]
         lines = [f"from redislab import {class_name}"]
         for name in self.setup:
@@ -235,7 +235,7 @@ class Scenario:
         config = self.setup.get("config") or {}
         if self.setup.get("world", "sim") == "sim" and "port" not in config:
             return self.actions
-        kind = KINDS[self.lab]
+        kind = LAB_KIND_BY_NAME[self.lab]
         count = len(kind.nodes(kind.default_arguments() | dict(self.setup)))
         count += sum(each.do == "add_replica" for each in self.actions)
         canonical = enumerate(kind.canonical_names(self.setup, count))
@@ -270,14 +270,18 @@ class Scenario:
                 "a scenario must be an object with version, seed, seconds, setup, actions"
             )
         version = document["version"]
-        require(version in VERSIONS, f"unsupported scenario version {version!r}; expected 1 or 2")
+        require(
+            version in FORMAT_VERSIONS, f"unsupported scenario version {version!r}; expected 1 or 2"
+        )
         known = ("version", "lab", "seed", "seconds", "setup", "actions")
         unknown = [name for name in document if name not in known]
         require(not unknown, f"unknown fields {', '.join(unknown)}; available: {', '.join(known)}")
         lab = document.get("lab", SENTINEL.name)
-        known_lab = isinstance(lab, str) and lab in KINDS
-        require(known_lab, f"unknown lab {lab!r} in scenario; available: {', '.join(KINDS)}")
-        kind = KINDS[lab]
+        known_lab = isinstance(lab, str) and lab in LAB_KIND_BY_NAME
+        require(
+            known_lab, f"unknown lab {lab!r} in scenario; available: {', '.join(LAB_KIND_BY_NAME)}"
+        )
+        kind = LAB_KIND_BY_NAME[lab]
         seed = document.get("seed", 0)
         kind.check({"seed": seed})
         setup = kind.validate_setup(_from_file_keys(document.get("setup", {}), lab))

@@ -30,7 +30,7 @@ ACTIONS_MAX = 20_000
 POLLS_MAX = 1_000_000
 MAX_DEPTH = 20
 """The maximum nesting depth of lists and objects. A recorded scenario needs six levels."""
-_TOO_DEEP = f"lists and objects are nested more than {MAX_DEPTH} deep"
+_TOO_DEEP_ERROR = f"lists and objects are nested more than {MAX_DEPTH} deep"
 
 
 def read_json(text: str | bytes) -> Any:
@@ -53,10 +53,10 @@ def read_json(text: str | bytes) -> Any:
         hint = f'; {odd} is not an ASCII quote: write "' if odd else ""
         raise ValueError(f"invalid JSON: {failure}{hint}") from None
     except RecursionError:
-        raise ValueError(f"cannot parse JSON: {_TOO_DEEP}") from None
+        raise ValueError(f"cannot parse JSON: {_TOO_DEEP_ERROR}") from None
     except ValueError:
         raise ValueError("a number has too many digits") from None
-    require(not _deeper_than(document, MAX_DEPTH), _TOO_DEEP)
+    require(not _deeper_than(document, MAX_DEPTH), _TOO_DEEP_ERROR)
     return document
 
 

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from redislab.views.topologies.sentinel import SentinelView
 
 # How long the nodes of a new lab may take to discover each other.
-_READY_SECONDS = 60.0
+_READY_TIMEOUT_SECONDS = 60.0
 _READY_POLL_SECONDS = 0.25
 # Without a timeout, a client would wait on a hung master and never query the Sentinels again.
 CLIENT_TIMEOUT_SECONDS = 1.0
@@ -165,7 +165,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
                 # A Sentinel polls the master for its replicas only every ten seconds.
                 self.wait_until(
                     lambda now: len(now.followers) == replicas == _linked_replicas(now),
-                    _READY_SECONDS,
+                    _READY_TIMEOUT_SECONDS,
                 )
             sentinel_directives = dict(sentinel_config or {})
             lines = monitor_directives(
@@ -190,7 +190,9 @@ class SentinelLab(FailoverLab[SentinelWriter]):
                 )
             if ready:
                 self.wait_until(
-                    lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+                    lambda now: now.settled,
+                    timeout=_READY_TIMEOUT_SECONDS,
+                    every=_READY_POLL_SECONDS,
                 )
 
     # -- nodes and roles -------------------------------------------------------------------------

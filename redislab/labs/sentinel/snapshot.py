@@ -13,8 +13,8 @@ from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.replication.lab import ReplicaStatus
 from redislab.worlds.base import Event, LogLine
 
-_EVENT = re.compile(r"\d+:X [^*#]*[*#] ([+-][a-z-]+)(?: (.*))?")
-_VOTE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (.*)")
+_EVENT_LOG_LINE = re.compile(r"\d+:X [^*#]*[*#] ([+-][a-z-]+)(?: (.*))?")
+_VOTE_LOG_LINE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (.*)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,8 +205,8 @@ def parse_sentinel_event(name: str, line: LogLine) -> Event | None:
 
     A vote that the Sentinel received from another one becomes an event of kind "voted".
     """
-    found = _EVENT.match(line.text)
+    found = _EVENT_LOG_LINE.match(line.text)
     if found is not None:
         return Event(line.time, name, found[1], found[2] or "")
-    found = _VOTE.match(line.text)
+    found = _VOTE_LOG_LINE.match(line.text)
     return None if found is None else Event(line.time, name, "voted", f"{found[1]} for {found[2]}")

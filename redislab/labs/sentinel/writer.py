@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from redislab.labs.sentinel.lab import SentinelLab
 
 # Valkey logs PRIMARY instead of MASTER.
-_PROMOTED = re.compile(r"\d+:[A-Z] [^*#]*[*#] (?:MASTER|PRIMARY) MODE enabled")
-_DEMOTED = re.compile(r"\d+:[A-Z] [^*#]*[*#] REPLICAOF (\S+) enabled")
+_PROMOTED_LOG = re.compile(r"\d+:[A-Z] [^*#]*[*#] (?:MASTER|PRIMARY) MODE enabled")
+_DEMOTED_LOG = re.compile(r"\d+:[A-Z] [^*#]*[*#] REPLICAOF (\S+) enabled")
 
 
 class SentinelWriter(NumberedWriter):
@@ -83,7 +83,7 @@ def master_history_from_logs(
     """
     logged = [MasterTerm(0.0, first)]
     for name, lines in logs.items():
-        logged += [MasterTerm(line.time, name) for line in lines if _PROMOTED.match(line.text)]
+        logged += [MasterTerm(line.time, name) for line in lines if _PROMOTED_LOG.match(line.text)]
     found: list[MasterTerm] = []
     seen = [MasterTerm(time, name) for time, name in promotions]
     for term in sorted([*logged, *seen], key=lambda each: each.since):
@@ -96,7 +96,7 @@ def _with_demotion(
     term: MasterTerm, lines: Sequence[LogLine], names: Mapping[str, str]
 ) -> MasterTerm:
     for line in lines:
-        demoted = _DEMOTED.match(line.text) if line.time > term.since else None
+        demoted = _DEMOTED_LOG.match(line.text) if line.time > term.since else None
         if demoted is not None:
             return replace(term, until=line.time, then=names.get(demoted[1], demoted[1]))
     return term

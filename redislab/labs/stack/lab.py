@@ -42,7 +42,7 @@ from redislab.labs.stack.snapshot import (
     parse_sentinel_masters,
     shard_group,
 )
-from redislab.labs.stack.virtual_ip import ADDRESS, VirtualIp
+from redislab.labs.stack.virtual_ip import VIRTUAL_IP_NAME, VirtualIp
 from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
 from redislab.worlds.proxies import CLIENT_OPTIONS
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from redislab.views.topologies.stack import StackView
 
 # How long the nodes of a new lab may take to discover each other.
-_READY_SECONDS = 60.0
+_READY_TIMEOUT_SECONDS = 60.0
 _READY_POLL_SECONDS = 0.25
 # Exit codes of the reconfiguration script. After a 1, Sentinel retries in 30 seconds.
 _EXIT_OK, _EXIT_RETRY = 0, 1
@@ -209,10 +209,12 @@ class StackLab(ProxyLab):
             )
             if ready:
                 # The virtual IP comes up last, and checking it needs no network traffic.
-                while not self.holders and self.now < _READY_SECONDS:
+                while not self.holders and self.now < _READY_TIMEOUT_SECONDS:
                     self._run_without_polling(_READY_POLL_SECONDS)
                 self.wait_until(
-                    lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_POLL_SECONDS
+                    lambda now: now.settled,
+                    timeout=_READY_TIMEOUT_SECONDS,
+                    every=_READY_POLL_SECONDS,
                 )
 
     # -- nodes and roles -------------------------------------------------------------------------
@@ -378,7 +380,7 @@ class StackLab(ProxyLab):
 
     @property
     def _default_endpoint(self) -> str:
-        return ADDRESS
+        return VIRTUAL_IP_NAME
 
     @property
     def _ejection_enabled(self) -> bool:
@@ -405,11 +407,13 @@ class StackLab(ProxyLab):
                 members.append(self._start(NodeSpec(f"redis-{number}", directives | replicaof)))
 
     def _wait_for_links(self, replicas: int) -> None:
-        deadline = self.now + _READY_SECONDS
+        deadline = self.now + _READY_TIMEOUT_SECONDS
         for members in self._members.values():
             while (self._fetch_info(members[0].name) or {}).get("connected_slaves", 0) < replicas:
                 if self.now > deadline:
-                    raise TimeoutError(f"{members[0]} has no replicas after {_READY_SECONDS:g} s")
+                    raise TimeoutError(
+                        f"{members[0]} has no replicas after {_READY_TIMEOUT_SECONDS:g} s"
+                    )
                 self._run_without_polling(_READY_POLL_SECONDS)
 
     def _start_sentinels(self, count: int, config: Mapping[str, Any], **settings: int) -> None:

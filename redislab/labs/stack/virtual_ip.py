@@ -16,12 +16,12 @@ from redislab.ring.vrrp import Event as Happening
 from redislab.ring.vrrp import Router, Settings, State
 from redislab.worlds.base import OBSERVER, Event, NodeHandle, World
 
-ADDRESS = "address"
+VIRTUAL_IP_NAME = "address"
 """The name that refers to the virtual IP in a lab."""
 VIRTUAL_ADDRESS = "192.168.200.100"
 """The virtual IP as the routers see it. The lab's hosts really have only loopback addresses."""
 
-CHECK_SECONDS = 1.0
+HEALTH_CHECK_SECONDS = 1.0
 FALL, RISE = 2, 2
 """The consecutive failed (FALL) or successful (RISE) checks that change a proxy's health."""
 _FIRST_HOST_OCTET = 11
@@ -50,16 +50,16 @@ class _Host:
     def add_address(self) -> None:
         """Assign the virtual IP to this host."""
         self._virtual_ip.holders[self.name] = None
-        self._virtual_ip.world.hold(ADDRESS, self.name, holds=True)
+        self._virtual_ip.world.hold(VIRTUAL_IP_NAME, self.name, holds=True)
 
     def remove_address(self) -> None:
         """Remove the virtual IP from this host."""
         self._virtual_ip.holders.pop(self.name, None)
-        self._virtual_ip.world.hold(ADDRESS, self.name, holds=False)
+        self._virtual_ip.world.hold(VIRTUAL_IP_NAME, self.name, holds=False)
 
     def announce(self) -> None:
         """Send gratuitous ARP."""
-        self._virtual_ip.world.announce(ADDRESS, self.name)
+        self._virtual_ip.world.announce(VIRTUAL_IP_NAME, self.name)
 
     def log(self, text: str) -> None:
         """Record a keepalived log line as an event."""
@@ -98,7 +98,7 @@ class VirtualIp:
         self.world = world
         self.events: list[Event] = []
         self.holders: dict[str, None] = {}
-        self.handle: NodeHandle = world.add_address(ADDRESS, proxies)
+        self.handle: NodeHandle = world.add_address(VIRTUAL_IP_NAME, proxies)
         self._routers: dict[str, Router] = {}
         self._sources: dict[str, str] = {}
         self._crashed: dict[str, None] = {}
@@ -128,7 +128,7 @@ class VirtualIp:
         self._routers[name].crash()
         if name in self.holders:
             del self.holders[name]
-            self.world.hold(ADDRESS, name, holds=False)
+            self.world.hold(VIRTUAL_IP_NAME, name, holds=False)
 
     def boot(self, name: str) -> None:
         """Restart the router of a host, if it had lost power."""
@@ -172,12 +172,12 @@ class VirtualIp:
                 healthy, streak = responded, 0
                 if name not in self._crashed:
                     router.handle_event(Happening.RECOVERED if healthy else Happening.FAILED)
-            due = max(due + CHECK_SECONDS, loop.time())
+            due = max(due + HEALTH_CHECK_SECONDS, loop.time())
             await asyncio.sleep(due - loop.time())
 
     async def _ping(self, client: Any) -> bool:
         try:
-            async with asyncio.timeout(CHECK_SECONDS):
+            async with asyncio.timeout(HEALTH_CHECK_SECONDS):
                 await client.ping()
         except Exception:  # any error is a failed check
             return False

@@ -33,9 +33,9 @@ class ProxyErrorReply(bytes):
         return cls(b"-ERR " + (os.strerror(number).encode() if number else b"unknown"))
 
 
-_UNKNOWN: Final = ProxyErrorReply.from_errno(0)
+_UNKNOWN_ERROR_REPLY: Final = ProxyErrorReply.from_errno(0)
 # The reply when the replies to a split request cannot be merged.
-INVALID: Final = ProxyErrorReply.from_errno(errno.EINVAL)
+EINVAL_REPLY: Final = ProxyErrorReply.from_errno(errno.EINVAL)
 
 
 class Batch:
@@ -132,24 +132,26 @@ class SplitRequest(Batch):
         # An error reply from a server is not a proxy failure, so the client gets the generic
         # INVALID.
         errors = [
-            reply if isinstance(reply, ProxyErrorReply) else INVALID
+            reply if isinstance(reply, ProxyErrorReply) else EINVAL_REPLY
             for reply in replies
             if reply[:1] == b"-"
         ]
         if errors:
-            return next((each for each in errors if each != _UNKNOWN), _UNKNOWN)
+            return next(
+                (each for each in errors if each != _UNKNOWN_ERROR_REPLY), _UNKNOWN_ERROR_REPLY
+            )
         if join == "ok":
-            return b"+OK" if all(reply == b"+OK" for reply in replies) else INVALID
+            return b"+OK" if all(reply == b"+OK" for reply in replies) else EINVAL_REPLY
         if join == "sum":
             if not all(reply[:1] == b":" and reply[1:].isdigit() for reply in replies):
-                return INVALID
+                return EINVAL_REPLY
             return b":%d" % sum(int(reply[1:]) for reply in replies)
         values = [_array_elements(reply) for reply in replies]
         expected_counts = [0] * len(values)
         for target in self.targets:
             expected_counts[target] += 1
         if [len(each) for each in values] != expected_counts:
-            return INVALID
+            return EINVAL_REPLY
         iterators = [iter(each) for each in values]
         return _CRLF.join([b"*%d" % len(self.targets), *(next(iterators[t]) for t in self.targets)])
 

@@ -18,11 +18,11 @@ from typing import Final, Literal
 #   answer   replies without contacting a server
 Handling = Literal["forward", "split", "answer"]
 # How the replies to the fragments of a split command are merged.
-Join = Literal["values", "sum", "ok"]
+ReplyMerge = Literal["values", "sum", "ok"]
 
-UNLIMITED: Final = 2**31 - 1
+UNLIMITED_ARITY: Final = 2**31 - 1
 # A command without a key goes to this key's server.
-NO_KEY: Final = b"placeholder"
+PLACEHOLDER_KEY: Final = b"placeholder"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,26 +45,26 @@ class Command:
     handling: Handling = "forward"
     key: int = 1
     step: int = 0
-    join: Join = "ok"
+    join: ReplyMerge = "ok"
     plain: bool = True
 
 
-_WITHOUT_KEY: Final = b"command"
-_WITHOUT_KEY_ANY: Final = b"lolwut"
-_KEY: Final = (
+_KEYLESS_COMMAND: Final = b"command"
+_KEYLESS_VARIADIC_COMMAND: Final = b"lolwut"
+_KEY_ONLY_COMMANDS: Final = (
     b"decr dump get getdel hgetall hkeys hlen hvals incr llen persist pttl scard smembers strlen "
     b"ttl type zcard"
 )
-_KEY_1: Final = (
+_KEY_AND_1_ARG_COMMANDS: Final = (
     b"append decrby expire expireat getbit getset hexists hget hstrlen incrby incrbyfloat lindex "
     b"pexpire pexpireat rpoplpush setnx sismember zrank zrevrank zscore"
 )
-_KEY_2: Final = (
+_KEY_AND_2_ARGS_COMMANDS: Final = (
     b"getrange hincrby hincrbyfloat hsetnx lrange lrem lset ltrim psetex setbit setex setrange "
     b"smove zcount zincrby zlexcount zremrangebylex zremrangebyrank zremrangebyscore"
 )
-_KEY_3: Final = b"linsert lmove"
-_KEY_ANY: Final = (
+_KEY_AND_3_ARGS_COMMANDS: Final = b"linsert lmove"
+_KEY_VARIADIC_COMMANDS: Final = (
     b"bitcount bitfield bitpos copy exists geoadd geodist geohash geopos georadius "
     b"georadiusbymember geosearch geosearchstore getex hdel hmget hmset hrandfield hscan hset lpop "
     b"lpos lpush lpushx pfadd pfcount pfmerge restore rpop rpush rpushx sadd sdiff sdiffstore set "
@@ -73,7 +73,7 @@ _KEY_ANY: Final = (
     b"zrangebyscore zrangestore zrem zrevrange zrevrangebylex zrevrangebyscore zscan zunion "
     b"zunionstore"
 )
-_SPLIT: Final[tuple[tuple[bytes, int, Join], ...]] = (
+_SPLIT_COMMANDS: Final[tuple[tuple[bytes, int, ReplyMerge], ...]] = (
     (b"mget", 1, "values"),
     (b"del", 1, "sum"),
     (b"unlink", 1, "sum"),
@@ -83,20 +83,22 @@ _SPLIT: Final[tuple[tuple[bytes, int, Join], ...]] = (
 
 
 def _build_table() -> dict[bytes, Command]:
-    commands = [Command(_WITHOUT_KEY, 1, 1, key=0, plain=False)]
-    commands.append(Command(_WITHOUT_KEY_ANY, 1, UNLIMITED, key=0, plain=False))
+    commands = [Command(_KEYLESS_COMMAND, 1, 1, key=0, plain=False)]
+    commands.append(Command(_KEYLESS_VARIADIC_COMMAND, 1, UNLIMITED_ARITY, key=0, plain=False))
     for words, min_arity, max_arity in (
-        (_KEY, 2, 2),
-        (_KEY_1, 3, 3),
-        (_KEY_2, 4, 4),
-        (_KEY_3, 5, 5),
-        (_KEY_ANY, 2, UNLIMITED),
+        (_KEY_ONLY_COMMANDS, 2, 2),
+        (_KEY_AND_1_ARG_COMMANDS, 3, 3),
+        (_KEY_AND_2_ARGS_COMMANDS, 4, 4),
+        (_KEY_AND_3_ARGS_COMMANDS, 5, 5),
+        (_KEY_VARIADIC_COMMANDS, 2, UNLIMITED_ARITY),
     ):
         commands += [Command(name, min_arity, max_arity) for name in words.split()]
-    for name, step, join in _SPLIT:
-        commands.append(Command(name, 1 + step, UNLIMITED, "split", 1, step, join, plain=False))
+    for name, step, join in _SPLIT_COMMANDS:
+        commands.append(
+            Command(name, 1 + step, UNLIMITED_ARITY, "split", 1, step, join, plain=False)
+        )
     for name in (b"eval", b"evalsha"):
-        commands.append(Command(name, 4, UNLIMITED, key=3, plain=False))
+        commands.append(Command(name, 4, UNLIMITED_ARITY, key=3, plain=False))
     for name, count in ((b"ping", 1), (b"quit", 1)):
         commands.append(Command(name, count, count, "answer", 0, plain=False))
     # The password has the same length limit as a key.

@@ -30,11 +30,11 @@ _DEPTH_MAX: Final = 2
 # PyYAML composes documents recursively; with the libyaml loader, deep nesting would crash it.
 _COMPOSE_DEPTH_MAX: Final = 50
 _PERMISSIONS_MAX: Final = 0o777
-_OCTAL: Final = re.compile(r"[+-]?[0-7]+").match
+_match_octal: Final = re.compile(r"[+-]?[0-7]+").match
 _COMMENT: Final = re.compile(rb"(?:^|(?<=\s))#.*")
-_INVALID: Final = "has an invalid value"
+_INVALID_VALUE_MESSAGE: Final = "has an invalid value"
 # Use libyaml, as nutcracker does, if PyYAML was built with it.
-_LOADER: Final[Any] = getattr(yaml, "CLoader", yaml.Loader)
+_YAML_LOADER: Final[Any] = getattr(yaml, "CLoader", yaml.Loader)
 # YAML error types with their libyaml error codes, which appear in nutcracker's messages.
 _YAML_ERROR_CODES: Final = (
     (yaml.reader.ReaderError, 2),
@@ -165,7 +165,7 @@ def _check_documents(text: bytes, file: str) -> None:
     try:
         if _depth(text) > _COMPOSE_DEPTH_MAX:
             return
-        count = sum(1 for node in yaml.compose_all(text, _LOADER) if node is not None)
+        count = sum(1 for node in yaml.compose_all(text, _YAML_LOADER) if node is not None)
     except yaml.YAMLError as failure:
         raise _from_yaml_error(failure, "to get the next yaml document", text) from None
     if count != 1:
@@ -175,7 +175,7 @@ def _check_documents(text: bytes, file: str) -> None:
 def _depth(text: bytes) -> int:
     """Return the maximum nesting depth of mappings and lists."""
     depth = deepest = 0
-    for event in yaml.parse(text, _LOADER):
+    for event in yaml.parse(text, _YAML_LOADER):
         if isinstance(event, yaml.CollectionStartEvent):
             depth += 1
             deepest = max(deepest, depth)
@@ -186,7 +186,7 @@ def _depth(text: bytes) -> int:
 
 def _check_tokens(text: bytes) -> None:
     """Check that the file has only block-style mappings, lists and scalars."""
-    for token in yaml.scan(text, _LOADER):
+    for token in yaml.scan(text, _YAML_LOADER):
         if type(token) in _DISALLOWED_TOKENS:
             name, number = _DISALLOWED_TOKENS[type(token)]
             if isinstance(token, yaml.DirectiveToken) and token.name == "YAML":
@@ -201,7 +201,7 @@ def _check_structure(text: bytes, file: str) -> None:
     depth = 0
     counts = [0] * (_DEPTH_MAX + 1)
     has_list = False
-    for event in yaml.parse(text, _LOADER):
+    for event in yaml.parse(text, _YAML_LOADER):
         problem = ""
         if isinstance(event, yaml.MappingStartEvent):
             if depth == 1 and counts[depth] != 1:
@@ -241,7 +241,7 @@ def _check_structure(text: bytes, file: str) -> None:
 def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_RawPool]:
     """Parse the directives of all pools; raise ConfError at the first invalid one."""
     pools: list[_RawPool] = []
-    for name, directives in _iter_pools(yaml.parse(text, _LOADER)):
+    for name, directives in _iter_pools(yaml.parse(text, _YAML_LOADER)):
         if not name.text:
             raise ConfError("a pool has no name", name.mark)
         pool = _RawPool(name, {}, [])
@@ -258,7 +258,7 @@ def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_RawP
             except ValueError as error:
                 raise ConfError(f'directive "{key.text}" {error}', value.mark) from None
             if key.text == "listen" and not _resolves(pool.values["listen"], resolves):
-                raise ConfError(f'directive "{key.text}" {_INVALID}', value.mark)
+                raise ConfError(f'directive "{key.text}" {_INVALID_VALUE_MESSAGE}', value.mark)
     return pools
 
 
@@ -360,7 +360,7 @@ def _parse_listen(text: str) -> Listen:
         if not space:
             return Listen(text, text, 0)
         # Like strtol, stop at the first character that is not an octal digit.
-        octal = _OCTAL(digits)
+        octal = _match_octal(digits)
         permissions = int(octal[0], 8) if octal is not None else 0
         if not 0 <= permissions <= _PERMISSIONS_MAX:
             raise ValueError(

@@ -58,7 +58,7 @@ class Rule:
     leads_to: State
 
 
-RULES: Final = (
+TRANSITIONS: Final = (
     Rule(State.LIVE, Event.REPLY, (Action.RESET,), State.LIVE),
     Rule(State.LIVE, Event.FAILURE, (Action.COUNT,), State.LIVE),
     Rule(State.LIVE, Event.LAST_FAILURE, (Action.RESET, Action.EJECT), State.EJECTED),
@@ -68,7 +68,7 @@ RULES: Final = (
     Rule(State.EJECTED, Event.LAST_FAILURE, (Action.RESET, Action.EJECT), State.EJECTED),
     Rule(State.EJECTED, Event.TIME_UP, (Action.RETURN,), State.LIVE),
 )
-_BY_STATE: Final = {(rule.state, rule.event): rule for rule in RULES}
+_RULE_BY_STATE_AND_EVENT: Final = {(rule.state, rule.event): rule for rule in TRANSITIONS}
 
 
 class Health:
@@ -100,7 +100,7 @@ class Health:
         """
         if event is Event.FAILURE and self.failures + 1 >= self.limit:
             event = Event.LAST_FAILURE
-        rule = _BY_STATE[self.state, event]
+        rule = _RULE_BY_STATE_AND_EVENT[self.state, event]
         for action in rule.actions:
             if action is Action.RESET:
                 self.failures = 0

@@ -11,14 +11,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from redislab.ring.cache import KEY_LENGTH_MAX, KEYS_MAX, KeyCache
+from redislab.ring.cache import CACHED_KEYS_MAX, KEY_LENGTH_MAX, KeyCache
 from redislab.ring.placement import Placement
 from redislab.ring.proxy.commands import COMMANDS_BY_SPELLING
 from redislab.ring.proxy.requests import parse_piece
 from redislab.ring.proxy.strings import (
+    BULK_SEPARATOR,
     CRLF,
     LENGTH_PREFIXES,
-    NEXT_STRING,
     with_length,
     without_length,
 )
@@ -28,7 +28,7 @@ Route = int | list[bytes]
 
 # Larger chunks take the slow path, because most of them are pipelines.
 _CHUNK_MAX: Final = 4096
-_WORDS_MAX: Final = 16
+_ARGUMENTS_MAX: Final = 16
 
 
 def _plain_names(count: int) -> frozenset[bytes]:
@@ -41,10 +41,10 @@ def _plain_names(count: int) -> frozenset[bytes]:
 
 
 # By a request's declared argument count: the number of parts after splitting, and the valid names.
-_SHAPES: Final = {
-    b"%d" % count: (count + 1, _plain_names(count)) for count in range(2, _WORDS_MAX + 1)
+_LAYOUT_BY_ARG_COUNT: Final = {
+    b"%d" % count: (count + 1, _plain_names(count)) for count in range(2, _ARGUMENTS_MAX + 1)
 }
-_NO_SHAPE: Final = (0, frozenset[bytes]())
+_NO_LAYOUT: Final = (0, frozenset[bytes]())
 
 
 class PlainRoutes:
@@ -63,7 +63,7 @@ class PlainRoutes:
     def __init__(self, placement: Placement, key_max: int) -> None:
         self._placement = placement
         self._key_max = key_max
-        self._key_cache = KeyCache(self._find)
+        self._key_cache = KeyCache(self._server_index)
         # Whole name-and-key requests, and the heads (bytes before the value) of requests with a
         # value. They are kept apart so that a head cannot be mistaken for a complete request, or
         # vice versa.
@@ -81,7 +81,7 @@ class PlainRoutes:
         index = self._requests.get(data)
         if index is not None:
             return index
-        head, _, value = data.rpartition(NEXT_STRING)
+        head, _, value = data.rpartition(BULK_SEPARATOR)
         index = self._heads.get(head)
         if index is None:
             return self._route_uncached(data, head)
@@ -102,8 +102,8 @@ class PlainRoutes:
 
     def route_piece(self, piece: bytes) -> int | None:
         """Return the server index for one piece from `split_requests`, or None if not plain."""
-        parts = piece.split(NEXT_STRING)
-        count, names = _SHAPES.get(parts[0], _NO_SHAPE)
+        parts = piece.split(BULK_SEPARATOR)
+        count, names = _LAYOUT_BY_ARG_COUNT.get(parts[0], _NO_LAYOUT)
         if len(parts) != count or parts[1] not in names:
             return None
         at = 3  # a loop over a slice would take twice as long for the one value of a SET
@@ -125,7 +125,7 @@ class PlainRoutes:
             routes.append(route)
         return routes
 
-    def _find(self, string: bytes) -> int | None:
+    def _server_index(self, string: bytes) -> int | None:
         key = without_length(string)
         if key is None or len(key) > self._key_max or not self._placement.is_deterministic:
             return None
@@ -138,6 +138,6 @@ class PlainRoutes:
 def _cache_route(cache: dict[bytes, int], request: bytes, index: int) -> None:
     """Store a route with the limits of `KeyCache`, which cannot choose what to cache."""
     if len(request) <= KEY_LENGTH_MAX:
-        if len(cache) >= KEYS_MAX:
+        if len(cache) >= CACHED_KEYS_MAX:
             cache.clear()
         cache[request] = index

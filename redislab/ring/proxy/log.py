@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from redislab.server.environment import Environment
 
 ERROR, WARNING, NOTICE, INFO = 3, 4, 5, 6
-DEFAULT: Final = NOTICE
-LOWEST, HIGHEST = 0, 11
-_PRINTABLE_MAX: Final = 64
+DEFAULT_LEVEL: Final = NOTICE
+MIN_LEVEL, MAX_LEVEL = 0, 11
+_MAX_LOGGED_BYTES: Final = 64
 
 
 class Log:
@@ -28,13 +28,13 @@ class Log:
         level: The verbosity. Messages with a higher level are dropped.
     """
 
-    def __init__(self, environment: Environment, level: int = DEFAULT) -> None:
+    def __init__(self, environment: Environment, level: int = DEFAULT_LEVEL) -> None:
         self.environment = environment
         self.level = level
 
     def always(self, message: str) -> None:
         """Write a line regardless of the log level."""
-        self.environment.log(f"[{self._time()}] {message}")
+        self.environment.log(f"[{self._timestamp()}] {message}")
 
     def error(self, message: str) -> None:
         """Log an error."""
@@ -56,7 +56,7 @@ class Log:
         if self.level >= INFO:
             self.always(message)
 
-    def _time(self) -> str:
+    def _timestamp(self) -> str:
         zone = timedelta(seconds=self.environment.utc_offset)
         at = datetime.fromtimestamp(self.environment.unix_time(), UTC) + zone
         return f"{at:%Y-%m-%d %H:%M:%S}.{at.microsecond // 1000:03}"
@@ -64,7 +64,7 @@ class Log:
 
 def printable(word: bytes) -> str:
     """Return a client-supplied argument as short, printable, single-line text."""
-    text = word[:_PRINTABLE_MAX].decode("utf-8", "replace")
+    text = word[:_MAX_LOGGED_BYTES].decode("utf-8", "replace")
     return "".join(char if char.isprintable() else "." for char in text)
 
 

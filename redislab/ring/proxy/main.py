@@ -19,7 +19,7 @@ from typing import Final
 from redislab import __version__
 from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.ring.proxy.explain import explain_key
-from redislab.ring.proxy.log import HIGHEST, LOWEST, Log
+from redislab.ring.proxy.log import MAX_LEVEL, MIN_LEVEL, Log
 from redislab.ring.proxy.node import ProxyNode
 from redislab.ring.proxy.options import OptionError, Options, read_options
 from redislab.ring.proxy.settings import ProxyConfig
@@ -252,7 +252,7 @@ async def _until_stopped(node: ProxyNode, options: Options) -> int:
 
     def change_log_level(name: str, direction: str, step: int) -> None:
         log_signal(name, f", {direction} logging level")
-        if LOWEST <= node.log.level + step <= HIGHEST:
+        if MIN_LEVEL <= node.log.level + step <= MAX_LEVEL:
             node.log.level += step
             node.log.always(f"{direction} log level to {node.log.level}")
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from redislab.ring.proxy.log import DEFAULT, Log, error_text
+from redislab.ring.proxy.log import DEFAULT_LEVEL, Log, error_text
 from redislab.ring.proxy.pool import ClientLimit, Pool, WriteBatch, listen
 from redislab.ring.proxy.session import Session
 from redislab.ring.proxy.settings import MBUF_HEADER_SIZE
@@ -45,7 +45,7 @@ class ProxyNode:
         self,
         config: ProxyConfig,
         environment: Environment,
-        level: int = DEFAULT,
+        level: int = DEFAULT_LEVEL,
         files: int = 0,
     ) -> None:
         self.config = config

@@ -54,7 +54,7 @@ class Options:
     test_conf: bool = False
     describe_stats: bool = False
     daemonize: bool = False
-    verbose: int = log.DEFAULT
+    verbose: int = log.DEFAULT_LEVEL
     output: str = ""
     conf_file: str = "conf/nutcracker.yml"
     stats_port: int = 22222
@@ -99,7 +99,7 @@ def _apply_option(options: Options, name: str, value: str) -> None:
     elif name == "d":
         options.daemonize = True
     elif name == "v":
-        options.verbose = min(max(_parse_number(name, value), log.LOWEST), log.HIGHEST)
+        options.verbose = min(max(_parse_number(name, value), log.MIN_LEVEL), log.MAX_LEVEL)
     elif name == "s":
         options.stats_port = _parse_number(name, value)
         if not 0 < options.stats_port <= PORT_MAX:

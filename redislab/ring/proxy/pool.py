@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from redislab.ring.servers import Server
     from redislab.server.environment import Environment
 
-_NO_LIVE_SERVER: Final = ProxyErrorReply.from_errno(errno.ECONNREFUSED)
+_NO_LIVE_SERVER_REPLY: Final = ProxyErrorReply.from_errno(errno.ECONNREFUSED)
 
 
 class WriteBatch:
@@ -229,7 +229,7 @@ class Pool:
 
     def fail_no_server(self, batch: Batch, position: int) -> None:
         """Fail a request because no server is live."""
-        batch.fail(position, _NO_LIVE_SERVER)
+        batch.fail(position, _NO_LIVE_SERVER_REPLY)
 
     def accepts_command(self, name: bytes, count: int) -> bool:
         """Return whether to keep reading a request, given its name and argument count."""

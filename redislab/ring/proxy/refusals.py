@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from redislab.ring.proxy.commands import COMMANDS, UNLIMITED
+from redislab.ring.proxy.commands import COMMANDS, UNLIMITED_ARITY
 from redislab.server.command_specs import COMMANDS as FACTS
 
-_REASONS: Final = (
+_REFUSAL_REASONS: Final = (
     (
         "it operates on the whole keyspace, which is split across servers",
         b"dbsize flushall flushdb keys migrate randomkey scan swapdb",
@@ -52,8 +52,10 @@ _REASONS: Final = (
         b"bitop lcs lmpop msetnx rename renamenx sintercard zintercard zmpop",
     ),
 )
-_REASON_BY_COMMAND: Final = {name: reason for reason, names in _REASONS for name in names.split()}
-_NO_KEY_FOUND: Final = "the proxy cannot determine which argument is the key"
+_REASON_BY_COMMAND: Final = {
+    name: reason for reason, names in _REFUSAL_REASONS for name in names.split()
+}
+_UNKNOWN_KEY_REASON: Final = "the proxy cannot determine which argument is the key"
 
 
 def refusal_message(words: list[bytes]) -> str:
@@ -73,7 +75,7 @@ def refusal_message(words: list[bytes]) -> str:
     if command is None:
         return (
             f"ERR '{printable_name}' is not supported by this "
-            f"proxy: {_REASON_BY_COMMAND.get(name, _NO_KEY_FOUND)}"
+            f"proxy: {_REASON_BY_COMMAND.get(name, _UNKNOWN_KEY_REASON)}"
         )
     if command.key == 3 and len(words) >= command.min_arity:
         return (
@@ -82,7 +84,7 @@ def refusal_message(words: list[bytes]) -> str:
         )
     if command.step == 2:
         expected = "a value for each key"
-    elif command.max_arity == UNLIMITED:
+    elif command.max_arity == UNLIMITED_ARITY:
         expected = f"at least {command.min_arity - 1} arguments"
     elif command.min_arity == 1:
         expected = "no arguments"

@@ -11,15 +11,15 @@ from __future__ import annotations
 
 from typing import Final
 
-from redislab.ring.proxy.strings import CRLF, LENGTH_PREFIXES, NEXT_STRING
+from redislab.ring.proxy.strings import BULK_SEPARATOR, CRLF, LENGTH_PREFIXES
 from redislab.wire.requests import parse_length
 
 BULK_MAX: Final = 512 * 1024 * 1024
 # A server that sends a larger reply is considered broken.
 REPLY_MAX: Final = 1024 * 1024 * 1024
 _LINE_MAX: Final = 64 * 1024
-_SMALL_CHUNK: Final = 16 * 1024  # bytes
-_NULL: Final = b"$-1"
+_SMALL_CHUNK_BYTES: Final = 16 * 1024  # bytes
+_NULL_REPLY: Final = b"$-1"
 _OK: Final = b"+OK"
 _PREFIXES_WITH_NULL: Final = LENGTH_PREFIXES | {2: b"-1"}  # "-1" is a null bulk string
 _BULK, _ARRAY, _NUMBER = ord("$"), ord("*"), ord(":")
@@ -55,7 +55,7 @@ class ReplyReader:
         Raises:
             InvalidReplyError: At the first byte that cannot be part of a reply.
         """
-        if not self._buffer and len(data) <= _SMALL_CHUNK:
+        if not self._buffer and len(data) <= _SMALL_CHUNK_BYTES:
             replies = _split_bulk_replies(data) or _split_flat_replies(data)
             if replies is not None:
                 return replies
@@ -133,7 +133,7 @@ def _split_bulk_replies(data: bytes) -> list[bytes] | None:
     if data[:1] != b"$" or data[-2:] != CRLF:
         return None
     replies = []
-    for string in data[1:-2].split(NEXT_STRING):
+    for string in data[1:-2].split(BULK_SEPARATOR):
         if not string.startswith(_PREFIXES_WITH_NULL.get(len(string), ())):
             return None
         replies.append(b"$" + string)
@@ -153,7 +153,7 @@ def _split_flat_replies(data: bytes) -> list[bytes] | None:
         if not part:
             return None
         kind = part[0]
-        if kind == _BULK and part != _NULL:
+        if kind == _BULK and part != _NULL_REPLY:
             text = next(rest, None)
             if text is None or part[1:] != b"%d" % len(text):
                 return None

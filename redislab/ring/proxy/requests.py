@@ -15,14 +15,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from redislab.ring.proxy.strings import CRLF, NEXT_STRING, without_length
+from redislab.ring.proxy.strings import BULK_SEPARATOR, CRLF, without_length
 from redislab.wire.requests import parse_length
 
 BULK_MAX: Final = 512 * 1024 * 1024  # bytes, like a server's proto-max-bulk-len
-WORDS_MAX: Final = 1024 * 1024  # arguments per request, as in Redis before 7.0
+ARGUMENTS_MAX: Final = 1024 * 1024  # arguments per request, as in Redis before 7.0
 REQUEST_MAX: Final = 1024 * 1024 * 1024  # bytes, like a server's client-query-buffer-limit
 _LINE_MAX: Final = 32  # bytes in a length line, including its type marker
-_NEXT_REQUEST: Final = b"\r\n*"
+_REQUEST_SEPARATOR: Final = b"\r\n*"
 
 # A request's arguments and its raw bytes.
 Request = tuple[list[bytes], bytes]
@@ -55,17 +55,17 @@ def split_requests(data: bytes) -> list[bytes]:
     """
     if data[:1] != b"*" or data[-2:] != CRLF:
         return []
-    return data[1:-2].split(_NEXT_REQUEST)
+    return data[1:-2].split(_REQUEST_SEPARATOR)
 
 
 def join_requests(pieces: list[bytes]) -> bytes:
     """Join pieces from `split_requests` back into one chunk."""
-    return b"*%b\r\n" % _NEXT_REQUEST.join(pieces)
+    return b"*%b\r\n" % _REQUEST_SEPARATOR.join(pieces)
 
 
 def parse_piece(piece: bytes) -> list[bytes] | None:
     """Return the arguments of a piece, or None if it is not exactly one request."""
-    count, *strings = piece.split(NEXT_STRING)
+    count, *strings = piece.split(BULK_SEPARATOR)
     words = []
     for string in strings:
         word = without_length(string)
@@ -137,7 +137,7 @@ class RequestReader:
             count = self._read_length(0x2A)  # *
             if count is None:
                 return None
-            if not 0 < count <= WORDS_MAX:
+            if not 0 < count <= ARGUMENTS_MAX:
                 raise _MalformedError
             self._missing = count
         while self._missing:

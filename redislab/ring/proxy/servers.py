@@ -35,8 +35,8 @@ _SERVER_FAILURE_REPLIES: Final = frozenset({b"-OOM", b"-BUSY", b"-LOADING"})
 _WRITE_BUFFER_HIGH: Final = 1024 * 1024
 # The limit on requests queued while writing is paused. Clients have their own limits, but requests
 # from disconnected clients must still be sent. Each request also counts a fixed overhead.
-HELD_BYTES: Final = 256 * 1024 * 1024
-_HELD_REQUEST_OVERHEAD: Final = 256
+QUEUED_BYTES_MAX: Final = 256 * 1024 * 1024
+_QUEUED_REQUEST_OVERHEAD: Final = 256
 NO_ERRNO: Final = 0  # used in place of an errno when the server simply closed the connection
 
 
@@ -236,10 +236,10 @@ class Connection:
     def _hold(self) -> None:
         """Keep the requests queued while writing is blocked; fail if they exceed the limit."""
         self._held_bytes += sum(
-            len(piece) + _HELD_REQUEST_OVERHEAD for piece in self.unsent[self._held :]
+            len(piece) + _QUEUED_REQUEST_OVERHEAD for piece in self.unsent[self._held :]
         )
         self._held = len(self.unsent)
-        if self._held_bytes > HELD_BYTES:
+        if self._held_bytes > QUEUED_BYTES_MAX:
             self.pool.log.notice(f"server '{self.shard.server}' takes nothing, and too much waits")
             self._fail(errno.ENOBUFS)
 

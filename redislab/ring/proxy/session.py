@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from redislab.ring.proxy import refusals
 from redislab.ring.proxy.batches import Batch, ProxyErrorReply, SplitRequest
-from redislab.ring.proxy.commands import NO_KEY, Command, find, keys
+from redislab.ring.proxy.commands import PLACEHOLDER_KEY, Command, find, keys
 from redislab.ring.proxy.requests import (
     InvalidRequestError,
     Request,
@@ -39,21 +39,21 @@ if TYPE_CHECKING:
 # The window limits a client's requests in flight (plus one chunk). It starts small because reply
 # sizes are unknown, and grows with each flush while the client keeps up. It shrinks when the client
 # reads slowly, because replies then pile up.
-WINDOW: Final = 512
-FIRST_WINDOW: Final = 64
-WINDOW_STEP: Final = 8
-SLOW_WINDOW: Final = 16
+MAX_REQUEST_WINDOW: Final = 512
+INITIAL_REQUEST_WINDOW: Final = 64
+REQUEST_WINDOW_STEP: Final = 8
+SLOW_READER_WINDOW: Final = 16
 # The bytes of input processed per request of the window before yielding to other clients.
-REQUEST_BYTES: Final = 32
+INPUT_BYTES_PER_REQUEST: Final = 32
 # The limit on a client's requests in flight, in bytes.
 IN_FLIGHT_BYTES_MAX: Final = 1024 * 1024
 # Unsent output above the first limit pauses reading; above the second, the client is disconnected.
 SLOW_READER_BYTES: Final = 64 * 1024
-UNREAD_BYTES: Final = 256 * 1024 * 1024
+UNREAD_OUTPUT_BYTES_MAX: Final = 256 * 1024 * 1024
 _PONG: Final = b"+PONG"
 _OK: Final = b"+OK"
 _WRONG_PASSWORD: Final = b"-ERR invalid password"
-_NO_PASSWORD: Final = b"-ERR Client sent AUTH, but no password is set"
+_NO_PASSWORD_SET_REPLY: Final = b"-ERR Client sent AUTH, but no password is set"
 _NOT_AUTHENTICATED: Final = b"-NOAUTH Authentication required"
 
 
@@ -97,7 +97,7 @@ class Session(asyncio.Protocol):
         self._reader = RequestReader(pool.accepts_command, pool.accepts_argument)
         self._in_flight_bytes = 0  # bytes of the requests in `batches`
         self._in_flight_count = 0  # number of requests in `batches`
-        self._window = FIRST_WINDOW
+        self._window = INITIAL_REQUEST_WINDOW
         self._unparsed = b""  # input received but not yet processed
         self._is_paused = self._is_slow = False
         self._state = ACTIVE
@@ -139,7 +139,7 @@ class Session(asyncio.Protocol):
         """Shrink the window, because the client is reading its replies too slowly."""
         self._is_slow = True
         self._leave_fast_path()
-        self._window = SLOW_WINDOW
+        self._window = SLOW_READER_WINDOW
 
     def resume_writing(self) -> None:
         """Resume reading, because the client has caught up."""
@@ -189,7 +189,7 @@ class Session(asyncio.Protocol):
         if self._unparsed:
             self._unparsed += data
             return
-        max_bytes = self._window * REQUEST_BYTES
+        max_bytes = self._window * INPUT_BYTES_PER_REQUEST
         if len(data) > max_bytes and not self._reader.unfinished:
             at = data.rfind(b"\r\n*", 0, max_bytes) + 2  # split before a request if possible
             if at > 1:
@@ -354,7 +354,9 @@ class Session(asyncio.Protocol):
         elif command.handling == "split" and len(words) > 1 + command.step:
             self._split(command, words, batch, position)
         else:
-            self._forward(words[command.key] if command.key else NO_KEY, piece, batch, position)
+            self._forward(
+                words[command.key] if command.key else PLACEHOLDER_KEY, piece, batch, position
+            )
         return True
 
     def _forward(self, key: bytes, piece: bytes, batch: Batch, position: int) -> None:
@@ -383,7 +385,7 @@ class Session(asyncio.Protocol):
     def _authenticate(self, password: bytes) -> bytes:
         expected = self.pool.config.redis_auth
         if not expected:
-            return _NO_PASSWORD
+            return _NO_PASSWORD_SET_REPLY
         self.authenticated = password == expected
         return _OK if self.authenticated else _WRONG_PASSWORD
 
@@ -444,7 +446,7 @@ class Session(asyncio.Protocol):
             self._in_flight_count -= batch.count
             out += batch.replies[batch.written :] if batch.written else batch.replies  # type: ignore[arg-type]
         if out:
-            if self._is_slow and self._transport.get_write_buffer_size() > UNREAD_BYTES:
+            if self._is_slow and self._transport.get_write_buffer_size() > UNREAD_OUTPUT_BYTES_MAX:
                 self.pool.log.notice("a client leaves too much unread, and is hung up on")
                 self._close_on_error()
                 return
@@ -457,8 +459,8 @@ class Session(asyncio.Protocol):
             if not self.batches and not self._unparsed:
                 self._transport.close()
         elif not self._is_slow:
-            if self._window < WINDOW:
-                self._window = min(self._window + WINDOW_STEP, WINDOW)
+            if self._window < MAX_REQUEST_WINDOW:
+                self._window = min(self._window + REQUEST_WINDOW_STEP, MAX_REQUEST_WINDOW)
             if self._is_paused:
                 self._resume()
             elif self.authenticated and not self.batches and not self._reader.unfinished:

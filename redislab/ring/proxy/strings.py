@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 CRLF: Final = b"\r\n"
-NEXT_STRING: Final = b"\r\n$"
+BULK_SEPARATOR: Final = b"\r\n$"
 
 _SHORT_STRING_MAX: Final = 4096
 # Maps the total size of a short length-prefixed string to the prefix that it must have, so

@@ -10,6 +10,6 @@ service behind the address, and it answers an advertisement from a competing mas
 
 from redislab.ring.vrrp.messages import Advertisement
 from redislab.ring.vrrp.router import Router, Segment, Settings
-from redislab.ring.vrrp.table import TABLE, Event, State
+from redislab.ring.vrrp.table import TRANSITIONS, Event, State
 
-__all__ = ["TABLE", "Advertisement", "Event", "Router", "Segment", "Settings", "State"]
+__all__ = ["TRANSITIONS", "Advertisement", "Event", "Router", "Segment", "Settings", "State"]

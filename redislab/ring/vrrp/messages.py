@@ -10,8 +10,8 @@ import struct
 from dataclasses import dataclass
 from ipaddress import IPv4Address
 
-GROUP = "224.0.0.18"
-PROTOCOL = 112
+MULTICAST_GROUP = "224.0.0.18"
+IP_PROTOCOL_NUMBER = 112
 RESIGN_PRIORITY = 0
 """The priority with which a master announces that it is giving up the address."""
 
@@ -74,8 +74,8 @@ class Advertisement:
 
 def _checksum(source: str, data: bytes) -> int:
     """Return the Internet checksum of pseudo-header and message; 0 if the message is intact."""
-    endpoints = IPv4Address(source).packed, IPv4Address(GROUP).packed
-    covered = _PSEUDO_HEADER.pack(*endpoints, 0, PROTOCOL, len(data)) + data
+    endpoints = IPv4Address(source).packed, IPv4Address(MULTICAST_GROUP).packed
+    covered = _PSEUDO_HEADER.pack(*endpoints, 0, IP_PROTOCOL_NUMBER, len(data)) + data
     total: int = sum(struct.unpack(f"!{len(covered) // 2}H", covered))
     while total >> 16:
         total = (total & 0xFFFF) + (total >> 16)

@@ -9,7 +9,7 @@ from typing import Protocol
 
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY, Advertisement, NotVrrpError
 from redislab.ring.vrrp.table import (
-    TABLE,
+    TRANSITIONS,
     Action,
     Event,
     State,
@@ -93,7 +93,7 @@ class Router:
 
     def handle_event(self, event: Event) -> None:
         """Apply an event's transition; ignore events that have none in the current state."""
-        transition = TABLE[self.state].get(event)
+        transition = TRANSITIONS[self.state].get(event)
         if transition is None:
             return
         before, self.state = self.state, transition.target

@@ -1,6 +1,6 @@
 """The VRRP state machine: which router holds the virtual IP address, and when that changes.
 
-`TABLE` lists, for each state, the possible events with their target state and actions.
+`TRANSITIONS` lists, for each state, the possible events with their target state and actions.
 `classify_advertisement` turns a received advertisement into an event. The timeouts are functions of
 the priority and the interval. The book draws its VRRP diagram from this table.
 
@@ -17,7 +17,7 @@ from ipaddress import IPv4Address
 
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 
-_PRIORITIES = 256
+_PRIORITY_LEVELS = 256
 
 
 class State(Enum):
@@ -63,9 +63,9 @@ class Transition:
     actions: tuple[Action, ...] = ()
 
 
-_GIVE_UP = (Action.RESIGN, Action.LEAVE)
+_RESIGN_ACTIONS = (Action.RESIGN, Action.LEAVE)
 
-TABLE: dict[State, dict[Event, Transition]] = {
+TRANSITIONS: dict[State, dict[Event, Transition]] = {
     State.INIT: {
         Event.STARTED: Transition(State.BACKUP, (Action.WAIT,)),
     },
@@ -83,8 +83,8 @@ TABLE: dict[State, dict[Event, Transition]] = {
         Event.BETTER: Transition(State.BACKUP, (Action.LEAVE, Action.WAIT)),
         Event.WORSE: Transition(State.MASTER, (Action.ADVERTISE, Action.ANNOUNCE)),
         Event.RESIGNED: Transition(State.MASTER, (Action.ADVERTISE,)),
-        Event.FAILED: Transition(State.FAULT, _GIVE_UP),
-        Event.STOPPED: Transition(State.INIT, _GIVE_UP),
+        Event.FAILED: Transition(State.FAULT, _RESIGN_ACTIONS),
+        Event.STOPPED: Transition(State.INIT, _RESIGN_ACTIONS),
     },
     State.FAULT: {
         Event.RECOVERED: Transition(State.BACKUP, (Action.WAIT,)),
@@ -108,13 +108,13 @@ def classify_advertisement(
         return Event.RESIGNED
     if state is State.MASTER:
         # With equal priorities, the higher address wins.
-        return Event.BETTER if _rank(other) > _rank(own) else Event.WORSE
+        return Event.BETTER if _election_rank(other) > _election_rank(own) else Event.WORSE
     return Event.BETTER if other[0] >= own[0] or not preempts else Event.WORSE
 
 
 def skew_seconds(priority: int, interval: float) -> float:
     """Return the extra wait before a takeover ("Skew_Time"), shorter for higher priorities."""
-    return (_PRIORITIES - priority) * interval / _PRIORITIES
+    return (_PRIORITY_LEVELS - priority) * interval / _PRIORITY_LEVELS
 
 
 def master_down_seconds(priority: int, interval: float) -> float:
@@ -122,5 +122,5 @@ def master_down_seconds(priority: int, interval: float) -> float:
     return 3 * interval + skew_seconds(priority, interval)
 
 
-def _rank(router: tuple[int, str]) -> tuple[int, int]:
+def _election_rank(router: tuple[int, str]) -> tuple[int, int]:
     return router[0], int(IPv4Address(router[1]))

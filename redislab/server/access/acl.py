@@ -42,7 +42,7 @@ _HELP = (
     ("USERS", "List all user names."),
     ("WHOAMI", "Show which user this connection is authenticated as."),
 )
-_REASONS = {
+_DENIAL_REASON_NAMES = {
     users.DENIED_COMMAND: b"command",
     users.DENIED_KEY: b"key",
     users.DENIED_CHANNEL: b"channel",
@@ -210,12 +210,12 @@ def acl_getuser(c: Client, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     parts = [bulk(b"flags"), set_([bulk(flag) for flag in user.flags()], c.resp)]
     parts += [bulk(b"passwords"), bulks(list(user.passwords))]
-    parts += _describe(user.root)
-    others = [map_(_describe(selector), c.resp) for selector in user.selectors[1:]]
+    parts += _selector_fields(user.root)
+    others = [map_(_selector_fields(selector), c.resp) for selector in user.selectors[1:]]
     return map_([*parts, bulk(b"selectors"), array(others)], c.resp)
 
 
-def _describe(selector: Selector) -> list[bytes]:
+def _selector_fields(selector: Selector) -> list[bytes]:
     return [
         bulk(b"commands"),
         bulk(selector.describe_commands()),
@@ -308,7 +308,7 @@ def acl_log(c: Client, args: list[bytes]) -> Reply:
     for entry in acl.log[:count]:
         fields: tuple[tuple[bytes, bytes], ...] = (
             (b"count", integer(entry.count)),
-            (b"reason", bulk(_REASONS[entry.reason])),
+            (b"reason", bulk(_DENIAL_REASON_NAMES[entry.reason])),
             (b"context", bulk(entry.context)),
             (b"object", bulk(entry.name)),
             (b"username", bulk(entry.user)),

@@ -24,29 +24,29 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_NO_FILE = (
+_NO_ACL_FILE_ERROR = (
     "ERR This Redis instance is not configured to use an ACL file. You may want to specify users "
     "via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis "
     "configuration file set) in order to store users in the Redis configuration."
 )
-_USERS_AND_ACLFILE = (
+_USERS_AND_ACLFILE_ERROR = (
     "Configuring Redis with users defined in redis.conf and at the same setting an ACL file path "
     "is invalid. This setup is very likely to lead to configuration errors and security holes, "
     "please define either an ACL file or declare users directly in your redis.conf, but not both."
 )
-_NOT_SAVED = (
+_SAVE_FAILED_ERROR = (
     "ERR There was an error trying to save the ACLs. Please check the server logs for more "
     "information"
 )
 _QUOTED_PASSWORD = re.compile(rb""">(["']).*\1""").fullmatch
-_QUOTES_ARE_LITERAL = (
+_LITERAL_QUOTES_HINT = (
     "the quotes are part of the password, as in Redis: do not quote it in an ACL file"
 )
 _REQUIREPASS_IGNORED = (
     "WARNING: requirepass has no effect, as in Redis: the users that are configured decide, and "
     "the user default has another password or none."
 )
-_NOTHING_CHANGED = (
+_LOAD_FAILED_WARNING = (
     "WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 )
 
@@ -70,7 +70,7 @@ def start_up(node: Node) -> None:
 
 def _load_at_startup(node: Node) -> None:
     if node.config.users:
-        node.log.warning(_USERS_AND_ACLFILE)
+        node.log.warning(_USERS_AND_ACLFILE_ERROR)
         raise ExitError(1)
     try:
         _load(node)
@@ -83,7 +83,7 @@ def _load_at_startup(node: Node) -> None:
 def acl_load(c: Client, args: list[bytes]) -> Reply:
     """ACL LOAD: replace all users with those in the ACL file."""
     if not c.node.config.aclfile:
-        raise CommandError(_NO_FILE)
+        raise CommandError(_NO_ACL_FILE_ERROR)
     try:
         _load(c.node)
     except AclFileError as error:
@@ -96,7 +96,7 @@ def acl_save(c: Client, args: list[bytes]) -> Reply:
     """ACL SAVE: write all users to the ACL file."""
     node = c.node
     if not node.config.aclfile:
-        raise CommandError(_NO_FILE)
+        raise CommandError(_NO_ACL_FILE_ERROR)
     content = b"".join(b"user %b\n" % line for line in node.user_lines())
     path = node.config.absolute(node.config.aclfile)
     environment = node.environment
@@ -114,7 +114,7 @@ def acl_save(c: Client, args: list[bytes]) -> Reply:
     except OSError as failure:
         node.log.warning(f"{step} for ACL SAVE: {error_text(failure)}")
         remove(environment.disk, temporary)
-        raise CommandError(_NOT_SAVED) from None
+        raise CommandError(_SAVE_FAILED_ERROR) from None
     return OK
 
 
@@ -134,7 +134,7 @@ def _load(node: Node) -> None:
     try:
         content = normalize_text(content)
     except TextError as error:
-        raise AclFileError(f"{name}:{error.line}: {error}. {_NOTHING_CHANGED}") from None
+        raise AclFileError(f"{name}:{error.line}: {error}. {_LOAD_FAILED_WARNING}") from None
     for number, line in enumerate(content.split(b"\n"), 1):
         if not is_utf8(line):
             node.log.warning(f"WARNING: line {number} of {name} {NOT_UTF8}")
@@ -144,7 +144,7 @@ def _load(node: Node) -> None:
         if words := line.strip(b" \t\r\n"):
             errors += _read_user(node, new_users, words.split(b" "), f"{name}:{number}", number)
     if errors:
-        raise AclFileError("".join(errors) + _NOTHING_CHANGED)
+        raise AclFileError("".join(errors) + _LOAD_FAILED_WARNING)
     node.acl.replace(new_users)
 
 
@@ -171,7 +171,7 @@ def _read_user(
     reported = False
     for rule in (each.strip(b"\t\r\n") for each in rules):
         if _QUOTED_PASSWORD(rule):
-            node.log.warning(f"WARNING: {location}: {_QUOTES_ARE_LITERAL}")
+            node.log.warning(f"WARNING: {location}: {_LITERAL_QUOTES_HINT}")
         try:
             user.apply(rule)
         except RuleError as error:

@@ -30,11 +30,11 @@ _CHANNEL_ARGUMENTS = {
     b"ssubscribe": (1, True, False),
     b"psubscribe": (1, True, True),
 }
-_HASH_DIGITS = frozenset(b"0123456789abcdef")
+_HEX_DIGITS = frozenset(b"0123456789abcdef")
 
 UNKNOWN_COMMAND = "Unknown command or category name in ACL"
 SYNTAX = "Syntax error"
-_PATTERN_AFTER_ALL = (
+_PATTERN_AFTER_ALL_ERROR = (
     "Adding a pattern after the * pattern (or the '{0}' flag) is not valid and does not have any "
     "effect. Try '{1}' to start with an empty list of {2}"
 )
@@ -193,7 +193,7 @@ class Selector:
 
     def _add_keys(self, rule: bytes) -> None:
         if self.patterns is None:
-            raise RuleError(_PATTERN_AFTER_ALL.format("allkeys", "resetkeys", "patterns"))
+            raise RuleError(_PATTERN_AFTER_ALL_ERROR.format("allkeys", "resetkeys", "patterns"))
         access, _, pattern = rule.partition(b"~")
         allowed = READ | WRITE
         if access:
@@ -207,7 +207,9 @@ class Selector:
 
     def _add_channels(self, pattern: bytes) -> None:
         if self.channels is None:
-            raise RuleError(_PATTERN_AFTER_ALL.format("allchannels", "resetchannels", "channels"))
+            raise RuleError(
+                _PATTERN_AFTER_ALL_ERROR.format("allchannels", "resetchannels", "channels")
+            )
         if has_spaces(pattern):
             raise RuleError(SYNTAX)
         self.channels[pattern] = None
@@ -338,7 +340,8 @@ class User:
     def may_read_every_key(self, spec: CommandSpec) -> bool:
         """Return whether one selector allows both this command and reading all keys."""
         return any(
-            spec.name in each.commands and (each.patterns is None or _reads_all(each.patterns))
+            spec.name in each.commands
+            and (each.patterns is None or _can_read_all_keys(each.patterns))
             for each in self.selectors
         )
 
@@ -359,10 +362,10 @@ class User:
             self.no_password = lowered == b"nopass"
             self.passwords.clear()
         elif rule[:1] in {b">", b"#"}:
-            self.passwords[self._hash(rule)] = None
+            self.passwords[self._password_hash_of_rule(rule)] = None
             self.no_password = False
         elif rule[:1] in {b"<", b"!"}:
-            if self.passwords.pop(self._hash(rule), self) is self:
+            if self.passwords.pop(self._password_hash_of_rule(rule), self) is self:
                 raise RuleError(
                     "The password you are trying to remove from the user does not exist"
                 )
@@ -386,10 +389,10 @@ class User:
         self.selectors = [Selector(every_channel=self.every_channel, catalog=self.catalog)]
 
     @staticmethod
-    def _hash(rule: bytes) -> bytes:
+    def _password_hash_of_rule(rule: bytes) -> bytes:
         if rule[:1] in {b">", b"<"}:
             return hash_password(rule[1:])
-        if len(rule) != 65 or not _HASH_DIGITS.issuperset(rule[1:]):
+        if len(rule) != 65 or not _HEX_DIGITS.issuperset(rule[1:]):
             message = (
                 "The password hash must be exactly 64 characters and contain only lowercase "
                 "hexadecimal characters"
@@ -416,7 +419,7 @@ class User:
         return b" ".join(parts)
 
 
-def _reads_all(patterns: dict[bytes, int]) -> bool:
+def _can_read_all_keys(patterns: dict[bytes, int]) -> bool:
     return bool(patterns.get(b"*", 0) & READ)
 
 

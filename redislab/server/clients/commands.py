@@ -63,7 +63,7 @@ _HELP = (
     ("TRACKINGINFO", "Show this connection's tracking settings."),
     ("NO-EVICT (ON|OFF)", "Exempt this connection from client eviction."),
 )
-_KINDS = {
+_CLIENT_TYPE_BY_NAME = {
     b"normal": "normal",
     b"slave": "replica",
     b"replica": "replica",
@@ -167,7 +167,7 @@ def client_list(c: Client, args: list[bytes]) -> Reply:
     clients = list(c.node.clients.values())
     option = args[2].lower() if len(args) > 2 else b""
     if option == b"type" and len(args) == 4:
-        kind = _kind(args[3])
+        kind = _parse_client_type(args[3])
         clients = [client for client in clients if client.kind == kind]
     elif option == b"id" and len(args) > 3:
         ids = []
@@ -250,7 +250,7 @@ def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
             raise CommandError("ERR client-id should be greater than 0")
         return lambda client: client.id == number
     if option == b"type":
-        kind = _kind(value)
+        kind = _parse_client_type(value)
         return lambda client: client.kind == kind
     if option == b"addr":
         return _address_filter(value)
@@ -265,8 +265,8 @@ def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
     raise syntax_error()
 
 
-def _kind(word: bytes) -> str:
-    kind = _KINDS.get(word.lower())
+def _parse_client_type(word: bytes) -> str:
+    kind = _CLIENT_TYPE_BY_NAME.get(word.lower())
     if kind is None:
         raise CommandError(f"ERR Unknown client type '{error_arg(word)}'")
     return kind

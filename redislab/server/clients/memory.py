@@ -19,7 +19,7 @@ REPLY_BUFFER_BYTES = 1024
 _CLIENT_BYTES = 776
 _MIN_LIMIT_BYTES = 128 * 1024
 _WATCHED_KEY_BYTES, _QUEUED_COMMAND_BYTES, _SUBSCRIPTION_BYTES = 64, 40, 64
-_PREFIX_BYTES = 64
+_TRACKING_PREFIX_BYTES = 64
 
 
 class MemoryUsage(NamedTuple):
@@ -62,7 +62,7 @@ def held_by(client: Client, args: Sequence[bytes] = ()) -> MemoryUsage:
     rest = _CLIENT_BYTES + REPLY_BUFFER_BYTES + _WATCHED_KEY_BYTES * len(client.watched)
     rest += _SUBSCRIPTION_BYTES * client.subscribed
     if client.tracker is not None:
-        rest += _PREFIX_BYTES * len(client.tracker.prefixes)
+        rest += _TRACKING_PREFIX_BYTES * len(client.tracker.prefixes)
     if client.multi is not None:
         queued = client.multi_bytes
         rest += _QUEUED_COMMAND_BYTES * len(client.multi)

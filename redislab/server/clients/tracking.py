@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, syntax_error
-from redislab.engine.keyspace import REPLACED, Keyspace
+from redislab.engine.keyspace import REPLACED_EVENT, Keyspace
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument
 from redislab.server.command_specs.keys import find_keys
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from redislab.server.commands import Command
     from redislab.server.node import Node
 
-CHANNEL = b"__redis__:invalidate"
+INVALIDATION_CHANNEL = b"__redis__:invalidate"
 _SERVER_EVENTS = frozenset({b"expired", b"evicted"})  # changes not made by a client
 
 
@@ -132,7 +132,7 @@ class Tracking:
 
     def on_change(self, db: Keyspace, event: bytes, key: bytes) -> None:
         """Invalidate a changed key and queue it for BCAST clients."""
-        if event == REPLACED:
+        if event == REPLACED_EVENT:
             return
         author = None if event in _SERVER_EVENTS else self.node.current
         if any(tracker.bcast for tracker in self.clients.values()):
@@ -212,7 +212,7 @@ class Tracking:
         if reader.resp > 2:
             reader.send(push((bulk(b"invalidate"), body), 3))
         elif reader is not client and reader.subscribed:
-            reader.send(push((bulk(b"message"), bulk(CHANNEL), body), 2))
+            reader.send(push((bulk(b"message"), bulk(INVALIDATION_CHANNEL), body), 2))
 
     def enforce_max_keys(self) -> None:
         """Enforce `tracking-table-max-keys` by invalidating the excess keys."""

@@ -47,7 +47,7 @@ __all__ = [
     "details",
 ]
 
-_FAMILIES = (
+_TABLE_MODULES = (
     strings,
     lists,
     sets,
@@ -63,13 +63,13 @@ _FAMILIES = (
     cluster,
 )
 
-COMMANDS = Catalog(load(table for family in _FAMILIES for table in family.TABLES))
+COMMANDS = Catalog(load(table for family in _TABLE_MODULES for table in family.TABLES))
 
 SENTINEL_COMMANDS = Catalog(
     {
         name: spec
         for name, spec in COMMANDS.items()
-        if name.partition(b"|")[0].decode() in sentinel.SHARED
+        if name.partition(b"|")[0].decode() in sentinel.SHARED_COMMANDS
     }
     | load(sentinel.TABLES)
 )

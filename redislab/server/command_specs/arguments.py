@@ -25,7 +25,7 @@ from functools import cache
 from redislab.server.command_specs.loader import details
 from redislab.server.command_specs.model import Argument, CommandSpec
 
-_TYPES = {
+_ARGUMENT_TYPE_NAMES = {
     "int": "integer",
     "double": "double",
     "pattern": "pattern",
@@ -127,7 +127,13 @@ class _Parser:
                 inner = self.sequence(closing)
                 self.expect(closing)
                 return _argument(lexeme, name, kind, lexeme["token"], inner)
-        kind = _TYPES[lexeme["type"]] if lexeme["type"] else "key" if lexeme["spec"] else "string"
+        kind = (
+            _ARGUMENT_TYPE_NAMES[lexeme["type"]]
+            if lexeme["type"]
+            else "key"
+            if lexeme["spec"]
+            else "string"
+        )
         return _argument(lexeme, name, kind, lexeme["token"], ())
 
 

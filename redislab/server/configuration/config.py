@@ -15,7 +15,7 @@ from typing import ClassVar, NamedTuple, Self
 
 from redislab.engine.glob import compiled
 from redislab.server.command_specs import COMMANDS, Catalog
-from redislab.server.configuration.directives import ALL, DIRECTIVES, Directive
+from redislab.server.configuration.directives import ALL_DIRECTIVES, DIRECTIVES, Directive
 from redislab.server.configuration.file import (
     USAGE,
     ConfigError,
@@ -80,7 +80,7 @@ class Config(Settings):
     usage: ClassVar[str] = USAGE
 
     def __init__(self, *, directory: str = "") -> None:
-        for directive in ALL:
+        for directive in ALL_DIRECTIVES:
             self.__dict__[directive.attribute] = directive.default
         self.dir = directory or str(Path.cwd())
         self.file = ""

@@ -85,7 +85,7 @@ OBSOLETE_DIRECTIVES: Final = frozenset(
     {"list-max-ziplist-entries", "list-max-ziplist-value", "lua-replicate-commands"}
 )
 
-_TABLE = """
+_DIRECTIVE_TABLE = """
 # Listening and connections
 bind  addresses  127.0.0.1 -::1
 bind-source-addr  text?  -
@@ -286,14 +286,14 @@ tls-session-cache-timeout  int 0..INT  300  unbuilt
 tls-session-caching  bool  yes  unbuilt
 """
 
-_BOUNDS = {"INT": 2**31 - 1, "UINT": 2**32 - 1, "LONG": 2**63 - 1, "ULONG": 2**64 - 1}
-_CHOICES = {
+_C_TYPE_MAXIMUMS = {"INT": 2**31 - 1, "UINT": 2**32 - 1, "LONG": 2**63 - 1, "ULONG": 2**64 - 1}
+_CHOICES_BY_TYPE = {
     "policy": "volatile-lru|volatile-lfu|volatile-random|volatile-ttl|"
     "allkeys-lru|allkeys-lfu|allkeys-random|noeviction",
     "facility": "user|local0|local1|local2|local3|local4|local5|local6|local7",
 }
 _SYNONYMS = {"relative": "yes"}  # two names for one value of oom-score-adj
-_NUMBER = re.compile(r"(u?)(int|memory|percent|octal) (\S+)\.\.(\S+)")
+_NUMERIC_TYPE_PATTERN = re.compile(r"(u?)(int|memory|percent|octal) (\S+)\.\.(\S+)")
 _NAMED_TYPES: dict[str, ValueType] = {
     "bool": Bool(),
     "defrag": Bool(
@@ -320,29 +320,29 @@ def _parse_type(text: str) -> ValueType:
     """Return the value type for a type field of the table."""
     if text in _NAMED_TYPES:
         return _NAMED_TYPES[text]
-    number = _NUMBER.fullmatch(text)
+    number = _NUMERIC_TYPE_PATTERN.fullmatch(text)
     if number:
         unsigned, form, low, high = number.groups()
-        bounds = [_bound(word, octal=form == "octal") for word in (low, high)]
+        bounds = [_parse_bound(word, octal=form == "octal") for word in (low, high)]
         return Number(form, *bounds, unsigned=bool(unsigned))
     if text.startswith("any:"):
         return Choices(text.removeprefix("any:").split("|"))
-    text = _CHOICES.get(text, text)
+    text = _CHOICES_BY_TYPE.get(text, text)
     if "|" in text:
         return Choice(text.split("|"), _SYNONYMS)
     return Text(text)
 
 
-def _bound(word: str, *, octal: bool) -> int:
-    if word.lstrip("-") in _BOUNDS:
-        limit = _BOUNDS[word.lstrip("-")]
+def _parse_bound(word: str, *, octal: bool) -> int:
+    if word.lstrip("-") in _C_TYPE_MAXIMUMS:
+        limit = _C_TYPE_MAXIMUMS[word.lstrip("-")]
         return -limit - 1 if word.startswith("-") else limit
     if octal or word.startswith("-"):
         return int(word, 8 if octal else 10)
     return parse_memory(word.encode()) or 0
 
 
-def _directive(line: str) -> Directive:
+def _parse_directive(line: str) -> Directive:
     names, kind_name, default, *flags = re.split(r"\s{2,}", line)
     name, _, alias = names.partition("/")
     kind = _parse_type(kind_name)
@@ -368,10 +368,12 @@ def _directive(line: str) -> Directive:
 
 
 # All directives, in the order of the table.
-ALL: Final = tuple(
-    _directive(line) for line in _TABLE.split("\n") if line and not line.startswith("#")
+ALL_DIRECTIVES: Final = tuple(
+    _parse_directive(line)
+    for line in _DIRECTIVE_TABLE.split("\n")
+    if line and not line.startswith("#")
 )
 # All directives by name and by alias.
 DIRECTIVES: Final[Mapping[str, Directive]] = MappingProxyType(
-    {name: d for d in ALL for name in (d.name, d.alias) if name}
+    {name: d for d in ALL_DIRECTIVES for name in (d.name, d.alias) if name}
 )

@@ -23,7 +23,7 @@ from redislab.server.access.users import (
 )
 from redislab.server.configuration.directives import DIRECTIVES, OBSOLETE_DIRECTIVES
 from redislab.server.configuration.value_types import (
-    WRONG_NUMBER,
+    WRONG_ARITY_ERROR,
     ConfigValueError,
     c_string,
     to_bytes,
@@ -43,7 +43,7 @@ _DUPLICATE_USER = "Duplicate user found. A user can only be defined once in conf
 _ACLS_FAILED = "Critical error while loading ACLs. Exiting."
 _INCLUDE_DEPTH_MAX = 64
 _WINDOWS_PATH = re.compile(rb'"[A-Za-z]:\\[^\\"]')
-_BACKSLASHES = (
+_BACKSLASH_HINT = (
     "A backslash starts an escape in double quotes: write C:/folder, or remove the quotes"
 )
 
@@ -219,11 +219,11 @@ class ConfigParser:
                 self._check_characters(line, number)
                 self._read_line(line, number)
             except ConfigValueError as refused:
-                hint = f"\n{_BACKSLASHES}" if _WINDOWS_PATH.search(line) else ""
+                hint = f"\n{_BACKSLASH_HINT}" if _WINDOWS_PATH.search(line) else ""
                 raise fatal(f"{refused}{hint}", number, line) from None
             if _WINDOWS_PATH.search(line):
                 self.config.notes.append(
-                    f"WARNING: line {number} of the configuration: {_BACKSLASHES}"
+                    f"WARNING: line {number} of the configuration: {_BACKSLASH_HINT}"
                 )
         self.accumulates_save = False
         try:
@@ -256,7 +256,7 @@ class ConfigParser:
         if directive.kind.multi and len(values) == 1 and values[0]:
             values = split_words(values[0]) or []
         if not directive.kind.multi and len(values) != 1:
-            raise ConfigValueError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_ARITY_ERROR)
         first = directive.name not in self.config.given if self.accumulates_save else None
         value = directive.kind.parse(values, self.config.value(directive.name), first=first)
         self.config.given[directive.name] = None

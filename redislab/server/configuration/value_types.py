@@ -19,16 +19,25 @@ from redislab.engine.errors import CommandError
 from redislab.wire.clitext import quote
 from redislab.wire.cnumbers import strtoll
 
-_UNITS = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
-_MEMORY = re.compile(rb"(\d*)([a-zA-Z]*)")
-_TITLE = re.compile(
+_BYTES_PER_UNIT = {
+    "": 1,
+    "b": 1,
+    "k": 10**3,
+    "kb": 2**10,
+    "m": 10**6,
+    "mb": 2**20,
+    "g": 10**9,
+    "gb": 2**30,
+}
+_MEMORY_SIZE_PATTERN = re.compile(rb"(\d*)([a-zA-Z]*)")
+_PROC_TITLE_TEMPLATE = re.compile(
     r"(?:[^{]|\{\{|\{(?:title|listen-addr|server-mode|port|tls-port|config-file|unixsocket)\})*",
     re.DOTALL,
 )
 _C_NUMBER = re.compile(rb"\s*[+-]?\d+")
-_C_INT_MASK = 2**32
-_ERROR_BYTES = 255  # the longest list of choices that Redis prints
-WRONG_NUMBER = "wrong number of arguments"
+_C_INT_MODULUS = 2**32
+_MAX_ERROR_BYTES = 255  # the longest list of choices that Redis prints
+WRONG_ARITY_ERROR = "wrong number of arguments"
 BIND_ADDRESSES_MAX = 16
 HOSTNAME_MAX = 255
 
@@ -67,7 +76,7 @@ class ValueType:
             ConfigValueError: The arguments are invalid.
         """
         if not self.multi and len(words) != 1:
-            raise ConfigValueError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_ARITY_ERROR)
         return self._parse(words, current, first=first)
 
     def show(self, value: object) -> bytes:
@@ -156,7 +165,7 @@ def _check_text(check: str, text: str) -> None:
             )
     elif check == "title":
         shown = re.sub(r"\{(?:title|server-mode|unixsocket)\}", "", text).strip(" ")
-        if not shown or not _TITLE.fullmatch(text):
+        if not shown or not _PROC_TITLE_TEMPLATE.fullmatch(text):
             raise ConfigValueError("template format is invalid or contains unknown variables")
     else:
         name, kind = check.rstrip("!").split(":")
@@ -199,7 +208,7 @@ class Choices(ValueType):
 
 def _invalid_choice(names: list[str]) -> ConfigValueError:
     message = "argument(s) must be one of the following: " + ", ".join(names)
-    return ConfigValueError(message[:_ERROR_BYTES])
+    return ConfigValueError(message[:_MAX_ERROR_BYTES])
 
 
 class Number(ValueType):
@@ -267,10 +276,10 @@ class Number(ValueType):
 
 def parse_memory(word: bytes) -> int | None:
     """Parse a size such as 100, 5k, 5kb or 1gb into signed 64-bit bytes; None if invalid."""
-    match = _MEMORY.fullmatch(word)
+    match = _MEMORY_SIZE_PATTERN.fullmatch(word)
     if not match or len(match[1]) > 127:
         return None
-    unit = _UNITS.get(match[2].decode().lower())
+    unit = _BYTES_PER_UNIT.get(match[2].decode().lower())
     if unit is None:
         return None
     count = min(int(match[1] or b"0"), 2**64 - 1)
@@ -280,8 +289,8 @@ def parse_memory(word: bytes) -> int | None:
 def format_memory(value: int) -> bytes:
     """Format a size in the largest unit that divides it evenly, as in redis.conf."""
     for unit in ("gb", "mb", "kb"):
-        if value and value % _UNITS[unit] == 0:
-            return b"%d%b" % (value // _UNITS[unit], unit.encode())
+        if value and value % _BYTES_PER_UNIT[unit] == 0:
+            return b"%d%b" % (value // _BYTES_PER_UNIT[unit], unit.encode())
     return b"%d" % value
 
 
@@ -294,7 +303,7 @@ def _c_number(word: bytes) -> int | None:
 
 def _c_int(value: int) -> int:
     """Wrap a number to a signed 32-bit integer."""
-    return (value + 2**31) % _C_INT_MASK - 2**31
+    return (value + 2**31) % _C_INT_MODULUS - 2**31
 
 
 class SavePoints(ValueType):
@@ -382,7 +391,7 @@ class OomScores(ValueType):
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> tuple[int, ...]:
         if len(words) != 3:
-            raise ConfigValueError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_ARITY_ERROR)
         numbers = [_c_number(word) for word in words]
         found = tuple(n for n in numbers if n is not None and -2000 <= n <= 2000)
         if len(found) < 3:
@@ -446,7 +455,7 @@ class ReplicaOf(ValueType):
         self, words: list[bytes], current: object, *, first: bool | None
     ) -> tuple[str, int] | None:
         if len(words) != 2:
-            raise ConfigValueError(WRONG_NUMBER)
+            raise ConfigValueError(WRONG_ARITY_ERROR)
         if [word.lower() for word in words] == [b"no", b"one"]:
             return None
         port = _c_number(words[1])

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 
 from redislab.server.persistence.disk import error_text, in_background
 from redislab.server.persistence.records import timestamp
-from redislab.server.propagation import FILE
+from redislab.server.propagation import TARGET_AOF
 from redislab.server.replication.stream import Encoder
 
 if TYPE_CHECKING:
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 _LOG_EVERY_S = 30  # rate limit for repeated errors
-_POSTPONED_MAX_S = 2
+_MAX_WRITE_POSTPONE_S = 2
 
-_SLOW_FSYNC = (
+_SLOW_FSYNC_NOTICE = (
     "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer without "
     "waiting for fsync to complete, this may slow down Redis."
 )
-_CANNOT_UNDO = (
+_TRUNCATE_FAILED_WARNING = (
     "Could not remove short write from the append-only file.  Redis may refuse to load the AOF the "
     "next time it starts.  ftruncate: {}"
 )
@@ -154,7 +154,7 @@ class AppendOnlyFile:
         self.accepting = True
         self._synced_at = int(self.node.loop_time())
         self.force_select()
-        self.node.propagation.add(self.feed, FILE)
+        self.node.propagation.add(self.feed, TARGET_AOF)
 
     def switch(self, file: DiskFile) -> None:
         """Switch to a new, empty file, which also receives the buffered commands."""
@@ -263,10 +263,10 @@ class AppendOnlyFile:
         if self._postponed_at is None:
             self._postponed_at = now
             return True
-        if now - self._postponed_at < _POSTPONED_MAX_S:
+        if now - self._postponed_at < _MAX_WRITE_POSTPONE_S:
             return True
         self.delayed_fsyncs += 1
-        self.node.log.notice(_SLOW_FSYNC)
+        self.node.log.notice(_SLOW_FSYNC_NOTICE)
         return False
 
     def _write(self) -> bool:
@@ -323,7 +323,7 @@ class AppendOnlyFile:
             self.file.truncate(self.increment_size)
         except OSError as failure:
             if should_log:
-                self.node.log.warning(_CANNOT_UNDO.format(error_text(failure)))
+                self.node.log.warning(_TRUNCATE_FAILED_WARNING.format(error_text(failure)))
             return written
         return 0
 
@@ -339,10 +339,10 @@ class AppendOnlyFile:
         try:
             await file.sync()
         except OSError as failure:
-            self._die_of_fsync(failure)
+            self._exit_on_fsync_error(failure)
         self.node.latency.add("aof-fsync-always", self.node.clock() - started)
 
-    def _die_of_fsync(self, failure: OSError) -> None:
+    def _exit_on_fsync_error(self, failure: OSError) -> None:
         if not self.node.stopping:
             self.node.log.warning(_FATAL_FSYNC_ERROR.format(error_text(failure)))
             self.node.die(1)
@@ -356,7 +356,7 @@ class AppendOnlyFile:
             await self.file.sync()
         except OSError as failure:
             if self.node.config.appendfsync == "always":
-                self._die_of_fsync(failure)
+                self._exit_on_fsync_error(failure)
             else:
                 self._note_sync_failure(failure)
             return False

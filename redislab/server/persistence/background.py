@@ -29,7 +29,7 @@ SLICE_BYTES = 1 << 18
 _MIN_PAUSE_S = 0.001
 # The bytes between incremental fsyncs (`REDIS_AUTOSYNC_BYTES`). One large fsync at the end would
 # monopolize the disk.
-_SYNC_BYTES = 4 << 20
+_INCREMENTAL_FSYNC_BYTES = 4 << 20
 _DELAY_STEP_S = 0.1  # how often to check whether the delay is still configured
 
 
@@ -99,7 +99,7 @@ class ImageWriter:
                 await self._pause(spent)
             else:
                 continue
-            if self.incremental_fsync and unsynced >= _SYNC_BYTES:
+            if self.incremental_fsync and unsynced >= _INCREMENTAL_FSYNC_BYTES:
                 await file.sync()
                 unsynced = 0
             began, in_slice, keys = clock(), 0, image.keys_done

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_FAILED = "ERR"  # Redis gives no details
-_IN_PROGRESS = "ERR Background save already in progress"
-_OTHER_CHILD = (
+_SAVE_FAILED_ERROR = "ERR"  # Redis gives no details
+_SAVE_IN_PROGRESS_ERROR = "ERR Background save already in progress"
+_OTHER_CHILD_ERROR = (
     "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in "
     "order to schedule a BGSAVE whenever possible."
 )
@@ -32,7 +32,7 @@ _CANNOT_REWRITE = (
     "ERR Can't execute an AOF background rewriting. Please check the server logs for more "
     "information."
 )
-_RELOAD_OPTIONS = "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options."
+_RELOAD_OPTIONS_ERROR = "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options."
 
 
 @command("save")
@@ -40,13 +40,13 @@ def save(c: Client, args: list[bytes]) -> Reply:
     """SAVE: save an RDB file, serving no clients until it is done."""
     saving = c.node.persistence.saving
     if c.node.persistence.active_job == RDB:
-        raise CommandError(_IN_PROGRESS)
+        raise CommandError(_SAVE_IN_PROGRESS_ERROR)
     saving.saves += 1
 
     async def work(durable: bool) -> bytes:
         with suspended(c.node):
             if not await saving.save(durable=durable):
-                raise CommandError(_FAILED)
+                raise CommandError(_SAVE_FAILED_ERROR)
         return OK
 
     return reply_after(c, work)
@@ -60,10 +60,10 @@ def bgsave(c: Client, args: list[bytes]) -> Reply:
     if len(args) > 2 or (len(args) == 2 and args[1].lower() != b"schedule"):
         raise syntax_error()
     if persistence.active_job == RDB:
-        raise CommandError(_IN_PROGRESS)
+        raise CommandError(_SAVE_IN_PROGRESS_ERROR)
     if persistence.active_job is not None or c.in_exec:
         if len(args) == 1 and not c.in_exec:
-            raise CommandError(_OTHER_CHILD)
+            raise CommandError(_OTHER_CHILD_ERROR)
         saving.scheduled = True
         return simple(b"Background saving scheduled")
     saving.start()
@@ -113,7 +113,7 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
     """DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE]: save, flush the dataset, and load it again."""
     options = {word.lower() for word in args[2:]}
     if not options <= {b"merge", b"noflush", b"nosave"}:
-        raise CommandError(_RELOAD_OPTIONS)
+        raise CommandError(_RELOAD_OPTIONS_ERROR)
     node = c.node
     persistence = node.persistence
 
@@ -121,7 +121,7 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
         if b"nosave" not in options:
             with suspended(node):
                 if not await persistence.saving.save(durable=durable):
-                    raise CommandError(_FAILED)
+                    raise CommandError(_SAVE_FAILED_ERROR)
         if b"noflush" not in options:
             clear_dataset(node)
         try:

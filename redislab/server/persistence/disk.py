@@ -51,7 +51,7 @@ def write_all(file: DiskFile, data: bytes) -> None:
             rest = rest[taken:]
 
 
-def read_pieces(file: DiskFile, size: int = 1 << 16) -> Iterator[bytes]:
+def read_chunks(file: DiskFile, size: int = 1 << 16) -> Iterator[bytes]:
     """Yield the rest of a file in chunks."""
     while piece := file.read(size):
         yield piece
@@ -61,7 +61,7 @@ def read_file(disk: Disk, path: str) -> bytes:
     """Return the whole content of a small file; raise OSError on failure."""
     file = disk.open(path, "read")
     try:
-        return b"".join(read_pieces(file))
+        return b"".join(read_chunks(file))
     finally:
         file.close()
 

@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 # The read chunk size; smaller with `key-load-delay`, which applies per key.
-_PIECE_BYTES = 1 << 15
-_SLOW_PIECE_BYTES = 1 << 12
+_CHUNK_BYTES = 1 << 15
+_SLOW_CHUNK_BYTES = 1 << 12
 
 
 class Loading:
@@ -210,7 +210,7 @@ class Loading:
         files = rewriting.manifest.data_files
         if not files:
             return Outcome.MISSING
-        sizes = [self._size(file.name) for file in files]
+        sizes = [self._file_size(file.name) for file in files]
         if None in sizes:
             return Outcome.FAILED
         total = sum(size or 0 for size in sizes)
@@ -220,14 +220,14 @@ class Loading:
         async with self._loading_state(total):
             for number, file in enumerate(files, 1):
                 kind = "base" if file is rewriting.manifest.base else "incr"
-                outcome = await self._load_one(file.name, kind, is_last=number == len(files))
+                outcome = await self._load_aof_file(file.name, kind, is_last=number == len(files))
                 if outcome in {Outcome.FAILED, Outcome.MISSING}:
                     return Outcome.FAILED
         aof.size = total
         aof.base_size = (sizes[0] or 0) if rewriting.manifest.base is not None else 0
         return outcome
 
-    async def _load_one(self, name: str, kind: str, *, is_last: bool) -> Outcome:
+    async def _load_aof_file(self, name: str, kind: str, *, is_last: bool) -> Outcome:
         node = self.node
         began = node.clock()
         outcome = await Replay(self, name, is_last=is_last).run()
@@ -240,7 +240,7 @@ class Loading:
             return Outcome.FAILED
         return outcome
 
-    def _size(self, name: str) -> int | None:
+    def _file_size(self, name: str) -> int | None:
         node = self.node
         size = node.environment.disk.size(node.persistence.rewriting.path(name))
         if size is None:
@@ -340,7 +340,7 @@ class Loading:
         try:
             while not reader.done:
                 if not piece:
-                    piece = file.read(_SLOW_PIECE_BYTES if delay_us else _PIECE_BYTES)
+                    piece = file.read(_SLOW_CHUNK_BYTES if delay_us else _CHUNK_BYTES)
                 self.position += len(piece)
                 before = rdb_loader.loaded
                 rdb_loader.feed(piece) if piece else rdb_loader.finish()

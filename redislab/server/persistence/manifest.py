@@ -24,12 +24,12 @@ FileType = Literal["b", "h", "i"]
 BASE: FileType = "b"
 HISTORY: FileType = "h"
 INCREMENT: FileType = "i"
-_KINDS: dict[str, FileType] = {"b": BASE, "h": HISTORY, "i": INCREMENT}
+_FILE_TYPE_BY_LETTER: dict[str, FileType] = {"b": BASE, "h": HISTORY, "i": INCREMENT}
 
 _LINE_MAX = 1024
 _INVALID_FORMAT = "Invalid AOF manifest file format"
 # File names that contain any of these bytes are quoted.
-_QUOTED = frozenset(b"\"'\\ \n\r\t\a\b\v\f")
+_BYTES_NEEDING_QUOTES = frozenset(b"\"'\\ \n\r\t\a\b\v\f")
 
 
 class ManifestError(Exception):
@@ -57,7 +57,7 @@ class AofFile:
     def line(self) -> str:
         """Format the entry as a manifest line."""
         raw = self.name.encode("utf-8", "surrogateescape")
-        plain = all(0x20 < byte < 0x7F and byte not in _QUOTED for byte in raw)
+        plain = all(0x20 < byte < 0x7F and byte not in _BYTES_NEEDING_QUOTES for byte in raw)
         return f"file {self.name if plain else quote(raw)} seq {self.sequence} type {self.kind}\n"
 
 
@@ -178,9 +178,9 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
                 pass  # later versions may add fields
     if not name or not sequence or not kind:
         raise fail(_INVALID_FORMAT)
-    if kind not in _KINDS:
+    if kind not in _FILE_TYPE_BY_LETTER:
         raise fail("Unknown AOF file type")
-    file = AofFile(name, sequence, _KINDS[kind])
+    file = AofFile(name, sequence, _FILE_TYPE_BY_LETTER[kind])
     if file.kind == BASE:
         if manifest.base is not None:
             raise fail("Found duplicate base file information")

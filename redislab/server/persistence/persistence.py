@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 LOADING = "LOADING Redis is loading the dataset in memory"
-_RDB_FAILED = (
+_RDB_FAILED_ERROR = (
     "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to "
     "disk. Commands that may modify the data set are disabled, because this instance is configured "
     "to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error "
@@ -107,7 +107,7 @@ class Persistence:
         """Return the MISCONF error for writes, or None if persistence is healthy."""
         config = self.node.config
         if config.stop_writes_on_bgsave_error and config.save and not self.saving.last_ok:
-            return _RDB_FAILED
+            return _RDB_FAILED_ERROR
         if self.aof.state is not State.OFF and self.aof.last_error:
             return f"MISCONF Errors writing to the AOF file: {os.strerror(self.aof.last_error)}"
         return None

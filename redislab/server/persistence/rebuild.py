@@ -30,7 +30,7 @@ def key_commands(key: bytes, value: Any, expires_ms: int | None) -> Iterator[byt
         value: A value of any type.
         expires_ms: The expiry as a Unix time in milliseconds, or None.
     """
-    for words in _REBUILD[type(value)](key, value):
+    for words in _REBUILDER_BY_TYPE[type(value)](key, value):
         yield bulks(words)
     if expires_ms is not None:
         yield bulks((b"PEXPIREAT", key, b"%d" % expires_ms))
@@ -41,23 +41,23 @@ def library_command(source: bytes) -> bytes:
     return bulks((b"FUNCTION", b"LOAD", source))
 
 
-def _string(key: bytes, value: bytes) -> Iterator[Words]:
+def _string_commands(key: bytes, value: bytes) -> Iterator[Words]:
     yield b"SET", key, bytes(value)
 
 
-def _list(key: bytes, value: ListValue) -> Iterator[Words]:
+def _list_commands(key: bytes, value: ListValue) -> Iterator[Words]:
     return _batched(b"RPUSH", key, value, 1)
 
 
-def _set(key: bytes, value: SetValue) -> Iterator[Words]:
+def _set_commands(key: bytes, value: SetValue) -> Iterator[Words]:
     return _batched(b"SADD", key, value, 1)
 
 
-def _hash(key: bytes, value: HashValue) -> Iterator[Words]:
+def _hash_commands(key: bytes, value: HashValue) -> Iterator[Words]:
     return _batched(b"HMSET", key, (text for pair in value.items() for text in pair), 2)
 
 
-def _sorted_set(key: bytes, value: SortedSetValue) -> Iterator[Words]:
+def _sorted_set_commands(key: bytes, value: SortedSetValue) -> Iterator[Words]:
     texts = (text for score, member in value.order for text in (b"%.17g" % score, member))
     return _batched(b"ZADD", key, texts, 2)
 
@@ -70,7 +70,7 @@ def _batched(
         yield command, key, *part
 
 
-def _stream(key: bytes, stream: fake.Stream) -> Iterator[Words]:
+def _stream_commands(key: bytes, stream: fake.Stream) -> Iterator[Words]:
     entries = fake.entries(stream)
     for entry, words in entries:
         yield b"XADD", key, format_id(entry), *words
@@ -82,10 +82,10 @@ def _stream(key: bytes, stream: fake.Stream) -> Iterator[Words]:
         *(b"MAXDELETEDID", format_id(fake.max_deleted_id(stream))),
     )
     for name, group in sorted(fake.groups(stream).items()):
-        yield from _group(key, name, group)
+        yield from _group_commands(key, name, group)
 
 
-def _group(key: bytes, name: bytes, group: Group) -> Iterator[Words]:
+def _group_commands(key: bytes, name: bytes, group: Group) -> Iterator[Words]:
     read = -1 if group.entries_read is None else group.entries_read
     yield b"XGROUP", b"CREATE", key, name, format_id(group.last_id), b"ENTRIESREAD", b"%d" % read
     for consumer in sorted(group.consumers):
@@ -105,12 +105,12 @@ def _group(key: bytes, name: bytes, group: Group) -> Iterator[Words]:
             )
 
 
-_REBUILD: dict[type, Callable[[bytes, Any], Iterator[Words]]] = {
-    bytes: _string,
-    bytearray: _string,
-    ListValue: _list,
-    SetValue: _set,
-    HashValue: _hash,
-    SortedSetValue: _sorted_set,
-    fake.Stream: _stream,
+_REBUILDER_BY_TYPE: dict[type, Callable[[bytes, Any], Iterator[Words]]] = {
+    bytes: _string_commands,
+    bytearray: _string_commands,
+    ListValue: _list_commands,
+    SetValue: _set_commands,
+    HashValue: _hash_commands,
+    SortedSetValue: _sorted_set_commands,
+    fake.Stream: _stream_commands,
 }

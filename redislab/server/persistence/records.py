@@ -12,9 +12,9 @@ from redislab.wire.resp import bulks
 
 LINE_MAX = 1023  # the longest annotation or length line, including the terminator
 _STAR, _DOLLAR = b"*$"
-_INTEGER_MAX = 2**31 - 1  # the largest argument count that Redis parses
+_ARGUMENT_COUNT_MAX = 2**31 - 1  # the largest argument count that Redis parses
 # Redis could not allocate a larger argument.
-_WORD_MAX = 2**40
+_ARGUMENT_BYTES_MAX = 2**40
 
 
 class TruncatedError(Exception):
@@ -81,7 +81,7 @@ class AofParser:
             return words
         began = self._at
         try:
-            words = self._command()
+            words = self._parse_command()
         except _NeedMoreError:
             self._at = began
             if self._ended:
@@ -118,7 +118,7 @@ class AofParser:
         self.offset += end - began
         return words
 
-    def _command(self) -> list[bytes] | None:
+    def _parse_command(self) -> list[bytes] | None:
         self._skipped = 0
         while True:
             if self._at == len(self._buffer) and self._ended:
@@ -136,16 +136,16 @@ class AofParser:
         if len(line) == 1:
             raise _NeedMoreError  # a `*` is the last byte of the file
         count = _number(line)
-        if not 1 <= count <= _INTEGER_MAX:
+        if not 1 <= count <= _ARGUMENT_COUNT_MAX:
             raise MalformedError
-        return [self._word() for _ in range(count)]
+        return [self._parse_argument() for _ in range(count)]
 
-    def _word(self) -> bytes:
+    def _parse_argument(self) -> bytes:
         line = self._line()
         if not line.startswith(b"$"):
             raise MalformedError
         length = _number(line)
-        if not 0 <= length <= _WORD_MAX:
+        if not 0 <= length <= _ARGUMENT_BYTES_MAX:
             raise MalformedError
         begin = self._at
         end = begin + length

@@ -36,22 +36,22 @@ if TYPE_CHECKING:
     from redislab.server.persistence.loading import Loading
 
 _AOF_CLIENT_ID = 2**64 - 1
-_TICK_COMMANDS = 16
+_COMMANDS_PER_TICK = 16
 
 _UNEXPECTED_EOF = (
     "Unexpected end of file reading the append only file {}. You can: 1) Make a backup of your AOF "
     "file, then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the "
     "'aof-load-truncated' configuration option to yes and restart the server."
 )
-_MALFORMED = (
+_BAD_FORMAT_LOG = (
     "Bad file format reading the append only file {}: make a backup of your AOF file, then use "
     "./redis-check-aof --fix <filename.manifest>"
 )
-_CRITICAL = (
+_CRITICAL_ERROR_LOG = (
     "== CRITICAL == This server is sending an error to its AOF-loading-client: '-{}' after "
     "processing the command '{}'"
 )
-_PANIC = (
+_PANIC_MESSAGE = (
     "This server panicked sending an error to its AOF-loading-client after processing the command "
     "'{}'"
 )
@@ -111,13 +111,13 @@ class Replay:
         try:
             return await self._read(file) if file.size() else Outcome.EMPTY
         except OSError as failure:
-            return self._unreadable(error_text(failure))
+            return self._report_read_error(error_text(failure))
         except TruncatedError:
             return self._handle_truncation()
         except MalformedError:
-            log.warning(_MALFORMED.format(self.name))
+            log.warning(_BAD_FORMAT_LOG.format(self.name))
         except UnreadableError:
-            return self._unreadable(os.strerror(0))
+            return self._report_read_error(os.strerror(0))
         except _UnknownCommandError as unknown:
             log.warning(f"Unknown command '{unknown}' reading the append only file {self.name}")
         finally:
@@ -129,7 +129,7 @@ class Replay:
         if piece.startswith(MAGICS):
             reader = await self._read_rdb(file, piece)
             if reader is None:
-                return self._unreadable(os.strerror(errno.EINVAL))
+                return self._report_read_error(os.strerror(errno.EINVAL))
             offset, piece = reader
         records = AofParser(offset)
         self._valid_offset = offset
@@ -180,7 +180,7 @@ class Replay:
             if client.multi is None:
                 self._valid_offset = records.offset
             count += 1
-            if count % _TICK_COMMANDS == 0 or delay_us:
+            if count % _COMMANDS_PER_TICK == 0 or delay_us:
                 await loading.tick(delay_us)
 
     async def _run(self, words: list[bytes]) -> None:
@@ -205,10 +205,10 @@ class Replay:
                 reply = await self._wait_for(outcome)
         except CommandError as failed:
             self.node.count_error(failed.message)
-            self.node.log.warning(_CRITICAL.format(failed.message, entry.name))
+            self.node.log.warning(_CRITICAL_ERROR_LOG.format(failed.message, entry.name))
             self.node.replication.replicaside.errors += 1
             if self.node.config.propagation_error_behavior == "panic":
-                raise panic(self.node, _PANIC.format(entry.name)) from None
+                raise panic(self.node, _PANIC_MESSAGE.format(entry.name)) from None
             return
         assert isinstance(reply, bytes), f"{entry.name} must not wait while it is replayed"
 
@@ -243,7 +243,7 @@ class Replay:
         log.warning(_UNEXPECTED_EOF.format(name))
         return Outcome.FAILED
 
-    def _unreadable(self, reason: str) -> Outcome:
+    def _report_read_error(self, reason: str) -> Outcome:
         self.node.log.warning(
             f"Unrecoverable error reading the append only file {self.name}: {reason}"
         )

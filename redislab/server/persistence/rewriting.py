@@ -35,18 +35,18 @@ if TYPE_CHECKING:
 _FAILURES_MAX = 3  # consecutive failures before rewrites back off
 _DELAY_MINUTES_MAX = 60
 
-_OTHER_WORK = (
+_OTHER_JOB_ACTIVE_LOG = (
     "AOF was enabled but there is already another background operation. An AOF background was "
     "scheduled to start when possible."
 )
-_IN_TRANSACTION = (
+_ENABLED_IN_TRANSACTION_LOG = (
     "AOF was enabled during a transaction. An AOF background was scheduled to start when possible."
 )
-_OTHER_REWRITE = (
+_REWRITE_ACTIVE_LOG = (
     "AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF "
     "and starting a rewrite now."
 )
-_CANNOT_ENABLE = (
+_CANNOT_ENABLE_LOG = (
     "Redis needs to enable the AOF but can't trigger a background AOF rewrite operation. Check the "
     "above logs for more info about the error."
 )
@@ -464,17 +464,17 @@ class Rewriting:
         aof.await_rewrite()
         if busy == RDB:
             self.scheduled = True
-            node.log.warning(_OTHER_WORK)
+            node.log.warning(_OTHER_JOB_ACTIVE_LOG)
         elif node.current is not None and node.current.in_exec:
             self.scheduled = True
-            node.log.warning(_IN_TRANSACTION)
+            node.log.warning(_ENABLED_IN_TRANSACTION_LOG)
         else:
             if busy is not None:
-                node.log.warning(_OTHER_REWRITE)
+                node.log.warning(_REWRITE_ACTIVE_LOG)
                 self.cancel()
             if self.start() is None:
                 aof.close()
-                node.log.warning(_CANNOT_ENABLE)
+                node.log.warning(_CANNOT_ENABLE_LOG)
                 return False
         aof.clear_errors()
         return True

@@ -102,7 +102,7 @@ class Saving:
         if log:
             self.node.log.warning(f"Background saving terminated by signal {KILL_SIGNAL}")
         remove(self.node.environment.disk, self.node.config.absolute(self.temporary_name))
-        self._ended()
+        self._record_save_end()
 
     def abandon(self) -> None:
         """Cancel the save when the node stops, without cleaning up files."""
@@ -118,14 +118,14 @@ class Saving:
         node = self.node
         if saved:
             node.log.notice("Background saving terminated with success")
-            self._saved(dirty)
+            self._record_success(dirty)
         else:
             node.log.warning("Background saving error")
             self.last_ok = False
             node.refresh()
-        self._ended()
+        self._record_save_end()
 
-    def _ended(self) -> None:
+    def _record_save_end(self) -> None:
         if self.image is not None:
             self.copied_bytes = self.image.copied_bytes
             self.image.close()
@@ -168,10 +168,10 @@ class Saving:
         finally:
             image.close()
         if saved:
-            self._saved(dirty)
+            self._record_success(dirty)
         return saved
 
-    def _saved(self, dirty: int) -> None:
+    def _record_success(self, dirty: int) -> None:
         node = self.node
         node.engine.saved(dirty)
         node.propagation.sync_dirty()
@@ -238,7 +238,7 @@ class Saving:
             if (
                 node.engine.dirty >= changes
                 and now - self.last_save > seconds
-                and self._may_try(now)
+                and self._is_retry_allowed(now)
             ):
                 node.log.notice(f"{changes} changes in {seconds} seconds. Saving...")
                 self.start()
@@ -246,10 +246,10 @@ class Saving:
 
     def start_scheduled(self) -> None:
         """Start a scheduled save."""
-        if self.scheduled and self._may_try(_now(self.node)) and self.start():
+        if self.scheduled and self._is_retry_allowed(_now(self.node)) and self.start():
             self.scheduled = False
 
-    def _may_try(self, now: int) -> bool:
+    def _is_retry_allowed(self, now: int) -> bool:
         return self.last_ok or now - self.last_try > RETRY_S
 
 

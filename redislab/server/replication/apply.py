@@ -37,11 +37,11 @@ _INLINE_PROTOCOL_WARNING = (
     "WARNING: Receiving inline protocol from master, master stream corruption? Closing the master "
     "connection and discarding the cached master."
 )
-_DESYNC = "Master using the inline protocol. Desync?"
-_ABORTED = "EXECABORT Transaction discarded because of previous errors."
+_INLINE_PROTOCOL_ERROR = "Master using the inline protocol. Desync?"
+_EXECABORT_ERROR = "EXECABORT Transaction discarded because of previous errors."
 _DISK_ERROR_WARNING = "Replica is applying a command even though it is unable to write to disk."
 _DISK_WARNING_INTERVAL_S = 10
-_ERROR_MAX = 4096  # characters of an error in the log
+_MAX_LOGGED_ERROR_CHARS = 4096  # characters of an error in the log
 _LOGGED_BACKLOG_BYTES = 256
 
 
@@ -57,7 +57,7 @@ class StreamParser(RequestParser):
     def _next_inline(self) -> list[bytes] | None:
         words = super()._next_inline()
         if words:
-            raise ProtocolError(_DESYNC)
+            raise ProtocolError(_INLINE_PROTOCOL_ERROR)
         return words
 
 
@@ -143,7 +143,7 @@ class Applier:
             self._forward_applied(len(self._raw) - self.parser.unfinished)
         for size in getack_distances:
             acknowledge(self.side.history.offset + self._transaction_bytes - size)
-        if protocol_error == _DESYNC:
+        if protocol_error == _INLINE_PROTOCOL_ERROR:
             self.node.log.warning(_INLINE_PROTOCOL_WARNING)
         return protocol_error
 
@@ -187,7 +187,7 @@ class Applier:
             has_failed = self._transaction_failed
             queued = self._end_transaction()
             if has_failed:
-                self._reject(_ABORTED)
+                self._reject(_EXECABORT_ERROR)
                 return
             client.deny_blocking = client.in_exec = True
             node.begin_transaction()
@@ -287,7 +287,9 @@ class Applier:
 
 def format_logged_error(error: str) -> str:
     """Format an error for the log as Redis does, without the ERR prefix."""
-    return (error.removeprefix("ERR ") if error.startswith("ERR ") else f"-{error}")[:_ERROR_MAX]
+    return (error.removeprefix("ERR ") if error.startswith("ERR ") else f"-{error}")[
+        :_MAX_LOGGED_ERROR_CHARS
+    ]
 
 
 def _lookup_command(client: Client, args: list[bytes]) -> Command:

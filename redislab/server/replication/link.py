@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 _LINE_MAX = 64 * 1024
 # The most stream bytes to buffer while they cannot be applied; the rest waits in the kernel.
 _MAX_BUFFERED_BYTES = 1024 * 1024
-_OFFSET_DIGITS = 19
+_MAX_OFFSET_DIGITS = 19
 _OPTIONAL_REPLCONF = {
     ReplState.RECEIVE_PORT: "listening-port",
     ReplState.RECEIVE_IP: "ip-address",
     ReplState.RECEIVE_CAPA: "capa",
 }
-_NO_RESPONSE = "Master did not respond to command during SYNC handshake"
-_LOST_IN_TRANSFER = "I/O error trying to sync with MASTER: connection lost"
+_NO_RESPONSE_LOG = "Master did not respond to command during SYNC handshake"
+_LOST_IN_TRANSFER_LOG = "I/O error trying to sync with MASTER: connection lost"
 
 
 class CloseReason(Enum):
@@ -143,10 +143,10 @@ class MasterLink(asyncio.Protocol):
             if self.step is ReplState.RECEIVE_PSYNC:
                 log.warning("Master did not reply to PSYNC, will try later")
             else:
-                log.warning(_NO_RESPONSE)
+                log.warning(_NO_RESPONSE_LOG)
             close_reason = CloseReason.FAILED
         elif self.step is ReplState.TRANSFER:
-            log.warning(_LOST_IN_TRANSFER)
+            log.warning(_LOST_IN_TRANSFER_LOG)
         self.close(close_reason)
 
     def close(self, reason: CloseReason) -> None:
@@ -379,7 +379,7 @@ def _is_valid_fullresync(words: list[str]) -> bool:
     """Return whether a +FULLRESYNC reply has a valid replication ID and offset."""
     if len(words) != 3 or len(words[1]) != len(NO_ID) or not words[2].isdigit():
         return False
-    return len(words[2]) <= _OFFSET_DIGITS and int(words[2]) <= OFFSET_MAX
+    return len(words[2]) <= _MAX_OFFSET_DIGITS and int(words[2]) <= OFFSET_MAX
 
 
 def _is_ip_address(host: str) -> bool:

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from redislab.server.clients.commands import describe
-from redislab.server.propagation import REPLICAS
+from redislab.server.propagation import TARGET_REPLICAS
 from redislab.server.replication.apply import format_logged_error
 from redislab.server.replication.backlog import BACKLOG_SIZE_MIN, Backlog
 from redislab.server.replication.replica import Replica, State
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.replication.replication import Replication
 
-_NO_BACKLOG = (
+_NO_BACKLOG_LOG = (
     "Unable to partial resync with replica {} for lack of backlog (Replica request was: {})."
 )
 _OFFSET_AHEAD_WARNING = (
@@ -190,7 +190,7 @@ class MasterSide:
         """Subscribe to propagated commands if this node is a master with a backlog."""
         should_feed = self._backlog is not None and not self.replication.is_replica
         if should_feed and self.feed not in self.node.propagation.sinks:
-            self.node.propagation.add(self.feed, REPLICAS, self.feed_request)
+            self.node.propagation.add(self.feed, TARGET_REPLICAS, self.feed_request)
 
     def stop_feeding(self) -> None:
         """Unsubscribe from propagated commands, on demotion or when the backlog is freed."""
@@ -215,7 +215,7 @@ class MasterSide:
         if refusal is not None:
             log.notice(refusal)
         elif backlog is None or not backlog.has(requested_offset):
-            log.notice(_NO_BACKLOG.format(replica.address, requested_offset))
+            log.notice(_NO_BACKLOG_LOG.format(replica.address, requested_offset))
             if requested_offset > self.history.offset:
                 log.warning(_OFFSET_AHEAD_WARNING.format(replica.address))
         else:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.server.environment import DiskFile
     from redislab.server.node import Node
 
-_MARK_BYTES = 40
+_EOF_MARK_BYTES = 40
 _READ_BYTES = 64 * 1024
 _SLOW_READ_BYTES = 4 * 1024
 # Larger than any file or address space, so a greater announced length is bogus.
@@ -43,7 +43,7 @@ _FSYNC_FAILED = (
 _RENAME_FAILED = (
     "Failed trying to rename the temp DB into {} in MASTER <-> REPLICA synchronization: {}"
 )
-_BAD_MARK = "Replication stream EOF marker is broken"
+_BAD_EOF_MARK = "Replication stream EOF marker is broken"
 _LOAD_FAILED = "Failed trying to load the MASTER synchronization DB from {}: {}"
 
 
@@ -109,10 +109,10 @@ class Payload:
             )
         if not line.startswith(b"$"):
             raise PayloadError(_BAD_PROTOCOL.format(text))
-        if line.startswith(b"$EOF:") and len(line) >= 5 + _MARK_BYTES:
+        if line.startswith(b"$EOF:") and len(line) >= 5 + _EOF_MARK_BYTES:
             self.has_eof_mark = True
             self.length = 0
-            self._mark = line[5 : 5 + _MARK_BYTES]
+            self._mark = line[5 : 5 + _EOF_MARK_BYTES]
             description = "streamed RDB from master with EOF"
         else:
             digits = line[1:]
@@ -134,7 +134,7 @@ class Payload:
             self._file = environment.disk.open(self._path, "create")
         except OSError as failure:
             raise PayloadError(
-                _OPEN_FAILED.format(_reason(failure)), is_masters_fault=False
+                _OPEN_FAILED.format(_error_text(failure)), is_masters_fault=False
             ) from None
 
     def feed(self, data: bytes) -> bool:
@@ -151,13 +151,13 @@ class Payload:
             return self.received >= self.length
         self.received += len(data)
         if self.received > LENGTH_MAX:
-            raise PayloadError(_BAD_MARK)
+            raise PayloadError(_BAD_EOF_MARK)
         if not self.to_disk:
             return self._feed_parser(data)
         # The mark is not part of the data, so hold back the bytes that might be its start.
         data = self._tail + data
-        self._tail = data[-_MARK_BYTES:]
-        self._store(data[:-_MARK_BYTES])
+        self._tail = data[-_EOF_MARK_BYTES:]
+        self._store(data[:-_EOF_MARK_BYTES])
         return self._tail == self._mark
 
     def _feed_parser(self, data: bytes) -> bool:
@@ -168,14 +168,14 @@ class Payload:
         if not self.loader.done:
             return False
         self._tail = self._tail + data if was_done else self.loader.rest
-        if not self._mark.startswith(self._tail[:_MARK_BYTES]):
-            raise PayloadError(_BAD_MARK)
-        self.rest = self._tail[_MARK_BYTES:]
-        return len(self._tail) >= _MARK_BYTES
+        if not self._mark.startswith(self._tail[:_EOF_MARK_BYTES]):
+            raise PayloadError(_BAD_EOF_MARK)
+        self.rest = self._tail[_EOF_MARK_BYTES:]
+        return len(self._tail) >= _EOF_MARK_BYTES
 
     def _store(self, data: bytes) -> None:
         if self._file is None:
-            self._read(data)
+            self._feed_loader(data)
             return
         if len(self._head) < HEADER_BYTES:
             # Reject a bad signature early instead of waiting for an end that may never come.
@@ -187,10 +187,10 @@ class Payload:
                 return
             reason = "short write"
         except OSError as failure:
-            reason = _reason(failure)
+            reason = _error_text(failure)
         raise PayloadError(_WRITE_FAILED.format(reason), is_masters_fault=False)
 
-    def _read(self, data: bytes) -> None:
+    def _feed_loader(self, data: bytes) -> None:
         try:
             self.loader.feed(data)
         except RdbError as error:
@@ -213,14 +213,14 @@ class Payload:
             await self._file.sync()
         except OSError as failure:
             raise PayloadError(
-                _FSYNC_FAILED.format(_reason(failure)), is_masters_fault=False
+                _FSYNC_FAILED.format(_error_text(failure)), is_masters_fault=False
             ) from None
         try:
             disk.rename(self._path, target)
             self._path, self._is_temporary = target, False
             await disk.sync_directory(config.dir)
         except OSError as failure:
-            message = _RENAME_FAILED.format(config.dbfilename, _reason(failure))
+            message = _RENAME_FAILED.format(config.dbfilename, _error_text(failure))
             raise PayloadError(message, is_masters_fault=False) from None
 
     def load(self) -> Iterator[int]:
@@ -236,12 +236,12 @@ class Payload:
             try:
                 file = self.node.environment.disk.open(self._path, "read")
             except OSError as failure:
-                raise self._load_error(_reason(failure)) from None
+                raise self._load_error(_error_text(failure)) from None
             try:
                 while piece := file.read(
                     _SLOW_READ_BYTES if self.node.config.key_load_delay > 0 else _READ_BYTES
                 ):
-                    self._read(piece)
+                    self._feed_loader(piece)
                     yield len(piece)
             finally:
                 file.close()
@@ -285,12 +285,12 @@ class Payload:
         try:
             self.node.environment.disk.unlink(self._path)
         except OSError as failure:
-            self.node.log.warning(f"Can't remove {self._path}: {_reason(failure)}")
+            self.node.log.warning(f"Can't remove {self._path}: {_error_text(failure)}")
 
 
 def _is_empty(node: Node) -> bool:
     return not any(len(database) for database in node.engine.databases)
 
 
-def _reason(failure: OSError) -> str:
+def _error_text(failure: OSError) -> str:
     return os.strerror(failure.errno) if failure.errno else str(failure)

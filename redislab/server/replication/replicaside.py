@@ -33,7 +33,7 @@ _BACK_OFF_LOST_MAX_SECONDS = 8.0  # after dropped connections
 _MIN_STABLE_LINK_SECONDS = 0.01
 _MAX_BYTES_PER_YIELD = 1 << 18  # bytes loaded before yielding to the event loop
 _BACK_OFF_RESET_SECONDS = 10.0  # of streaming without a failure
-_TIMEOUT_IN_TRANSFER = (
+_TRANSFER_TIMEOUT_LOG = (
     "Timeout receiving bulk data from MASTER... If the problem persists try to set the "
     "'repl-timeout' parameter in redis.conf to a larger value."
 )
@@ -431,7 +431,7 @@ class ReplicaSide:
         if link.step is ReplState.CONNECTED:
             self.node.log.warning("MASTER timeout: no data nor PING received...")
         elif link.step is ReplState.TRANSFER:
-            self.node.log.warning(_TIMEOUT_IN_TRANSFER)
+            self.node.log.warning(_TRANSFER_TIMEOUT_LOG)
         else:
             self.node.log.warning("Timeout connecting to the MASTER...")
         link.close(CloseReason.LOST)

@@ -28,7 +28,7 @@ READONLY = "READONLY You can't write against a read only replica."
 NOREPLICAS = "NOREPLICAS Not enough good replicas to write."
 MASTERDOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
 LOADING = "LOADING Redis is loading the dataset in memory"
-_UNBLOCKED = (
+_UNBLOCKED_ERROR = (
     b"-UNBLOCKED force unblock from blocking operation, instance state changed "
     b"(master -> replica?)\r\n"
 )
@@ -146,7 +146,7 @@ class Replication:
         self.masterside.flush()
         self.replicaside.unset_master()
         self.waits.forget_all()
-        self.node.unblock_for_role_change(_UNBLOCKED)
+        self.node.unblock_for_role_change(_UNBLOCKED_ERROR)
         self._set_role(master=False)
         self.node.config.replicaof = (host, port)
         if was_master:

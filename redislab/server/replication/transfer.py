@@ -34,16 +34,20 @@ if TYPE_CHECKING:
 _SLICE_SECONDS = 0.002
 _SLICE_BYTES = 256 * 1024
 # Serialization pauses while a replica has more than this many bytes unread.
-_UNREAD_MAX = 1024 * 1024
+_UNREAD_BYTES_MAX = 1024 * 1024
 _POLL_SECONDS = 0.005
-_MARK_BYTES = 20
+_EOF_MARK_RANDOM_BYTES = 20
 _FILE_READ_BYTES = 64 * 1024
-_ATTACHED = "Waiting for end of BGSAVE for SYNC"
-_NO_ATTACHING = "Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC"
-_BUSY = "No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed"
-_FAILED = "SYNC failed. BGSAVE child returned an error"
-_DONE_READING = "Diskless rdb transfer, done reading from pipe, {} replicas still up."
-_STREAMED = (
+_ATTACHED_LOG = "Waiting for end of BGSAVE for SYNC"
+_CANNOT_ATTACH_LOG = (
+    "Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC"
+)
+_OTHER_JOB_ACTIVE_LOG = (
+    "No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed"
+)
+_SYNC_FAILED_LOG = "SYNC failed. BGSAVE child returned an error"
+_DONE_READING_LOG = "Diskless rdb transfer, done reading from pipe, {} replicas still up."
+_STREAMED_LOG = (
     "Streamed RDB transfer with replica {} succeeded (socket). Waiting for REPLCONF ACK from slave "
     "to enable streaming"
 )
@@ -77,14 +81,16 @@ class Transfers:
             log.notice("Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC")
         elif self.target == "disk":
             log.notice(
-                "Waiting for end of BGSAVE for SYNC" if self._attach(replica) else _NO_ATTACHING
+                "Waiting for end of BGSAVE for SYNC"
+                if self._attach(replica)
+                else _CANNOT_ATTACH_LOG
             )
         elif self.node.persistence.active_job == "RDB":
-            log.notice(_NO_ATTACHING)
+            log.notice(_CANNOT_ATTACH_LOG)
         elif config.repl_diskless_sync and replica.supports_eof and config.repl_diskless_sync_delay:
             log.notice("Delay next BGSAVE for diskless SYNC")
         elif self._is_busy:
-            log.notice(_BUSY)
+            log.notice(_OTHER_JOB_ACTIVE_LOG)
         else:
             # Start after the PSYNC or SYNC command has returned.
             self.node.loop.call_soon(self._start, replica.excluded)
@@ -154,11 +160,11 @@ class Transfers:
         if self.target == "disk":
             self.node.persistence.saving.clean_up_killed()
         else:
-            log.warning(_DONE_READING.format(len(batch)))
+            log.warning(_DONE_READING_LOG.format(len(batch)))
             log.warning(f"Background transfer terminated by signal {KILL_SIGNAL}")
         self._release_image(image)
         for replica in batch:
-            log.warning(_FAILED)
+            log.warning(_SYNC_FAILED_LOG)
             self.node.close(replica.client)
         self.node.call_later(0.0, self.tick)
 
@@ -210,7 +216,7 @@ class Transfers:
                 "BGSAVE for replication: replication information not available, can't generate the "
                 "RDB file right now. Try later."
             )
-            self._refuse(batch)
+            self._fail_waiting_replicas(batch)
             return
         image = self._image = take_image(self.node, aux_fields, excluded)
         for replica in batch:
@@ -219,12 +225,12 @@ class Transfers:
             self.node.log.notice(
                 f"Background RDB transfer started by pid {self.node.environment.process_id}"
             )
-            work = self._to_sockets(image)
+            work = self._stream_to_sockets(image)
         else:
-            work = self._to_disk(image, self.node.engine.dirty)
+            work = self._save_to_disk(image, self.node.engine.dirty)
         self._task = self.node.loop.create_task(work, name="full resynchronization")
 
-    def _refuse(self, batch: list[Replica]) -> None:
+    def _fail_waiting_replicas(self, batch: list[Replica]) -> None:
         self.target = ""
         self.node.log.warning("BGSAVE for replication failed")
         for replica in batch:
@@ -243,9 +249,9 @@ class Transfers:
             greeting = f"FULLRESYNC {self.side.history.id} {offset}"
             replica.session.write(simple(greeting.encode()))
 
-    async def _to_sockets(self, image: RdbImage) -> None:
+    async def _stream_to_sockets(self, image: RdbImage) -> None:
         log = self.node.log
-        mark = b"%040x" % self.node.random.getrandbits(8 * _MARK_BYTES)
+        mark = b"%040x" % self.node.random.getrandbits(8 * _EOF_MARK_RANDOM_BYTES)
         self._send(b"$EOF:" + mark + b"\r\n")
         try:
             keys = 0
@@ -260,18 +266,18 @@ class Transfers:
                     break
             else:
                 self._send(mark)
-                log.warning(_DONE_READING.format(len(self._batch)))
+                log.warning(_DONE_READING_LOG.format(len(self._batch)))
         finally:
             self._release_image(image)
         batch, self._batch = self._batch, []
         if batch:
             log.notice("Background RDB transfer terminated with success")
         for replica in batch:
-            log.notice(_STREAMED.format(replica.address))
+            log.notice(_STREAMED_LOG.format(replica.address))
             self._put_online(replica)
         self.tick()
 
-    async def _to_disk(self, image: RdbImage, dirty: int) -> None:
+    async def _save_to_disk(self, image: RdbImage, dirty: int) -> None:
         self._made_file = self.node.config.rdb_del_sync_files
         path = None
         try:
@@ -282,7 +288,7 @@ class Transfers:
         batch, self._batch = self._batch, []
         for replica in batch:
             if path is None:
-                self.node.log.warning(_FAILED)
+                self.node.log.warning(_SYNC_FAILED_LOG)
                 self.node.close(replica.client)
                 continue
             replica.state = State.SENDING
@@ -341,7 +347,9 @@ class Transfers:
         await asyncio.sleep(0)
         before: dict[Replica, int] = {}
         while True:
-            full = {each: unread for each in replicas if (unread := _unread(each)) > _UNREAD_MAX}
+            full = {
+                each: unread for each in replicas if (unread := _unread(each)) > _UNREAD_BYTES_MAX
+            }
             now = self.node.loop_time()
             for replica in replicas:
                 if replica not in full:

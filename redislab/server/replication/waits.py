@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.replication.replication import Replication
 
-_ON_REPLICA = (
+_WAIT_ON_REPLICA_ERROR = (
     "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a "
     "replica is configured to be writable (which is not the default) writes to replicas are just "
     "local and are not propagated."
@@ -57,7 +57,7 @@ class Waits:
             CommandError: The node is a replica, or an argument is not a valid number.
         """
         if self.replication.is_replica:
-            raise CommandError(_ON_REPLICA)
+            raise CommandError(_WAIT_ON_REPLICA_ERROR)
         replicas, timeout_s = integer_argument(replicas_text), timeout_seconds(timeout_text)
         count = self.replication.masterside.count_acks(client.write_offset)
         if count >= replicas or client.deny_blocking:

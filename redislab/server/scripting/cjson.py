@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from redislab.server.scripting.lua import Lua
 
 _INT_MAX = 2**31 - 1
-_ESCAPED = {
+_ESCAPE_BY_BYTE = {
     **{code: b"\\u%04x" % code for code in (*range(32), 127)},
     8: b"\\b",
     9: b"\\t",
@@ -30,7 +30,7 @@ _ESCAPED = {
     47: b"\\/",
     92: b"\\\\",
 }
-_TO_ESCAPE = re.compile(rb'[\x00-\x1f"/\\\x7f]')
+_NEEDS_ESCAPE_PATTERN = re.compile(rb'[\x00-\x1f"/\\\x7f]')
 
 
 class _Null:
@@ -177,7 +177,7 @@ def _encode(lua: Lua, settings: _Settings, null: _Null, value: Any) -> list[byte
         if pending:
             value = pending.pop()
             if lua.kind_of(value) != "table":
-                out.append(_scalar(lua, settings, null, value))
+                out.append(_encode_scalar(lua, settings, null, value))
             else:
                 depth = len(open_tables) + 1
                 if depth > settings.encode_depth:
@@ -208,18 +208,18 @@ def _open_table(
         items = dict(pairs)
         listed = ((b"," if at > 1 else b"", items.get(at)) for at in range(1, length + 1))
         return b"[", listed, b"]"
-    return b"{", _fields(lua, settings, pairs), b"}"
+    return b"{", _object_items(lua, settings, pairs), b"}"
 
 
-def _fields(
+def _object_items(
     lua: Lua, settings: _Settings, pairs: list[tuple[Any, Any]]
 ) -> Iterator[tuple[bytes, Any]]:
     comma = b""
     for key, value in pairs:
         if isinstance(key, bytes):
-            name = _quoted(key)
+            name = _encode_string(key)
         elif isinstance(key, (int, float)) and not isinstance(key, bool):
-            name = b'"%b"' % _number(settings, key)
+            name = b'"%b"' % _encode_number(settings, key)
         else:
             kind = lua.kind_of(key)
             raise LibraryError(f"Cannot serialise {kind}: table key must be a number or string")
@@ -242,19 +242,19 @@ def _array_length(settings: _Settings, pairs: list[tuple[Any, Any]]) -> int:
     return highest
 
 
-def _scalar(lua: Lua, settings: _Settings, null: _Null, value: Any) -> bytes:
+def _encode_scalar(lua: Lua, settings: _Settings, null: _Null, value: Any) -> bytes:
     if value is None or value is null:
         return b"null"
     if isinstance(value, bool):
         return b"true" if value else b"false"
     if isinstance(value, bytes):
-        return _quoted(value)
+        return _encode_string(value)
     if isinstance(value, (int, float)):
-        return _number(settings, value)
+        return _encode_number(settings, value)
     raise LibraryError(f"Cannot serialise {lua.kind_of(value)}: type not supported")
 
 
-def _number(settings: _Settings, number: float) -> bytes:
+def _encode_number(settings: _Settings, number: float) -> bytes:
     if not math.isfinite(number):
         if settings.encode_invalid == 0:
             raise LibraryError("Cannot serialise number: must not be NaN or Inf")
@@ -265,8 +265,8 @@ def _number(settings: _Settings, number: float) -> bytes:
     return number_text(number, settings.precision)
 
 
-def _quoted(text: bytes) -> bytes:
-    return b'"%b"' % _TO_ESCAPE.sub(lambda found: _ESCAPED[found[0][0]], text)
+def _encode_string(text: bytes) -> bytes:
+    return b'"%b"' % _NEEDS_ESCAPE_PATTERN.sub(lambda found: _ESCAPE_BY_BYTE[found[0][0]], text)
 
 
 # -- JSON to tables -------------------------------------------------------------------------------
@@ -280,11 +280,11 @@ _PUNCTUATION = {
     b":": "T_COLON",
 }
 _SPACE = re.compile(rb"[ \t\n\r]*")
-_PLAIN = re.compile(rb'[^"\\\x00]*')
+_UNESCAPED_RUN = re.compile(rb'[^"\\\x00]*')
 _NUMBER = re.compile(rb"[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?")
 # Numbers that C's strtod accepts but JSON does not.
 _NON_JSON_NUMBER = re.compile(rb"[-+]?(?:(0x[0-9a-f]+)|inf(?:inity)?|nan)", re.IGNORECASE)
-_INVALID = re.compile(rb"\+|-?(?:0[x0-9]|inf|nan)", re.IGNORECASE)
+_INVALID_NUMBER_PREFIX = re.compile(rb"\+|-?(?:0[x0-9]|inf|nan)", re.IGNORECASE)
 _SIMPLE_ESCAPES = {
     34: b'"',
     92: b"\\",
@@ -328,12 +328,12 @@ class _Decoder:
 
     def decode(self) -> Any:
         open_values: list[_OpenContainer] = []
-        token = self._next()
+        token = self._next_token()
         while True:
             if token.kind in {"T_OBJ_BEGIN", "T_ARR_BEGIN"}:
                 entered = _OpenContainer(token.kind == "T_ARR_BEGIN", {}, 1)
                 self._check_depth(len(open_values) + 1)
-                token = self._next()
+                token = self._next_token()
                 if token.kind != ("T_ARR_END" if entered.is_array else "T_OBJ_END"):
                     open_values.append(entered)
                     token = token if entered.is_array else self._read_key(entered, token)
@@ -347,7 +347,7 @@ class _Decoder:
             while open_values:
                 container = open_values[-1]
                 container.items[container.key] = value
-                token = self._next()
+                token = self._next_token()
                 if token.kind == ("T_ARR_END" if container.is_array else "T_OBJ_END"):
                     value = self._to_table(container)
                     open_values.pop()
@@ -355,14 +355,14 @@ class _Decoder:
                 if token.kind != "T_COMMA":
                     expected = "comma or array end" if container.is_array else "comma or object end"
                     raise self._unexpected(expected, token)
-                token = self._next()
+                token = self._next_token()
                 if container.is_array:
                     container.key += 1
                 else:
                     token = self._read_key(container, token)
                 break
             else:
-                token = self._next()
+                token = self._next_token()
                 if token.kind != "T_END":
                     raise self._unexpected("the end", token)
                 return value
@@ -377,10 +377,10 @@ class _Decoder:
         if token.kind != "T_STRING":
             raise self._unexpected("object key string", token)
         container.key = token.value
-        colon = self._next()
+        colon = self._next_token()
         if colon.kind != "T_COLON":
             raise self._unexpected("colon", colon)
-        return self._next()
+        return self._next_token()
 
     def _check_depth(self, depth: int) -> None:
         if depth > self._settings.decode_depth:
@@ -393,7 +393,7 @@ class _Decoder:
         found = token.value if token.kind == "T_ERROR" else token.kind
         return LibraryError(f"Expected {expected} but found {found} at character {token.at + 1}")
 
-    def _next(self) -> _Token:
+    def _next_token(self) -> _Token:
         data = self._data
         space = _SPACE.match(data, self._at)
         assert space is not None, "the pattern also matches the empty string"
@@ -405,11 +405,11 @@ class _Decoder:
             self._at += 1
             return _Token(_PUNCTUATION[first], at)
         if first == b'"':
-            return self._string(at)
+            return self._string_token(at)
         if first == b"-" or first.isdigit():
-            if not self._settings.decode_invalid and _INVALID.match(data, at):
+            if not self._settings.decode_invalid and _INVALID_NUMBER_PREFIX.match(data, at):
                 return _Token("T_ERROR", at, "invalid number")
-            return self._number(at)
+            return self._number_token(at)
         for word, kind, value in (
             (b"true", "T_BOOLEAN", True),
             (b"false", "T_BOOLEAN", False),
@@ -418,11 +418,15 @@ class _Decoder:
             if data.startswith(word, at):
                 self._at += len(word)
                 return _Token(kind, at, value)
-        if self._settings.decode_invalid and first in b"+iInN" and _INVALID.match(data, at):
-            return self._number(at)
+        if (
+            self._settings.decode_invalid
+            and first in b"+iInN"
+            and _INVALID_NUMBER_PREFIX.match(data, at)
+        ):
+            return self._number_token(at)
         return _Token("T_ERROR", at, "invalid token")
 
-    def _number(self, at: int) -> _Token:
+    def _number_token(self, at: int) -> _Token:
         non_json = _NON_JSON_NUMBER.match(self._data, at)
         found = non_json or _NUMBER.match(self._data, at)
         if found is None:
@@ -435,11 +439,11 @@ class _Decoder:
             number = float(text)
         return _Token("T_NUMBER", at, number)
 
-    def _string(self, start: int) -> _Token:
+    def _string_token(self, start: int) -> _Token:
         data, at = self._data, start + 1
         parts = []
         while True:
-            plain = _PLAIN.match(data, at)
+            plain = _UNESCAPED_RUN.match(data, at)
             assert plain is not None, "the pattern also matches the empty string"
             parts.append(plain[0])
             at = plain.end()

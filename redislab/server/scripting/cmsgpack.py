@@ -17,17 +17,17 @@ if TYPE_CHECKING:
     from redislab.server.scripting.lua import Lua
 
 _NESTING_MAX = 16
-_NUMBERS = {
+_NUMBER_FORMAT_BY_TYPE = {
     0xCA: ">f", 0xCB: ">d", 0xCC: ">B", 0xCD: ">H", 0xCE: ">I", 0xCF: ">Q",
     0xD0: ">b", 0xD1: ">h", 0xD2: ">i", 0xD3: ">q",
 }  # fmt: skip
-_CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
+_CONSTANT_BY_TYPE = {0xC0: None, 0xC2: False, 0xC3: True}
 # Type byte -> (value type, size of the length field in bytes).
-_LENGTHS = {
+_LENGTH_FIELD_BY_TYPE = {
     0xD9: ("text", 1), 0xDA: ("text", 2), 0xDB: ("text", 4),
     0xDC: ("list", 2), 0xDD: ("list", 4), 0xDE: ("map", 2), 0xDF: ("map", 4),
 }  # fmt: skip
-_INTEGERS = (
+_INTEGER_ENCODINGS = (
     (0xCC, ">B", 0, 2**8), (0xCD, ">H", 0, 2**16), (0xCE, ">I", 0, 2**32), (0xCF, ">Q", 0, 2**64),
     (0xD0, ">b", -(2**7), 0), (0xD1, ">h", -(2**15), 0), (0xD2, ">i", -(2**31), 0),
     (0xD3, ">q", -(2**63), 0),
@@ -102,7 +102,7 @@ def _pack_number(number: float) -> bytes:
 def _pack_integer(number: int) -> bytes:
     if -32 <= number < 128:
         return struct.pack(">b", number)
-    for first, form, least, beyond in _INTEGERS:
+    for first, form, least, beyond in _INTEGER_ENCODINGS:
         if least <= number < beyond:
             return bytes([first]) + struct.pack(form, number)
     raise AssertionError(number)
@@ -155,10 +155,10 @@ def _unpack(lua: Lua, data: bytes, at: int) -> tuple[Any, int]:
         return kind, at
     if kind >= 0xE0:
         return kind - 256, at
-    if kind in _CONSTANTS:
-        return _CONSTANTS[kind], at
-    if kind in _NUMBERS:
-        form = _NUMBERS[kind]
+    if kind in _CONSTANT_BY_TYPE:
+        return _CONSTANT_BY_TYPE[kind], at
+    if kind in _NUMBER_FORMAT_BY_TYPE:
+        form = _NUMBER_FORMAT_BY_TYPE[kind]
         packed, at = _take(data, at, struct.calcsize(form))
         return struct.unpack(form, packed)[0], at
     family, count, at = _length(kind, data, at)
@@ -175,8 +175,8 @@ def _unpack(lua: Lua, data: bytes, at: int) -> tuple[Any, int]:
 
 def _length(kind: int, data: bytes, at: int) -> tuple[str, int, int]:
     """Return (type, item or byte count, payload offset) for a string, array or map."""
-    if kind in _LENGTHS:
-        family, size = _LENGTHS[kind]
+    if kind in _LENGTH_FIELD_BY_TYPE:
+        family, size = _LENGTH_FIELD_BY_TYPE[kind]
         packed, at = _take(data, at, size)
         return family, int.from_bytes(packed, "big"), at
     if kind >= 0xC0:

@@ -17,8 +17,8 @@ from redislab.server.scripting.arguments import Arguments, LibraryError, to_inte
 if TYPE_CHECKING:
     from redislab.server.scripting.lua import Lua
 
-_SIZES = {"b": 1, "h": 2, "l": 8, "T": 8, "f": 4, "d": 8, "x": 1}
-_INTEGERS = "bBhHlLTiI"
+_SIZE_BY_LETTER = {"b": 1, "h": 2, "l": 8, "T": 8, "f": 4, "d": 8, "x": 1}
+_INTEGER_LETTERS = "bBhHlLTiI"
 _ALIGNMENT_MAX = 8
 _INTEGER_BYTES_MAX = 32
 _INT_MAX = 2**31 - 1
@@ -70,10 +70,10 @@ class _Format:
             if size and letter != "c":
                 unit = min(size, self._alignment)
                 padding = -self.position % unit
-            if letter in _INTEGERS or letter in "fdxcs":
+            if letter in _INTEGER_LETTERS or letter in "fdxcs":
                 yield _Field(letter, size, self._order, padding)
             else:
-                self._control(letter)
+                self._apply_control_letter(letter)
 
     def _size(self, letter: str) -> int:
         if letter == "c":
@@ -85,7 +85,9 @@ class _Format:
                     f"integral size {size} is larger than limit of {_INTEGER_BYTES_MAX}"
                 )
             return size
-        return _SIZES.get(letter, _SIZES.get(letter.lower(), 0) if letter in _INTEGERS else 0)
+        return _SIZE_BY_LETTER.get(
+            letter, _SIZE_BY_LETTER.get(letter.lower(), 0) if letter in _INTEGER_LETTERS else 0
+        )
 
     def _number(self, default: int) -> int:
         start = self._at
@@ -98,7 +100,7 @@ class _Format:
             raise LibraryError("integral size overflow")
         return number
 
-    def _control(self, letter: str) -> None:
+    def _apply_control_letter(self, letter: str) -> None:
         if letter in "<>":
             self._order = "big" if letter == ">" else "little"
         elif letter == "!":

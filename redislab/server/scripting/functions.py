@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.scripting.scripts import Scripts
 
-_BAD_NAME = (
+_BAD_LIBRARY_NAME_ERROR = (
     "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least "
     "one character long"
 )
-_NAME_BYTES = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
-_API = "redis.register_function"
+_VALID_NAME_BYTES = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
+_REGISTER_FUNCTION_NAME = "redis.register_function"
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ class Libraries:
         for library in added.values():
             _check_collisions(library, kept)
         self.libraries = kept | added
-        self._index()
+        self._rebuild_index()
 
     def load(self, source: bytes, *, replace: bool, limited: bool = True) -> bytes:
         """Load a library and return its name.
@@ -113,13 +113,13 @@ class Libraries:
         kept = {name: each for name, each in self.libraries.items() if name != library.name}
         _check_collisions(library, kept)
         self.libraries = kept | {library.name: library}
-        self._index()
+        self._rebuild_index()
         return library.name
 
     def delete(self, name: bytes) -> bool:
         """Delete a library; return whether it existed."""
         removed = self.libraries.pop(name, None)
-        self._index()
+        self._rebuild_index()
         return removed is not None
 
     def flush(self) -> None:
@@ -127,7 +127,7 @@ class Libraries:
         self.libraries.clear()
         self.functions.clear()
 
-    def _index(self) -> None:
+    def _rebuild_index(self) -> None:
         self.functions = {
             name.lower(): function
             for library in self.libraries.values()
@@ -144,7 +144,7 @@ class Libraries:
         """
         name, engine, code = _read_metadata(source)
         if not _is_name(name):
-            raise CommandError(_BAD_NAME)
+            raise CommandError(_BAD_LIBRARY_NAME_ERROR)
         if engine.lower() != b"lua":
             raise CommandError(f"ERR Engine '{_text(engine)}' not found")
         if known is not None and name in known:
@@ -180,20 +180,26 @@ class Libraries:
         """
         library = self._loading
         if library is None:
-            raise CommandError(f"ERR {_API} can only be called on FUNCTION LOAD command")
+            raise CommandError(
+                f"ERR {_REGISTER_FUNCTION_NAME} can only be called on FUNCTION LOAD command"
+            )
         if not 1 <= len(arguments) <= 2:
-            raise CommandError(f"ERR wrong number of arguments to {_API}")
+            raise CommandError(f"ERR wrong number of arguments to {_REGISTER_FUNCTION_NAME}")
         if len(arguments) == 1:
             function = _function_from_table(arguments[0], kind_of)
         else:
             name = _string(arguments[0])
             if name is None:
-                raise CommandError(f"ERR first argument to {_API} must be a string")
+                raise CommandError(
+                    f"ERR first argument to {_REGISTER_FUNCTION_NAME} must be a string"
+                )
             if kind_of(arguments[1]) != "function":
-                raise CommandError(f"ERR second argument to {_API} must be a function")
+                raise CommandError(
+                    f"ERR second argument to {_REGISTER_FUNCTION_NAME} must be a function"
+                )
             function = Function(name, arguments[1], None, frozenset())
         if not _is_name(function.name):
-            raise CommandError(_BAD_NAME)
+            raise CommandError(_BAD_LIBRARY_NAME_ERROR)
         if function.name in library.functions:
             raise CommandError("ERR Function already exists in the library")
         library.functions[function.name] = function
@@ -203,7 +209,7 @@ def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
     """Build a function from a table of named arguments."""
     if kind_of(table) != "table":
         raise CommandError(
-            f"ERR calling {_API} with a single argument is only applicable to Lua table "
+            f"ERR calling {_REGISTER_FUNCTION_NAME} with a single argument is only applicable to Lua table "
             "(representing named arguments)."
         )
     name: bytes | None = None
@@ -213,7 +219,9 @@ def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
     for key, value in table.items():
         word = _string(key)
         if word is None:
-            raise CommandError(f"ERR named argument key given to {_API} is not a string")
+            raise CommandError(
+                f"ERR named argument key given to {_REGISTER_FUNCTION_NAME} is not a string"
+            )
         match word.lower():
             case b"function_name":
                 name = _string_or_raise(value, "function_name")
@@ -221,20 +229,22 @@ def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
                 description = _string_or_raise(value, "description")
             case b"callback":
                 if kind_of(value) != "function":
-                    raise CommandError(f"ERR callback argument given to {_API} must be a function")
+                    raise CommandError(
+                        f"ERR callback argument given to {_REGISTER_FUNCTION_NAME} must be a function"
+                    )
                 callback = value
             case b"flags":
                 if kind_of(value) != "table":
                     raise CommandError(
-                        f"ERR flags argument to {_API} must be a table representing function flags"
+                        f"ERR flags argument to {_REGISTER_FUNCTION_NAME} must be a table representing function flags"
                     )
                 flags = _read_flags(value)
             case _:
-                raise CommandError(f"ERR unknown argument given to {_API}")
+                raise CommandError(f"ERR unknown argument given to {_REGISTER_FUNCTION_NAME}")
     if name is None:
-        raise CommandError(f"ERR {_API} must get a function name argument")
+        raise CommandError(f"ERR {_REGISTER_FUNCTION_NAME} must get a function name argument")
     if callback is None:
-        raise CommandError(f"ERR {_API} must get a callback argument")
+        raise CommandError(f"ERR {_REGISTER_FUNCTION_NAME} must get a callback argument")
     return Function(name, callback, description, flags)
 
 
@@ -263,12 +273,14 @@ def _string(value: Any) -> bytes | None:
 def _string_or_raise(value: Any, argument_name: str) -> bytes:
     word = _string(value)
     if word is None:
-        raise CommandError(f"ERR {argument_name} argument given to {_API} must be a string")
+        raise CommandError(
+            f"ERR {argument_name} argument given to {_REGISTER_FUNCTION_NAME} must be a string"
+        )
     return word
 
 
 def _is_name(name: bytes) -> bool:
-    return bool(name) and _NAME_BYTES.issuperset(name)
+    return bool(name) and _VALID_NAME_BYTES.issuperset(name)
 
 
 def _check_collisions(library: Library, others: dict[bytes, Library]) -> None:

@@ -37,31 +37,31 @@ def _bit_library(lua: Lua) -> Library:
             result = _bits(a, 1)
             for position in range(len(a.values), 1, -1):
                 result = step(result, _bits(a, position))
-            return _signed(result)
+            return _to_int32(result)
 
         return run
 
     def shift(step: Callable[[int, int], int]) -> Callable[[Arguments], int]:
-        return lambda a: _signed(step(_bits(a, 1), _bits(a, 2) % 32))
+        return lambda a: _to_int32(step(_bits(a, 1), _bits(a, 2) % 32))
 
     operations: dict[str, Callable[[Arguments], int | bytes]] = {
-        "tobit": lambda a: _signed(_bits(a, 1)),
-        "bnot": lambda a: _signed(~_bits(a, 1)),
+        "tobit": lambda a: _to_int32(_bits(a, 1)),
+        "bnot": lambda a: _to_int32(~_bits(a, 1)),
         "band": fold(lambda a, b: a & b),
         "bor": fold(lambda a, b: a | b),
         "bxor": fold(lambda a, b: a ^ b),
         "lshift": shift(lambda a, n: a << n),
         "rshift": shift(lambda a, n: a >> n),
-        "arshift": shift(lambda a, n: _signed(a) >> n),
+        "arshift": shift(lambda a, n: _to_int32(a) >> n),
         "rol": shift(lambda a, n: a << n | a >> (32 - n)),
         "ror": shift(lambda a, n: a >> n | a << (32 - n)),
-        "bswap": lambda a: _signed(int.from_bytes(_bits(a, 1).to_bytes(4, "little"), "big")),
+        "bswap": lambda a: _to_int32(int.from_bytes(_bits(a, 1).to_bytes(4, "little"), "big")),
         "tohex": _to_hex,
     }
     return {name.encode(): operation(name, run) for name, run in operations.items()}
 
 
-def _signed(number: int) -> int:
+def _to_int32(number: int) -> int:
     return (number + 2**31) % 2**32 - 2**31
 
 
@@ -73,7 +73,7 @@ def _bits(a: Arguments, position: int) -> int:
 
 def _to_hex(a: Arguments) -> bytes:
     number = _bits(a, 1)
-    digits = _signed(_bits(a, 2)) if len(a.values) > 1 else 8
+    digits = _to_int32(_bits(a, 2)) if len(a.values) > 1 else 8
     width = min(abs(digits), 8)
     text = f"{number:08x}"[8 - width :]
     return (text.upper() if digits < 0 else text).encode()

@@ -31,7 +31,7 @@ _UNPACKED_MAX = 8000  # LUAI_MAXCSTACK
 # Longer argument lists are passed as one table: lupa's limit is a bit below LUAI_MAXCSTACK.
 _ARGUMENTS_MAX = 7000
 _RAND_MAX = 2**31 - 1
-_GARBAGE_KB = 32
+_GC_THRESHOLD_KB = 32
 
 
 class Host(Protocol):
@@ -141,9 +141,9 @@ class Lua:
                 b"arguments_max": _ARGUMENTS_MAX,
                 b"instructions_per_tick": INSTRUCTIONS_PER_TICK,
                 b"is_callable": callable,
-                b"calls": self.table(self._calls()),
+                b"calls": self.table(self._redis_api()),
                 b"libraries": self.table(
-                    {name: self._library(each) for name, each in libraries(self).items()}
+                    {name: self._library_table(each) for name, each in libraries(self).items()}
                 ),
             }
         )
@@ -161,7 +161,7 @@ class Lua:
     @property
     def memory(self) -> int:
         """The interpreter's memory usage in bytes, excluding the sandbox."""
-        if self._collectgarbage(b"count") - self._baseline_kb > _GARBAGE_KB:
+        if self._collectgarbage(b"count") - self._baseline_kb > _GC_THRESHOLD_KB:
             self._collectgarbage()  # Lua lets garbage grow to the size of the sandbox
         return max(int((self._collectgarbage(b"count") - self._baseline_kb) * 1024), 0)
 
@@ -208,7 +208,7 @@ class Lua:
 
     # -- called by scripts -----------------------------------------------------------------------
 
-    def _calls(self) -> dict[bytes, Callable[..., Any]]:
+    def _redis_api(self) -> dict[bytes, Callable[..., Any]]:
         return {
             b"call": lambda *words: self._redis_call(words, raising=True),
             b"pcall": lambda *words: self._redis_call(words, raising=False),
@@ -225,10 +225,10 @@ class Lua:
             b"problem": _error_fields,
             b"protocol": self._host.protocol,
             b"double": double,
-            b"new_json": lambda: self._library(cjson.library(self)),
+            b"new_json": lambda: self._library_table(cjson.library(self)),
         }
 
-    def _library(self, library: dict[bytes, Any]) -> Any:
+    def _library_table(self, library: dict[bytes, Any]) -> Any:
         return self.table(
             {name: self._guarded(f) if callable(f) else f for name, f in library.items()}
         )

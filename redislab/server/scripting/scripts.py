@@ -35,14 +35,14 @@ if TYPE_CHECKING:
 
 NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL."
 NO_LUA = "ERR scripting requires the lupa package, which is not installed (pip install lupa)"
-_NOT_ALLOWED = "ERR This Redis command is not allowed from script"
-_READ_ONLY = "ERR Write commands are not allowed from read-only scripts."
+_NOT_ALLOWED_ERROR = "ERR This Redis command is not allowed from script"
+_READ_ONLY_ERROR = "ERR Write commands are not allowed from read-only scripts."
 _WRITE_FLAG_IN_RO = "ERR Can not execute a script with write flag using *_ro command."
-_NO_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is set."
+_NO_CLUSTER_ERROR = "ERR Can not run script on cluster, 'no-cluster' flag is set."
 _OUT_OF_MEMORY = (
     "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 )
-_DENIED = {
+_ACL_DENIAL_REASONS = {
     users.DENIED_COMMAND: "can't run this command or subcommand",
     users.DENIED_KEY: "can't access at least one of the keys mentioned in the command arguments",
     users.DENIED_CHANNEL: "can't publish to the channel mentioned in the command",
@@ -203,7 +203,7 @@ class Scripts:
         out_of_memory = self.node.eviction.out_of_memory
         if declared is not None:
             if "no-cluster" in declared and self.node.router is not None:
-                raise CommandError(_NO_CLUSTER)
+                raise CommandError(_NO_CLUSTER_ERROR)
             if "no-writes" not in declared and read_only:
                 raise CommandError(_WRITE_FLAG_IN_RO)
             if out_of_memory and not declared & {"allow-oom", "no-writes"}:
@@ -239,7 +239,7 @@ class Scripts:
         try:
             return work(running.lua)
         except ScriptError as failed:
-            return self._failed(running, failed)
+            return self._error_reply(running, failed)
         finally:
             engine.now_ms = clock
             self.running = None
@@ -249,7 +249,7 @@ class Scripts:
             caller.rewrite_nothing()
             node.end_transaction()
 
-    def _failed(self, running: ScriptRun, failed: ScriptError) -> bytes:
+    def _error_reply(self, running: ScriptRun, failed: ScriptError) -> bytes:
         text = failed.message
         if failed.location is not None:
             text += b" script: %b, on %b." % (running.name, failed.location)
@@ -298,7 +298,7 @@ class Scripts:
         if not entry.min_arity <= len(argv) <= entry.max_arity:
             raise CommandError("ERR Wrong number of args calling Redis command from script")
         if "noscript" in entry.spec.flags and not self.allows_everything:
-            raise CommandError(_NOT_ALLOWED)
+            raise CommandError(_NOT_ALLOWED_ERROR)
         if self.node.replication.is_stale and "stale" not in entry.flags:
             raise CommandError("ERR Can not execute the command on a stale replica")
         if not client.user.unrestricted:
@@ -306,12 +306,14 @@ class Scripts:
             if reason != users.ALLOWED:
                 name = argv[position] if position else entry.spec.name
                 self.node.acl.log_denied(client, reason, name, b"lua")
-                raise CommandError(f"ERR The user executing the script {_DENIED[reason]}")
+                raise CommandError(
+                    f"ERR The user executing the script {_ACL_DENIAL_REASONS[reason]}"
+                )
             refusal = users.sort_refusal(client.user, entry.spec, argv)
             if refusal is not None:
                 raise CommandError(refusal)
         if running.read_only and (entry.writes or entry.name in prechecks.MAY_REPLICATE):
-            raise CommandError(_READ_ONLY)
+            raise CommandError(_READ_ONLY_ERROR)
         if not self.node.persistence.allows_all_commands:
             self.node.persistence.check_write(client, entry, argv)
         self.node.replication.check_writes(running.caller, entry.flags)

@@ -35,19 +35,19 @@ except ImportError:
     greenlet = None
 
 TICK_S = 0.001  # the nominal duration of INSTRUCTIONS_PER_TICK instructions
-LIMIT_S = 10.0
+RUN_TIME_LIMIT_S = 10.0
 _CALLS_PER_TICK = 200  # command calls are counted too, because they cost more than instructions
-_CALLS_S = 0.0002
+_CALL_TICK_S = 0.0002
 _SLICE_S = 0.01  # the time slice of a slow script
 _LOAD_LIMIT_S = 0.5
 
-_BUSY = "BUSY Redis is busy running a script. You can only call {0} KILL or SHUTDOWN NOSAVE."
-_KILLED = "ERR Script killed by user with SCRIPT KILL..."
-_INSTRUCTION_LIMIT = (
-    f"ERR Script killed: it ran for more than {int(LIMIT_S / TICK_S) * INSTRUCTIONS_PER_TICK} "
+_BUSY_ERROR = "BUSY Redis is busy running a script. You can only call {0} KILL or SHUTDOWN NOSAVE."
+_KILLED_ERROR = "ERR Script killed by user with SCRIPT KILL..."
+_INSTRUCTION_LIMIT_ERROR = (
+    f"ERR Script killed: it ran for more than {int(RUN_TIME_LIMIT_S / TICK_S) * INSTRUCTIONS_PER_TICK} "
     "instructions"
 )
-_LOAD_TIMEOUT = "ERR FUNCTION LOAD timeout"
+_LOAD_TIMEOUT_ERROR = "ERR FUNCTION LOAD timeout"
 _NOT_BUSY = "NOTBUSY No scripts in execution right now."
 _UNKILLABLE = (
     "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
@@ -189,7 +189,7 @@ class SlowScripts:
 
     def tick(self) -> str | None:
         """Account for one tick of instructions; return an error if the script must stop."""
-        return self._pass_time(TICK_S)
+        return self._add_run_time(TICK_S)
 
     def count_call(self) -> None:
         """Account for a command called by the script.
@@ -199,11 +199,11 @@ class SlowScripts:
         """
         self._calls += 1
         if self._calls % _CALLS_PER_TICK == 0:
-            message = self._pass_time(_CALLS_S)
+            message = self._add_run_time(_CALL_TICK_S)
             if message is not None:
                 raise UncountedError(message)
 
-    def _pass_time(self, nominal_s: float) -> str | None:
+    def _add_run_time(self, nominal_s: float) -> str | None:
         now = self.node.clock()
         measured, self._last = now - self._last, now
         self._clock_moves = self._clock_moves or measured > 0
@@ -213,16 +213,20 @@ class SlowScripts:
         self._nominal += nominal_s
         if self._loading:
             too_long = self._limit_s and self._elapsed > self._limit_s
-            return _LOAD_TIMEOUT if too_long else None
+            return _LOAD_TIMEOUT_ERROR if too_long else None
         if not self._has_job:
-            return _INSTRUCTION_LIMIT if self._nominal > LIMIT_S else None
+            return _INSTRUCTION_LIMIT_ERROR if self._nominal > RUN_TIME_LIMIT_S else None
         if not self._killed:
-            self._let_others_run()
+            self._yield_to_loop()
         if self._killed:
-            return _KILLED
-        return _INSTRUCTION_LIMIT if self._nominal > LIMIT_S and not self._clock_moves else None
+            return _KILLED_ERROR
+        return (
+            _INSTRUCTION_LIMIT_ERROR
+            if self._nominal > RUN_TIME_LIMIT_S and not self._clock_moves
+            else None
+        )
 
-    def _let_others_run(self) -> None:
+    def _yield_to_loop(self) -> None:
         if not self._is_slow:
             threshold_ms = self.node.config.busy_reply_threshold
             if not threshold_ms or self._elapsed * 1000 < threshold_ms:
@@ -254,7 +258,7 @@ class SlowScripts:
         greenlet.getcurrent().parent.switch(None)
         self._awaited = None
         if not task.done():
-            raise CommandError(_KILLED)
+            raise CommandError(_KILLED_ERROR)
         found: T = task.result()
         return found
 
@@ -349,7 +353,9 @@ class SlowScripts:
     def busy_message(self) -> str:
         """Return the BUSY error for other clients while a script runs."""
         running = self.node.scripts.running
-        return _BUSY.format("SCRIPT" if running is not None and running.is_eval else "FUNCTION")
+        return _BUSY_ERROR.format(
+            "SCRIPT" if running is not None and running.is_eval else "FUNCTION"
+        )
 
     def kill(self, *, is_eval: bool) -> bytes:
         """Kill the running script (SCRIPT KILL) or function (FUNCTION KILL).

@@ -7,12 +7,19 @@ from dataclasses import replace
 from redislab.choosing import choose
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import choose as first
-from redislab.sheets.choose import backups, copies, limit
+from redislab.sheets.choose import backup_loss_question, max_lag_question, replica_count_question
 from redislab.sheets.forms import Choice
 from redislab.sheets.questions import Mistake, Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 
-__all__ = ["backups", "cheapest", "copies", "limit", "machine", "smallest"]
+__all__ = [
+    "backup_loss_question",
+    "cheapest_mode_question",
+    "machine_failure_question",
+    "max_lag_question",
+    "replica_count_question",
+    "smallest_server_question",
+]
 
 # -- 1: the cheapest mode --------------------------------------------------------------------------
 
@@ -37,12 +44,14 @@ def _draw_cheapest_mode(draw: Draw) -> Numbers:
 
 
 def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
-    assert first.cheapest.trial is not None, "it asks the planner"
-    verdict = first.cheapest.trial(numbers, answer)
+    assert first.cheapest_mode_question.trial is not None, "it asks the planner"
+    verdict = first.cheapest_mode_question.trial(numbers, answer)
     return verdict if verdict.share == 1 else Verdict(0.0, verdict.words)
 
 
-cheapest = replace(first.cheapest, numbers=_draw_cheapest_mode, trial=_judge_cheapest_mode)
+cheapest_mode_question = replace(
+    first.cheapest_mode_question, numbers=_draw_cheapest_mode, trial=_judge_cheapest_mode
+)
 
 # -- 4: Sentinels that die with the master ---------------------------------------------------------
 
@@ -53,7 +62,7 @@ _OUTCOMES = {
 }
 
 
-def _outcome(sentinels: int, quorum: int, dead: int) -> str:
+def _failover_outcome(sentinels: int, quorum: int, dead: int) -> str:
     left = sentinels - dead
     if left < quorum:
         return "no quorum"
@@ -65,7 +74,7 @@ def _draw_machine_failure(draw: Draw) -> Numbers:
     while True:
         sentinels = draw.whole(3, 6)
         quorum, dead = draw.whole(2, sentinels - 1), draw.whole(1, sentinels - 1)
-        if _outcome(sentinels, quorum, dead) == target:
+        if _failover_outcome(sentinels, quorum, dead) == target:
             return {
                 "sentinels": sentinels,
                 "quorum": quorum,
@@ -92,7 +101,7 @@ def _solve_machine_failure(numbers: Numbers) -> Solution:
     unfinished = "no leader" if "+odown" in events else "no quorum"
     hint = "Compare the remaining Sentinels with the quorum, and then with a majority of all."
     return Solution(
-        answer=_outcome(sentinels, quorum, dead),
+        answer=_failover_outcome(sentinels, quorum, dead),
         seen="promoted" if "+promoted-slave" in events else unfinished,
         why=f"{sentinels - dead} of {sentinels} Sentinels are left. It takes {quorum} to agree "
         f"that the master is down, and a majority of all, {sentinels // 2 + 1}, to elect a leader.",
@@ -100,8 +109,8 @@ def _solve_machine_failure(numbers: Numbers) -> Solution:
     )
 
 
-machine = replace(
-    first.machine,
+machine_failure_question = replace(
+    first.machine_failure_question,
     form=Choice(_OUTCOMES),
     numbers=_draw_machine_failure,
     solve=_solve_machine_failure,
@@ -111,7 +120,7 @@ machine = replace(
 
 
 def _draw_smallest_server(draw: Draw) -> Numbers:
-    return {**first.smallest.numbers(draw), "data_gb": draw.spread(60, 4) / 10}
+    return {**first.smallest_server_question.numbers(draw), "data_gb": draw.spread(60, 4) / 10}
 
 
 def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
@@ -126,4 +135,6 @@ def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(1.0, "Right. It fits, with at most 15% to spare.")
 
 
-smallest = replace(first.smallest, numbers=_draw_smallest_server, trial=_judge_smallest_server)
+smallest_server_question = replace(
+    first.smallest_server_question, numbers=_draw_smallest_server, trial=_judge_smallest_server
+)

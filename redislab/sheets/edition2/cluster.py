@@ -10,16 +10,23 @@ from typing import Any
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.sheets import cluster as first
-from redislab.sheets.cluster import deaths
+from redislab.sheets.cluster import node_failures_question
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.messages import ENDLESS_LOOP, LimitExceededError
+from redislab.sheets.messages import ENDLESS_LOOP_MESSAGE, LimitExceededError
 from redislab.sheets.programs import as_port, failure_of
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 
-__all__ = ["deaths", "partial", "router", "served", "stranded", "together"]
+__all__ = [
+    "hash_tags_question",
+    "key_routing_question",
+    "minority_writes_question",
+    "moved_redirect_question",
+    "node_failures_question",
+    "partial_coverage_question",
+]
 
 # -- 1: find a key's node --------------------------------------------------------------------------
 
@@ -28,20 +35,20 @@ def _solve_key_routing(numbers: Numbers) -> Solution:
     """Add the slots that the printed sheet lists, since nobody computes a CRC by hand."""
     plain = re.sub(r"[{}]", "", numbers["key"])
     slots = (f"{key_slot(text.encode()):>5}  {text}" for text in (plain, *plain.split(":")))
-    return replace(first.served.solve(numbers), shown={"slots": "\n".join(slots)})
+    return replace(first.key_routing_question.solve(numbers), shown={"slots": "\n".join(slots)})
 
 
-served = replace(first.served, solve=_solve_key_routing)
+key_routing_question = replace(first.key_routing_question, solve=_solve_key_routing)
 
 # -- 2: hash tags ----------------------------------------------------------------------------------
 
 
 def _draw_hash_tags(draw: Draw) -> Numbers:
-    return {**first.together.numbers(draw), "shop": f"shop{draw.whole(1000, 99_999)}"}
+    return {**first.hash_tags_question.numbers(draw), "shop": f"shop{draw.whole(1000, 99_999)}"}
 
 
 def _solve_hash_tags(numbers: Numbers) -> Solution:
-    solved = first.together.solve(numbers)
+    solved = first.hash_tags_question.solve(numbers)
     names = (f"{numbers['shop']}:{name}\n" for name in solved.answer.split())
     return replace(solved, answer="".join(names))
 
@@ -50,22 +57,25 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     names = [name for line in answer.splitlines() for name in line.partition("#")[0].split()]
     if any(numbers["shop"] not in name for name in names):
         return Verdict(0.0, f"Every name must contain {numbers['shop']}.")
-    assert first.together.trial is not None, "it writes the keys to a server"
-    return first.together.trial(numbers, "\n".join(names))
+    assert first.hash_tags_question.trial is not None, "it writes the keys to a server"
+    return first.hash_tags_question.trial(numbers, "\n".join(names))
 
 
-together = replace(
-    first.together, numbers=_draw_hash_tags, solve=_solve_hash_tags, trial=_judge_hash_tags
+hash_tags_question = replace(
+    first.hash_tags_question,
+    numbers=_draw_hash_tags,
+    solve=_solve_hash_tags,
+    trial=_judge_hash_tags,
 )
 
 # -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
 def _draw_minority_writes(draw: Draw) -> Numbers:
-    return {**first.stranded.numbers(draw), "rate": draw.spread(8, 5)}
+    return {**first.minority_writes_question.numbers(draw), "rate": draw.spread(8, 5)}
 
 
-stranded = replace(first.stranded, numbers=_draw_minority_writes)
+minority_writes_question = replace(first.minority_writes_question, numbers=_draw_minority_writes)
 
 # -- 5: follow a redirect --------------------------------------------------------------------------
 
@@ -81,7 +91,7 @@ def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> V
         def send(port: object, command: object) -> str:
             requests[-1] += 1
             if requests[-1] > 20:
-                raise LimitExceededError(f"{ENDLESS_LOOP} after 20 requests for one key")
+                raise LimitExceededError(f"{ENDLESS_LOOP_MESSAGE} after 20 requests for one key")
             if as_port(port) not in nodes:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
             return lab.cli(str(command), nodes[as_port(port)])
@@ -104,7 +114,7 @@ def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> V
     return Verdict(1.0, f"Right. It took {sum(requests)} requests for {len(keys)} keys.")
 
 
-router = replace(first.router, trial=_judge_moved_redirect)
+moved_redirect_question = replace(first.moved_redirect_question, trial=_judge_moved_redirect)
 
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
@@ -138,4 +148,7 @@ def _coverage_requirement(setting: str) -> Requirement:
     return Requirement(reply == "OK", f"After one node died, another one replied: {reply}.")
 
 
-partial = replace(first.partial, trial=scoring.tolerate_bad_line("Redis", _judge_partial_coverage))
+partial_coverage_question = replace(
+    first.partial_coverage_question,
+    trial=scoring.tolerate_bad_line("Redis", _judge_partial_coverage),
+)

@@ -36,7 +36,7 @@ class _TwoLaggingReplicas(ManualFailoverWatch):
 
 
 def _draw_drill(draw: Draw) -> Numbers:
-    return {**first.drill.numbers(draw), "_behind": draw.shuffled(_REPLICAS)[:2]}
+    return {**first.failover_drill_question.numbers(draw), "_behind": draw.shuffled(_REPLICAS)[:2]}
 
 
 def _solve_drill(numbers: Numbers) -> Solution:
@@ -63,6 +63,10 @@ def _make_view(numbers: Numbers) -> Drill:
     return Drill(_TwoLaggingReplicas(numbers))
 
 
-drill = replace(
-    first.drill, numbers=_draw_drill, solve=_solve_drill, trial=_judge_drill, stage=_make_view
+failover_drill_question = replace(
+    first.failover_drill_question,
+    numbers=_draw_drill,
+    solve=_solve_drill,
+    trial=_judge_drill,
+    stage=_make_view,
 )

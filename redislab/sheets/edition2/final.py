@@ -15,14 +15,26 @@ from redislab.sheets import final as first
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.edition2.sentinel import partition
-from redislab.sheets.final import lag, members_of, symptom, unreachable
+from redislab.sheets.edition2.sentinel import partition_outcome_question
+from redislab.sheets.final import (
+    error_diagnosis_question,
+    members_of,
+    replication_lag_question,
+    unreachable_keys_question,
+)
 from redislab.sheets.programs import failure_of
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.worlds.base import CLIENT, OBSERVER
 
-__all__ = ["durable", "lag", "partition", "payments", "symptom", "unreachable"]
+__all__ = [
+    "durable_config_question",
+    "error_diagnosis_question",
+    "idempotent_retry_question",
+    "partition_outcome_question",
+    "replication_lag_question",
+    "unreachable_keys_question",
+]
 
 # -- 5: retry without paying twice -----------------------------------------------------------------
 
@@ -73,17 +85,17 @@ def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) ->
     lab.after(0, watch)
 
 
-payments = replace(first.payments, trial=_judge_idempotent_retry)
+idempotent_retry_question = replace(first.idempotent_retry_question, trial=_judge_idempotent_retry)
 
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
 
 def _draw_durable_config(draw: Draw) -> Numbers:
-    return {**first.durable.numbers(draw), "megabytes": draw.whole(100, 900)}
+    return {**first.durable_config_question.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
 def _solve_durable_config(numbers: Numbers) -> Solution:
-    solved = first.durable.solve(numbers)
+    solved = first.durable_config_question.solve(numbers)
     return replace(solved, answer=f"{solved.answer}maxmemory {numbers['megabytes']}mb\n")
 
 
@@ -131,8 +143,8 @@ def _durability_requirement(
     return Requirement(True, "")
 
 
-durable = replace(
-    first.durable,
+durable_config_question = replace(
+    first.durable_config_question,
     numbers=_draw_durable_config,
     solve=_solve_durable_config,
     trial=scoring.tolerate_bad_line("Redis", _judge_durable_config),

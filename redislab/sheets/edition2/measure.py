@@ -12,18 +12,31 @@ from redislab.sheets import measure as first
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.measure import clients, memory, pipeline, received, request
+from redislab.sheets.measure import (
+    client_count_question,
+    input_bytes_question,
+    memory_usage_question,
+    pipeline_time_question,
+    resp_request_question,
+)
 from redislab.sheets.questions import Numbers, Verdict
 from redislab.sheets.seeds import Draw
 
-__all__ = ["cache", "clients", "memory", "pipeline", "received", "request"]
+__all__ = [
+    "cache_config_question",
+    "client_count_question",
+    "input_bytes_question",
+    "memory_usage_question",
+    "pipeline_time_question",
+    "resp_request_question",
+]
 
-_PAGE = "x" * 20_000
-_PAGES = 150  # about three times what fits into the trial's limit
+_PAGE_CONTENT = "x" * 20_000
+_PAGE_COUNT = 150  # about three times what fits into the trial's limit
 
 
 def _draw_cache_config(draw: Draw) -> Numbers:
-    return {**first.cache.numbers(draw), "megabytes": draw.whole(100, 900)}
+    return {**first.cache_config_question.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
 def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
@@ -44,8 +57,8 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
         try:
             client.mset(dict.fromkeys(recent + former, "x"))
             client.mget(former * 500)
-            for number in range(_PAGES):
-                client.set(f"page:{number}", _PAGE)
+            for number in range(_PAGE_COUNT):
+                client.set(f"page:{number}", _PAGE_CONTENT)
                 client.mget(recent)
                 lab.run_for(0.25)  # the LRU clock counts whole seconds
         except redis.OutOfMemoryError:
@@ -56,8 +69,8 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
     return Requirement(not kept_old, "The server keeps pages that nobody has read for a long time.")
 
 
-cache = replace(
-    first.cache,
+cache_config_question = replace(
+    first.cache_config_question,
     numbers=_draw_cache_config,
     trial=scoring.tolerate_bad_line("Redis", _judge_cache_config),
 )

@@ -12,12 +12,19 @@ from redislab.sheets import replicate as first
 from redislab.sheets.forms import Choice
 from redislab.sheets.programs import failure_of
 from redislab.sheets.questions import Numbers, Solution, Verdict
-from redislab.sheets.replicate import heir, waiting
+from redislab.sheets.replicate import best_replica_question, wait_latency_question
 from redislab.sheets.seeds import Draw
 from redislab.wire.resp import request
 from redislab.worlds.base import OBSERVER
 
-__all__ = ["backlog", "basket", "broken", "heir", "rescue", "waiting"]
+__all__ = [
+    "aof_truncation_question",
+    "backlog_size_question",
+    "best_replica_question",
+    "read_your_writes_question",
+    "resync_kind_question",
+    "wait_latency_question",
+]
 
 # -- 1: predict an outage --------------------------------------------------------------------------
 
@@ -26,13 +33,13 @@ _OUTCOMES = {
     "partial": "A partial resync: it reconnects, and gets the bytes that it missed.",
     "full": "A full resync: it reconnects, and gets a copy of all data.",
 }
-broken = replace(first.broken, form=Choice(_OUTCOMES))
+resync_kind_question = replace(first.resync_kind_question, form=Choice(_OUTCOMES))
 
 # -- 2: size the backlog ---------------------------------------------------------------------------
 
 
 def _draw_backlog_size(draw: Draw) -> Numbers:
-    return {**first.backlog.numbers(draw), "rate": draw.spread(12_000, 6)}
+    return {**first.backlog_size_question.numbers(draw), "rate": draw.spread(12_000, 6)}
 
 
 def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
@@ -53,7 +60,9 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     return Verdict(0.0, f"The replica missed {found.missed:,} bytes, and needed a full resync.")
 
 
-backlog = replace(first.backlog, numbers=_draw_backlog_size, trial=_judge_backlog_size)
+backlog_size_question = replace(
+    first.backlog_size_question, numbers=_draw_backlog_size, trial=_judge_backlog_size
+)
 
 # -- 5: truncate the append-only file --------------------------------------------------------------
 
@@ -65,7 +74,7 @@ def _last_invoice(numbers: Numbers) -> tuple[bytes, bytes, bytes]:
 
 def _solve_aof_truncation(numbers: Numbers) -> Solution:
     """Add what the printed sheet shows instead of the file."""
-    solved = first.rescue.solve(numbers)
+    solved = first.aof_truncation_question.solve(numbers)
     words = _last_invoice(numbers)
     begins = solved.answer - len(request(words))
     return replace(
@@ -74,14 +83,18 @@ def _solve_aof_truncation(numbers: Numbers) -> Solution:
 
 
 def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
-    assert first.rescue.trial is not None, "it starts a server with the truncated file"
-    verdict = first.rescue.trial(numbers, answer)
+    assert first.aof_truncation_question.trial is not None, (
+        "it starts a server with the truncated file"
+    )
+    verdict = first.aof_truncation_question.trial(numbers, answer)
     if 0 < verdict.share < 1 and answer < _solve_aof_truncation(numbers).shown["begins"]:
         return Verdict(0.0, verdict.words)  # more than the last invoice is missing
     return verdict
 
 
-rescue = replace(first.rescue, solve=_solve_aof_truncation, trial=_judge_aof_truncation)
+aof_truncation_question = replace(
+    first.aof_truncation_question, solve=_solve_aof_truncation, trial=_judge_aof_truncation
+)
 
 # -- 6: read your own writes -----------------------------------------------------------------------
 
@@ -119,4 +132,4 @@ def _as_items(page: object) -> list[object]:
     return [each.encode() if isinstance(each, str) else each for each in items]
 
 
-basket = replace(first.basket, trial=_judge_read_your_writes)
+read_your_writes_question = replace(first.read_your_writes_question, trial=_judge_read_your_writes)

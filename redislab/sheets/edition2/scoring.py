@@ -20,7 +20,7 @@ Trial = Callable[[Numbers, str], Verdict]
 
 _START_ERRORS = (StartupExit, WorldError, ConfError, ValueError, redis.RedisError)
 _LINES_MAX = 30  # each omitted line costs one trial
-_SHARE_OF_REPAIRED = 0.8  # for a correct file with one extra line that prevents startup
+_CREDIT_WITH_BAD_LINE = 0.8  # for a correct file with one extra line that prevents startup
 _AUTH_DIRECTIVES = ("requirepass", "user")
 
 
@@ -72,7 +72,7 @@ def tolerate_bad_line(program: str, trial: Trial) -> Trial:
                 rest = trial(numbers, "\n".join(lines[:at] + lines[at + 1 :]) + "\n")
                 words = f"{refusal} It was graded without the line {lines[at].strip()[:80]!r}."
                 if rest.share == 1:
-                    return Verdict(_SHARE_OF_REPAIRED, words)
+                    return Verdict(_CREDIT_WITH_BAD_LINE, words)
                 return Verdict(rest.share, f"{words} {rest.words}")
         return Verdict(0.0, refusal)
 

@@ -10,37 +10,49 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import sentinel as first
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
-from redislab.sheets.edition2.drill import drill
+from redislab.sheets.edition2.drill import failover_drill_question
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.sentinel import died
+from redislab.sheets.sentinel import downtime_from_log_question
 from redislab.worlds.base import OBSERVER, NodeSpec
 
-__all__ = ["acknowledged", "died", "drill", "partition", "patience", "survivor", "watcher"]
+__all__ = [
+    "acknowledged_writes_question",
+    "down_after_question",
+    "downtime_from_log_question",
+    "failover_client_question",
+    "failover_drill_question",
+    "partition_outcome_question",
+    "sentinel_conf_question",
+]
 
 # -- 2 and 3: predict a partition ------------------------------------------------------------------
 
 
 def _solve_partition_outcome(numbers: Numbers) -> Solution:
-    return replace(first.partition.solve(numbers), also=())
+    return replace(first.partition_outcome_question.solve(numbers), also=())
 
 
-partition = replace(first.partition, solve=_solve_partition_outcome)
+partition_outcome_question = replace(
+    first.partition_outcome_question, solve=_solve_partition_outcome
+)
 
 
 def _draw_acknowledged_writes(draw: Draw) -> Numbers:
-    return {**first.acknowledged.numbers(draw), "rate": draw.spread(5, 5)}
+    return {**first.acknowledged_writes_question.numbers(draw), "rate": draw.spread(5, 5)}
 
 
 def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
-    run = first.acknowledged.solve(numbers)
+    run = first.acknowledged_writes_question.solve(numbers)
     return replace(run, answer=(numbers["lag"] + 1) * numbers["rate"], seen=run.answer, also=())
 
 
-acknowledged = replace(
-    first.acknowledged, numbers=_draw_acknowledged_writes, solve=_solve_acknowledged_writes
+acknowledged_writes_question = replace(
+    first.acknowledged_writes_question,
+    numbers=_draw_acknowledged_writes,
+    solve=_solve_acknowledged_writes,
 )
 
 # -- 4: choose down-after-milliseconds -------------------------------------------------------------
@@ -97,13 +109,16 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
     return too_late
 
 
-patience = replace(
-    first.patience, numbers=_draw_down_after, solve=_solve_down_after, trial=_judge_down_after
+down_after_question = replace(
+    first.down_after_question,
+    numbers=_draw_down_after,
+    solve=_solve_down_after,
+    trial=_judge_down_after,
 )
 
 # -- 5: survive a failover -------------------------------------------------------------------------
 
-survivor = replace(first.survivor, trial=survivor_trial)
+failover_client_question = replace(first.failover_client_question, trial=survivor_trial)
 
 # -- 6: write sentinel.conf ------------------------------------------------------------------------
 
@@ -143,4 +158,6 @@ def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
     return scoring.score(requirements, "Sentinel logged in to the master and found its replica.")
 
 
-watcher = replace(first.watcher, trial=scoring.tolerate_bad_line("Sentinel", _judge_sentinel_conf))
+sentinel_conf_question = replace(
+    first.sentinel_conf_question, trial=scoring.tolerate_bad_line("Sentinel", _judge_sentinel_conf)
+)

@@ -15,26 +15,41 @@ from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
-from redislab.sheets.shard import burden, ejected, keys_by_user, proxy_spec, remapped
+from redislab.sheets.shard import (
+    ejection_time_question,
+    inherited_load_question,
+    keys_by_user,
+    modulo_remapping_question,
+    proxy_spec,
+)
 from redislab.worlds.base import CLIENT
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
-__all__ = ["burden", "ejected", "joined", "owner", "pool", "remapped"]
+__all__ = [
+    "ejection_time_question",
+    "inherited_load_question",
+    "key_owner_question",
+    "modulo_remapping_question",
+    "pool_config_question",
+    "ring_remapping_question",
+]
 
 # -- 2: add a server to a ring ---------------------------------------------------------------------
 
 
 def _draw_ring_remapping(draw: Draw) -> Numbers:
-    return {**first.joined.numbers(draw), "keys": draw.spread(2000, 5)}
+    return {**first.ring_remapping_question.numbers(draw), "keys": draw.spread(2000, 5)}
 
 
 def _solve_ring_remapping(numbers: Numbers) -> Solution:
-    run = first.joined.solve(numbers)
+    run = first.ring_remapping_question.solve(numbers)
     share = round(numbers["keys"] / (numbers["servers"] + 1))
     return replace(run, answer=share, seen=run.answer, also=())
 
 
-joined = replace(first.joined, numbers=_draw_ring_remapping, solve=_solve_ring_remapping)
+ring_remapping_question = replace(
+    first.ring_remapping_question, numbers=_draw_ring_remapping, solve=_solve_ring_remapping
+)
 
 # -- 3: find a key's server ------------------------------------------------------------------------
 
@@ -42,13 +57,13 @@ joined = replace(first.joined, numbers=_draw_ring_remapping, solve=_solve_ring_r
 def _draw_key_owner(draw: Draw) -> Numbers:
     """Draw until the key is visibly apart from every point."""
     while True:
-        numbers = first.owner.numbers(draw)
+        numbers = first.key_owner_question.numbers(draw)
         place = Ring.placed(numbers["_places"]).place(numbers["key"]) / 2**32
         if all(abs(place - point) > 0.002 for point in numbers["_places"].values()):
             return numbers
 
 
-owner = replace(first.owner, numbers=_draw_key_owner)
+key_owner_question = replace(first.key_owner_question, numbers=_draw_key_owner)
 
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------
 
@@ -102,4 +117,6 @@ def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
     return waited, False
 
 
-pool = replace(first.pool, trial=scoring.tolerate_bad_line("The proxy", _judge_pool_config))
+pool_config_question = replace(
+    first.pool_config_question, trial=scoring.tolerate_bad_line("The proxy", _judge_pool_config)
+)

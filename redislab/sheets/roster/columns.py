@@ -18,7 +18,7 @@ from redislab.sheets.roster.workbook import UNCALCULATED
 COLUMNS_SEARCHED_MAX = 50
 """The maximum number of columns whose values are searched for IDs."""
 
-_NOT_IDS = re.compile(
+_NON_ID_HEADING = re.compile(
     r"phone|mobil|^tel|handy|电话|手机|date|datum|birth|year|zip|postal|plz|room|score|point|total"
     r"|grade|sheet|download"
 )
@@ -131,8 +131,8 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
         return [*by_heading, 0]
     if by_heading:
         return by_heading
-    counters = [at for at in layout.columns_with(known.COUNTERS) if layout.values(at)]
-    names = [at for at in layout.columns_with(known.NAMES_AS_IDS) if layout.values(at)][:1]
+    counters = [at for at in layout.columns_with(known.NUMBER_HEADINGS) if layout.values(at)]
+    names = [at for at in layout.columns_with(known.NAME_AS_ID_HEADINGS) if layout.values(at)][:1]
     has_blank_ids = any(id_rank(each) is not None for each in layout.headings) and not counters
     by_values = _ids_by_values(layout)[:1]
     if counters:
@@ -144,7 +144,12 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
         )
     if names and not has_blank_ids and (_is_unique(layout.values(names[0])) or not by_values):
         return names
-    found = by_values or layout.columns_with(known.NAMES | known.LAST_NAMES | known.FIRST_NAMES)[:1]
+    found = (
+        by_values
+        or layout.columns_with(
+            known.NAME_HEADINGS | known.LAST_NAME_HEADINGS | known.FIRST_NAME_HEADINGS
+        )[:1]
+    )
     if not found:
         raise _no_id_column(layout.headings)
     return found
@@ -161,7 +166,7 @@ def _ids_by_values(layout: Layout) -> list[int]:
             and pattern.length >= 4
             and 2 * len(values) >= len(layout.rows)
             and _is_unique(values)
-            and not _NOT_IDS.search(normalize_heading(layout.heading(at)))
+            and not _NON_ID_HEADING.search(normalize_heading(layout.heading(at)))
             and not _holds_row_numbers(layout, at)
         ):
             found.append(at)
@@ -210,15 +215,15 @@ def _no_id_column(first_row: Sequence[str]) -> ClassListError:
 def _holds_row_numbers(layout: Layout, column: int) -> bool:
     """Whether a column holds 1, 2, 3 and so on, perhaps reordered or with a few rows deleted."""
     heading = normalize_heading(layout.heading(column))
-    if heading not in known.COUNTERS and id_rank(layout.heading(column)) is not None:
+    if heading not in known.NUMBER_HEADINGS and id_rank(layout.heading(column)) is not None:
         return False
     values = layout.values(column)
     if set(values) == {UNCALCULATED}:  # such as =ROW()-1
-        return heading in known.COUNTERS
+        return heading in known.NUMBER_HEADINGS
     numbers = [int(float(each)) for each in values if re.fullmatch(r"\d{1,5}(\.0?)?", each)]
     if not numbers or 2 * len(numbers) < len(values):
         return False
-    if heading in known.ROW_NUMBERS:
+    if heading in known.ROW_NUMBER_HEADINGS:
         return True
     if any(len(each) > 3 and each.startswith("0") for each in values):
         return False
@@ -252,7 +257,9 @@ def _default_names(layout: Layout) -> list[int]:
         filled = [at for at in columns if layout.values(at)]
         return sorted(filled or columns, key=lambda at: at == layout.ids[0])[:1]
 
-    whole, first, last = map(first_of, (known.NAMES, known.FIRST_NAMES, known.LAST_NAMES))
+    whole, first, last = map(
+        first_of, (known.NAME_HEADINGS, known.FIRST_NAME_HEADINGS, known.LAST_NAME_HEADINGS)
+    )
     if not whole or not (first or last):
         return whole or first + last
     if first and last:
@@ -278,14 +285,16 @@ def _add_warnings(layout: Layout) -> None:
             "Moodle renumbers the participants for each assignment, so make and grade a sheet"
             " with the same assignment's worksheet, or choose other IDs with --id-column."
         )
-    elif column in layout.columns_with(known.NAMES_AS_IDS) and (better := _ids_by_values(layout)):
+    elif column in layout.columns_with(known.NAME_AS_ID_HEADINGS) and (
+        better := _ids_by_values(layout)
+    ):
         if column not in better:
             layout.warnings.append(
                 f"Names serve as IDs. To use {layout.label(better[0])} instead, pass"
                 f" --id-column {better[0] + 1} both when you make sheets and when you grade them."
             )
     else:
-        before = layout.columns_with(known.COUNTERS) if layout.headings else range(column)
+        before = layout.columns_with(known.NUMBER_HEADINGS) if layout.headings else range(column)
         rank = id_rank(layout.heading(column))
         layout.warnings.extend(
             f"The row numbers in {layout.label(at)} are not used as IDs. If you handed out sheets"
@@ -293,10 +302,10 @@ def _add_warnings(layout: Layout) -> None:
             for at in before
             if rank != 0 and _holds_row_numbers(layout, at)
         )
-        names = layout.columns_with(known.NAMES_AS_IDS)
+        names = layout.columns_with(known.NAME_AS_ID_HEADINGS)
         if (
             names
-            and not layout.columns_with(frozenset().union(*known.ID_GROUPS[:4]))
+            and not layout.columns_with(frozenset().union(*known.ID_HEADING_GROUPS[:4]))
             and rank is not None
         ):
             layout.warnings.append(

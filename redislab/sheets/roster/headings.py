@@ -20,75 +20,79 @@ def heading_set(text: str) -> frozenset[str]:
     return frozenset(normalize_heading(each) for each in text.split(","))
 
 
-COUNTERS = heading_set("number, no, nr, nummer, numero, 编号, 編號")
+NUMBER_HEADINGS = heading_set("number, no, nr, nummer, numero, 编号, 編號")
 """Headings of student numbers in some lists, and of row numbers in others."""
-ROW_NUMBERS = heading_set(
+ROW_NUMBER_HEADINGS = heading_set(
     "序号, 序號, 番号, 번호, lfd nr, s no, sl no, sr no, serial no, serial number, row, row no,"
     "row number, index, pos, n, lp, seq"
 )
-_STUDENT_NUMBERS = heading_set(
+_STUDENT_NUMBER_HEADINGS = heading_set(
     "student id, student number, student no, student nr, matriculation number, matriculation,"
     "matrikelnummer, matrikelnr, matrikel, matr nr, matr no, martikelnummer, numéro d'étudiant,"
     "numéro étudiant, n étudiant, número de matrícula, matricula, matricola, numero matricola,"
     "studentnummer, opiskelijanumero, numer albumu, nr albumu, indeks, öğrenci no,"
     "ogrenci numarasi, 学号, 學號, 学籍番号, 学生番号, 学生编号, номер студента, номер зачетки"
 )
-_IDS = heading_set("id, id nr, id no, sis id, sis user id, id number, id nummer, kennung, 工号")
-_LOGINS = heading_set(
+_ID_HEADINGS = heading_set(
+    "id, id nr, id no, sis id, sis user id, id number, id nummer, kennung, 工号"
+)
+_LOGIN_HEADINGS = heading_set(
     "username, user, login, login id, sis login id, benutzername, nutzername, anmeldename,"
     "utilisateur, identifiant, usuario, utente, 用户名, 帐号, 账号"
 )
-_EMAILS = heading_set(
+_EMAIL_HEADINGS = heading_set(
     "email, email address, mail, e-mail-adresse, e-post, courriel, correo, 邮箱, 电子邮件,"
     "電子郵件, メール"
 )
-_MORE_IDS = heading_set(
+_EXTRA_ID_HEADINGS = heading_set(
     "학번, 考号, 学工号, 学籍号, roll no, roll number, reg no, registration no,"
     "registration number, enrollment no, enrollment number, enrolment number, candidate number,"
     "student code, org defined id, numéro d'identification, número de id,"
     "número de identificación, número de identificação, codice identificativo, numer id,"
     "индивидуальный номер, idナンバー, id号, user id, integration id"
 )
-_MORE_LOGINS = heading_set(
+_EXTRA_LOGIN_HEADINGS = heading_set(
     "ユーザー名, ユーザ名, net id, nom d'utilisateur, nombre de usuario, gebruikersnaam, логин"
 )
-_MORE_EMAILS = heading_set(
+_EXTRA_EMAIL_HEADINGS = heading_set(
     "adresse de courriel, adresse e-mail, dirección de correo, correo electrónico,"
     "indirizzo email, endereço de email, e-mailadres, adres e-mail, адрес электронной почты,"
     "メールアドレス, 电子邮件地址, 电子邮箱, 이메일, 이메일 주소, student email"
 )
 # A sheet's numbers are derived from the ID, so the column that a list's IDs come from must never
 # change between releases. New headings belong in the groups after the first four.
-ID_GROUPS = (
-    _STUDENT_NUMBERS,
-    _IDS | COUNTERS,
-    _LOGINS,
-    _EMAILS,
-    _MORE_IDS,
-    _MORE_LOGINS,
-    _MORE_EMAILS,
+ID_HEADING_GROUPS = (
+    _STUDENT_NUMBER_HEADINGS,
+    _ID_HEADINGS | NUMBER_HEADINGS,
+    _LOGIN_HEADINGS,
+    _EMAIL_HEADINGS,
+    _EXTRA_ID_HEADINGS,
+    _EXTRA_LOGIN_HEADINGS,
+    _EXTRA_EMAIL_HEADINGS,
 )
-LOGINS = _LOGINS | _MORE_LOGINS
-EMAILS = _EMAILS | _MORE_EMAILS
+ALL_LOGIN_HEADINGS = _LOGIN_HEADINGS | _EXTRA_LOGIN_HEADINGS
+ALL_EMAIL_HEADINGS = _EMAIL_HEADINGS | _EXTRA_EMAIL_HEADINGS
 # Where a list has no IDs, the first of these columns stands in. The same rule applies.
-NAMES_AS_IDS = heading_set(
+NAME_AS_ID_HEADINGS = heading_set(
     "name, full name, student, student name, display name, name of student, vollständiger name,"
     "nom complet, nombre, nombre completo, nome completo, 姓名, 名字, 氏名, имя, фио, last name,"
     "surname, family name, nachname, familienname, nom, apellido, apellidos, cognome, 姓"
 )
-LAST_NAMES = heading_set(
+LAST_NAME_HEADINGS = heading_set(
     "last name, surname, family name, nachname, familienname, nom, nom de famille, apellido,"
     "apellidos, cognome, sobrenome, apelido, achternaam, nazwisko, efternamn, фамилия, 姓, 姓氏, 성"
 )
-FIRST_NAMES = heading_set(
+FIRST_NAME_HEADINGS = heading_set(
     "first name, given name, given names, forename, vorname, prénom, nombres, nome próprio,"
     "voornaam, imię, förnamn, 名"
 )
-NAMES = (NAMES_AS_IDS - LAST_NAMES) | heading_set(
+NAME_HEADINGS = (NAME_AS_ID_HEADINGS - LAST_NAME_HEADINGS) | heading_set(
     "이름, 学生姓名, 全名, nome, naam, namn, volledige naam, полное имя, nom et prénom,"
     "name vorname, nachname vorname, apellidos y nombre, last name first name"
 )
-_KNOWN = NAMES.union(LAST_NAMES, FIRST_NAMES, *ID_GROUPS, heading_set("identifier"))
+_KNOWN_HEADINGS = NAME_HEADINGS.union(
+    LAST_NAME_HEADINGS, FIRST_NAME_HEADINGS, *ID_HEADING_GROUPS, heading_set("identifier")
+)
 _AMBIGUOUS_HEADINGS = heading_set("no, student, user")
 _COMPOUND_ID = re.compile(
     r"学号|學號|学籍番号|matrikel|matriculation|student'?s?[ _-]?(id|number|no|nr)\b"
@@ -99,17 +103,19 @@ _COMPOUND_ID = re.compile(
 def id_rank(heading: str) -> int | None:
     """Rank a heading as an ID column, with 0 the best. Return None if it is not an ID."""
     plain = normalize_heading(heading)
-    for rank, group in enumerate(ID_GROUPS):
+    for rank, group in enumerate(ID_HEADING_GROUPS):
         if plain in group:
             return rank
     if len(heading) <= 40 and _COMPOUND_ID.search(heading.casefold()):
-        return ID_GROUPS.index(_MORE_IDS)
+        return ID_HEADING_GROUPS.index(_EXTRA_ID_HEADINGS)
     return None
 
 
 def is_known(cell: str) -> bool:
     """Whether a cell is the heading of IDs or names."""
-    return len(cell) <= 80 and (normalize_heading(cell) in _KNOWN or id_rank(cell) is not None)
+    return len(cell) <= 80 and (
+        normalize_heading(cell) in _KNOWN_HEADINGS or id_rank(cell) is not None
+    )
 
 
 def heading_row(rows: Sequence[Sequence[str]], chosen: Collection[str] = ()) -> int | None:

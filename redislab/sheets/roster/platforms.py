@@ -7,20 +7,22 @@ from collections.abc import Sequence
 from enum import Enum
 
 from redislab.sheets.roster.headings import (
-    EMAILS,
-    FIRST_NAMES,
-    LAST_NAMES,
+    ALL_EMAIL_HEADINGS,
+    FIRST_NAME_HEADINGS,
+    LAST_NAME_HEADINGS,
     heading_set,
     normalize_heading,
 )
 from redislab.sheets.roster.table import Row
 
-_PARTICIPANT = heading_set(
+_PARTICIPANT_WORDS = heading_set(
     "participant, participante, partecipante, teilnehmer/in, teilnehmer, deelnemer, deltagare,"
     "deltaker, uczestnik, osallistuja, partaidea, участник, 参加者, 参与者, 참여자"
 )
-_MOODLE_ONLY = heading_set("course total (real), last downloaded from this course")
-_INSTITUTION = heading_set("institution, institución, istituzione, instituição, instituut, 机构")
+_MOODLE_ONLY_HEADINGS = heading_set("course total (real), last downloaded from this course")
+_INSTITUTION_HEADINGS = heading_set(
+    "institution, institución, istituzione, instituição, instituut, 机构"
+)
 
 
 class Format(Enum):
@@ -46,9 +48,9 @@ def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
     starts = plain[:2] == ["student", "id"] or plain[:3] == ["lastname", "firstname", "id"]
     if starts and "section" in plain:
         return Format.CANVAS
-    match = _match_numbered(rows[0].cell(0))
+    match = _match_word_and_number(rows[0].cell(0))
     if match and (
-        normalize_heading(match[1]) in _PARTICIPANT
+        normalize_heading(match[1]) in _PARTICIPANT_WORDS
         or {"maximumgrade", "lastmodifiedgrade"} & {*plain}
     ):
         return Format.MOODLE_WORKSHEET
@@ -56,19 +58,23 @@ def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
         "username" in plain and {"lastaccess", "availability"} & {*plain}
     ):
         return Format.BLACKBOARD
-    if _MOODLE_ONLY & {*plain} or any(each.endswith(" (Real)") for each in headings):
+    if _MOODLE_ONLY_HEADINGS & {*plain} or any(each.endswith(" (Real)") for each in headings):
         return Format.MOODLE_GRADES
     # In other languages the shape gives it away: names, an address, and "Type: Item (Display)".
-    if (FIRST_NAMES | LAST_NAMES) & {*plain[:2]} and EMAILS & {*plain}:
+    if (FIRST_NAME_HEADINGS | LAST_NAME_HEADINGS) & {*plain[:2]} and ALL_EMAIL_HEADINGS & {*plain}:
         has_item = any(re.fullmatch(r"[^:]+: .+ \(\D+\)", each) for each in headings)
-        if has_item or _INSTITUTION & {*plain} or export_time_column(headings, rows) is not None:
+        if (
+            has_item
+            or _INSTITUTION_HEADINGS & {*plain}
+            or export_time_column(headings, rows) is not None
+        ):
             return Format.MOODLE_GRADES
     return Format.PLAIN
 
 
 def participant_number(identifier: str) -> str:
     """The number in a Moodle worksheet's "Participant 501", which is also in folder names."""
-    match = _match_numbered(identifier)
+    match = _match_word_and_number(identifier)
     return match[2] if match else ""
 
 
@@ -114,5 +120,5 @@ def added_by_platform(row: Row, headings: Sequence[str]) -> str:
     return ""
 
 
-def _match_numbered(identifier: str) -> re.Match[str] | None:
+def _match_word_and_number(identifier: str) -> re.Match[str] | None:
     return re.fullmatch(r"(\D+)(\d+)", identifier)

@@ -14,7 +14,7 @@ from statistics import median_low
 from redislab.sheets.roster.headings import heading_set, normalize_heading
 from redislab.sheets.roster.table import Row
 
-_LABELS = heading_set(
+_SUMMARY_LABELS = heading_set(
     "total, totals, subtotal, grand total, sum, average, class average, overall average, avg, mean,"
     "median, maximum, minimum, count, students, total students, number of students, date, signed,"
     "professor, tutor, teaching assistant, course coordinator, head of department, dean, registrar,"
@@ -22,12 +22,12 @@ _LABELS = heading_set(
     "anzahl, durchschnitt, mittelwert, datum, ort datum, moyenne, promedio, totale, totaal, firma,"
     "итого, всего, подпись, 平均, 平均分, 日期, 备注, 人数, 합계"
 )
-_LABEL_MARKS = re.compile(
+_LABEL_PATTERN = re.compile(
     r"[:\uff1a]|_{3}|\.{4}|^[-=*]{3}|^# |signature|unterschrift|签字|签名|簽名|署名|合计|合計|总计"
     r"|^共 ?\d|^(page|seite) \d|^(printed|generated|exported|downloaded|total) "
     r"|^\w+ed (by|on)\b|^\d+ (students|participants|records|rows|studierende|teilnehmer)"
 )
-_KINDS = {
+_VALUE_KIND_PATTERNS = {
     "date": r"\d{4}[-/.]\d\d?[-/.]\d\d?( .*)?|\d\d?[-/.]\d\d?[-/.](\d\d|\d{4})( .*)?",
     "decimal": r"\d{1,3}[.,]\d\d? ?%?",
     "number": r"\d[\d ]*",
@@ -42,14 +42,16 @@ ID_KINDS = ("number", "email", "code")
 
 def kind_of(cell: str) -> str:
     """Classify a value as a date, decimal, number, email, code, word or text; "" if blank."""
-    return next((kind for kind, form in _KINDS.items() if re.fullmatch(form, cell[:200])), "")
+    return next(
+        (kind for kind, form in _VALUE_KIND_PATTERNS.items() if re.fullmatch(form, cell[:200])), ""
+    )
 
 
 def is_label(cell: str) -> bool:
     """Whether a cell reads like "Total", "25 students" or "Signature: ____"."""
-    if _LABEL_MARKS.search(cell.casefold()):
+    if _LABEL_PATTERN.search(cell.casefold()):
         return True
-    return normalize_heading(re.sub(r"\b\d+\b", "", cell)) in _LABELS
+    return normalize_heading(re.sub(r"\b\d+\b", "", cell)) in _SUMMARY_LABELS
 
 
 def starts_with_label(row: Row) -> bool:
@@ -71,7 +73,7 @@ class ValuePattern:
         kind = kind_of(cell)
         if not kind or not self.kind:
             return bool(kind)
-        if _LABEL_MARKS.search(cell.casefold()):
+        if _LABEL_PATTERN.search(cell.casefold()):
             return False
         if self.kind in ID_KINDS:
             return kind in ID_KINDS and len(cell) >= min(self.length - 2, 4)

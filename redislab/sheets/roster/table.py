@@ -19,8 +19,8 @@ from redislab.sheets.roster.headings import is_known, normalize_heading
 FILE_BYTES_MAX = 10_000_000
 ROWS_MAX = 20_000
 CELLS_MAX = 1_000_000
-_SAMPLE_CHARACTERS = 200_000
-_END_MARKER = "\x03"
+_SNIFF_CHARACTERS = 200_000
+_END_OF_TEXT_MARKER = "\x03"
 
 
 class ClassListError(ValueError):
@@ -62,7 +62,7 @@ def collect(lines: Iterable[tuple[int, Sequence[str]]]) -> list[Row]:
 
 def text_rows(text: str) -> list[Row]:
     """Split delimited text into rows."""
-    return collect(_lines(text.replace("\0", "")))
+    return collect(_parse_csv_lines(text.replace("\0", "")))
 
 
 def separator_in(text: str) -> str:
@@ -74,7 +74,7 @@ def separator_in(text: str) -> str:
     def fit(mark: str) -> tuple[int, int, int]:
         rows: list[list[str]] = []
         with suppress(csv.Error):
-            sample = io.StringIO(text[:_SAMPLE_CHARACTERS], newline="")
+            sample = io.StringIO(text[:_SNIFF_CHARACTERS], newline="")
             reader = csv.reader(sample, delimiter=mark, skipinitialspace=True)
             rows.extend(row for row in islice(filter(None, reader), 50) if len(row) > 1)
         if not rows:
@@ -110,11 +110,15 @@ def _sep_declaration(text: str) -> re.Match[str] | None:
     return re.match(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)', text)
 
 
-def _lines(text: str) -> Iterator[tuple[int, list[str]]]:
+def _parse_csv_lines(text: str) -> Iterator[tuple[int, list[str]]]:
     declared = _sep_declaration(text)
     first = 2 if declared else 1
     # An unclosed quote swallows the students below it. Then it also swallows this end mark.
-    body = text[declared.end() if declared else 0 :].replace(_END_MARKER, "") + "\n" + _END_MARKER
+    body = (
+        text[declared.end() if declared else 0 :].replace(_END_OF_TEXT_MARKER, "")
+        + "\n"
+        + _END_OF_TEXT_MARKER
+    )
     separator = separator_in(text)
     reader = csv.reader(
         io.StringIO(body, newline=""), delimiter=separator, skipinitialspace=separator != " "
@@ -122,9 +126,9 @@ def _lines(text: str) -> Iterator[tuple[int, list[str]]]:
     line = first
     try:
         for cells in reader:
-            if cells == [_END_MARKER]:
+            if cells == [_END_OF_TEXT_MARKER]:
                 return
-            if cells and cells[-1].endswith(_END_MARKER):
+            if cells and cells[-1].endswith(_END_OF_TEXT_MARKER):
                 raise ClassListError(f"row {line} opens a quotation mark and never closes it")
             yield line, cells
             line = first + reader.line_num

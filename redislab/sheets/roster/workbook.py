@@ -19,7 +19,7 @@ _GAPS_MAX = 2**20  # a worksheet's height: formatting its last row leaves that m
 UNCALCULATED = "#UNCALCULATED!"
 """The placeholder for a formula whose result is not stored in the file."""
 
-_ADVICE = "open it in your spreadsheet program and save it as CSV or as a new .xlsx"
+_RESAVE_ADVICE = "open it in your spreadsheet program and save it as CSV or as a new .xlsx"
 
 
 def worksheets(data: bytes) -> dict[str, list[Row]]:
@@ -28,11 +28,11 @@ def worksheets(data: bytes) -> dict[str, list[Row]]:
         _check_archive(data)
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # about styles and extensions, which don't matter here
-            return _read(data)
+            return _read_worksheets(data)
     except ClassListError:
         raise
     except Exception as failure:  # zipfile, the XML parser and openpyxl each raise their own
-        raise ClassListError(f"it is not a readable .xlsx workbook: {_ADVICE}") from failure
+        raise ClassListError(f"it is not a readable .xlsx workbook: {_RESAVE_ADVICE}") from failure
 
 
 def _check_archive(data: bytes) -> None:
@@ -44,10 +44,12 @@ def _check_archive(data: bytes) -> None:
             f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit for a class list"
         )
     if not any(each.filename.startswith("xl/") for each in members):
-        raise ClassListError(f"it is an archive or a document, not an .xlsx workbook: {_ADVICE}")
+        raise ClassListError(
+            f"it is an archive or a document, not an .xlsx workbook: {_RESAVE_ADVICE}"
+        )
 
 
-def _read(data: bytes) -> dict[str, list[Row]]:
+def _read_worksheets(data: bytes) -> dict[str, list[Row]]:
     try:
         from openpyxl import load_workbook
     except ImportError:
@@ -62,7 +64,7 @@ def _read(data: bytes) -> dict[str, list[Row]]:
     ):
         visible = [each for each in results.worksheets if each.sheet_state == "visible"]
         if len(visible) > WORKSHEETS_MAX:
-            raise ClassListError(f"it has more than {WORKSHEETS_MAX} worksheets: {_ADVICE}")
+            raise ClassListError(f"it has more than {WORKSHEETS_MAX} worksheets: {_RESAVE_ADVICE}")
         seen: Counter[str] = Counter()
         found = {each.title: collect(_lines(each, formulas[each.title], seen)) for each in visible}
     return {title: rows for title, rows in found.items() if rows}
@@ -80,10 +82,10 @@ def _lines(results: Any, formulas: Any, seen: Counter[str]) -> Iterator[tuple[in
                 f"it has more than {CELLS_MAX:,} cells, the limit for a class list"
             )
         if rows[0]:
-            yield line, [_text(*cells) for cells in zip(*rows, strict=True)]
+            yield line, [_cell_text(*cells) for cells in zip(*rows, strict=True)]
 
 
-def _text(result: Any, formula: Any) -> str:
+def _cell_text(result: Any, formula: Any) -> str:
     value = result.value
     if value is None:
         return UNCALCULATED if formula.data_type == "f" and result.data_type == "n" else ""

@@ -16,10 +16,10 @@ import zlib
 from functools import cache
 from importlib.resources import files
 
-CORE = "redislab-view.js"
-STYLE = "redislab-view.css"
-BAR = "player-bar.js"
-TOOLS = "scenario-tools.js"
+CORE_SCRIPT = "redislab-view.js"
+STYLESHEET = "redislab-view.css"
+PLAYER_BAR_SCRIPT = "player-bar.js"
+SCENARIO_TOOLS_SCRIPT = "scenario-tools.js"
 
 
 @cache
@@ -30,7 +30,9 @@ def asset(name: str) -> str:
 
 def modules(kind: str) -> dict[str, str]:
     """Return the JavaScript modules that draw this kind of recording, keyed by file name."""
-    return {name: asset(name) for name in (f"kind-{kind}.js", BAR, TOOLS)}
+    return {
+        name: asset(name) for name in (f"kind-{kind}.js", PLAYER_BAR_SCRIPT, SCENARIO_TOOLS_SCRIPT)
+    }
 
 
 @cache
@@ -39,6 +41,6 @@ def packed_assets(kind: str) -> str:
 
     The result is base64 of deflated JSON {file name: text}, and is deterministic.
     """
-    texts = {CORE: asset(CORE), STYLE: asset(STYLE), **modules(kind)}
+    texts = {CORE_SCRIPT: asset(CORE_SCRIPT), STYLESHEET: asset(STYLESHEET), **modules(kind)}
     plain = json.dumps(texts, sort_keys=True)
     return base64.b64encode(zlib.compress(plain.encode(), 9)).decode()

@@ -97,7 +97,7 @@ class Channel:
     def opening(self) -> Message:
         """Return the initial message, with the full state so far."""
         with self._lock:
-            message: Message = {"type": "open", "recording": self._recording()}
+            message: Message = {"type": "open", "recording": self._serialize_recording()}
             if self._panel is not None:
                 message["controls"] = self._panel.to_plain()
             return message
@@ -122,7 +122,7 @@ class Channel:
     def replace(self) -> None:
         """Send the whole recording, because it was replaced or a front end has just opened."""
         with self._lock:
-            self._post({"type": "all", "recording": self._recording()})
+            self._post({"type": "all", "recording": self._serialize_recording()})
 
     def grow(self, *frames: Frame) -> None:
         """Send new frames, and any changes to the recording's events and metadata."""
@@ -145,7 +145,7 @@ class Channel:
             self._events, self._meta = events, meta
             self._post(message)
 
-    def _recording(self) -> Message:
+    def _serialize_recording(self) -> Message:
         recording = self._view.recording
         self._state = recording.frames[-1].state if recording.frames else None
         self._events, self._meta = recording.events, recording.meta

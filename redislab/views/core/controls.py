@@ -25,7 +25,7 @@ Value: TypeAlias = bool | int | float | str | None
 Option: TypeAlias = "tuple[str, Value]"
 Listener: TypeAlias = "Callable[[dict[str, Json]], object]"
 
-_WITH_OPTIONS = frozenset({"choice", "slider", "toggle"})
+_KINDS_WITH_OPTIONS = frozenset({"choice", "slider", "toggle"})
 
 
 class Control:
@@ -69,7 +69,7 @@ class Control:
         self.maximum = maximum
         self.width = width
         self.listener: Listener = lambda _: None
-        self._options = _pairs(options)
+        self._options = _label_value_pairs(options)
         self._value = self._options[0][1] if value is None and self._options else value
 
     def __repr__(self) -> str:
@@ -109,7 +109,7 @@ class Control:
 
     def set_options(self, options: Iterable[Value | Option]) -> None:
         """Replace the options, keeping the selected value if it is still among them."""
-        offered = _pairs(options)
+        offered = _label_value_pairs(options)
         if offered == self._options:
             return
         self._options = offered
@@ -123,7 +123,7 @@ class Control:
         Raises:
             ValueError: The control cannot take this value.
         """
-        if self.kind in _WITH_OPTIONS:
+        if self.kind in _KINDS_WITH_OPTIONS:
             for _, value in self._options:
                 if value == raw_value:
                     return value
@@ -161,7 +161,7 @@ def well_formed(text: str) -> str:
     return text.encode(errors="replace").decode()
 
 
-def _pairs(options: Iterable[Value | Option]) -> tuple[Option, ...]:
+def _label_value_pairs(options: Iterable[Value | Option]) -> tuple[Option, ...]:
     return tuple(each if isinstance(each, tuple) else (str(each), each) for each in options)
 
 

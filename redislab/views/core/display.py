@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from redislab.views.core.widget import ReplayWidget
 
 _display_numbers = count(1)
-_NO_BUTTONS = (
+_MISSING_WIDGETS_HTML = (
     "<p>This is a replay without buttons: Python finds no <code>{missing}</code>. To get the"
     " live view, run <code>%pip install anywidget ipywidgets</code> in a cell and restart the"
     " kernel.</p>"
@@ -215,7 +215,9 @@ class View(metaclass=HidesOldNames):
         try:
             live = self.widget._repr_mimebundle_()
         except ImportError as missing:
-            data["text/html"] += _NO_BUTTONS.format(missing=escape(missing.name or str(missing)))
+            data["text/html"] += _MISSING_WIDGETS_HTML.format(
+                missing=escape(missing.name or str(missing))
+            )
             return data
         return {**live, **data}
 

@@ -2,7 +2,7 @@
 
 These exceptions are expected: a refusal (`redislab.labs.core.refusals`), a `WorldError`, an error
 reply from Redis, and a server that cannot be reached. Anything else is a bug in this package. The
-reader gets `UNEXPECTED` for it, and the traceback goes to this module's logger.
+reader gets `UNEXPECTED_ERROR_MESSAGE` for it, and the traceback goes to this module's logger.
 """
 
 from __future__ import annotations
@@ -14,7 +14,9 @@ from typing import Any
 from redislab.labs.core.refusals import reason_of, refusal
 from redislab.worlds.base import WorldError
 
-UNEXPECTED = "The lab ran into a bug of its own. Start it again, and please report what you did."
+UNEXPECTED_ERROR_MESSAGE = (
+    "The lab ran into a bug of its own. Start it again, and please report what you did."
+)
 
 _log = logging.getLogger(__name__)
 # What redis-py puts before the reply to a command of a pipeline.
@@ -35,7 +37,7 @@ def describe(error: BaseException) -> str:
     text = explain(error)
     if text is None:
         _log.error("unexpected exception in a view", exc_info=error)
-    return text or UNEXPECTED
+    return text or UNEXPECTED_ERROR_MESSAGE
 
 
 def explain(error: BaseException) -> str | None:

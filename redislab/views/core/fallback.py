@@ -15,7 +15,7 @@ from redislab.views.core.recording import Json, Recording
 Fallback = Callable[[Recording], str]
 
 _RENDERERS: dict[str, Fallback] = {}
-_MODULE_OF = {
+_RENDERER_MODULE_BY_KIND = {
     "server": "redislab.views.topologies.server",
     "replication": "redislab.views.topologies.replication",
     "backlog": "redislab.views.topologies.replication",
@@ -53,14 +53,14 @@ def fallback_for(kind: str) -> Callable[[Fallback], Fallback]:
 
 def fallback_html(recording: Recording) -> str:
     """Render a recording as static HTML: its title, its kind's fallback, and its last events."""
-    module_name = _MODULE_OF.get(recording.kind)
+    module_name = _RENDERER_MODULE_BY_KIND.get(recording.kind)
     if (
         module_name is not None
     ):  # a recording may come from a file before its view was ever imported
         import_module(module_name)
     draw = _RENDERERS.get(recording.kind, last_frame_table)
     title = f'<p class="rl-title">{html.escape(recording.title)}</p>'
-    return title + draw(recording) + _events(recording)
+    return title + draw(recording) + _events_table(recording)
 
 
 def last_frame_table(recording: Recording) -> str:
@@ -136,7 +136,7 @@ def line_chart_svg(points: Sequence[tuple[float, float]], *, alt: str, low: str,
     )
 
 
-def _events(recording: Recording) -> str:
+def _events_table(recording: Recording) -> str:
     if not recording.events:
         return ""
     rows = [

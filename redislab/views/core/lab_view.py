@@ -222,21 +222,23 @@ class LabView(TimedView):
     def node_row(self) -> list[Control]:
         """Return a node selector and the buttons that act on the selected node."""
         return [
-            Control("choice", "node", options=self._nodes()),
-            self.button("kill -9", lambda: self._signal("kill"), "kill the process"),
+            Control("choice", "node", options=self._node_choices()),
+            self.button("kill -9", lambda: self._signal_selected_node("kill"), "kill the process"),
             self.button("restart", lambda: self.watch.restart(self.node), "start it again"),
-            self.button("pause", lambda: self._signal("pause"), "SIGSTOP: it stands still"),
-            self.button("resume", lambda: self._signal("resume"), "SIGCONT"),
+            self.button(
+                "pause", lambda: self._signal_selected_node("pause"), "SIGSTOP: it stands still"
+            ),
+            self.button("resume", lambda: self._signal_selected_node("resume"), "SIGCONT"),
         ]
 
-    def _signal(self, action: Signal) -> None:
+    def _signal_selected_node(self, action: Signal) -> None:
         check_signal(self.watch.lab, self.node, action)
         getattr(self.watch, action)(self.node)
 
     def link_row(self) -> list[Control]:
         """Return a link selector and the buttons that act on links."""
         return [
-            Control("choice", "link", options=self._links()),
+            Control("choice", "link", options=self._link_choices()),
             self.button("cut", lambda: self.watch.cut(*self.link), "let nothing through"),
             self.button(
                 "drop", lambda: self.watch.drop(*self.link), "lose what is under way, once"
@@ -277,15 +279,15 @@ class LabView(TimedView):
 
     def update_choices(self) -> None:
         """Update the node and link selectors, keeping each selection if it still exists."""
-        for name, options in (("node", self._nodes()), ("link", self._links())):
+        for name, options in (("node", self._node_choices()), ("link", self._link_choices())):
             if name in self.panel:
                 self.panel[name].set_options(options)
 
-    def _nodes(self) -> list[str]:
+    def _node_choices(self) -> list[str]:
         return list(self.watch.lab.nodes)
 
-    def _links(self) -> list[str]:
-        names = self._nodes()
+    def _link_choices(self) -> list[str]:
+        names = self._node_choices()
         links = [f"{a} - {b}" for at, a in enumerate(names) for b in names[at + 1 :]]
         return links + [f"client - {name}" for name in names]
 

@@ -29,10 +29,10 @@ from redislab.worlds.base import WorldError
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
 
 IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
-_NOT_SAVED = "This run is too large or too unusual to be saved or repeated."
+_UNSAVABLE_RUN_MESSAGE = "This run is too large or too unusual to be saved or repeated."
 # Validation errors quote the file's values as Python spells them.
-_IN_JSON = {"None": "null", "True": "true", "False": "false"}
-_CONSTANT = re.compile(rf"\b({'|'.join(_IN_JSON)})\b")
+_JSON_LITERALS = {"None": "null", "True": "true", "False": "false"}
+_PYTHON_LITERAL = re.compile(rf"\b({'|'.join(_JSON_LITERALS)})\b")
 
 
 class Rewindable:
@@ -143,11 +143,11 @@ class ScenarioView(LabView, Generic[AnyLab]):
         Raises:
             WorldError: The world is not `sim`, so the run cannot be repeated.
         """
-        self._check_sim()
+        self._require_sim_world()
         try:
             before = self.lab.scenario()
         except ValueError as error:
-            refusal(error, _NOT_SAVED)
+            refusal(error, _UNSAVABLE_RUN_MESSAGE)
             raise
         self._replay_in_new_lab(before, before.seconds if time is None else time, self.recording)
         self.show_message(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
@@ -163,7 +163,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
             ValueError: The scenario is not valid for this kind of lab; a one-line message says why.
             WorldError: The world is not `sim`, so the replay would take real time.
         """
-        self._check_sim()
+        self._require_sim_world()
         self._replay_in_new_lab(self.lab._read_scenario(scenario), None)
         self.show_message(
             f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it."
@@ -181,7 +181,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         self.fork()
         self.show_message("The lab was closed. This is a new one with the same past.")
 
-    def _check_sim(self) -> None:
+    def _require_sim_world(self) -> None:
         if self._closed.is_set():
             raise refusal(RuntimeError("this view is closed: run its cell again"))
         if self.lab.world != "sim":
@@ -214,7 +214,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
             run = self.watch.export_scenario()
             self.send({"type": "scenario", **run})
             if not run:
-                self.show_message(_NOT_SAVED)
+                self.show_message(_UNSAVABLE_RUN_MESSAGE)
         elif kind == "load":
             self._run_tool_action("Import scenario", lambda: self._import(str(message["text"])))
         else:
@@ -229,7 +229,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
 
     def _import(self, text: str) -> None:
         """Load a reader's file, which may contain anything."""
-        self._check_sim()
+        self._require_sim_world()
         try:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
@@ -254,4 +254,4 @@ def _problem_with_file(error: ValueError) -> str:
         if isinstance(cause, TypeError):  # whose message is Python's own
             return "a setting has a value of the wrong type"
         cause = cause.__context__
-    return _CONSTANT.sub(lambda found: _IN_JSON[found[0]], str(error))
+    return _PYTHON_LITERAL.sub(lambda found: _JSON_LITERALS[found[0]], str(error))

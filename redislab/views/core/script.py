@@ -26,7 +26,7 @@ from redislab.views.core.recording import Json
 P = ParamSpec("P")
 T = TypeVar("T")
 
-VERSION = 1
+SCRIPT_FORMAT_VERSION = 1
 
 
 class Script:
@@ -45,7 +45,9 @@ class Script:
 
     def to_json(self, **more: Any) -> str:
         """Serialize the script to JSON, with `more` as additional top-level entries."""
-        return json.dumps({"version": VERSION, "made": self.init_args, **more, "steps": self.steps})
+        return json.dumps(
+            {"version": SCRIPT_FORMAT_VERSION, "made": self.init_args, **more, "steps": self.steps}
+        )
 
 
 def scripted(method: Callable[P, T]) -> Callable[P, T]:
@@ -108,10 +110,10 @@ def read(text: str) -> dict[str, Any]:
     script_data = json.loads(text)
     if (
         not isinstance(script_data, dict)
-        or script_data.get("version") != VERSION
+        or script_data.get("version") != SCRIPT_FORMAT_VERSION
         or "steps" not in script_data
     ):
-        raise ValueError(f"not a view script of version {VERSION}")
+        raise ValueError(f"not a view script of version {SCRIPT_FORMAT_VERSION}")
     return script_data
 
 

@@ -26,13 +26,13 @@ from redislab.views.core.recording import Recording
 
 STATIC_PATH = "_static/redislab/"
 
-_PACKED_OPEN = '<script type="text/plain" data-redislab-assets>'
-_WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
+_PACKED_ASSETS_TAG = '<script type="text/plain" data-redislab-assets>'
+_WIDGET_MIME_TYPE = "application/vnd.jupyter.widget-view+json"
 
 # Load the site's module if there is a site, or else the one embedded in the page's fragments. All
 # fragments chain on one promise, so the module is loaded once, and no fragment draws before the
 # files of the other fragments are unpacked.
-_BOOT = """\
+_BOOTSTRAP_JS = """\
 const root = document.documentElement.dataset.content_root;
 const packed = [...document.querySelectorAll("script[data-redislab-assets]:not([data-used])")];
 packed.forEach((one) => { one.dataset.used = ""; });
@@ -65,13 +65,13 @@ def recording_html(recording: Recording, *, inline: bool = True) -> str:
     shows the static fallback elsewhere.
     """
     data = recording.to_json().replace("<", "\\u003c")  # no "</script>" inside the script
-    packed = f"{_PACKED_OPEN}{packed_assets(recording.kind)}</script>" if inline else ""
+    packed = f"{_PACKED_ASSETS_TAG}{packed_assets(recording.kind)}</script>" if inline else ""
     label = html.escape(_aria_label(recording))
     return (
         f'<div class="redislab-view" role="group" aria-label="{label}">'
         f"{fallback_html(recording)}"
         f'<script type="application/json">{data}</script></div>'
-        f'{packed}<script type="module">{_BOOT % {"path": STATIC_PATH}}</script>'
+        f'{packed}<script type="module">{_BOOTSTRAP_JS % {"path": STATIC_PATH}}</script>'
     )
 
 
@@ -100,14 +100,14 @@ def for_site(notebook: MutableMapping[str, Any]) -> None:
             page = data.get("text/html")
             if page is None:
                 continue
-            data.pop(_WIDGET_VIEW, None)
+            data.pop(_WIDGET_MIME_TYPE, None)
             text = "".join(page) if isinstance(page, list) else page
             data["text/html"] = _without_packed(text)
 
 
 def _without_packed(text: str) -> str:
     """Cut the packed assets out of a page's fragments."""
-    kept, *rest = text.split(_PACKED_OPEN)
+    kept, *rest = text.split(_PACKED_ASSETS_TAG)
     return kept + "".join(part.partition("</script>")[2] for part in rest)
 
 

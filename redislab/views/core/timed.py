@@ -17,7 +17,7 @@ from redislab.views.core.display import View
 from redislab.views.core.recording import Recorder
 
 SPEEDS = (0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # lab seconds per real second
-PLAY = "play time"
+PLAY_BUTTON_LABEL = "play time"
 TICK_SECONDS = 0.1  # real time between two steps; duplicated in redislab-view.js
 
 
@@ -56,7 +56,9 @@ class TimedView(View, ABC):
             return []
         speeds = [(f"{speed:g}\N{MULTIPLICATION SIGN}", speed) for speed in SPEEDS]
         return [
-            Control("button", PLAY, self._play_or_pause, hint="let time run while you look"),
+            Control(
+                "button", PLAY_BUTTON_LABEL, self._play_or_pause, hint="let time run while you look"
+            ),
             Control("choice", "speed", options=speeds, value=1.0, width="170px"),
         ]
 
@@ -80,26 +82,30 @@ class TimedView(View, ABC):
         if speed is not None and "speed" in self.panel:
             self.panel["speed"].value = speed
         self._turns += 1
-        self._set_turn(self._turns)
+        self._set_next_step(self._turns)
 
     def hold(self) -> None:
         """Pause playback."""
         if self._turn is not None:
-            self._set_turn(None)
+            self._set_next_step(None)
 
     def greeting(self) -> dict[str, Any]:
         """Return the "clock" message: the number of the next step, or None while paused."""
         return {"type": "clock", "turn": self._turn}
 
-    def _set_turn(self, turn: int | None) -> None:
+    def _set_next_step(self, turn: int | None) -> None:
         self._turn = turn
-        if PLAY in self.panel:
-            self.panel[PLAY].label = PLAY if turn is None else "pause time"
+        if PLAY_BUTTON_LABEL in self.panel:
+            self.panel[PLAY_BUTTON_LABEL].label = (
+                PLAY_BUTTON_LABEL if turn is None else "pause time"
+            )
         self.send(self.greeting())
 
     def _play_or_pause(self) -> None:
         # Like a step, this keeps the last button's error.
-        self.run_action(PLAY, self.play if self._turn is None else self.hold, clears=False)
+        self.run_action(
+            PLAY_BUTTON_LABEL, self.play if self._turn is None else self.hold, clears=False
+        )
 
     def take_step(self, turn: object) -> None:
         """Run a requested step; duplicate requests from other front ends are ignored."""
@@ -110,8 +116,10 @@ class TimedView(View, ABC):
             return
         speed = float(self.panel["speed"].value) if "speed" in self.panel else 1.0
         # A successful step keeps the last button's error.
-        if not self.run_action(PLAY, lambda: self.pass_time(speed * TICK_SECONDS), clears=False):
+        if not self.run_action(
+            PLAY_BUTTON_LABEL, lambda: self.pass_time(speed * TICK_SECONDS), clears=False
+        ):
             self.hold()
             return
         self._turns += 1
-        self._set_turn(self._turns)
+        self._set_next_step(self._turns)

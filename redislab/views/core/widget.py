@@ -15,7 +15,7 @@ import anywidget
 import ipywidgets
 import traitlets
 
-from redislab.views.core.assets import CORE, STYLE, asset, modules
+from redislab.views.core.assets import CORE_SCRIPT, STYLESHEET, asset, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.controls import Control, Panel
 
@@ -28,8 +28,8 @@ Command = dict[str, Any]
 class ReplayWidget(anywidget.AnyWidget):
     """The widget that draws a view's recording and receives its updates."""
 
-    _esm = asset(CORE)
-    _css = asset(STYLE)
+    _esm = asset(CORE_SCRIPT)
+    _css = asset(STYLESHEET)
     recording = traitlets.Unicode().tag(sync=True)
     modules = traitlets.Dict().tag(sync=True)
     live = traitlets.Bool(default_value=True).tag(sync=True)
@@ -56,7 +56,7 @@ def panel_widgets(panel: Panel, on_command: Callable[[Command], object]) -> list
         panel: The controls, whose changes the widgets mirror.
         on_command: Called with each command from the reader, like `Panel.handle_command`.
     """
-    by_name = {each.name: _field(each, on_command) for row in panel.rows for each in row}
+    by_name = {each.name: _make_field(each, on_command) for row in panel.rows for each in row}
     error_line = ipywidgets.HTML()
 
     def follow(change: Command) -> None:
@@ -83,7 +83,7 @@ class _Field:
         if control.kind == "button":
             widget.on_click(lambda _: on_command({"type": "press", "control": control.name}))
         elif control.kind != "progress":
-            widget.observe(self._set, names="value")
+            widget.observe(self._on_widget_change, names="value")
 
     def follow(self, change: Command) -> None:
         """Apply a change of the control to the widget."""
@@ -98,13 +98,13 @@ class _Field:
         finally:
             self._updating = False
 
-    def _set(self, change: Any) -> None:
+    def _on_widget_change(self, change: Any) -> None:
         if not self._updating:
             command = {"type": "set", "control": self._control.name, "value": change["new"]}
             self._on_command(command)
 
 
-def _field(control: Control, on_command: Callable[[Command], object]) -> _Field:
+def _make_field(control: Control, on_command: Callable[[Command], object]) -> _Field:
     kwargs: dict[str, Any] = {"description": control.label}
     if control.hint:
         kwargs["tooltip"] = control.hint
@@ -116,7 +116,7 @@ def _field(control: Control, on_command: Callable[[Command], object]) -> _Field:
         kwargs["layout"] = ipywidgets.Layout(width=control.width)
     bounds = {"min": control.minimum, "max": control.maximum}
     bounds = {name: each for name, each in bounds.items() if each is not None}
-    return _Field(control, _MAKERS[control.kind](**kwargs, **bounds), on_command)
+    return _Field(control, _WIDGET_FACTORIES[control.kind](**kwargs, **bounds), on_command)
 
 
 def _button(**kwargs: Any) -> Any:
@@ -131,23 +131,23 @@ def _slider(**kwargs: Any) -> Any:
     )
 
 
-def _toggle(**kwargs: Any) -> Any:
+def _toggle_buttons(**kwargs: Any) -> Any:
     # Any narrower, and a notebook clips a letter or runs two names together.
     return ipywidgets.ToggleButtons(
         style={"button_width": "3.4em"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **kwargs
     )
 
 
-def _check(**kwargs: Any) -> Any:
+def _checkbox(**kwargs: Any) -> Any:
     return ipywidgets.Checkbox(indent=False, **kwargs)
 
 
-_MAKERS: dict[str, Callable[..., Any]] = {
+_WIDGET_FACTORIES: dict[str, Callable[..., Any]] = {
     "button": _button,
     "choice": ipywidgets.Dropdown,
     "slider": _slider,
-    "toggle": _toggle,
-    "check": _check,
+    "toggle": _toggle_buttons,
+    "check": _checkbox,
     "text": ipywidgets.Text,
     "number": ipywidgets.BoundedIntText,
     "progress": ipywidgets.FloatProgress,

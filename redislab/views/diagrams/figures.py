@@ -20,8 +20,8 @@ from redislab.benchmark.results import Result
 from redislab.experiments.replica_outage import Outage
 
 COLORS = ("#3b82d6", "#1f9d8a", "#c98a1b", "#8e63d9", "#d9534f", "#7b8794")
-INK = "#7b8794"  # readable on white and on near-black
-GRID = "rgba(123, 135, 148, 0.25)"
+TEXT_COLOR = "#7b8794"  # readable on white and on near-black
+GRID_COLOR = "rgba(123, 135, 148, 0.25)"
 PERCENTILE_TICKS = (0.0, 50.0, 90.0, 99.0, 99.9, 99.99, 99.999)
 
 # Only data goes into a notebook, not 4 MB of plotly.js with the first figure.
@@ -30,7 +30,12 @@ plotly.io.renderers.default = "plotly_mimetype"
 
 def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
     """Return an empty figure in the book's style; `x` and `y` are the axis titles."""
-    axis = {"gridcolor": GRID, "zerolinecolor": GRID, "linecolor": GRID, "ticks": ""}
+    axis = {
+        "gridcolor": GRID_COLOR,
+        "zerolinecolor": GRID_COLOR,
+        "linecolor": GRID_COLOR,
+        "ticks": "",
+    }
     return go.Figure(
         layout={
             "template": "none",
@@ -43,7 +48,7 @@ def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) ->
                 "font": {"size": 16},
             },
             "meta": {"alt": alt},
-            "font": {"family": "system-ui, sans-serif", "size": 13, "color": INK},
+            "font": {"family": "system-ui, sans-serif", "size": 13, "color": TEXT_COLOR},
             "colorway": list(COLORS),
             "paper_bgcolor": "rgba(0,0,0,0)",
             "plot_bgcolor": "rgba(0,0,0,0)",
@@ -157,7 +162,7 @@ def littles_law(
         y=[low, top],
         mode="lines",
         name="N = X · R",
-        line={"dash": "dot", "color": INK},
+        line={"dash": "dot", "color": TEXT_COLOR},
         hoverinfo="skip",
     )
     figure.add_scatter(
@@ -385,7 +390,7 @@ def outage_map(
         y=[backlog_bytes / 1000 / (each + reconnect_seconds) for each in border],
         mode="lines",
         name="the rule",
-        line={"color": INK, "dash": "dot"},
+        line={"color": TEXT_COLOR, "dash": "dot"},
         hoverinfo="skip",
     )
     lengths = sorted({one.seconds for one in outages})

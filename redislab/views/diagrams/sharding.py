@@ -10,7 +10,7 @@ from math import sqrt
 from typing import TYPE_CHECKING
 
 from redislab.experiments.gossip.analysis import Traffic, max_messages_per_node
-from redislab.ring.distributions import CIRCLE
+from redislab.ring.distributions import CIRCLE_SIZE
 from redislab.ring.placement import Placement
 from redislab.views.diagrams.figures import COLORS, styled_figure
 
@@ -130,7 +130,7 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
         for label, (rule, keys) in rows.items()
     }
     parts = "; ".join(
-        f"{label} {len({value * 100 // CIRCLE for _, value, _ in series})}"
+        f"{label} {len({value * 100 // CIRCLE_SIZE for _, value, _ in series})}"
         for label, series in found.items()
     )
     figure = styled_figure(
@@ -170,7 +170,7 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
         categoryarray=list(rows),
         automargin=True,
     )
-    figure.update_xaxes(range=[-0.04, CIRCLE / 1e9 + 0.04])
+    figure.update_xaxes(range=[-0.04, CIRCLE_SIZE / 1e9 + 0.04])
     return figure
 
 

@@ -30,9 +30,9 @@ ENTRIES_MAX = 400  # more would not fit on a page or be readable
 LABEL_CHARS_MAX = 60  # characters of one command on an arrow
 COMMANDS_MAX = 3  # shown per message
 MERGE_SECONDS = 0.001  # data chunks sent within this interval become one arrow
-_ID = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
+_HEX_ID_PATTERN = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
 # The handshake commands that a client library sends before its first request.
-_GREETINGS = frozenset({b"HELLO", b"CLIENT"})
+_HANDSHAKE_COMMANDS = frozenset({b"HELLO", b"CLIENT"})
 _CONNECTION_LABELS = {
     "open": "connects",
     "fin": "closes",
@@ -65,19 +65,19 @@ def describe(message: Message) -> Label:
     if data.startswith((b"$EOF:", b"REDIS00")) or b"\r\nREDIS00" in data[:64]:
         return Label("data set", "data")
     if data.startswith(b"*"):
-        return _commands(data) or Label("data", "data")
+        return _label_commands(data) or Label("data", "data")
     if data.startswith(b"+CONTINUE"):
         line, _, stream = data.partition(b"\r\n")
         rest = f" · {len(stream):,} bytes of the stream" if stream else ""
         return Label(_short(line) + rest, "reply")
     if data[:1] in {b"+", b"-", b":", b"$", b"%", b"_", b"~", b">"}:
-        return _reply(data) or Label("data", "data")
+        return _label_reply(data) or Label("data", "data")
     if not data.strip(b"\n"):
         return Label("a bare newline: be patient", "quiet")
     return Label("data", "data")
 
 
-def _commands(data: bytes) -> Label | None:
+def _label_commands(data: bytes) -> Label | None:
     try:
         commands = RequestParser().feed(data)
     except ProtocolError:
@@ -93,11 +93,11 @@ def _commands(data: bytes) -> Label | None:
 
 def _short(data: bytes) -> str:
     """Return bytes as text that fits beside an arrow, with 40-digit IDs cut to six digits."""
-    text = _ID.sub(r"\1…", printable(data[: 4 * LABEL_CHARS_MAX]))
+    text = _HEX_ID_PATTERN.sub(r"\1…", printable(data[: 4 * LABEL_CHARS_MAX]))
     return text if len(text) <= LABEL_CHARS_MAX else f"{text[: LABEL_CHARS_MAX - 2]} …"
 
 
-def _reply(data: bytes) -> Label | None:
+def _label_reply(data: bytes) -> Label | None:
     try:
         replies = ReplyParser().feed(data)
     except ValueError:
@@ -202,19 +202,19 @@ def merge_chunks(shown: Iterable[Entry]) -> Iterator[Entry]:
     held: Entry | None = None
     pieces = 0
     for entry in shown:
-        if held is not None and _continues(held, entry):
+        if held is not None and _is_next_chunk(held, entry):
             delivered = None if None in {held.delivered, entry.delivered} else entry.delivered
             held = replace(held, delivered=delivered, size=held.size + entry.size)
             pieces += 1
             continue
         if held is not None:
-            yield _with_size(held, pieces)
+            yield _with_size_label(held, pieces)
         held, pieces = entry, 1
     if held is not None:
-        yield _with_size(held, pieces)
+        yield _with_size_label(held, pieces)
 
 
-def _continues(first: Entry, second: Entry) -> bool:
+def _is_next_chunk(first: Entry, second: Entry) -> bool:
     return (
         first.tone == second.tone == "data"
         and (first.source, first.connection) == (second.source, second.connection)
@@ -222,7 +222,7 @@ def _continues(first: Entry, second: Entry) -> bool:
     )
 
 
-def _with_size(entry: Entry, pieces: int) -> Entry:
+def _with_size_label(entry: Entry, pieces: int) -> Entry:
     if entry.tone != "data":
         return entry
     many = f" in {pieces} messages" if pieces > 1 else ""
@@ -234,7 +234,7 @@ def _is_greeting(message: Message, handshaking: dict[int, str]) -> bool:
     if message.kind != "data":
         return False
     first = message.data.split(b"\r\n", 3)[2:3]
-    if first and message.data.startswith(b"*") and first[0].upper() in _GREETINGS:
+    if first and message.data.startswith(b"*") and first[0].upper() in _HANDSHAKE_COMMANDS:
         handshaking[message.connection] = message.source
     elif handshaking.get(message.connection) == message.source:
         del handshaking[message.connection]

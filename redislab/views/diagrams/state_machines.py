@@ -138,21 +138,21 @@ def trace_handshake(
         arrived = message.sent if message.delivered is None else message.delivered
         if message.source == replica and message.kind == "open":
             if step is not ReplState.CONNECT:
-                _apply_answer(walk, message.sent, step, HandshakeEvent.LOST, "")
+                _record_transition(walk, message.sent, step, HandshakeEvent.LOST, "")
             connection, pending = message.connection, []
-            step = _apply_answer(walk, message.sent, ReplState.CONNECT, HandshakeEvent.YES, "")
+            step = _record_transition(walk, message.sent, ReplState.CONNECT, HandshakeEvent.YES, "")
         if message.connection != connection:
             continue
         if message.source == replica and message.kind == "data":
             pending += _handshake_steps(message.data)
             if step is ReplState.CONNECTING:
-                step = _apply_answer(walk, message.sent, step, HandshakeEvent.OPENED, "")
+                step = _record_transition(walk, message.sent, step, HandshakeEvent.OPENED, "")
             if step is ReplState.TRANSFER and b"ACK" in message.data:
-                step = _apply_answer(
+                step = _record_transition(
                     walk, message.sent, step, HandshakeEvent.LOADED, _line(message.data)
                 )
         elif message.kind in {"fin", "rst"}:
-            step = _apply_answer(walk, arrived, step, HandshakeEvent.LOST, "")
+            step = _record_transition(walk, arrived, step, HandshakeEvent.LOST, "")
             connection = -1
         elif message.kind == "data" and step in HANDSHAKE_STATES:
             for line in message.data.split(b"\r\n"):
@@ -160,9 +160,9 @@ def trace_handshake(
                     continue
                 # Skip steps whose command was not sent: a lab without a password sends no AUTH.
                 while step in HANDSHAKE_STATES and step is not pending[0]:
-                    step = _apply_answer(walk, arrived, step, HandshakeEvent.YES, "not asked")
+                    step = _record_transition(walk, arrived, step, HandshakeEvent.YES, "not asked")
                 pending.pop(0)
-                step = _apply_answer(
+                step = _record_transition(
                     walk, arrived, step, classify(step, line), line.decode("latin-1")
                 )
     return walk
@@ -217,7 +217,7 @@ def election(*, title: str = "How a replica is elected") -> StatesView:
     return StatesView(machine, title=title, says=says)
 
 
-_PATHS = {
+_SLOT_STATES_BY_END = {
     "target": (SlotState.ELSEWHERE, SlotState.IMPORTING, SlotState.OWNED),
     "source": (SlotState.OWNED, SlotState.MIGRATING, SlotState.ELSEWHERE),
 }
@@ -229,9 +229,9 @@ def slot_migration(end: Literal["source", "target"], *, title: str = "") -> Stat
     Raises:
         ValueError: `end` is neither "source" nor "target".
     """
-    if end not in _PATHS:
+    if end not in _SLOT_STATES_BY_END:
         raise ValueError(f"the ends of a move are 'source' and 'target', not {end!r}")
-    path = _PATHS[end]
+    path = _SLOT_STATES_BY_END[end]
     machine = {
         state.value: {
             form.value: to.value
@@ -295,7 +295,7 @@ def _handshake_steps(data: bytes) -> list[ReplState]:
     return found
 
 
-def _apply_answer(
+def _record_transition(
     walk: list[StateChange], time: float, step: ReplState, answer: HandshakeEvent, detail: str
 ) -> ReplState:
     try:

@@ -32,8 +32,8 @@ ELECTION_EVENTS = (
     "+switch-master",
 )
 NO_CANDIDATE = "*"
-_ID = re.compile(r"\b[0-9a-f]{40}\b")
-_QUESTION = b"is-master-down-by-addr"
+_RUN_ID_PATTERN = re.compile(r"\b[0-9a-f]{40}\b")
+_VOTE_SUBCOMMAND = b"is-master-down-by-addr"
 
 
 def votes(
@@ -98,12 +98,12 @@ def describe_vote(message: Message, names: Mapping[str, str]) -> Label | None:
     """
     if message.kind != "data":
         return None
-    if message.data.startswith(b"*6\r\n") and _QUESTION in message.data[:60].lower():
-        return _question(message.data, names)
-    return _answer(message.data, names)
+    if message.data.startswith(b"*6\r\n") and _VOTE_SUBCOMMAND in message.data[:60].lower():
+        return _label_vote_request(message.data, names)
+    return _label_vote_reply(message.data, names)
 
 
-def _question(data: bytes, names: Mapping[str, str]) -> Label | None:
+def _label_vote_request(data: bytes, names: Mapping[str, str]) -> Label | None:
     try:
         (first, *_) = RequestParser().feed(data)
     except (ProtocolError, ValueError):
@@ -114,7 +114,7 @@ def _question(data: bytes, names: Mapping[str, str]) -> Label | None:
     return Label(f"is it down? Vote for {names.get(candidate, candidate)} in epoch {epoch}")
 
 
-def _answer(data: bytes, names: Mapping[str, str]) -> Label | None:
+def _label_vote_reply(data: bytes, names: Mapping[str, str]) -> Label | None:
     try:
         replies = ReplyParser().feed(data)
     except ValueError:
@@ -146,7 +146,7 @@ def _detail(event: Event, names: Mapping[str, str], servers: Mapping[str, str]) 
     if event.kind == "+switch-master":
         address = " ".join(event.detail.split(" ")[-2:])
         return f"to {servers.get(address, address)}"
-    return _ID.sub(lambda found: names.get(found[0], found[0]), event.detail)
+    return _RUN_ID_PATTERN.sub(lambda found: names.get(found[0], found[0]), event.detail)
 
 
 def _order(entry: Message | Event) -> tuple[float, int]:

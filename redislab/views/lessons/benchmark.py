@@ -30,14 +30,14 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 BUCKETS_PER_DECADE = 10
 TITLE = "Benchmark runs side by side"
 LIST_LENGTH = 100  # what LRANGE_100 reads
-TESTS = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
-CLIENTS = (1, 2, 5, 10, 20, 50, 100, 200, 500)
-PAYLOADS = (3, 64, 256, 1024, 2048, 8192, 65536)  # bytes
-PIPELINES = (1, 2, 4, 8, 16, 32, 64)
+TEST_CHOICES = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
+CLIENT_COUNT_CHOICES = (1, 2, 5, 10, 20, 50, 100, 200, 500)
+PAYLOAD_CHOICES = (3, 64, 256, 1024, 2048, 8192, 65536)  # bytes
+PIPELINE_CHOICES = (1, 2, 4, 8, 16, 32, 64)
 # With every slider at its end, LRANGE_100 would have 200 GB of replies in flight.
 IN_FLIGHT_BYTES_MAX = 128_000_000
 _VALUES_PER_REQUEST = {"LRANGE_100": LIST_LENGTH, "MSET": 10}
-_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
+_TESTS_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
 SLIDER_WIDTH = "min(100%, 26rem)"
 
 
@@ -290,10 +290,12 @@ class BenchmarkDashboard(View):
         self.runs.begin(label)
         self._run = self._start_run(settings)
         if self._background:
-            self._thread = Thread(target=self._follow, name="redislab-dashboard", daemon=True)
+            self._thread = Thread(
+                target=self._record_run_windows, name="redislab-dashboard", daemon=True
+            )
             self._thread.start()
         else:
-            self._follow()
+            self._record_run_windows()
 
     def stop(self) -> None:
         """Stop the current run, if any."""
@@ -315,10 +317,22 @@ class BenchmarkDashboard(View):
         stop = self.button("Stop", self.stop)
         stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
         return [
-            [Control("choice", "test", options=TESTS)],
-            [Control("slider", "clients", options=CLIENTS, value=50, width=SLIDER_WIDTH)],
-            [Control("slider", "payload (bytes)", options=PAYLOADS, value=3, width=SLIDER_WIDTH)],
-            [Control("slider", "pipeline", options=PIPELINES, value=1, width=SLIDER_WIDTH)],
+            [Control("choice", "test", options=TEST_CHOICES)],
+            [
+                Control(
+                    "slider", "clients", options=CLIENT_COUNT_CHOICES, value=50, width=SLIDER_WIDTH
+                )
+            ],
+            [
+                Control(
+                    "slider",
+                    "payload (bytes)",
+                    options=PAYLOAD_CHOICES,
+                    value=3,
+                    width=SLIDER_WIDTH,
+                )
+            ],
+            [Control("slider", "pipeline", options=PIPELINE_CHOICES, value=1, width=SLIDER_WIDTH)],
             [self.button("Start", self._start_from_fields), stop],
             [Control("progress", "progress", value=0.0, maximum=self._seconds, width=SLIDER_WIDTH)],
         ]
@@ -327,7 +341,7 @@ class BenchmarkDashboard(View):
         names = ("test", "clients", "payload (bytes)", "pipeline")
         test, clients, payload, pipeline = (self.panel[name].value for name in names)
         in_flight = clients * pipeline * payload * _VALUES_PER_REQUEST.get(test, 1)
-        if test not in _WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
+        if test not in _TESTS_WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
             reason = (
                 f"This load would keep {in_flight / 1e6:,.0f} MB in flight, and the limit here is"
                 f" {IN_FLIGHT_BYTES_MAX / 1e6:,.0f} MB. Lower the clients, payload or pipeline."
@@ -335,7 +349,7 @@ class BenchmarkDashboard(View):
             raise refusal(ValueError(reason))
         self.start(test, clients=clients, payload=payload, pipeline=pipeline)
 
-    def _follow(self) -> None:
+    def _record_run_windows(self) -> None:
         run = self._run
         if run is None:
             return

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from redislab.choosing import RULES, Choice, Rules, choose
-from redislab.choosing.plans import HEAD
+from redislab.choosing.plans import TABLE_HEADINGS
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.recording import Json, Recorder, Recording
@@ -72,4 +72,6 @@ class ChoosingView(View):
 def _choosing_fallback(recording: Recording) -> str:
     table = recording.meta["table"]
     rows = table if isinstance(table, list) else []
-    return table_html(HEAD, [list(map(str, row)) for row in rows if isinstance(row, list)])
+    return table_html(
+        TABLE_HEADINGS, [list(map(str, row)) for row in rows if isinstance(row, list)]
+    )

@@ -67,7 +67,7 @@ class DurabilityView(View):
 @fallback_for("durability")
 def _durability_fallback(recording: Recording) -> str:
     points = [
-        (frame.time, _number(frame.state["acknowledged"]) - _number(frame.state["stored"]))
+        (frame.time, _as_float(frame.state["acknowledged"]) - _as_float(frame.state["stored"]))
         for frame in recording.frames
     ]
     top = max((value for _, value in points), default=0.0)
@@ -80,11 +80,13 @@ def _durability_fallback(recording: Recording) -> str:
     rows = []
     for frame in recording.frames[-4:]:
         state = frame.state
-        numbers = [f"{_number(state[name]):,.0f}" for name in ("acknowledged", "cached", "stored")]
-        rows.append((f"{frame.time:.2f}", *numbers, f"{_number(state['lost']):,.0f}"))
+        numbers = [
+            f"{_as_float(state[name]):,.0f}" for name in ("acknowledged", "cached", "stored")
+        ]
+        rows.append((f"{frame.time:.2f}", *numbers, f"{_as_float(state['lost']):,.0f}"))
     head = ("time (s)", "acknowledged", "in the page cache", "on the disk", "lost")
     return chart + table_html(head, rows, numbers=range(5))
 
 
-def _number(value: Json) -> float:
+def _as_float(value: Json) -> float:
     return float(value) if isinstance(value, int | float) else 0.0

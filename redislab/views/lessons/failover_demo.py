@@ -24,10 +24,10 @@ from redislab.views.core.scenarios import ScenarioWatch
 
 DOWN_AFTER_SECONDS = 2
 WRITE_RATE = 20  # writes a second
-BEFORE_SECONDS, AFTER_SECONDS, STEP_SECONDS = 2.0, 6.5, 0.1
+BEFORE_KILL_SECONDS, AFTER_KILL_SECONDS, STEP_SECONDS = 2.0, 6.5, 0.1
 
 TITLE = "Three servers, three Sentinels, and a client that writes"
-KILL = "kill the master"
+KILL_BUTTON_LABEL = "kill the master"
 REPLICAS = 2
 # Keyed by the number of servers that are down.
 _REPLICA_CAPTIONS = {0: "two replicas copy every write", 1: "one replica copies every write"}
@@ -43,10 +43,10 @@ def record_failover(seed: int = 7) -> Recording:
         lab.writer(rate=WRITE_RATE)
         view = FailoverView(FailoverWatch(lab))
         watch = view.watch
-        watch.run_for(BEFORE_SECONDS)
+        watch.run_for(BEFORE_KILL_SECONDS)
         view.open_at(lab.now)
         watch.kill(watch.master)
-        watch.run_for(AFTER_SECONDS)
+        watch.run_for(AFTER_KILL_SECONDS)
         return view.recording
 
 
@@ -72,7 +72,7 @@ class FailoverWatch(ScenarioWatch[SentinelLab]):
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:
-            self.recorder.add(Frame(self.lab.now, _state(self.lab)))
+            self.recorder.add(Frame(self.lab.now, _frame_state(self.lab)))
 
     def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
@@ -106,26 +106,32 @@ class FailoverView(LabView):
         """Return the controls that kill the master, restart killed nodes, and run time."""
         return [
             [
-                self.button(KILL, self._kill, "kill -9: its process is gone at once"),
-                self.button("start what was killed", self._start, "start it at the same address"),
+                self.button(
+                    KILL_BUTTON_LABEL, self._kill_master, "kill -9: its process is gone at once"
+                ),
+                self.button(
+                    "start what was killed",
+                    self._restart_down_servers,
+                    "start it at the same address",
+                ),
                 *self.time_controls(),
             ]
         ]
 
-    def _kill(self) -> None:
+    def _kill_master(self) -> None:
         master = self.watch.master
         if self.watch.lab.backend.state(master) != "running":
             raise refusal(ValueError(f"{master} is already down, and has no successor yet."))
         self.watch.kill(master)
 
-    def _start(self) -> None:
+    def _restart_down_servers(self) -> None:
         down = [node.name for node in self.watch.lab.snapshot().nodes if not node.up]
         if not down:
             raise refusal(ValueError("All servers are running."))
         for name in down:
             self.watch.restart(name)
 
-    def _toggle(self, name: str) -> None:
+    def _kill_or_restart(self, name: str) -> None:
         up = {each.name: each.up for each in self.watch.lab.snapshot().nodes}
         if name in up:
             (self.watch.kill if up[name] else self.watch.restart)(name)
@@ -136,10 +142,10 @@ class FailoverView(LabView):
             super().receive(message)
             return
         target = str(message.get("target"))
-        self.run_action(target, lambda: self._toggle(target))
+        self.run_action(target, lambda: self._kill_or_restart(target))
 
 
-def _state(lab: SentinelLab) -> dict[str, Json]:
+def _frame_state(lab: SentinelLab) -> dict[str, Json]:
     now = lab.snapshot()
     writer = lab.writer_of("write-1")
     follows = {each.name: each.master for each in now.followers}

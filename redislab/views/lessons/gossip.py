@@ -36,10 +36,10 @@ from redislab.views.core.script import Script, replay_script, scripted
 from redislab.views.core.timed import TICK_SECONDS, TimedView
 
 NODES_MIN, NODES_MAX = 3, 16
-TIMEOUTS = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
+NODE_TIMEOUT_CHOICES = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
 FRAME_SECONDS = 0.2
 FRAMES_MAX = 200  # some 200 kB with a dozen nodes
-TRUST_LABEL = "believe gossip (Redis 4)"
+TRUST_GOSSIP_LABEL = "believe gossip (Redis 4)"
 RATE_SECONDS = 1.0  # the window over which the message rate is measured
 
 LETTER_MEANINGS = {
@@ -92,7 +92,7 @@ class GossipView(TimedView):
             "title": title,
         }
         self.script = Script(lambda: self.now, init_args)
-        super().__init__(self._begin(nodes, timeout, trusts=trusts), steps_time=True)
+        super().__init__(self._start_cluster(nodes, timeout, trusts=trusts), steps_time=True)
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> GossipView:
@@ -139,7 +139,7 @@ class GossipView(TimedView):
     @scripted
     def silence(self, name: str) -> None:
         """Stop a node from sending messages; raise ValueError if there is no such node."""
-        number = self._find(name)
+        number = self._node_index(name)
         if number not in self.bus.silent:
             silence(self.bus, number)
             self._record_action(name, "falls silent")
@@ -147,7 +147,7 @@ class GossipView(TimedView):
     @scripted
     def wake(self, name: str) -> None:
         """Let a silenced node send again; raise ValueError if there is no such node."""
-        number = self._find(name)
+        number = self._node_index(name)
         if number in self.bus.silent:
             wake(self.bus, number)
             self._record_action(name, "talks again")
@@ -169,7 +169,7 @@ class GossipView(TimedView):
             "trusts": self.bus.trust_gossip,
         }
         self.script = Script(lambda: self.now, init_args)
-        self.show(self._begin(nodes, timeout, trusts=self.bus.trust_gossip))
+        self.show(self._start_cluster(nodes, timeout, trusts=self.bus.trust_gossip))
         self._sync_controls()
 
     @property
@@ -198,7 +198,9 @@ class GossipView(TimedView):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for the cluster, its nodes, and time."""
-        timeouts = [(f"{one:g} s", one) for one in sorted({*TIMEOUTS, self.bus.timeout})]
+        timeouts = [
+            (f"{one:g} s", one) for one in sorted({*NODE_TIMEOUT_CHOICES, self.bus.timeout})
+        ]
         return [
             [
                 Control(
@@ -213,7 +215,12 @@ class GossipView(TimedView):
                     "choice", "timeout", options=timeouts, value=self.bus.timeout, width="190px"
                 ),
                 self.button("new cluster", self._restart, "begin again with these"),
-                Control("check", TRUST_LABEL, self._trust, value=self.bus.trust_gossip),
+                Control(
+                    "check",
+                    TRUST_GOSSIP_LABEL,
+                    self._apply_trust_setting,
+                    value=self.bus.trust_gossip,
+                ),
             ],
             [
                 self.button("add a node", self.add, "CLUSTER MEET with one of them"),
@@ -235,21 +242,21 @@ class GossipView(TimedView):
             self.panel["node"].value = message["target"]
 
     @property
-    def _node(self) -> str:
+    def _selected_node(self) -> str:
         return str(self.panel["node"].value)
 
     def _silence(self) -> None:
-        if self._find(self._node) in self.bus.silent:
-            raise refusal(ValueError(f"{self._node} is already silent."))
-        self.silence(self._node)
+        if self._node_index(self._selected_node) in self.bus.silent:
+            raise refusal(ValueError(f"{self._selected_node} is already silent."))
+        self.silence(self._selected_node)
 
     def _wake(self) -> None:
-        if self._find(self._node) not in self.bus.silent:
-            raise refusal(ValueError(f"{self._node} is not silent."))
-        self.wake(self._node)
+        if self._node_index(self._selected_node) not in self.bus.silent:
+            raise refusal(ValueError(f"{self._selected_node} is not silent."))
+        self.wake(self._selected_node)
 
-    def _trust(self) -> None:
-        self.trust(others=self.panel[TRUST_LABEL].value)
+    def _apply_trust_setting(self) -> None:
+        self.trust(others=self.panel[TRUST_GOSSIP_LABEL].value)
 
     def _restart(self) -> None:
         self.restart(self.panel["nodes"].value, self.panel["timeout"].value)
@@ -260,7 +267,7 @@ class GossipView(TimedView):
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _begin(self, nodes: int, timeout: float, *, trusts: bool) -> Recorder:
+    def _start_cluster(self, nodes: int, timeout: float, *, trusts: bool) -> Recorder:
         if not NODES_MIN <= nodes <= NODES_MAX:
             raise ValueError(f"{NODES_MIN} to {NODES_MAX} nodes can be drawn, not {nodes}")
         if timeout <= 0:
@@ -314,7 +321,7 @@ class GossipView(TimedView):
         self.recorder.sample()
         self._sync_controls()
 
-    def _find(self, name: str) -> int:
+    def _node_index(self, name: str) -> int:
         if name not in self.names:
             raise ValueError(f"no node {name!r}; there are {', '.join(map(str, self.names))}")
         return self.names.index(name)
@@ -342,10 +349,12 @@ def frame_of(bus: Bus, sent: list[SentMessage]) -> dict[str, Json]:
     node, or -1 if there is none. `how` has a letter from `LETTER_MEANINGS` for each pair.
     """
     ages: list[Json] = [
-        [_age(bus, node, about) for about in range(len(bus.nodes))] for node in bus.nodes
+        [_pong_age_tenths(bus, node, about) for about in range(len(bus.nodes))]
+        for node in bus.nodes
     ]
     letters: list[Json] = [
-        "".join(_letter(node, about) for about in range(len(bus.nodes))) for node in bus.nodes
+        "".join(_status_letter(node, about) for about in range(len(bus.nodes)))
+        for node in bus.nodes
     ]
     messages: list[Json] = [
         [one.sender, one.receiver, one.reason[0], int(one.answered)] for one in sent
@@ -360,12 +369,12 @@ def frame_of(bus: Bus, sent: list[SentMessage]) -> dict[str, Json]:
     }
 
 
-def _age(bus: Bus, node: Node, about: int) -> int:
+def _pong_age_tenths(bus: Bus, node: Node, about: int) -> int:
     pong = node.pongs[about]
     return -1 if isinf(pong) else max(0, round((bus.now - pong) * 10))
 
 
-def _letter(node: Node, about: int) -> str:
+def _status_letter(node: Node, about: int) -> str:
     if about == node.number:
         return "-"
     if not node.knows[about]:
@@ -403,7 +412,9 @@ def _gossip_fallback(recording: Recording) -> str:
     rows = []
     for name, node_ages, letters in zip(names, ages, how, strict=False):
         if isinstance(node_ages, list) and isinstance(letters, str):
-            cells = [_cell(age, letter) for age, letter in zip(node_ages, letters, strict=True)]
+            cells = [
+                _pong_age_cell(age, letter) for age, letter in zip(node_ages, letters, strict=True)
+            ]
             rows.append([str(name), *cells])
     head = ("node", *map(str, names))
     caption = (
@@ -413,7 +424,7 @@ def _gossip_fallback(recording: Recording) -> str:
     return f"<p>{caption}</p>" + table_html(head, rows, numbers=range(1, len(head)))
 
 
-def _cell(age: Json, letter: str) -> str:
+def _pong_age_cell(age: Json, letter: str) -> str:
     if letter in "-.sx":
         return {"-": "", ".": "not known"}.get(letter, LETTER_MEANINGS[letter])
     seconds = f"{age / 10:.1f}" if isinstance(age, int) and age >= 0 else "none yet"

@@ -14,7 +14,7 @@ from typing import Any
 
 from redislab.labs.core.refusals import refusal
 from redislab.ring.alternatives import Modulo
-from redislab.ring.distributions import CIRCLE, points_of
+from redislab.ring.distributions import CIRCLE_SIZE, points_of
 from redislab.ring.ring import Ring
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
@@ -28,7 +28,7 @@ KEYS_COUNTED = 10_000
 POINTS_CHOICES = (1, 2, 3, 4, 8, 16, 40, 80, 160)
 POINTS_MAX = 1000
 WEIGHT_MAX = 10
-NAME_MAX = 64  # characters
+NAME_LENGTH_MAX = 64  # characters
 NODES_MAX = 64
 FRAMES_MAX = 120
 
@@ -164,9 +164,9 @@ class RingView(View):
         name = node.strip()
         if not name:
             raise refusal(ValueError("a node needs a name"), "Type a name for the node first.")
-        if len(name) > NAME_MAX:
+        if len(name) > NAME_LENGTH_MAX:
             raise refusal(
-                ValueError(f"a name is limited to {NAME_MAX} characters, not {len(name)}")
+                ValueError(f"a name is limited to {NAME_LENGTH_MAX} characters, not {len(name)}")
             )
         if len(self.ring.nodes) >= NODES_MAX:
             raise refusal(ValueError(f"there is room for {NODES_MAX} nodes"))
@@ -182,7 +182,7 @@ class RingView(View):
         Raises:
             ValueError: There is no such node, or it is the last one.
         """
-        self._check(node)
+        self._require_node(node)
         if len(self.ring.nodes) == 1:
             error = ValueError(f"{node} is the last node: no node would be left to hold the keys")
             raise refusal(error, f'"{node}" is the last node, and the keys need one.')
@@ -194,7 +194,7 @@ class RingView(View):
     @scripted
     def weigh(self, node: str, weight: int) -> RingStep:
         """Change a node's weight; raise ValueError for an unknown node or an invalid weight."""
-        self._check(node)
+        self._require_node(node)
         weights = {**self.ring.weights, node: _checked_weight(weight)}
         self._is_custom_ring = False
         return self._step(f"weight of {node}: {weight}", self._build_ring(weights))
@@ -244,18 +244,18 @@ class RingView(View):
                 Control("choice", "chosen", options=self.ring.nodes, width="190px"),
                 self.button("remove", self._remove, "take it off the ring"),
                 Control("number", "weight", value=1, minimum=1, maximum=WEIGHT_MAX, width="190px"),
-                self.button("weigh", self._weigh, "give the chosen node this weight"),
+                self.button("weigh", self._set_selected_weight, "give the chosen node this weight"),
             ],
             [
                 Control(
                     "slider",
                     "points",
-                    self._slide,
+                    self._apply_points_slider,
                     options=sorted({*POINTS_CHOICES, points}),
                     value=points,
                 ),
                 Control("text", "key", value="user:7", width="190px"),
-                self.button("find", self._find, "show where this key goes"),
+                self.button("find", self._look_up_key, "show where this key goes"),
             ],
         ]
 
@@ -268,13 +268,13 @@ class RingView(View):
     def _remove(self) -> None:
         self.remove(self.panel["chosen"].value)
 
-    def _weigh(self) -> None:
+    def _set_selected_weight(self) -> None:
         self.weigh(self.panel["chosen"].value, self.panel["weight"].value)
 
-    def _find(self) -> None:
+    def _look_up_key(self) -> None:
         self.find(self.panel["key"].value)
 
-    def _slide(self) -> None:
+    def _apply_points_slider(self) -> None:
         points = self.panel["points"].value
         if points != self.ring.points_per_weight:
             self.run_action("points", lambda: self.set_points(points))
@@ -296,7 +296,7 @@ class RingView(View):
 
     # -- internals -------------------------------------------------------------------------------
 
-    def _check(self, node: str) -> None:
+    def _require_node(self, node: str) -> None:
         if node not in self.ring.nodes:
             raise ValueError(f"no node {node!r}; there are {', '.join(self.ring.nodes)}")
 
@@ -401,7 +401,7 @@ class RingView(View):
 
 def _by_md5(node: str) -> float:
     """Return the MD5 position of a node's single point, as a fraction of the circle."""
-    return points_of(node.encode(), 1)[0] / CIRCLE
+    return points_of(node.encode(), 1)[0] / CIRCLE_SIZE
 
 
 def _differing_indexes(before: Sequence[str], now: Sequence[str]) -> list[Json]:
@@ -431,7 +431,7 @@ def _ring_fallback(recording: Recording) -> str:
     for frame in recording.frames:
         moved = frame.state["moved"]
         if isinstance(moved, dict):
-            shares = [_share(moved[name], total) for name in ("ring", "modulo")]
+            shares = [_format_percent(moved[name], total) for name in ("ring", "modulo")]
             steps.append([str(frame.state["step"]), *shares])
     last = recording.frames[-1].state["nodes"]
     listed = last if isinstance(last, list) else []
@@ -439,8 +439,8 @@ def _ring_fallback(recording: Recording) -> str:
         [
             cell_text(node["name"]),
             cell_text(node["weight"]),
-            _share(node["keys"], total),
-            _share(node["modulo"], total),
+            _format_percent(node["keys"], total),
+            _format_percent(node["modulo"], total),
         ]
         for node in listed
         if isinstance(node, dict)
@@ -452,5 +452,5 @@ def _ring_fallback(recording: Recording) -> str:
     )
 
 
-def _share(count: Json, total: int) -> str:
+def _format_percent(count: Json, total: int) -> str:
     return f"{count / total:.1%}" if isinstance(count, int) and total else ""

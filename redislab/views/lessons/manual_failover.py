@@ -47,7 +47,7 @@ from redislab.worlds.base import Event
 
 FRAMES_MAX = 240
 QUIET_SECONDS = 0.7  # at the start of an incident, before any fault
-FIRST_SECONDS = 0.2  # after a fault or a step, so that the first writes show its effect
+AFTER_STEP_SECONDS = 0.2  # after a fault or a step, so that the first writes show its effect
 BEHIND_SECONDS = (0.5, 3.0)  # how long a replica is cut off before the master dies
 THINK_SECONDS_MAX = 120.0  # in `sim`, the most time that a reader is charged for one step
 
@@ -176,7 +176,7 @@ class ManualFailoverWatch(LabWatch):
         self.advance_time(seconds)
         incident.fault = self.lab.now
         self.do(lambda: self.lab.kill(master))
-        self.advance_time(FIRST_SECONDS)
+        self.advance_time(AFTER_STEP_SECONDS)
         return incident
 
     def _resync_all(self) -> str:
@@ -294,7 +294,7 @@ class ManualFailoverWatch(LabWatch):
             incident.lost = dict.fromkeys(run.lost, (incident.ended, f"not at {run.heir}"))
             incident.run = run
             self._finished_spans += incident.write_spans()
-            run_rows: list[Json] = [_run_row(each) for each in self.incidents]
+            run_rows: list[Json] = [_incident_row(each) for each in self.incidents]
             self.recorder.set_meta(runs=run_rows)
         self.sample()
         return run
@@ -332,13 +332,16 @@ class ManualFailoverWatch(LabWatch):
             if writes != self.recorder.meta["writes"]:
                 self.recorder.set_meta(writes=writes)
             self.recorder.sync_events(self._events())
-            state: dict[str, Json] = {"nodes": self._nodes(snapshot), **self._client(snapshot.time)}
+            state: dict[str, Json] = {
+                "nodes": self._node_states(snapshot),
+                **self._client_state(snapshot.time),
+            }
             last = self.recorder.last
             # Record no unchanged frames between incidents, however long the pause is.
             if last is None or last.state != state or not over:
                 self.recorder.add(Frame(snapshot.time, state))
 
-    def _nodes(self, snapshot: ReplicationSnapshot) -> list[Json]:
+    def _node_states(self, snapshot: ReplicationSnapshot) -> list[Json]:
         return [
             {
                 "name": each.name,
@@ -350,7 +353,7 @@ class ManualFailoverWatch(LabWatch):
             for each in node_states(snapshot, {})
         ]
 
-    def _client(self, now: float) -> dict[str, Json]:
+    def _client_state(self, now: float) -> dict[str, Json]:
         incident = self.incident
         if incident is None:
             return {"client": "", "began": now, "fault": None, "silent": None, "downtime": 0.0,
@@ -402,7 +405,7 @@ def _info_summary(node: NodeState, now: float) -> dict[str, Json]:
     }
 
 
-def _run_row(incident: Incident) -> dict[str, Json]:
+def _incident_row(incident: Incident) -> dict[str, Json]:
     run = incident.run
     assert run is not None, "the incident is finished"
     return {
@@ -444,18 +447,20 @@ class ManualFailoverView(LabView):
         names = list(self.watch.lab.nodes)
         return [
             [
-                self.button("let the master die", self._begin, "some time from now"),
+                self.button("let the master die", self._begin_incident, "some time from now"),
                 self._step("look", self.watch.look, "INFO replication of every server"),
             ],
             [
                 Control("choice", "server", options=names, width="14rem"),
                 self._step("replicaof no one", self._promote, "promote it"),
-                self._step("point the client at it", self._point, "its new address"),
+                self._step("point the client at it", self._point_client, "its new address"),
                 self._step("start it again", self._restart, "if it is dead"),
             ],
             [
                 Control("choice", "its master", options=names, value=names[-1], width="14rem"),
-                self._step("replicaof its master", self._follow, "let the server follow this one"),
+                self._step(
+                    "replicaof its master", self._follow_master, "let the server follow this one"
+                ),
                 self._step("count the losses", self.watch.finish, "end the run"),
             ],
         ]
@@ -482,38 +487,38 @@ class ManualFailoverView(LabView):
     def _promote(self) -> None:
         self.watch.promote(self.server)
 
-    def _point(self) -> None:
+    def _point_client(self) -> None:
         self.watch.point(self.server)
 
     def _restart(self) -> None:
         self.watch.restart(self.server)
 
-    def _follow(self) -> None:
+    def _follow_master(self) -> None:
         self.watch.follow(self.server, self.master)
 
-    def _begin(self) -> None:
+    def _begin_incident(self) -> None:
         self.watch.begin()
         self._last_press_at = self._clock()
 
     def _run_timed(self, action: Callable[[], object]) -> None:
         """Run an action after advancing the clock by the time the reader took.
 
-        In `sim`, `FIRST_SECONDS` pass afterward so that the effect is visible. They are deducted
+        In `sim`, `AFTER_STEP_SECONDS` pass afterward so that the effect is visible. They are deducted
         from the next step.
         """
-        took = self._clock() - self._last_press_at - FIRST_SECONDS
+        took = self._clock() - self._last_press_at - AFTER_STEP_SECONDS
         in_sim = self.watch.lab.world == "sim"
         if in_sim:
             self.watch.think(min(max(took, 0.0), THINK_SECONDS_MAX))
         self._last_press_at = self._clock()
         action()
         if in_sim:
-            self.watch.think(FIRST_SECONDS)
+            self.watch.think(AFTER_STEP_SECONDS)
         self._last_press_at = self._clock()
 
 
 @fallback_for("byhand")
-def _byhand_fallback(recording: Recording) -> str:
+def _manual_failover_fallback(recording: Recording) -> str:
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     state = recording.frames[-1].state
@@ -524,14 +529,14 @@ def _byhand_fallback(recording: Recording) -> str:
         f" {cell_text(state['downtime'])} s.</p>"
     )
     shown = ("name", "state", "role", "follows")
-    nodes = table_html(("server", *shown[1:]), _rows(state["nodes"], shown))
+    nodes = table_html(("server", *shown[1:]), _table_rows(state["nodes"], shown))
     names = ("number", "heir", "downtime", "failed", "lost")
     head = ("run", "promoted", "downtime (s)", "failed", "lost")
-    runs = table_html(head, _rows(recording.meta["runs"], names), numbers=(0, 2, 3, 4))
+    runs = table_html(head, _table_rows(recording.meta["runs"], names), numbers=(0, 2, 3, 4))
     return summary + nodes + runs
 
 
-def _rows(listed: Json, names: tuple[str, ...]) -> list[list[str]]:
+def _table_rows(listed: Json, names: tuple[str, ...]) -> list[list[str]]:
     if not isinstance(listed, list | tuple):
         return []
     return [

@@ -34,7 +34,7 @@ from redislab.views.core.script import Script, lab_of, replay_script, script_met
 from redislab.worlds.base import OBSERVER
 
 SIDES = ("A", "B")
-CHOICES = ("side A", "side B", "both", "neither")
+SIDE_CHOICES = ("side A", "side B", "both", "neither")
 QUESTIONS = {
     "quorum": "Where are enough Sentinels to agree that a master is down?",
     "majority": "Where are enough Sentinels to elect a leader?",
@@ -48,7 +48,7 @@ CUT_SECONDS = 10.0  # how long a cut lasts: time to notice, to vote, and to prom
 END_SECONDS = 2.0  # a client that got OK this close to the end of the cut counts as writing
 SETTLE_SECONDS = 90.0
 WRITE_RATE = 5.0  # writes per second of each client
-LOST_SHOWN = 30
+LOST_WRITES_SHOWN = 30
 
 
 # -- the expected outcome --------------------------------------------------------------------------
@@ -132,8 +132,8 @@ def expected_answers(a: Side, b: Side, rules: Rules) -> dict[str, str]:
 
 
 def side_choice(*, in_a: bool, in_b: bool) -> str:
-    """Return the entry of `CHOICES` that names the sides on which a condition holds."""
-    return CHOICES[{(True, False): 0, (False, True): 1, (True, True): 2}.get((in_a, in_b), 3)]
+    """Return the entry of `SIDE_CHOICES` that names the sides on which a condition holds."""
+    return SIDE_CHOICES[{(True, False): 0, (False, True): 1, (True, True): 2}.get((in_a, in_b), 3)]
 
 
 # -- the actual outcome ----------------------------------------------------------------------------
@@ -192,14 +192,14 @@ class PartitionWatch(LabWatch):
             name: lab.writer(rate=WRITE_RATE, at=name) for name in ("client-1", "client-2")
         }
         self.hosts = [*lab.nodes, *self.writers]
-        self.rules = self._rules()
+        self.rules = self._current_rules()
         self.rounds: list[Round] = []
         self.is_cut = False
         self._reported_lost: set[str] = set()  # keys that an earlier round reported as lost
         self._cut_at = 0.0
         meta: dict[str, Json] = {
             "questions": [list(pair) for pair in QUESTIONS.items()],
-            "choices": list(CHOICES),
+            "choices": list(SIDE_CHOICES),
             **asdict(self.rules),
         }
         self.recorder = Recorder(
@@ -250,8 +250,10 @@ class PartitionWatch(LabWatch):
         if last.answers is not None:
             raise refusal(ValueError("you have already answered for these sides"))
         for key in QUESTIONS:
-            if answers.get(key) not in CHOICES:
-                error = ValueError(f"{key}: one of {', '.join(CHOICES)}, not {answers.get(key)!r}")
+            if answers.get(key) not in SIDE_CHOICES:
+                error = ValueError(
+                    f"{key}: one of {', '.join(SIDE_CHOICES)}, not {answers.get(key)!r}"
+                )
                 raise refusal(error, "Answer all four questions first.")
         last.answers = {key: answers[key] for key in QUESTIONS}
         self._publish_rounds()
@@ -279,7 +281,7 @@ class PartitionWatch(LabWatch):
         self.do(lambda: self.lab.partition(a, b, between=others))
         self.advance_time(seconds)
         last.said = {side: self._quorum_on(side) for side in SIDES}
-        last.outcome = self._outcome()
+        last.outcome = self._observed_answers()
         self._publish_rounds()
         return last
 
@@ -301,9 +303,9 @@ class PartitionWatch(LabWatch):
         last = self.rounds[-1]
         if last.outcome is None:
             return
-        lost = self._lost()
+        lost = self._newly_lost_writes()
         last.total = len(lost)
-        last.lost = [str(each) for each in lost[:LOST_SHOWN]]
+        last.lost = [str(each) for each in lost[:LOST_WRITES_SHOWN]]
         self._publish_rounds()
 
     def advance_time(self, seconds: float) -> None:
@@ -329,7 +331,7 @@ class PartitionWatch(LabWatch):
         """Record a frame now."""
         with self._lock:
             snapshot = self.lab.snapshot()
-            hosts: list[Json] = [self._host(name, snapshot) for name in self.hosts]
+            hosts: list[Json] = [self._host_state(name, snapshot) for name in self.hosts]
             state: dict[str, Json] = {
                 "round": len(self.rounds),
                 "cut": self.is_cut,
@@ -341,7 +343,7 @@ class PartitionWatch(LabWatch):
             if not self.lab.closed and (last is None or last.state != state):
                 self.recorder.add(Frame(snapshot.time, state))
 
-    def _host(self, name: str, snapshot: SentinelSnapshot) -> dict[str, Json]:
+    def _host_state(self, name: str, snapshot: SentinelSnapshot) -> dict[str, Json]:
         if name in self.writers:
             kind, (word, tone) = "client", client_status(self.writers[name], self.lab.now)
         elif any(each.name == name for each in snapshot.sentinels):
@@ -364,11 +366,11 @@ class PartitionWatch(LabWatch):
     def _update_expected(self) -> None:
         last = self.rounds[-1]
         last.master = self.lab.master.name
-        a, b = (self._side(side) for side in SIDES)
+        a, b = (self._hosts_on_side(side) for side in SIDES)
         last.foretold = expected_answers(a, b, self.rules)
         self._publish_rounds()
 
-    def _side(self, side: str) -> Side:
+    def _hosts_on_side(self, side: str) -> Side:
         here = [host for host in self.hosts if self.rounds[-1].sides[host] == side]
         master = self.rounds[-1].master
         servers = {each.name for each in self.lab.servers}
@@ -384,7 +386,7 @@ class PartitionWatch(LabWatch):
         alone = {self.lab.master.name, self.lab.sentinels[0].name, "client-1"}
         return {host: "A" if host in alone else "B" for host in self.hosts}
 
-    def _rules(self) -> Rules:
+    def _current_rules(self) -> Rules:
         snapshot = self.lab.snapshot()
         client: Any = self.lab.client(snapshot.master_name, at=OBSERVER, decode_responses=True)
         config = client.config_get("min-replicas-to-write")
@@ -396,7 +398,7 @@ class PartitionWatch(LabWatch):
 
     # -- the outcome -------------------------------------------------------------------------------
 
-    def _outcome(self) -> dict[str, str]:
+    def _observed_answers(self) -> dict[str, str]:
         replies = self.rounds[-1].said
         promoted = {
             self.rounds[-1].sides[event.node]
@@ -428,7 +430,7 @@ class PartitionWatch(LabWatch):
                     return str(reply)
         return ""
 
-    def _lost(self) -> list[LostWrite]:
+    def _newly_lost_writes(self) -> list[LostWrite]:
         lost = [each for writer in self.writers.values() for each in writer.lost()]
         fresh = [each for each in lost if each.key not in self._reported_lost]
         self._reported_lost |= {each.key for each in lost}
@@ -500,7 +502,7 @@ class PartitionView(LabView):
     def rows(self) -> list[list[Control]]:
         """Return a toggle for each host, and the cut and heal buttons."""
         return [
-            [self._toggle(host) for host in self.watch.hosts],
+            [self._side_toggle(host) for host in self.watch.hosts],
             [
                 self.button("cut", self._cut, f"nothing crosses for {CUT_SECONDS:g} s"),
                 self.button("heal", self.watch.heal, "and wait until all is well"),
@@ -520,7 +522,7 @@ class PartitionView(LabView):
         for channel in list(self.channels):
             channel.grow()
 
-    def _toggle(self, host: str) -> Control:
+    def _side_toggle(self, host: str) -> Control:
         def move() -> None:
             if self.watch.rounds[-1].sides[host] == toggle.value:
                 return
@@ -542,18 +544,21 @@ class PartitionView(LabView):
 @fallback_for("partition")
 def _partition_fallback(recording: Recording) -> str:
     rounds = recording.meta["rounds"]
-    questions = dict(_pairs(recording.meta["questions"]))
+    questions = dict(_as_text_pairs(recording.meta["questions"]))
     parts = []
-    for number, each in enumerate(_dicts(rounds), 1):
+    for number, each in enumerate(_as_dict_list(rounds), 1):
         sides = [
-            ", ".join(host for host, at in _items(each["sides"]) if at == side) or "nobody"
+            ", ".join(host for host, at in _as_text_items(each["sides"]) if at == side) or "nobody"
             for side in SIDES
         ]
         where = "".join(
             f"<br>Side {side}: {html.escape(hosts)}"
             for side, hosts in zip(SIDES, sides, strict=True)
         )
-        foretold, outcome = dict(_items(each["foretold"])), dict(_items(each["outcome"]))
+        foretold, outcome = (
+            dict(_as_text_items(each["foretold"])),
+            dict(_as_text_items(each["outcome"])),
+        )
         rows = [
             (text, foretold.get(key, ""), outcome.get(key, "")) for key, text in questions.items()
         ]
@@ -568,14 +573,14 @@ def _partition_fallback(recording: Recording) -> str:
     return "".join(parts)
 
 
-def _dicts(listed: Json) -> list[dict[str, Json]]:
+def _as_dict_list(listed: Json) -> list[dict[str, Json]]:
     return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
 
 
-def _items(mapping: Json) -> list[tuple[str, str]]:
+def _as_text_items(mapping: Json) -> list[tuple[str, str]]:
     return [(k, str(v)) for k, v in mapping.items()] if isinstance(mapping, dict) else []
 
 
-def _pairs(listed: Json) -> list[tuple[str, str]]:
+def _as_text_pairs(listed: Json) -> list[tuple[str, str]]:
     found: Iterable[Json] = listed if isinstance(listed, list) else ()
     return [(str(pair[0]), str(pair[1])) for pair in found if isinstance(pair, list | tuple)]

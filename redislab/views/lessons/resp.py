@@ -28,7 +28,7 @@ Role = Literal["type", "length", "value", "error", "crlf", "rest"]
 
 CRLF = b"\r\n"
 SHOWN_MAX = 64  # bytes shown per segment; the full size is given separately
-TALK_TIMEOUT = 5.0  # seconds to wait for a reply, on the lab's clock
+REPLY_TIMEOUT = 5.0  # seconds to wait for a reply, on the lab's clock
 
 # Descriptions by type byte, for types whose value is on the same line.
 _LINE_TYPES: dict[bytes, tuple[str, str]] = {
@@ -98,7 +98,7 @@ class _Scanner:
                 self.segments = [one for one in self.segments if one.start < before]
                 self.at = before
                 rest = self.data[before:]
-                self.segments += self._partial(rest)
+                self.segments += self._unparsed_segments(rest)
                 break
             self._close_members()
         return self.segments
@@ -107,24 +107,24 @@ class _Scanner:
         """Consume one value or an aggregate header; return False if it is incomplete."""
         kind = self.data[self.at : self.at + 1]
         if self.request and not self.open and kind != b"*":
-            return self._inline()
+            return self._scan_inline()
         if kind in _LINE_TYPES:
             about, name = _LINE_TYPES[kind]
-            return self._line(kind, about, "error" if kind == b"-" else "value", name)
+            return self._scan_line(kind, about, "error" if kind == b"-" else "value", name)
         if kind in _BULK_TYPES:
-            return self._bulk(kind)
+            return self._scan_bulk(kind)
         if kind in _AGGREGATE_TYPES:
-            return self._aggregate(kind)
+            return self._scan_aggregate(kind)
         return False
 
-    def _line(self, kind: bytes, about: str, role: Role, name: str) -> bool:
+    def _scan_line(self, kind: bytes, about: str, role: Role, name: str) -> bool:
         end = self.data.find(CRLF, self.at)
         if end < 0:
             return False
-        self._take(kind, "type", f"{kind.decode()}  {about}{self._place()}")
+        self._add_segment(kind, "type", f"{kind.decode()}  {about}{self._position_suffix()}")
         if end > self.at:
-            self._take(self.data[self.at : end], role, name)
-        self._crlf("ends the line")
+            self._add_segment(self.data[self.at : end], role, name)
+        self._scan_crlf("ends the line")
         return True
 
     def _length(self, kind: bytes, about: str, unit: str) -> int | None:
@@ -136,13 +136,13 @@ class _Scanner:
         number = int(digits)
         if number == 1:
             unit = unit.replace("s follow, each a", " follows, a").replace("s follow", " follows")
-        self._take(kind, "type", f"{kind.decode()}  {about}{self._place()}")
+        self._add_segment(kind, "type", f"{kind.decode()}  {about}{self._position_suffix()}")
         null = "-1: there is no value here (null, as RESP2 writes it)"
-        self._take(digits, "length", null if number < 0 else f"{number:,} {unit}")
-        self._crlf("ends the line with the length")
+        self._add_segment(digits, "length", null if number < 0 else f"{number:,} {unit}")
+        self._scan_crlf("ends the line with the length")
         return number
 
-    def _bulk(self, kind: bytes) -> bool:
+    def _scan_bulk(self, kind: bytes) -> bool:
         about, name = _BULK_TYPES[kind]
         number = self._length(kind, about, "bytes follow after the CRLF")
         if number is None:
@@ -155,11 +155,13 @@ class _Scanner:
         if value:
             description = self._member() or name
             role: Role = "error" if kind == b"!" else "value"
-            self._take(value, role, f"{description}: {number:,} byte{'' if number == 1 else 's'}")
-        self._crlf("ends the value; it is not counted in the length")
+            self._add_segment(
+                value, role, f"{description}: {number:,} byte{'' if number == 1 else 's'}"
+            )
+        self._scan_crlf("ends the value; it is not counted in the length")
         return True
 
-    def _aggregate(self, kind: bytes) -> bool:
+    def _scan_aggregate(self, kind: bytes) -> bool:
         about, member, values = _AGGREGATE_TYPES[kind]
         number = self._length(kind, about, f"{member}s follow, each a value of its own")
         if number is None:
@@ -169,23 +171,25 @@ class _Scanner:
             self.open.append((member, number * values, 0))
         return True
 
-    def _inline(self) -> bool:
+    def _scan_inline(self) -> bool:
         end = self.data.find(b"\n", self.at)
         if end < 0:
             return False
         line = self.data[self.at : end].removesuffix(b"\r")
         if line:
             about = "an inline command, as a person would type it: words apart by spaces"
-            self._take(line, "value", about)
-        self._take(self.data[self.at : end + 1], "crlf", "the end of the line ends the command")
+            self._add_segment(line, "value", about)
+        self._add_segment(
+            self.data[self.at : end + 1], "crlf", "the end of the line ends the command"
+        )
         return True
 
-    def _take(self, data: bytes, role: Role, text: str) -> None:
+    def _add_segment(self, data: bytes, role: Role, text: str) -> None:
         self.segments.append(Segment(self.at, data, role, text, len(self.open)))
         self.at += len(data)
 
-    def _crlf(self, text: str) -> None:
-        self._take(self.data[self.at : self.at + 2], "crlf", f"CR LF (0d 0a): {text}")
+    def _scan_crlf(self, text: str) -> None:
+        self._add_segment(self.data[self.at : self.at + 2], "crlf", f"CR LF (0d 0a): {text}")
 
     def _member(self) -> str:
         """Describe the current value's position in its enclosing aggregate."""
@@ -198,7 +202,7 @@ class _Scanner:
             return f"{'value' if done % 2 else 'key'} of pair {done // 2 + 1} of {total // 2}"
         return f"{member} {done + 1} of {total}"
 
-    def _place(self) -> str:
+    def _position_suffix(self) -> str:
         member = self._member()
         return f" ({member})" if member else ""
 
@@ -212,7 +216,7 @@ class _Scanner:
                 self.open.append((member, total, done + 1))
                 return
 
-    def _partial(self, rest: bytes) -> list[Segment]:
+    def _unparsed_segments(self, rest: bytes) -> list[Segment]:
         known = rest[:1] in {**_LINE_TYPES, **_BULK_TYPES, **_AGGREGATE_TYPES} or self.request
         text = "the rest has not arrived yet" if known else "no RESP type begins with this byte"
         return [Segment(self.at, rest, "rest", text, len(self.open))]
@@ -244,7 +248,7 @@ def segment_to_plain(segment: Segment) -> dict[str, Json]:
     return plain
 
 
-Talk = Callable[[bytes], bytes]
+ByteExchange = Callable[[bytes], bytes]
 
 
 class Conversation:
@@ -253,7 +257,9 @@ class Conversation:
     `talk` sends bytes and returns the reply bytes; `now` returns the lab's time in seconds.
     """
 
-    def __init__(self, talk: Talk, *, now: Callable[[], float], node: str = "redis") -> None:
+    def __init__(
+        self, talk: ByteExchange, *, now: Callable[[], float], node: str = "redis"
+    ) -> None:
         self._talk = talk
         self._now = now
         self.recorder = Recorder(
@@ -285,12 +291,12 @@ class Conversation:
 
     def say_bytes(self, data: bytes, label: str = "") -> bytes:
         """Send raw bytes (an inline command, a pipeline) and return the reply bytes."""
-        self._add("request", data, label or printable(data[:SHOWN_MAX]))
+        self._add_frame("request", data, label or printable(data[:SHOWN_MAX]))
         reply = self._talk(data)
-        self._add("reply", reply, "")
+        self._add_frame("reply", reply, "")
         return reply
 
-    def _add(self, side: str, data: bytes, label: str) -> None:
+    def _add_frame(self, side: str, data: bytes, label: str) -> None:
         segments = explain(data, request=side == "request")
         state: dict[str, Json] = {
             "side": side,
@@ -301,15 +307,15 @@ class Conversation:
         self.recorder.add(Frame(round(self._now(), 6), state))
 
 
-_RECONNECTS = "The next command opens a new connection."
+_RECONNECT_NOTE = "The next command opens a new connection."
 
 
-def raw_exchange(client: Any) -> Talk:
+def raw_exchange(client: Any) -> ByteExchange:
     """Return a function that exchanges raw bytes over a redis-py connection, in any world.
 
     Create the client with `protocol=2` and `driver_info=None`, so that the connection sends no
     handshake. The function raises the connection's exceptions. If a reply takes longer than
-    `TALK_TIMEOUT`, it returns the bytes received so far.
+    `REPLY_TIMEOUT`, it returns the bytes received so far.
     """
     pool = client.connection_pool
     connection = pool.get_connection()
@@ -320,12 +326,12 @@ def raw_exchange(client: Any) -> Talk:
             return exchange(data)
         except ConnectionError as error:
             connection.disconnect()  # or every later command would fail on it as well
-            refusal(error, f"The server closed the connection. {_RECONNECTS}")
+            refusal(error, f"The server closed the connection. {_RECONNECT_NOTE}")
             raise
 
     def exchange(data: bytes) -> bytes:
         peer = redis_adapter.socket_of(connection)
-        peer.settimeout(TALK_TIMEOUT)
+        peer.settimeout(REPLY_TIMEOUT)
         peer.sendall(data)
         expected_replies = max(len(RequestParser().feed(data)), 1)
         parser, reply, complete = ReplyParser(), b"", 0
@@ -343,7 +349,7 @@ def raw_exchange(client: Any) -> Talk:
             except ValueError as error:
                 connection.disconnect()
                 reason = "The server sent bytes that are not a reply, as it does after SYNC."
-                refusal(error, f"{reason} {_RECONNECTS}")
+                refusal(error, f"{reason} {_RECONNECT_NOTE}")
                 raise
         return reply
 
@@ -392,12 +398,12 @@ def _wire_fallback(recording: Recording) -> str:
     for frame in recording.frames:
         segments = frame.state.get("segments")
         parts = segments if isinstance(segments, list | tuple) else ()
-        text = "".join(_shown(one) for one in parts if isinstance(one, dict))
+        text = "".join(_segment_text(one) for one in parts if isinstance(one, dict))
         rows.append((str(frame.state["side"]), text, f"{frame.state['size']}"))
     return table_html(("who", "bytes", "how many"), rows, numbers=(2,))
 
 
-def _shown(segment: dict[str, Json]) -> str:
+def _segment_text(segment: dict[str, Json]) -> str:
     size = segment.get("size")
     cut = " ... " if isinstance(size, int) and size > SHOWN_MAX else ""
     return f"{segment.get('text')}{cut}"

@@ -19,8 +19,8 @@ from redislab.views.core.fallback import fallback_for, line_chart_svg, table_htm
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 
 RECENT_MAX = 160  # reads per frame that are drawn as dots
-LAGS_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
-RATES = (1, 2, 5, 10, 20, 50)
+LAG_CHOICES_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
+WRITE_RATE_CHOICES = (1, 2, 5, 10, 20, 50)
 SLIDER_WIDTH = "min(100%, 26rem)"
 
 
@@ -91,7 +91,7 @@ class StaleReadMeter(View):
 
         def add(window: ReadStats) -> None:
             so_far.append(window)
-            self._add(so_far, lag, rate)
+            self._add_frame(so_far, lag, rate)
 
         reads = stale_reads(
             self.lab,
@@ -108,8 +108,8 @@ class StaleReadMeter(View):
 
     def rows(self) -> list[list[Control]]:
         """Return the sliders for lag and write rate, and the measure button."""
-        lags = [(f"{lag} ms", lag / 1000) for lag in LAGS_MS]
-        rates = [(f"{rate} a second", float(rate)) for rate in RATES]
+        lags = [(f"{lag} ms", lag / 1000) for lag in LAG_CHOICES_MS]
+        rates = [(f"{rate} a second", float(rate)) for rate in WRITE_RATE_CHOICES]
         return [
             [Control("slider", "lag", options=lags, value=0.05, width=SLIDER_WIDTH)],
             [Control("slider", "writes to a key", options=rates, value=10.0, width=SLIDER_WIDTH)],
@@ -123,7 +123,7 @@ class StaleReadMeter(View):
     def _measure(self) -> None:
         self.measure(self.panel["lag"].value, self.panel["writes to a key"].value)
 
-    def _add(self, so_far: list[ReadStats], lag: float, rate: float) -> None:
+    def _add_frame(self, so_far: list[ReadStats], lag: float, rate: float) -> None:
         window = so_far[-1]
         reads = sum(each.reads for each in so_far)
         stale = sum(each.stale for each in so_far)
@@ -146,7 +146,7 @@ class StaleReadMeter(View):
 
 @fallback_for("stale")
 def _stale_fallback(recording: Recording) -> str:
-    points = [(frame.time, 100 * _number(frame.state["share"])) for frame in recording.frames]
+    points = [(frame.time, 100 * _as_float(frame.state["share"])) for frame in recording.frames]
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
@@ -156,14 +156,14 @@ def _stale_fallback(recording: Recording) -> str:
     )
     last: dict[tuple[float, float], Frame] = {}
     for frame in recording.frames:
-        last[_number(frame.state["lag"]), _number(frame.state["rate"])] = frame
+        last[_as_float(frame.state["lag"]), _as_float(frame.state["rate"])] = frame
     rows = [
         (
             f"{lag * 1000:g}",
             f"{rate:g}",
-            f"{_number(frame.state['reads']):,.0f}",
-            f"{100 * _number(frame.state['total']):.1f}",
-            f"{100 * _number(frame.state['expected']):.1f}",
+            f"{_as_float(frame.state['reads']):,.0f}",
+            f"{100 * _as_float(frame.state['total']):.1f}",
+            f"{100 * _as_float(frame.state['expected']):.1f}",
         )
         for (lag, rate), frame in last.items()
     ]
@@ -171,5 +171,5 @@ def _stale_fallback(recording: Recording) -> str:
     return chart + table_html(head, rows, numbers=range(5))
 
 
-def _number(value: Json) -> float:
+def _as_float(value: Json) -> float:
     return float(value) if isinstance(value, int | float) else 0.0

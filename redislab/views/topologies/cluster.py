@@ -25,7 +25,7 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterView, WriterWatch
 
 FRAMES_MAX = 240
-SLOTS_AT_ONCE = 1000  # moved by the button, as in the classic exercise
+SLOTS_PER_RESHARD = 1000  # moved by the button, as in the classic exercise
 
 
 @dataclass(frozen=True)
@@ -64,10 +64,12 @@ def cluster_states(
     snapshot: ClusterSnapshot, before: Mapping[str, ClusterNodeState]
 ) -> tuple[ClusterNodeState, ...]:
     """Return the node states of a snapshot; unresponsive nodes keep their state in `before`."""
-    return tuple(_state(each, snapshot, before.get(each.node.name)) for each in snapshot.members)
+    return tuple(
+        _cluster_node_state(each, snapshot, before.get(each.node.name)) for each in snapshot.members
+    )
 
 
-def _state(
+def _cluster_node_state(
     member: Member, snapshot: ClusterSnapshot, before: ClusterNodeState | None
 ) -> ClusterNodeState:
     node, own = member.node, member.myself
@@ -128,7 +130,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             self._nodes = {each.name: each for each in nodes}
             state: dict[str, Json] = {
                 "nodes": [asdict(each) for each in nodes],
-                "shares": _rows(snapshot.slot_ranges()),
+                "shares": _shares_as_lists(snapshot.slot_ranges()),
                 "moving": [list(move) for move in snapshot.migrations()],
                 "client": self._client(),
                 "cuts": [list(pair) for pair in snapshot.cuts],
@@ -148,7 +150,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             return None
         redirects = [writer.redirects for writer in self.lab.writers]
         return {
-            "table": _rows(to_slot_ranges(self.lab.writers[0].slot_map)),
+            "table": _shares_as_lists(to_slot_ranges(self.lab.writers[0].slot_map)),
             "acknowledged": sum(len(writer.acknowledged) for writer in self.lab.writers),
             "failed": sum(len(writer.failed) for writer in self.lab.writers),
             "lost": self._lost,
@@ -160,7 +162,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         """Send CLUSTER FAILOVER to a replica; raise whatever `ClusterLab.failover` raises."""
         self.do(lambda: self.lab.failover(replica))
 
-    def reshard(self, target: str, slots: int = SLOTS_AT_ONCE) -> None:
+    def reshard(self, target: str, slots: int = SLOTS_PER_RESHARD) -> None:
         """Move slots from all other masters to a node; raise like `ClusterLab.reshard`."""
         self.do(lambda: self.lab.reshard(target, slots))
 
@@ -176,7 +178,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         return lost
 
 
-def _rows(shares: Sequence[OwnedRange]) -> Json:
+def _shares_as_lists(shares: Sequence[OwnedRange]) -> Json:
     return [list(share) for share in shares]
 
 
@@ -195,7 +197,7 @@ class ClusterView(WriterView[ClusterLab]):
             [
                 self.button("failover", self._failover, "CLUSTER FAILOVER, at the chosen replica"),
                 self.button(
-                    f"give it {SLOTS_AT_ONCE:,} slots", self._reshard, "to the chosen master"
+                    f"give it {SLOTS_PER_RESHARD:,} slots", self._reshard, "to the chosen master"
                 ),
                 *self.writer_buttons("ask for every acknowledged one"),
             ],

@@ -98,7 +98,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         with self._lock:
             snapshot = self.lab.snapshot()
             self._count()
-            state = self._state(snapshot, self._rates(snapshot.time, snapshot.proxies))
+            state = self._frame_state(snapshot, self._rates(snapshot.time, snapshot.proxies))
             self.add(self.recorder, Frame(round(snapshot.time, TIME_DIGITS), state))
 
     def step(self, seconds: float) -> None:
@@ -167,7 +167,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             pair: max(0, count - before.get(pair, count)) / span for pair, count in counts.items()
         }
 
-    def _state(
+    def _frame_state(
         self, snapshot: RingSnapshot, rates: Mapping[tuple[str, str], float]
     ) -> dict[str, Json]:
         proxies: list[Json] = [
@@ -176,7 +176,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
                 "state": _state_of(proxy),
                 "clients": proxy.clients,
                 "ejections": proxy.ejections,
-                "rate": _sum(rates, 0, proxy.name),
+                "rate": _total_rate(rates, 0, proxy.name),
             }
             for proxy in snapshot.proxies
         ]
@@ -187,7 +187,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
                 "keys": shard.keys,
                 "weight": shard.weight,
                 "ejected": list(shard.ejected),
-                "rate": _sum(rates, 1, shard.name),
+                "rate": _total_rate(rates, 1, shard.name),
                 "failures": shard.failures,
             }
             for shard in snapshot.shards
@@ -211,7 +211,7 @@ def _state_of(node: Any) -> str:
     return "silent" if node.state == "running" and not node.up else str(node.state)
 
 
-def _sum(rates: Mapping[tuple[str, str], float], side: int, name: str) -> float:
+def _total_rate(rates: Mapping[tuple[str, str], float], side: int, name: str) -> float:
     return round(sum(rate for pair, rate in rates.items() if pair[side] == name), 1)
 
 
@@ -275,11 +275,11 @@ class ProxyView(ScenarioView[RingLab]):
         self.update_choices()
         super().receive(message)
 
-    def _nodes(self) -> list[str]:
+    def _node_choices(self) -> list[str]:
         lab = self.watch.lab
         return [each.name for each in (*lab.shards, *lab.proxies)]
 
-    def _links(self) -> list[str]:
+    def _link_choices(self) -> list[str]:
         """Return the links that carry traffic; shards never talk to each other."""
         lab = self.watch.lab
         links = [f"{proxy.name} - {shard.name}" for proxy in lab.proxies for shard in lab.shards]
@@ -305,12 +305,12 @@ def _proxy_fallback(recording: Recording) -> str:
     shown = ("name", "state", "weight", "keys", "rate", "failures")
     head = ("shard", "state", "weight", "keys", "requests/s", "failures", "ejected by")
     shards = [
-        [*(cell_text(each[name]) for name in shown), _listed(each["ejected"])]
-        for each in _dicts(state["shards"])
+        [*(cell_text(each[name]) for name in shown), _join_names(each["ejected"])]
+        for each in _as_dict_list(state["shards"])
     ]
     proxies = [
         [cell_text(each[name]) for name in ("name", "state", "clients", "rate", "ejections")]
-        for each in _dicts(state["proxies"])
+        for each in _as_dict_list(state["proxies"])
     ]
     return (
         summary
@@ -325,9 +325,9 @@ def _pluralize(count: Json, word: str) -> str:
     return f"{cell_text(count)} {word}{'' if count == 1 else 's'}"
 
 
-def _dicts(listed: Json) -> list[dict[str, Json]]:
+def _as_dict_list(listed: Json) -> list[dict[str, Json]]:
     return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
 
 
-def _listed(names: Json) -> str:
+def _join_names(names: Json) -> str:
     return ", ".join(map(str, names)) if isinstance(names, list | tuple) else ""

@@ -33,10 +33,10 @@ from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
 from redislab.worlds.base import CLIENT
 
 FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
-KEYS_AT_ONCE = 1000  # written by the button
-WRITE_RATES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
-WRITE_RATE = 50_000  # the slider's initial value
-WRITES = "writes"  # the slider's label
+KEYS_PER_PRESS = 1000  # written by the button
+WRITE_RATE_CHOICES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
+DEFAULT_WRITE_RATE = 50_000  # the slider's initial value
+WRITE_SLIDER_LABEL = "writes"  # the slider's label
 
 
 @dataclass(frozen=True)
@@ -202,8 +202,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._backlog_state = BacklogState()
         self._state: dict[str, Json] = {}
         self._keys_written = 0  # by the button
-        self.topology = self._recorder("replication", "A master and its replicas")
-        self.backlog = self._recorder("backlog", "The replication backlog of the master")
+        self.topology = self._make_recorder("replication", "A master and its replicas")
+        self.backlog = self._make_recorder("backlog", "The replication backlog of the master")
 
     def sample(self) -> None:
         """Record a frame of both recordings now."""
@@ -245,7 +245,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         if any({CLIENT, master} == set(pair) for pair in self.lab.cuts):
             raise refusal(ConnectionError(f"The client is cut off from {master}, so writes fail."))
 
-    def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
+    def write_keys(self, count: int = KEYS_PER_PRESS, size: int = 100) -> None:
         """SET `count` new keys with values of `size` bytes on the master.
 
         Raises redis-py's exceptions if the master does not answer.
@@ -276,7 +276,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
 
     # -- internals ---------------------------------------------------------------------------------
 
-    def _recorder(self, kind: str, title: str) -> Recorder:
+    def _make_recorder(self, kind: str, title: str) -> Recorder:
         return Recorder(
             kind,
             title,
@@ -302,12 +302,12 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, writes and time."""
-        rates = [(f"{rate // 1000} kB/s", rate) for rate in WRITE_RATES]
+        rates = [(f"{rate // 1000} kB/s", rate) for rate in WRITE_RATE_CHOICES]
         return [
             self.node_row(),
             self.link_row(),
             [
-                Control("slider", WRITES, options=rates, value=WRITE_RATE),
+                Control("slider", WRITE_SLIDER_LABEL, options=rates, value=DEFAULT_WRITE_RATE),
                 *self.time_controls(),
                 *self.run_buttons(),
                 self.button("write 1,000 keys", self._write, "1,000 SET to the master"),
@@ -335,7 +335,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         wait: Callable[[float], object],
     ) -> None:
         """Advance time with writes at the slider's rate, or without them if they fail."""
-        rate = float(self.panel[WRITES].value)
+        rate = float(self.panel[WRITE_SLIDER_LABEL].value)
         ends = self.lab.now + seconds
         problem = ""
         if not rate:
@@ -348,8 +348,8 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
                 problem = describe(error)
                 wait(max(0.0, ends - self.lab.now))
         # Do not overwrite an error from a button, which is more recent.
-        if self.panel.last_error[0] in {"", WRITES}:
-            self.panel.set_error(WRITES if problem else "", problem)
+        if self.panel.last_error[0] in {"", WRITE_SLIDER_LABEL}:
+            self.panel.set_error(WRITE_SLIDER_LABEL if problem else "", problem)
 
 
 class TopologyView(_ReplicationView):
@@ -367,7 +367,7 @@ class BacklogView(_ReplicationView):
 @fallback_for("replication")
 def _topology_fallback(recording: Recording) -> str:
     last = recording.frames[-1].state if recording.frames else {}
-    nodes = _dicts(last.get("nodes"))
+    nodes = _as_dict_list(last.get("nodes"))
     rows = [
         (
             str(node["name"]),
@@ -381,7 +381,7 @@ def _topology_fallback(recording: Recording) -> str:
         for node in nodes
     ]
     points = [
-        (frame.time, float(max((_as_int(n["behind"]) for n in _dicts(frame.state["nodes"])),
+        (frame.time, float(max((_as_int(n["behind"]) for n in _as_dict_list(frame.state["nodes"])),
                                default=0)))
         for frame in recording.frames
     ]  # fmt: skip
@@ -408,12 +408,12 @@ def _backlog_fallback(recording: Recording) -> str:
     rows = [
         (str(place["name"]), cell_text(place["connected"]), f"{_as_int(place['offset']):,}",
          f"{_as_int(place['room']):,}")
-        for place in _dicts(last.get("replicas"))
+        for place in _as_dict_list(last.get("replicas"))
     ]  # fmt: skip
     return summary + table_html(("replica", "connected", "offset", "room"), rows, numbers=(2, 3))
 
 
-def _dicts(value: Json) -> list[dict[str, Json]]:
+def _as_dict_list(value: Json) -> list[dict[str, Json]]:
     if not isinstance(value, list | tuple):
         return []
     return [item for item in value if isinstance(item, dict)]

@@ -30,7 +30,7 @@ from redislab.views.core.writers import WriterView, WriterWatch
 from redislab.views.topologies.replication import NodeState, node_states
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
-JOIN_SECONDS = 1.0  # writes this close together, with the same outcome, form one span
+SPAN_GAP_SECONDS = 1.0  # writes this close together, with the same outcome, form one span
 
 
 @dataclass(frozen=True)
@@ -99,7 +99,7 @@ class WriteSpan:
         ends = (self.outcome, self.node, self.detail, self.found)
         return (
             ends == (other.outcome, other.node, other.detail, other.found)
-            and other.since - self.until <= JOIN_SECONDS
+            and other.since - self.until <= SPAN_GAP_SECONDS
         )
 
 
@@ -313,12 +313,12 @@ def _sentinel_fallback(recording: Recording) -> str:
     servers = ("name", "state", "role", "follows", "link", "offset")
     return (
         summary
-        + table_html(head, _rows(state["sentinels"], shown), numbers=(5,))
-        + table_html(("server", *servers[1:]), _rows(state["nodes"], servers), numbers=(5,))
+        + table_html(head, _table_rows(state["sentinels"], shown), numbers=(5,))
+        + table_html(("server", *servers[1:]), _table_rows(state["nodes"], servers), numbers=(5,))
     )
 
 
-def _rows(listed: Json, names: Sequence[str]) -> list[list[str]]:
+def _table_rows(listed: Json, names: Sequence[str]) -> list[list[str]]:
     if not isinstance(listed, list | tuple):
         return []
     return [[cell_text(each[name]) for name in names] for each in listed if isinstance(each, dict)]

@@ -29,7 +29,7 @@ from redislab.worlds.base import Event
 SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
 STEPS_MAX = 400  # frames of one `run_for`: a long wait is sampled more coarsely
 LIFECYCLE_EVENTS = ("start", "kill", "pause", "resume", "stop", "crash")
-KEYS_AT_ONCE = 1000  # written by the button
+KEYS_PER_PRESS = 1000  # written by the button
 
 
 @dataclass(frozen=True)
@@ -144,7 +144,7 @@ class ServerWatch(Rewindable):
         self._state = ServerState(**frame_state)
         self._keys_written = self._state.keys
 
-    def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
+    def write_keys(self, count: int = KEYS_PER_PRESS, size: int = 100) -> None:
         """Write `count` new keys with values of `size` bytes, in pipelines, and record the growth.
 
         Raises redis-py's exceptions if the node does not answer.
@@ -162,19 +162,19 @@ class ServerWatch(Rewindable):
 
     def kill(self) -> None:
         """Kill the node with `kill -9`."""
-        self._do(self.lab.kill)
+        self._run_and_sample(self.lab.kill)
 
     def restart(self) -> None:
         """Restart the node at the same address."""
-        self._do(self.lab.restart)
+        self._run_and_sample(self.lab.restart)
 
     def pause(self) -> None:
         """Suspend the node's process."""
-        self._do(self.lab.pause)
+        self._run_and_sample(self.lab.pause)
 
     def resume(self) -> None:
         """Resume the suspended node."""
-        self._do(self.lab.resume)
+        self._run_and_sample(self.lab.resume)
 
     def cut(self) -> None:
         """Cut the clients off from the node."""
@@ -193,7 +193,7 @@ class ServerWatch(Rewindable):
             self.lab.run_for(seconds / steps)
             self.sample()
 
-    def _do(self, action: Callable[[Any], Any]) -> None:
+    def _run_and_sample(self, action: Callable[[Any], Any]) -> None:
         self.sample()
         action(self.lab.node)
         self.sample()
@@ -270,14 +270,14 @@ class ServerView(View):
         watch = self.watch
         row = [
             self.button("write 1,000 keys", watch.write_keys, "SET a thousand keys of 100 bytes"),
-            self.button("kill -9", partial(self._signal, "kill"), "kill the process"),
+            self.button("kill -9", partial(self._signal_node, "kill"), "kill the process"),
             self.button("restart", watch.restart, "start it again"),
             self.button(
                 "pause",
-                partial(self._signal, "pause"),
+                partial(self._signal_node, "pause"),
                 "SIGSTOP: it stands still, connections stay open",
             ),
-            self.button("resume", partial(self._signal, "resume"), "SIGCONT"),
+            self.button("resume", partial(self._signal_node, "resume"), "SIGCONT"),
             self.button("cut", watch.cut, "cut the network between client and node"),
             self.button("heal", watch.heal, "undo the cut"),
         ]
@@ -292,7 +292,7 @@ class ServerView(View):
         """Refuse if the lab is closed."""
         require_open(self.watch.lab)
 
-    def _signal(self, action: Signal) -> None:
+    def _signal_node(self, action: Signal) -> None:
         check_signal(self.watch.lab, str(self.watch.lab.node), action)
         getattr(self.watch, action)()
 
@@ -306,7 +306,7 @@ class ServerView(View):
 
 @fallback_for("server")
 def _server_fallback(recording: Recording) -> str:
-    points = [(frame.time, float(_number(frame.state.get("keys")))) for frame in recording.frames]
+    points = [(frame.time, float(_as_float(frame.state.get("keys")))) for frame in recording.frames]
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
@@ -317,5 +317,5 @@ def _server_fallback(recording: Recording) -> str:
     return chart + last_frame_table(recording)
 
 
-def _number(value: Json) -> float:
+def _as_float(value: Json) -> float:
     return float(value) if isinstance(value, int | float) else 0.0

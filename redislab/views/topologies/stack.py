@@ -14,13 +14,13 @@ from typing import Any
 
 from redislab.labs.stack.lab import StackLab
 from redislab.labs.stack.snapshot import StackSnapshot
-from redislab.ring.vrrp import TABLE, State
+from redislab.ring.vrrp import TRANSITIONS, State
 from redislab.views.core.controls import Control
 from redislab.views.core.recording import Json
 from redislab.views.diagrams.state_machines import StateChange, StatesView
 from redislab.views.topologies.proxy import LOAD_RATE, ProxyView, ProxyWatch
 
-_ENTERS = re.compile(r"Entering (\w+) STATE")
+_VRRP_STATE_LOG_PATTERN = re.compile(r"Entering (\w+) STATE")
 
 
 class StackWatch(ProxyWatch):
@@ -37,9 +37,11 @@ class StackWatch(ProxyWatch):
         given: Any = lab
         super().__init__(given)
 
-    def _state(self, snapshot: Any, rates: Mapping[tuple[str, str], float]) -> dict[str, Json]:
+    def _frame_state(
+        self, snapshot: Any, rates: Mapping[tuple[str, str], float]
+    ) -> dict[str, Json]:
         now: StackSnapshot = snapshot
-        state = super()._state(now.ring, rates)
+        state = super()._frame_state(now.ring, rates)
         proxies: Any = state["proxies"]
         for proxy in proxies:
             proxy["router"] = now.routers[proxy["name"]]
@@ -77,11 +79,11 @@ class StackView(ProxyView):
     def _start_load(self) -> None:
         self.watch.start_load()
 
-    def _nodes(self) -> list[str]:
+    def _node_choices(self) -> list[str]:
         lab = self.watch.lab
         return [each.name for each in (*lab.proxies, *lab.servers, *lab.sentinels)]
 
-    def _links(self) -> list[str]:
+    def _link_choices(self) -> list[str]:
         """Return the links between the client, the proxies and the servers."""
         lab = self.watch.lab
         pairs = [("client", proxy.name) for proxy in lab.proxies]
@@ -103,14 +105,16 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
             for event, transition in transitions.items()
             if transition.target is not state
         }
-        for state, transitions in TABLE.items()
+        for state, transitions in TRANSITIONS.items()
     }
     if lab is None:
         return StatesView(machine, title="How hosts share an address")
     name = str(proxy or lab.proxies[0])
     walk, before = [], State.INIT.value
     for event in lab.events:
-        found = _ENTERS.fullmatch(event.detail) if event.kind == "keepalived" else None
+        found = (
+            _VRRP_STATE_LOG_PATTERN.fullmatch(event.detail) if event.kind == "keepalived" else None
+        )
         if found is not None and event.node == name:
             transitions = machine[before].items()
             answer = next((answer for answer, target in transitions if target == found[1]), "")

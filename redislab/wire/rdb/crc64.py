@@ -20,9 +20,9 @@ from functools import cache, reduce
 from operator import getitem, xor
 
 _POLYNOMIAL = 0x95AC9329AC4BC9B5  # x**64 omitted, x**63 in bit 0
-_TABLE_BYTES = 320  # input this short is left to the lookup table
+_TABLE_INPUT_BYTES_MAX = 320  # input this short is left to the lookup table
 _BLOCK_BYTES = 1 << 17
-_SHORT_BYTES = 64
+_SHORT_INPUT_BYTES = 64
 
 # The exponents of multiples of the polynomial, in descending order; tests/wire/rdb verifies them.
 MULTIPLES = (
@@ -33,14 +33,14 @@ MULTIPLES = (
 
 def crc64(data: bytes, crc: int = 0) -> int:
     """Return the checksum of `data`, continuing from the checksum `crc` of the earlier bytes."""
-    if len(data) <= _SHORT_BYTES and not crc:
+    if len(data) <= _SHORT_INPUT_BYTES and not crc:
         return reduce(xor, map(getitem, _position_tables(len(data)), data), 0)
     for start in range(0, len(data), _BLOCK_BYTES):
         block = data[start : start + _BLOCK_BYTES] if len(data) > _BLOCK_BYTES else data
-        if len(block) > _TABLE_BYTES:
+        if len(block) > _TABLE_INPUT_BYTES_MAX:
             block = _fold(block, crc)
             crc = 0
-        table = _TABLE
+        table = _CRC_TABLE
         for byte in block:
             crc = table[(crc ^ byte) & 0xFF] ^ crc >> 8
     return crc
@@ -54,9 +54,9 @@ def _position_tables(size: int) -> tuple[tuple[int, ...], ...]:
     one table entry per byte and needs no Python loop.
     """
     if size <= 1:
-        return (_TABLE,) * size
+        return (_CRC_TABLE,) * size
     later = _position_tables(size - 1)
-    return (tuple(_TABLE[each & 0xFF] ^ each >> 8 for each in later[0]), *later)
+    return (tuple(_CRC_TABLE[each & 0xFF] ^ each >> 8 for each in later[0]), *later)
 
 
 def _fold(data: bytes, crc: int) -> bytes:
@@ -105,5 +105,5 @@ def _build_fold_steps() -> list[tuple[int, int, list[int]]]:
     return sorted(found, reverse=True)
 
 
-_TABLE = _build_table()
+_CRC_TABLE = _build_table()
 _FOLD_STEPS = _build_fold_steps()

@@ -77,17 +77,17 @@ class UnsupportedError(RdbError):
 
 
 UNEXPECTED_END = Fault(3249, "Unexpected EOF reading RDB file")
-_SHORT_READ = "Short read or OOM loading DB. Unrecoverable error, aborting now."
+_SHORT_READ_MESSAGE = "Short read or OOM loading DB. Unrecoverable error, aborting now."
 
 
 def truncated_data() -> RdbError:
     """The error for data that ends in the middle of an item."""
-    return RdbError(UNEXPECTED_END, log_before=_SHORT_READ, truncated=True)
+    return RdbError(UNEXPECTED_END, log_before=_SHORT_READ_MESSAGE, truncated=True)
 
 
 def unreadable(at: int = -1) -> RdbError:
     """The error for invalid data that Redis reports only as a short read."""
-    return RdbError(UNEXPECTED_END, at=at, log_before=_SHORT_READ)
+    return RdbError(UNEXPECTED_END, at=at, log_before=_SHORT_READ_MESSAGE)
 
 
 def no_signature() -> RdbError:
@@ -169,18 +169,20 @@ def bad_library(problem: str, *, truncated: bool = False) -> RdbError:
     message = f"Failed loading library, {problem}"
     return RdbError(
         UNEXPECTED_END,
-        log_before=f"{message}\n{_SHORT_READ}",
+        log_before=f"{message}\n{_SHORT_READ_MESSAGE}",
         checker_message=message,
         truncated=truncated,
     )
 
 
-_NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+_MODULE_NAME_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
 
 def module_name(number: int) -> str:
     """Decode the nine-character name in the top 54 bits of a module ID (`moduleTypeNameByID`)."""
-    return "".join(_NAME_CHARACTERS[number >> 10 + 6 * place & 63] for place in range(8, -1, -1))
+    return "".join(
+        _MODULE_NAME_ALPHABET[number >> 10 + 6 * place & 63] for place in range(8, -1, -1)
+    )
 
 
 def log_text(text: bytes) -> str:

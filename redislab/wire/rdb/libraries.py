@@ -26,16 +26,18 @@ def read_library(feed: Feed, opcode: int) -> Parsing[bytes]:
         RdbError: The data is truncated or corrupt. The reason names the part that failed.
     """
     if opcode == Opcode.FUNCTION_2:
-        return (yield from _read(feed, read_string, "library payload"))
-    name = yield from _read(feed, read_string, "library name")
-    engine = yield from _read(feed, read_string, "engine name")
-    if (yield from _read(feed, read_length, "library description indicator")):
-        yield from _read(feed, read_string, "library description")
-    blob = yield from _read(feed, read_string, "library blob")
+        return (yield from _read_library_part(feed, read_string, "library payload"))
+    name = yield from _read_library_part(feed, read_string, "library name")
+    engine = yield from _read_library_part(feed, read_string, "engine name")
+    if (yield from _read_library_part(feed, read_length, "library description indicator")):
+        yield from _read_library_part(feed, read_string, "library description")
+    blob = yield from _read_library_part(feed, read_string, "library blob")
     return b"#!%b name=%b\n%b" % (engine, name, blob)
 
 
-def _read(feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], part_name: str) -> Parsing[T]:
+def _read_library_part(
+    feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], part_name: str
+) -> Parsing[T]:
     fault = Fault(0, f"Failed loading {part_name}")
     try:
         return (yield from feed.step(parse, fault))

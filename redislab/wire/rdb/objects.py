@@ -53,12 +53,18 @@ from redislab.wire.rdb.faults import (
     unreadable,
 )
 from redislab.wire.rdb.feed import Feed, NeedData, Parsing
-from redislab.wire.rdb.opcodes import EXPIRING_HASHES, MODULES, NODE_PACKED, NODE_PLAIN, Type
+from redislab.wire.rdb.opcodes import (
+    EXPIRING_HASH_TYPES,
+    MODULE_TYPES,
+    NODE_PACKED,
+    NODE_PLAIN,
+    Type,
+)
 from redislab.wire.rdb.streams import read_stream
 from redislab.wire.rdb.strings import read_fixed, read_length, read_string, read_strings
 
 _DOUBLE = Struct("<d")
-_OLD_NAN, _OLD_INFINITY, _OLD_MINUS_INFINITY = 253, 254, 255
+_TEXT_SCORE_NAN, _TEXT_SCORE_INFINITY, _TEXT_SCORE_MINUS_INFINITY = 253, 254, 255
 _LISTPACK_FIELDS = 512  # the default of hash-max-listpack-entries
 _SINGLE_STEP_MAX = 128  # elements or nodes of a value that is read in one step
 
@@ -69,7 +75,7 @@ _NUMBER = re.compile(
 )
 
 _Unpack = Callable[[bytes], list[bytes] | None]
-_Scored = dict[bytes, float]
+_ScoresByMember = dict[bytes, float]
 
 
 def read_object(feed: Feed, kind: int) -> Parsing[Any]:
@@ -85,9 +91,9 @@ def read_object(feed: Feed, kind: int) -> Parsing[Any]:
     parse = BUFFERED_PARSERS.get(kind)
     if parse is not None:
         return (yield from feed.step(parse))
-    if kind in MODULES:
+    if kind in MODULE_TYPES:
         raise module_value((yield from feed.step(read_length)))
-    if kind in EXPIRING_HASHES:
+    if kind in EXPIRING_HASH_TYPES:
         raise UnsupportedError(_FIELD_EXPIRY_UNSUPPORTED)
     raise unknown_type(kind)
 
@@ -147,10 +153,10 @@ def _parse_hash(data: bytes, at: int) -> tuple[dict[bytes, bytes], int]:
     return _pairs_to_dict(words, DUPLICATE_FIELDS), at
 
 
-def _read_sorted_set(feed: Feed, kind: int) -> Parsing[_Scored]:
+def _read_sorted_set(feed: Feed, kind: int) -> Parsing[_ScoresByMember]:
     count = yield from feed.step(read_length)
     score = _read_double if kind == Type.ZSET_2 else _read_old_double
-    found: _Scored = {}
+    found: _ScoresByMember = {}
     while True:
         need_data, feed.at = _read_scored(feed.data, feed.at, count - len(found), found, score)
         if need_data is None:
@@ -158,11 +164,11 @@ def _read_sorted_set(feed: Feed, kind: int) -> Parsing[_Scored]:
         yield from feed.wait_for_data(need_data)
 
 
-def _parse_sorted_set(score: _ScoreParser, data: bytes, at: int) -> tuple[_Scored, int]:
+def _parse_sorted_set(score: _ScoreParser, data: bytes, at: int) -> tuple[_ScoresByMember, int]:
     count, at = read_length(data, at)
     if count > _SINGLE_STEP_MAX:
         raise NeedData(at, at)
-    found: _Scored = {}
+    found: _ScoresByMember = {}
     need_data, at = _read_scored(data, at, count, found, score)
     if need_data is not None:
         raise need_data
@@ -170,7 +176,7 @@ def _parse_sorted_set(score: _ScoreParser, data: bytes, at: int) -> tuple[_Score
 
 
 def _read_scored(
-    data: bytes, at: int, count: int, found: _Scored, read_score: _ScoreParser
+    data: bytes, at: int, count: int, found: _ScoresByMember, read_score: _ScoreParser
 ) -> tuple[NeedData | None, int]:
     """Add up to `count` members with their scores to `found`, like `read_strings`."""
     try:
@@ -203,8 +209,10 @@ def _read_old_double(data: bytes, at: int) -> tuple[float, int]:
     """Read a double in the oldest format: a length and text, or a code in place of the length."""
     length = data[at]
     at += 1
-    if length >= _OLD_NAN:
-        return {_OLD_NAN: nan, _OLD_INFINITY: inf, _OLD_MINUS_INFINITY: -inf}[length], at
+    if length >= _TEXT_SCORE_NAN:
+        return {_TEXT_SCORE_NAN: nan, _TEXT_SCORE_INFINITY: inf, _TEXT_SCORE_MINUS_INFINITY: -inf}[
+            length
+        ], at
     text, end = read_fixed(data, at, length)
     score = _strtod(text)
     if score is None:
@@ -249,7 +257,7 @@ def _parse_packed_hash(
 
 def _parse_packed_sorted_set(
     unpack: _Unpack, fault: Fault, data: bytes, at: int
-) -> tuple[_Scored, int]:
+) -> tuple[_ScoresByMember, int]:
     words, end = _parse_packed(unpack, fault, data, at)
     texts = words[1::2]
     try:
@@ -266,7 +274,7 @@ def _parse_packed_sorted_set(
 def _read_quicklist(feed: Feed, kind: int) -> Parsing[list[bytes]]:
     """Read a quicklist, whose nodes are ziplists (old) or listpacks and large plain elements."""
     nodes = yield from feed.step(read_length)
-    read = _read_node if kind == Type.LIST_QUICKLIST_2 else _read_old_node
+    read = _read_quicklist_node if kind == Type.LIST_QUICKLIST_2 else _read_ziplist_node
     found: list[bytes] = []
     for _ in range(nodes):
         found += yield from feed.step(read)
@@ -286,7 +294,7 @@ def _parse_quicklist(
     return found, at
 
 
-def _read_node(data: bytes, at: int) -> tuple[list[bytes], int]:
+def _read_quicklist_node(data: bytes, at: int) -> tuple[list[bytes], int]:
     container, at = read_length(data, at)
     if container not in {NODE_PLAIN, NODE_PACKED}:
         raise RdbError(BAD_QUICKLIST, at=at)
@@ -299,7 +307,7 @@ def _read_node(data: bytes, at: int) -> tuple[list[bytes], int]:
     return elements, end
 
 
-def _read_old_node(data: bytes, at: int) -> tuple[list[bytes], int]:
+def _read_ziplist_node(data: bytes, at: int) -> tuple[list[bytes], int]:
     blob, end = read_string(data, at)
     if not blob:
         raise unreadable(end)
@@ -342,10 +350,10 @@ BUFFERED_PARSERS: dict[int, Callable[[bytes, int], tuple[Any, int]]] = {
     Type.SET_INTSET: _parse_intset,
     Type.ZSET_ZIPLIST: partial(_parse_packed_sorted_set, packed.ziplist, BAD_ZSET_ZIPLIST),
     Type.HASH_ZIPLIST: partial(_parse_packed_hash, packed.ziplist, BAD_HASH_ZIPLIST),
-    Type.LIST_QUICKLIST: partial(_parse_quicklist, _read_old_node),
+    Type.LIST_QUICKLIST: partial(_parse_quicklist, _read_ziplist_node),
     Type.HASH_LISTPACK: partial(_parse_packed_hash, packed.listpack, BAD_HASH_LISTPACK),
     Type.ZSET_LISTPACK: partial(_parse_packed_sorted_set, packed.listpack, BAD_ZSET_LISTPACK),
-    Type.LIST_QUICKLIST_2: partial(_parse_quicklist, _read_node),
+    Type.LIST_QUICKLIST_2: partial(_parse_quicklist, _read_quicklist_node),
     Type.SET_LISTPACK: _parse_packed_set,
 }
 _INCREMENTAL_PARSERS: dict[int, Callable[[Feed, int], Parsing[Any]]] = {

@@ -10,7 +10,7 @@ from enum import IntEnum
 VERSION = 10  # the version that is written
 NEWEST_VERSION = 17  # Redis 8
 VALKEY_VERSIONS = range(80, 82)  # Valkey 9 has its own numbering; Valkey 8 uses Redis 7.2's
-OLDEST_WITH_CHECKSUM = 5
+FIRST_VERSION_WITH_CHECKSUM = 5
 MAGIC = b"REDIS"
 VALKEY_MAGIC = b"VALKEY"
 MAGICS = (MAGIC, VALKEY_MAGIC)  # the accepted file signatures
@@ -71,8 +71,8 @@ class Opcode(IntEnum):
 ALL_TYPES = frozenset(Type)
 TYPES = frozenset(kind for kind in Type if kind <= Type.STREAM_LISTPACKS_2)  # the types of 7.0
 FIRST_OPCODE = 128  # in any version, a byte from here on is not a type
-EXPIRING_HASHES = frozenset(range(Type.HASH_EXPIRING_RC, Type.HASH_EXPIRING_LISTPACK + 1))
-MODULES = frozenset({Type.MODULE, Type.MODULE_2})
+EXPIRING_HASH_TYPES = frozenset(range(Type.HASH_EXPIRING_RC, Type.HASH_EXPIRING_LISTPACK + 1))
+MODULE_TYPES = frozenset({Type.MODULE, Type.MODULE_2})
 
 # The first two bits of a length, or its whole first byte, give its encoding.
 LENGTH_14_BITS = 0x40

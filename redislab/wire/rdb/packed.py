@@ -12,7 +12,7 @@ from bisect import bisect_right
 from struct import Struct, error, unpack_from
 
 _SMALL_INTEGERS = tuple(b"%d" % number for number in range(128))
-_END = 0xFF
+_END_BYTE = 0xFF
 COUNT_UNKNOWN = 0xFFFF
 
 # -- listpack: total bytes (4), count (2), then each element with its back length ------------------
@@ -23,7 +23,7 @@ LISTPACK_HEADER = Struct("<IH")
 def listpack(data: bytes) -> list[bytes] | None:
     """Return the elements of a listpack."""
     size = len(data)
-    if size <= LISTPACK_HEADER.size or data[-1] != _END:
+    if size <= LISTPACK_HEADER.size or data[-1] != _END_BYTE:
         return None
     total, count = LISTPACK_HEADER.unpack_from(data)
     if total != size:
@@ -46,7 +46,7 @@ def listpack(data: bytes) -> list[bytes] | None:
                     return None
                 add(data[at + 1 : end])
                 at = end + 1
-            elif first == _END:
+            elif first == _END_BYTE:
                 break
             else:
                 element, at = listpack_element(data, at)
@@ -87,7 +87,7 @@ def listpack_element(data: bytes, at: int) -> tuple[bytes, int]:
         end = begin + int.from_bytes(data[at + 1 : begin], "little")
         element = data[begin:end]
     else:
-        width = _LISTPACK_WIDTHS.get(first)
+        width = _LISTPACK_INTEGER_WIDTHS.get(first)
         if width is None:
             raise CorruptElementError
         end = at + 1 + width
@@ -103,7 +103,7 @@ def listpack_element(data: bytes, at: int) -> tuple[bytes, int]:
     return element, end + len(expected)
 
 
-_LISTPACK_WIDTHS = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
+_LISTPACK_INTEGER_WIDTHS = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
 
 
 def back_length(length: int) -> bytes:
@@ -126,14 +126,14 @@ _BACK_LENGTH_LIMITS = ((1 << 14) - 1, (1 << 21) - 1, (1 << 28) - 1)
 # An element is the previous element's length (1 or 5 bytes), its own encoding, and its bytes.
 
 _ZIPLIST_HEADER = Struct("<IIH")
-_ZIPLIST_WIDTHS = {0xC0: 2, 0xD0: 4, 0xE0: 8, 0xF0: 3, 0xFE: 1}
+_ZIPLIST_INTEGER_WIDTHS = {0xC0: 2, 0xD0: 4, 0xE0: 8, 0xF0: 3, 0xFE: 1}
 _BIG_LENGTH = 0xFE  # as the first byte of a length: the real length is in the next four
 
 
 def ziplist(data: bytes) -> list[bytes] | None:
     """Return the elements of a ziplist."""
     size = len(data)
-    if size <= _ZIPLIST_HEADER.size or data[-1] != _END:
+    if size <= _ZIPLIST_HEADER.size or data[-1] != _END_BYTE:
         return None
     total, tail, count = _ZIPLIST_HEADER.unpack_from(data)
     if total != size or tail > size - 1:
@@ -142,9 +142,9 @@ def ziplist(data: bytes) -> list[bytes] | None:
     at = _ZIPLIST_HEADER.size
     previous_length = last = 0
     try:
-        while data[at] != _END:
+        while data[at] != _END_BYTE:
             last = at
-            length, at = _length_of_1_or_5(data, at)
+            length, at = _read_variable_length(data, at)
             if length != previous_length:
                 return None
             element, at = _ziplist_element(data, at)
@@ -159,7 +159,7 @@ def ziplist(data: bytes) -> list[bytes] | None:
     return found
 
 
-def _length_of_1_or_5(data: bytes, at: int) -> tuple[int, int]:
+def _read_variable_length(data: bytes, at: int) -> tuple[int, int]:
     first = data[at]
     if first < _BIG_LENGTH:
         return first, at + 1
@@ -183,7 +183,7 @@ def _ziplist_element(data: bytes, at: int) -> tuple[bytes, int]:
         return data[begin:end], end
     if 0xF1 <= first <= 0xFD:  # an integer from 0 to 12
         return _SMALL_INTEGERS[first - 0xF1], at + 1
-    width = _ZIPLIST_WIDTHS.get(first)
+    width = _ZIPLIST_INTEGER_WIDTHS.get(first)
     if width is None:
         raise CorruptElementError
     end = at + 1 + width
@@ -199,16 +199,16 @@ def _ziplist_element(data: bytes, at: int) -> tuple[bytes, int]:
 def zipmap(data: bytes) -> list[bytes] | None:
     """Return the alternating fields and values of a zipmap."""
     size = len(data)
-    if size < 2 or data[-1] != _END:
+    if size < 2 or data[-1] != _END_BYTE:
         return None
     found: list[bytes] = []
     at = 1
     try:
-        while data[at] != _END:
+        while data[at] != _END_BYTE:
             unused = 0
             for is_value in (False, True):
                 begin = at
-                length, at = _length_of_1_or_5(data, at)
+                length, at = _read_variable_length(data, at)
                 if length < _BIG_LENGTH and at - begin != 1:
                     return None
                 if is_value:
@@ -230,7 +230,7 @@ def zipmap(data: bytes) -> list[bytes] | None:
 # -- intset: integer width (4), count (4), then the integers in ascending order -------------------
 
 _INTSET_HEADER = Struct("<II")
-_INTSET_CODES = {2: "h", 4: "i", 8: "q"}
+_INTSET_STRUCT_CODES = {2: "h", 4: "i", 8: "q"}
 
 
 def intset(data: bytes) -> list[bytes] | None:
@@ -238,7 +238,7 @@ def intset(data: bytes) -> list[bytes] | None:
     if len(data) < _INTSET_HEADER.size:
         return None
     width, count = _INTSET_HEADER.unpack_from(data)
-    code = _INTSET_CODES.get(width)
+    code = _INTSET_STRUCT_CODES.get(width)
     if code is None or not count or _INTSET_HEADER.size + width * count != len(data):
         return None
     numbers = unpack_from(f"<{count}{code}", data, _INTSET_HEADER.size)

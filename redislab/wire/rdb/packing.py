@@ -15,7 +15,7 @@ from redislab.wire.rdb.opcodes import NODE_PACKED
 from redislab.wire.rdb.packed import COUNT_UNKNOWN, LISTPACK_HEADER, back_length
 from redislab.wire.rdb.strings import WriteString, is_canonical_integer, length
 
-_INTEGER_DIGITS = 20
+_INTEGER_DIGITS_MAX = 20
 _INTEGER_SCORE_MAX = 2.0**62  # larger scores are never stored as integers (`double2ll`)
 
 # -- listpack -------------------------------------------------------------------------------------
@@ -38,7 +38,7 @@ def integer(number: int) -> bytes:
 def element(text: bytes) -> bytes:
     """Encode a string as a listpack element, or as an integer if it is a canonical one."""
     size = len(text)
-    if size <= _INTEGER_DIGITS and is_canonical_integer(text):
+    if size <= _INTEGER_DIGITS_MAX and is_canonical_integer(text):
         number = int(text)
         if -(1 << 63) <= number < 1 << 63:
             return integer(number)
@@ -101,7 +101,11 @@ def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Ite
         write: The string encoder.
     """
     count_max = fill if fill >= 0 else _UNLIMITED
-    bytes_max = _NODE_BYTES[min(-fill, len(_NODE_BYTES)) - 1] if fill < 0 else _SAFE_BYTES
+    bytes_max = (
+        _NODE_SIZE_LIMITS[min(-fill, len(_NODE_SIZE_LIMITS)) - 1]
+        if fill < 0
+        else _SIZE_SAFETY_LIMIT
+    )
     nodes: list[bytes] = []
     node: list[bytes] = []
     size = _EMPTY_LISTPACK_BYTES
@@ -120,8 +124,8 @@ def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Ite
         yield _PACKED_NODE_MARKER + blob
 
 
-_NODE_BYTES = (4096, 8192, 16384, 32768, 65536)
-_SAFE_BYTES = 8192
+_NODE_SIZE_LIMITS = (4096, 8192, 16384, 32768, 65536)
+_SIZE_SAFETY_LIMIT = 8192
 _ELEMENT_OVERHEAD = 8  # Redis's estimate of an element's overhead before encoding it
 _EMPTY_LISTPACK_BYTES = LISTPACK_HEADER.size + 1
 _UNLIMITED = 1 << 32

@@ -21,11 +21,11 @@ from redislab.wire.rdb.strings import WriteString, read_byte, string
 _VERSION_BYTES, _CHECKSUM_BYTES = 2, 8
 FOOTER_BYTES = _VERSION_BYTES + _CHECKSUM_BYTES
 # The top two bits of a string's length give the size of that length, and are 0 for a short one.
-_SHORT_MAX = (1 << 6) + 2 + FOOTER_BYTES
+_SHORT_STRING_PAYLOAD_MAX = (1 << 6) + 2 + FOOTER_BYTES
 
 _FOOTER = Struct("<HQ")
 _OUR_VERSION = VERSION.to_bytes(_VERSION_BYTES, "little")
-_STRING = Type.STRING
+_STRING_TYPE = Type.STRING
 
 T = TypeVar("T")
 
@@ -55,8 +55,11 @@ def read_value(payload: bytes) -> tuple[int, Any]:
         UnsupportedError: Only newer servers support the value.
         RdbError: The payload is corrupt or holds no value.
     """
-    if payload[0] == _STRING and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_MAX:
-        return _STRING, payload[2:-FOOTER_BYTES]  # fast path for a short string
+    if (
+        payload[0] == _STRING_TYPE
+        and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_STRING_PAYLOAD_MAX
+    ):
+        return _STRING_TYPE, payload[2:-FOOTER_BYTES]  # fast path for a short string
     return _parse_complete(payload, _read_typed_value)
 
 

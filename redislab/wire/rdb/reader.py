@@ -32,11 +32,11 @@ from redislab.wire.rdb.opcodes import (
     ALL_TYPES,
     CHECKSUM_BYTES,
     FIRST_OPCODE,
+    FIRST_VERSION_WITH_CHECKSUM,
     HEADER_BYTES,
     MAGIC,
     MODULE_UINT,
     NEWEST_VERSION,
-    OLDEST_WITH_CHECKSUM,
     TYPES,
     VALKEY_MAGIC,
     VALKEY_VERSIONS,
@@ -199,7 +199,7 @@ class RdbReader:
             match opcode:
                 case Opcode.EXPIRES_MS | Opcode.EXPIRES_S:
                     progress.doing = "read-expire"
-                    parse = _read_ms if opcode == Opcode.EXPIRES_MS else _read_s
+                    parse = _read_expiry_ms if opcode == Opcode.EXPIRES_MS else _read_expiry_seconds
                     expires_ms = yield from feed.step(parse)
                 case Opcode.IDLE:
                     idle_s = yield from feed.step(read_length)
@@ -215,7 +215,7 @@ class RdbReader:
                 case _:
                     yield from self._read_key(opcode, expires_ms, idle_s, frequency)
                     expires_ms = idle_s = frequency = None
-        if self.version >= OLDEST_WITH_CHECKSUM:
+        if self.version >= FIRST_VERSION_WITH_CHECKSUM:
             yield from self._verify_checksum()
 
     def _read_buffered_keys(self, bulk: BulkSink) -> None:
@@ -335,12 +335,12 @@ def _parse_version(header: bytes) -> int:
     return version
 
 
-def _read_ms(data: bytes, at: int) -> tuple[int, int]:
+def _read_expiry_ms(data: bytes, at: int) -> tuple[int, int]:
     digits, end = read_fixed(data, at, 8)
     return int.from_bytes(digits, "little", signed=True), end
 
 
-def _read_s(data: bytes, at: int) -> tuple[int, int]:
+def _read_expiry_seconds(data: bytes, at: int) -> tuple[int, int]:
     digits, end = read_fixed(data, at, 4)
     return 1000 * int.from_bytes(digits, "little", signed=True), end
 

@@ -19,7 +19,7 @@ _TYPE_NAMES = (
 assert _TYPE_NAMES[Type.LIST_QUICKLIST_2] == "quicklist-v2"
 
 LOADED_WITHOUT_CHECKSUM = "RDB file was saved with checksum disabled: no check performed."
-TERMINATING = "Terminating server after rdb file reading failure."
+TERMINATING_MESSAGE = "Terminating server after rdb file reading failure."
 
 
 def fault_lines(error: RdbError, loaded: int = 0) -> list[str]:

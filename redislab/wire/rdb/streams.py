@@ -43,9 +43,9 @@ from redislab.wire.rdb.strings import (
 Id = tuple[int, int]  # milliseconds and sequence number
 Entry = tuple[Id, list[bytes]]  # an ID, and alternating fields and values
 
-_DELETED, _SAME_FIELDS = 1, 2
-_ID = Struct(">QQ")
-_TIME = Struct("<q")
+_FLAG_DELETED, _FLAG_SAME_FIELDS = 1, 2
+_ID_STRUCT = Struct(">QQ")
+_TIME_STRUCT = Struct("<q")
 _INT64_MAX = 2**63 - 1
 _ID_MODULUS = 2**64
 
@@ -164,9 +164,9 @@ def _read_nodes(feed: Feed) -> Parsing[list[NodeData]]:
     count = yield from feed.step(read_length, faults.STREAM_NODES_TRUNCATED)
     for _ in range(count):
         key = yield from feed.step(read_string, faults.STREAM_MASTER_ID_TRUNCATED)
-        if len(key) != _ID.size:
+        if len(key) != _ID_STRUCT.size:
             raise RdbError(faults.STREAM_MASTER_ID_SIZE)
-        master: Id = _ID.unpack(key)
+        master: Id = _ID_STRUCT.unpack(key)
         blob = yield from feed.step(read_string, faults.STREAM_LISTPACK_TRUNCATED)
         elements = packed.listpack(blob)
         node = _read_node(master, elements) if elements else None
@@ -197,7 +197,7 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
                 (master[1] + int(elements[at + 2])) % _ID_MODULUS,
             )
             at += 3
-            if flags & _SAME_FIELDS:
+            if flags & _FLAG_SAME_FIELDS:
                 words = [b""] * (2 * width)
                 words[::2] = fields
                 words[1::2] = elements[at : at + width]
@@ -213,7 +213,7 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
                 return None
             at += 1
             node.last = entry
-            (node.deleted if flags & _DELETED else node.entries).append((entry, words))
+            (node.deleted if flags & _FLAG_DELETED else node.entries).append((entry, words))
     except (ValueError, IndexError):
         return None
     return node if len(node.entries) == present and len(node.deleted) == deleted else None
@@ -232,23 +232,23 @@ def _read_id(feed: Feed, truncation_fault: Fault) -> Parsing[Id]:
 
 
 def _read_raw_id(feed: Feed, truncation_fault: Fault) -> Parsing[Id]:
-    raw = yield from feed.step(_fixed_id, truncation_fault)
-    found: Id = _ID.unpack(raw)
+    raw = yield from feed.step(_read_id_bytes, truncation_fault)
+    found: Id = _ID_STRUCT.unpack(raw)
     return found
 
 
-def _fixed_id(data: bytes, at: int) -> tuple[bytes, int]:
-    return read_fixed(data, at, _ID.size)
+def _read_id_bytes(data: bytes, at: int) -> tuple[bytes, int]:
+    return read_fixed(data, at, _ID_STRUCT.size)
 
 
 def _read_time(feed: Feed, truncation_fault: Fault) -> Parsing[int]:
-    raw = yield from feed.step(_fixed_time, truncation_fault)
-    found: int = _TIME.unpack(raw)[0]
+    raw = yield from feed.step(_read_time_bytes, truncation_fault)
+    found: int = _TIME_STRUCT.unpack(raw)[0]
     return found
 
 
-def _fixed_time(data: bytes, at: int) -> tuple[bytes, int]:
-    return read_fixed(data, at, _TIME.size)
+def _read_time_bytes(data: bytes, at: int) -> tuple[bytes, int]:
+    return read_fixed(data, at, _TIME_STRUCT.size)
 
 
 def _read_group(feed: Feed, kind: int, names: set[bytes]) -> Parsing[GroupData]:
@@ -329,7 +329,7 @@ def write_stream(
     """
     yield length(count)
     for node in nodes:
-        key = length(_ID.size) + _ID.pack(*node.master)  # too short to be compressed
+        key = length(_ID_STRUCT.size) + _ID_STRUCT.pack(*node.master)  # too short to be compressed
         yield key + write(write_node(node))
     ids = (stream.last, stream.first, stream.max_deleted)
     numbers = [
@@ -350,12 +350,12 @@ def write_node(node: NodeData) -> bytes:
     out.append(integer(0))
     marked = [(entry, 0) for entry in node.entries]
     if node.deleted:
-        marked = sorted(marked + [(entry, _DELETED) for entry in node.deleted])
+        marked = sorted(marked + [(entry, _FLAG_DELETED) for entry in node.deleted])
     for ((milliseconds, number), words), mark in marked:
         names = words[::2]
         same = names == fields
         out += (
-            integer(mark | (_SAME_FIELDS if same else 0)),
+            integer(mark | (_FLAG_SAME_FIELDS if same else 0)),
             integer(_difference(milliseconds, node.master[0])),
             integer(_difference(number, node.master[1])),
         )
@@ -380,8 +380,16 @@ def _write_group(group: GroupData, write: WriteString) -> Iterator[bytes]:
     yield write(group.name) + b"".join([length(number) for number in (*group.last, read)])
     yield length(len(group.pending))
     for entry, (delivered_ms, delivery_count) in sorted(group.pending.items()):
-        yield b"%b%b%b" % (_ID.pack(*entry), _TIME.pack(delivered_ms), length(delivery_count))
+        yield b"%b%b%b" % (
+            _ID_STRUCT.pack(*entry),
+            _TIME_STRUCT.pack(delivered_ms),
+            length(delivery_count),
+        )
     yield length(len(group.consumers))
     for consumer in group.consumers:
-        head = write(consumer.name), _TIME.pack(consumer.seen_ms), length(len(consumer.pending))
-        yield b"".join([*head, *(_ID.pack(*entry) for entry in sorted(consumer.pending))])
+        head = (
+            write(consumer.name),
+            _TIME_STRUCT.pack(consumer.seen_ms),
+            length(len(consumer.pending)),
+        )
+        yield b"".join([*head, *(_ID_STRUCT.pack(*entry) for entry in sorted(consumer.pending))])

@@ -36,7 +36,7 @@ _INTEGER_32 = Struct("<Bi")
 # The length of the longest text that can be a 32-bit integer.
 _INTEGER_TEXT_BYTES = 11
 _UNCOMPRESSED_MAX = 20  # Redis does not try to compress strings up to this length
-_ZERO = ord("0")
+_ASCII_ZERO = ord("0")
 
 
 # -- reading ------------------------------------------------------------------------------------
@@ -238,8 +238,8 @@ LONG_STRING_BYTES = 1 << 18
 def is_canonical_integer(text: bytes) -> bool:
     """Return whether a text is an integer in canonical form, unlike `01` or `-0`."""
     if text.isdigit():
-        return text[0] != _ZERO or len(text) == 1
-    return text[:1] == b"-" and text[1:].isdigit() and text[1] != _ZERO
+        return text[0] != _ASCII_ZERO or len(text) == 1
+    return text[:1] == b"-" and text[1:].isdigit() and text[1] != _ASCII_ZERO
 
 
 def _integer(number: int) -> bytes:

@@ -19,9 +19,9 @@ from redislab.wire.rdb.strings import WriteString, length, string
 CHUNK_BYTES = 1 << 13  # a few hundred small keys, or a millisecond or two of work
 _ELEMENTS_PER_PIECE = 128
 
-_SCORE = Struct("<d")
-_EXPIRES = Struct("<Bq")
-_END = bytes((Opcode.END,))
+_SCORE_STRUCT = Struct("<d")
+_EXPIRY_STRUCT = Struct("<Bq")
+_END_OPCODE = bytes((Opcode.END,))
 
 # -- values ---------------------------------------------------------------------------------------
 
@@ -59,7 +59,7 @@ def write_scores(
     """
     yield length(len(order))
     rest = reversed(order)
-    pack = _SCORE.pack
+    pack = _SCORE_STRUCT.pack
     while part := list(islice(rest, _ELEMENTS_PER_PIECE)):
         yield b"".join([write(member) + pack(score) for score, member in part])
 
@@ -75,7 +75,7 @@ def key_head(
     """Encode what precedes a value: the key's attributes, the type and the key."""
     head = b""
     if expires_ms is not None:
-        head = _EXPIRES.pack(Opcode.EXPIRES_MS, expires_ms)
+        head = _EXPIRY_STRUCT.pack(Opcode.EXPIRES_MS, expires_ms)
     if idle_s is not None:
         head += bytes((Opcode.IDLE,)) + length(idle_s)
     if frequency is not None:
@@ -129,7 +129,7 @@ def in_chunks(pieces: Iterable[bytes], *, checksum: bool = True) -> Iterator[byt
             if checksum:
                 crc = crc64(chunk, crc)
             yield chunk
-    parts.append(_END)
+    parts.append(_END_OPCODE)
     chunk = b"".join(parts)
     computed = crc64(chunk, crc) if checksum else 0
     yield chunk + computed.to_bytes(CHECKSUM_BYTES, "little")

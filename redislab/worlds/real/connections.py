@@ -10,16 +10,16 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from redislab import redis_adapter
-from redislab.worlds.real.loop_thread import OWNER
+from redislab.worlds.real.loop_thread import CURRENT_OWNER
 from redislab.worlds.real.routes import Route
 
-Dial = Callable[[str, int], Route | None]
+RouteLookup = Callable[[str, int], Route | None]
 
 
 class RoutedConnection(redis_adapter.Connection):
     """A redis-py connection that follows its host's route to the node."""
 
-    dial: Dial
+    dial: RouteLookup
 
     def open_socket(self) -> socket.socket:
         """Return a socket that is connected along the route."""
@@ -36,7 +36,7 @@ class RoutedConnection(redis_adapter.Connection):
 class RoutedAsyncConnection(redis_adapter.AsyncConnection):
     """A redis-py asyncio connection that follows its host's route to the node."""
 
-    dial: Dial
+    dial: RouteLookup
     _route: Route | None = None
 
     def stream_arguments(self) -> dict[str, Any]:
@@ -51,16 +51,16 @@ class RoutedAsyncConnection(redis_adapter.AsyncConnection):
         """Connect along the route."""
         # On the world's own loop, it would otherwise be routed as a connection of the host
         # "client".
-        token = OWNER.set(None)
+        token = CURRENT_OWNER.set(None)
         try:
             await super().open_stream()
         finally:
-            OWNER.reset(token)
+            CURRENT_OWNER.reset(token)
         transport = redis_adapter.transport_of(self)
         if self._route is not None and transport is not None:
             self._route.on_connect(transport)
 
 
-def routed(base: type[Any], dial: Dial) -> type[Any]:
+def routed(base: type[Any], dial: RouteLookup) -> type[Any]:
     """Return a subclass of a connection class that looks up its routes with `dial`."""
     return type(f"Lab{base.__name__}", (base,), {"dial": staticmethod(dial)})

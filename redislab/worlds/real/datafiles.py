@@ -12,7 +12,7 @@ from redislab.worlds.base import WorldError
 
 # A node may delete a file while others are being read. All are then reread to get a consistent set,
 # because one file may refer to another.
-TRIES_MAX = 100
+READ_ATTEMPTS_MAX = 100
 
 
 def read_files(directory: Path, exclude: Collection[str]) -> dict[str, bytes]:
@@ -25,7 +25,7 @@ def read_files(directory: Path, exclude: Collection[str]) -> dict[str, bytes]:
     Raises:
         WorldError: If the files keep changing.
     """
-    for _ in range(TRIES_MAX):
+    for _ in range(READ_ATTEMPTS_MAX):
         with suppress(FileNotFoundError):
             return _read(directory, exclude)
     raise WorldError(f"the files in {directory} change faster than they can be read")

@@ -52,7 +52,7 @@ class Owner:
     def context(self) -> Context:
         """Return a context in which code belongs to this owner."""
         context = copy_context()
-        context.run(OWNER.set, self)
+        context.run(CURRENT_OWNER.set, self)
         return context
 
     def adopt(self, transport: asyncio.Transport) -> None:
@@ -107,7 +107,7 @@ class Owner:
             self._paused_transports.append(transport)
 
 
-OWNER: ContextVar[Owner | None] = ContextVar("redislab_owner", default=None)
+CURRENT_OWNER: ContextVar[Owner | None] = ContextVar("redislab_owner", default=None)
 
 
 class _RegisteringProtocol(asyncio.Protocol):
@@ -137,7 +137,7 @@ class _OwnedLoop:
     def call_later(
         self, delay: float, callback: Callable[..., object], *args: Any, context: Any = None
     ) -> asyncio.TimerHandle:
-        owner = OWNER.get()
+        owner = CURRENT_OWNER.get()
         call = partial(callback, *args) if owner is None else partial(owner.fire, callback, *args)
         return call_later(self, delay, call, self._timer, context=context)  # type: ignore[arg-type]
 
@@ -150,13 +150,13 @@ class _OwnedLoop:
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         task: asyncio.Task[Any] = super().create_task(coro, **options)  # type: ignore[misc]
         context = options.get("context")
-        owner = OWNER.get() if context is None else context.get(OWNER)
+        owner = CURRENT_OWNER.get() if context is None else context.get(CURRENT_OWNER)
         if owner is not None:
             owner.tasks.add(task)
         return task
 
     async def create_server(self, protocol_factory: Any, *args: Any, **options: Any) -> Any:
-        owner = OWNER.get()
+        owner = CURRENT_OWNER.get()
         if owner is None:
             return await super().create_server(protocol_factory, *args, **options)  # type: ignore[misc]
         server = await super().create_server(  # type: ignore[misc]
@@ -173,7 +173,7 @@ class _OwnedLoop:
         **options: Any,
     ) -> tuple[Any, Any]:
         connect = super().create_connection  # type: ignore[misc]
-        owner = OWNER.get()
+        owner = CURRENT_OWNER.get()
         if owner is None or host is None or port is None:
             transport, protocol = await connect(protocol_factory, host, port, **options)
             return transport, protocol
@@ -255,7 +255,7 @@ class LoopThread:
         self.loop: Any = OwnedLoop()
         # A loop holds only weak references to its tasks.
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._thread = threading.Thread(target=_run, args=(self.loop,), name=name, daemon=True)
+        self._thread = threading.Thread(target=_run_loop, args=(self.loop,), name=name, daemon=True)
         self._thread.start()
 
     def call(
@@ -297,7 +297,7 @@ class LoopThread:
         if threading.current_thread() is self._thread:
             action()
         else:
-            self.call(_call(action))
+            self.call(_call_on_loop(action))
 
     def run_or_schedule(self, coroutine: Coroutine[Any, Any, object]) -> None:
         """Run a coroutine to completion, or only schedule it if called from the loop thread."""
@@ -317,18 +317,18 @@ class LoopThread:
         self._thread.join(CLOSE_SECONDS_MAX)
 
 
-async def _call(action: Callable[[], object]) -> None:
+async def _call_on_loop(action: Callable[[], object]) -> None:
     action()
 
 
-async def _cancel_all() -> None:
+async def _cancel_all_tasks() -> None:
     await cancel_tasks(asyncio.all_tasks() - {asyncio.current_task()})
 
 
-def _run(loop: Any) -> None:
+def _run_loop(loop: Any) -> None:
     try:
         loop.run_forever()
-        loop.run_until_complete(_cancel_all())
+        loop.run_until_complete(_cancel_all_tasks())
         loop.run_until_complete(loop.shutdown_asyncgens())
         loop.run_until_complete(loop.shutdown_default_executor())
     finally:

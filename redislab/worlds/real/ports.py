@@ -25,12 +25,12 @@ LOCALHOST = "127.0.0.1"
 # 99 blocks, from 10100 to 19999, with bus ports up to 29999. Starting at 10100 leaves 20000 and
 # 30000 free for running `runtest-sentinel` by hand.
 FIRST_PORT = 10_100
-BLOCK_PORTS = 100
-BLOCKS = 99
+PORTS_PER_BLOCK = 100
+BLOCK_COUNT = 99
 # The number of blocks to use before reusing ports. A stopped server should find its port free much
 # later, whereas a source port is only needed for one connection.
-SERVER_BLOCKS = 6
-SOURCE_BLOCKS = 1
+SERVER_PORT_BLOCKS = 6
+SOURCE_PORT_BLOCKS = 1
 
 
 class PortBlocks:
@@ -43,7 +43,7 @@ class PortBlocks:
     """
 
     def __init__(
-        self, first: int = FIRST_PORT, size: int = BLOCK_PORTS, count: int = BLOCKS
+        self, first: int = FIRST_PORT, size: int = PORTS_PER_BLOCK, count: int = BLOCK_COUNT
     ) -> None:
         self._first = first
         self._size = size
@@ -125,12 +125,12 @@ class PortAllocator:
         self._index = 0
 
 
-_blocks = PortBlocks()
-_servers = PortAllocator(_blocks, SERVER_BLOCKS)
-_sources = PortAllocator(_blocks, SOURCE_BLOCKS)
+_port_blocks = PortBlocks()
+_server_port_allocator = PortAllocator(_port_blocks, SERVER_PORT_BLOCKS)
+_source_port_allocator = PortAllocator(_port_blocks, SOURCE_PORT_BLOCKS)
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_servers.reset)
-    os.register_at_fork(after_in_child=_sources.reset)
+    os.register_at_fork(after_in_child=_server_port_allocator.reset)
+    os.register_at_fork(after_in_child=_source_port_allocator.reset)
 
 
 def free_port(*, with_bus: bool = False) -> int:
@@ -139,12 +139,12 @@ def free_port(*, with_bus: bool = False) -> int:
     Raises:
         OSError: If no port is left.
     """
-    return _servers.allocate(with_bus=with_bus)
+    return _server_port_allocator.allocate(with_bus=with_bus)
 
 
 def source_port() -> int:
     """Return a free source port of 127.0.0.1, which no other caller will be given."""
-    return _sources.allocate()
+    return _source_port_allocator.allocate()
 
 
 @contextlib.contextmanager
@@ -154,7 +154,7 @@ def port_block() -> Iterator[range]:
     Raises:
         OSError: If no block is left.
     """
-    found = _blocks.claim()
+    found = _port_blocks.claim()
     if found is None:
         raise OSError(errno.EADDRINUSE, "all port ranges are in use")
     ports, guard = found

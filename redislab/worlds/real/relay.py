@@ -33,8 +33,8 @@ HELD_BYTES_MAX = 1024 * 1024
 # uvloop's timers have millisecond resolution and may fire slightly early.
 TICK_SECONDS = 0.001
 
-_EOF = object()
-_BROKEN = object()
+_EOF_MARKER = object()
+_RESET_MARKER = object()
 _NO_LINGER = struct.pack("ii", 1, 0)
 
 
@@ -182,9 +182,9 @@ class _Pipe:
 
     def _deliver(self, item: Any) -> None:
         assert self.target is not None, "nothing is delivered before the target is connected"
-        if item is _BROKEN:
+        if item is _RESET_MARKER:
             self.target.reset()
-        elif item is _EOF:
+        elif item is _EOF_MARKER:
             self.ended = True
             self.target.finish_writing()
         else:
@@ -223,7 +223,7 @@ class _Endpoint(asyncio.Protocol):
             self.out.feed(bytes(data))
 
     def eof_received(self) -> bool:
-        self.out.feed(_EOF)
+        self.out.feed(_EOF_MARKER)
         return True
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -328,7 +328,7 @@ class _Connection:
         """Handle a lost endpoint; the other gets a reset unless the connection closed cleanly."""
         both = self.client_end.is_lost and self.node_end.is_lost
         if not self.is_closed:
-            end.out.feed(_BROKEN)
+            end.out.feed(_RESET_MARKER)
             if both:
                 self.close()
         elif both:

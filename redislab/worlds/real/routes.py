@@ -176,7 +176,7 @@ class Routes:
                 (public_address[0], public_address[1] + offset),
                 (site.private_address[0], site.private_address[1] + offset),
             )
-            site.relays.append(self._relay(name, private, public))
+            site.relays.append(self._make_relay(name, private, public))
         try:
             for relay in site.relays:
                 self._background().call(relay.listen())
@@ -329,7 +329,7 @@ class Routes:
     def has_own_addresses(self) -> bool:
         """Whether each host has its own loopback address."""
         if self._own_addresses is None:
-            self._own_addresses = _has_address(_own_address(0))
+            self._own_addresses = _can_bind_address(_loopback_address(0))
         return self._own_addresses
 
     # -- internals ----------------------------------------------------------------------------
@@ -340,7 +340,7 @@ class Routes:
             link = self._links[source, target] = Link(self._random)
         return link
 
-    def _relay(self, name: str, target: Address, address: Address) -> Relay:
+    def _make_relay(self, name: str, target: Address, address: Address) -> Relay:
         def find_path(peer: Address) -> tuple[Link, Link]:
             source = self._identify_host(peer, relay.address)
             return self._link(source, name), self._link(name, source)
@@ -367,7 +367,7 @@ class Routes:
         for name in nodes:
             site = self._sites[name]
             if not site.relays:
-                site.relays.append(self._relay(name, site.private_address, (LOCALHOST, 0)))
+                site.relays.append(self._make_relay(name, site.private_address, (LOCALHOST, 0)))
                 self._background().call(site.relays[0].listen())
             for connection in site.direct_connections.pop(target if name == source else source, ()):
                 _shutdown(connection)
@@ -417,7 +417,7 @@ class Routes:
     def _address_of(self, name: str) -> str:
         address = self._addresses.get(name)
         if address is None:
-            address = self._addresses[name] = _own_address(len(self._addresses))
+            address = self._addresses[name] = _loopback_address(len(self._addresses))
             self._names[address] = name
         return address
 
@@ -429,11 +429,11 @@ def is_address_in_use(failure: BaseException) -> bool:
     return "Address already in use" in str(failure)
 
 
-def _own_address(number: int) -> str:
+def _loopback_address(number: int) -> str:
     return f"127.1.{number // 250}.{number % 250 + 1}"
 
 
-def _has_address(address: str) -> bool:
+def _can_bind_address(address: str) -> bool:
     with socket.socket() as probe:
         try:
             probe.bind((address, 0))

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from redislab.worlds.base import Address
 
-Processes = Callable[[], Iterable[tuple[str, int]]]
+ProcessLister = Callable[[], Iterable[tuple[str, int]]]
 OwnerFinder = Callable[[Address, Address], str | None]
 
 _SOCK_DIAG_BY_FAMILY = 20
@@ -24,16 +24,16 @@ _NLM_F_REQUEST = 1
 _ALL_STATES = 0xFFFFFFFF
 _ANY_COOKIE = 0xFFFFFFFF
 # The inode follows a 16-byte header and the first 68 bytes of an `inet_diag_msg`.
-_HEADER = struct.Struct("=IHHII")
-_REQUEST = struct.Struct("=BBBBI")
+_NETLINK_HEADER = struct.Struct("=IHHII")
+_DIAG_REQUEST = struct.Struct("=BBBBI")
 _SOCKET_ID = struct.Struct("!HH4s12x4s12x")
 _INTERFACE_AND_COOKIE = struct.Struct("=III")
 _INODE = struct.Struct("=I")
-_INODE_OFFSET = _HEADER.size + 68
-_WAIT_SECONDS = 0.2
+_INODE_OFFSET = _NETLINK_HEADER.size + 68
+_NETLINK_TIMEOUT_SECONDS = 0.2
 
 
-def make_owner_finder(processes: Processes) -> OwnerFinder:
+def make_owner_finder(processes: ProcessLister) -> OwnerFinder:
     """Return a function that maps a connection's (local, remote) addresses to its owner or None.
 
     Args:
@@ -57,7 +57,7 @@ def make_owner_finder(processes: Processes) -> OwnerFinder:
     return find
 
 
-def _find_owner_on_linux(processes: Processes, local: Address, remote: Address) -> str | None:
+def _find_owner_on_linux(processes: ProcessLister, local: Address, remote: Address) -> str | None:
     inode = socket_inode(local, remote)
     if inode is None:
         return None
@@ -77,18 +77,20 @@ def socket_inode(local: Address, remote: Address) -> int | None:
     ends = _SOCKET_ID.pack(
         local[1], remote[1], socket.inet_aton(local[0]), socket.inet_aton(remote[0])
     ) + _INTERFACE_AND_COOKIE.pack(0, _ANY_COOKIE, _ANY_COOKIE)
-    request = _REQUEST.pack(socket.AF_INET, socket.IPPROTO_TCP, 0, 0, _ALL_STATES) + ends
-    header = _HEADER.pack(_HEADER.size + len(request), _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST, 1, 0)
+    request = _DIAG_REQUEST.pack(socket.AF_INET, socket.IPPROTO_TCP, 0, 0, _ALL_STATES) + ends
+    header = _NETLINK_HEADER.pack(
+        _NETLINK_HEADER.size + len(request), _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST, 1, 0
+    )
     try:
         with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 4) as netlink:
-            netlink.settimeout(_WAIT_SECONDS)
+            netlink.settimeout(_NETLINK_TIMEOUT_SECONDS)
             netlink.send(header + request)
             answer = netlink.recv(4096)
     except OSError:
         return None
     if len(answer) < _INODE_OFFSET + _INODE.size:
         return None
-    if _HEADER.unpack_from(answer)[1] != _SOCK_DIAG_BY_FAMILY:
+    if _NETLINK_HEADER.unpack_from(answer)[1] != _SOCK_DIAG_BY_FAMILY:
         return None
     inode: int = _INODE.unpack_from(answer, _INODE_OFFSET)[0]
     return inode or None

@@ -23,7 +23,7 @@ import sys
 POLL_SECONDS = 0.5
 _CAN_FORK = hasattr(os, "fork")
 # Windows has no SIGKILL, but SIGTERM terminates a process immediately there.
-_KILL = getattr(signal, "SIGKILL", signal.SIGTERM)
+_KILL_SIGNAL = getattr(signal, "SIGKILL", signal.SIGTERM)
 
 
 def main() -> None:
@@ -52,7 +52,7 @@ def main() -> None:
                 directories[value] = None
     for pid in pids:
         with contextlib.suppress(OSError):
-            os.kill(pid, _KILL)
+            os.kill(pid, _KILL_SIGNAL)
     for directory in directories:
         shutil.rmtree(directory, ignore_errors=True)
 

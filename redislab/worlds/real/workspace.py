@@ -18,7 +18,7 @@ from threading import Lock
 
 from redislab.worlds.real import watchdog
 
-END_SECONDS_MAX = 5.0
+EXIT_TIMEOUT_SECONDS = 5.0
 # On Windows: no console window, and a new process group that does not receive the parent's Ctrl-C.
 _CREATION_FLAGS: int = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(
     subprocess, "CREATE_NEW_PROCESS_GROUP", 0
@@ -68,7 +68,7 @@ class Workspace:
         shutil.rmtree(self.path, ignore_errors=True)
         assert process.stdin is not None, "the watchdog's stdin is a pipe"
         process.stdin.close()
-        process.wait(END_SECONDS_MAX)
+        process.wait(EXIT_TIMEOUT_SECONDS)
 
     def _send(self, line: str) -> None:
         process = self._watchdog

@@ -52,9 +52,9 @@ from redislab.worlds.programs import Server
 from redislab.worlds.provided import ScriptFunction, ScriptRegistry, ScriptServer
 from redislab.worlds.proxies import is_proxy
 from redislab.worlds.real.connections import (
-    Dial,
     RoutedAsyncConnection,
     RoutedConnection,
+    RouteLookup,
     routed,
 )
 from redislab.worlds.real.datafiles import clear_directory, read_files
@@ -158,7 +158,7 @@ class RealWorld(CommonWorld[RealNode]):
         for tries_left in reversed(range(PORT_TRIES)):
             handle = self._prepare(spec)
             try:
-                self._place_and_launch(spec, handle)
+                self._create_and_launch(spec, handle)
             except (OSError, WorldError) as failure:
                 if not (is_address_in_use(failure) and is_auto_port and tries_left):
                     raise
@@ -366,7 +366,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     # -- internals ----------------------------------------------------------------------------
 
-    def _place_and_launch(self, spec: NodeSpec, handle: NodeHandle) -> None:
+    def _create_and_launch(self, spec: NodeSpec, handle: NodeHandle) -> None:
         name = handle.name
         site = self._routes.add(
             name,
@@ -443,7 +443,7 @@ class RealWorld(CommonWorld[RealNode]):
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
         options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
-        find = self._dial_from(at)
+        find = self._route_lookup_for(at)
 
         def dial(host: str, port: int) -> Route | None:
             self.check_idle()  # blocking the loop would stop its nodes from replying
@@ -456,9 +456,9 @@ class RealWorld(CommonWorld[RealNode]):
     ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
         set_async_retry(options, ExponentialWithJitterBackoff())
-        return routed(RoutedAsyncConnection, self._dial_from(at))
+        return routed(RoutedAsyncConnection, self._route_lookup_for(at))
 
-    def _dial_from(self, at: str) -> Dial:
+    def _route_lookup_for(self, at: str) -> RouteLookup:
         name = host_name(at)
         self._client_hosts.setdefault(name)
 

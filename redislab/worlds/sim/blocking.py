@@ -40,7 +40,7 @@ def install() -> None:
     """Wrap the methods, once."""
     _wrap(redis.lock.Lock, "acquire", _acquire)
     _wrap(redis.asyncio.lock.Lock, "acquire", _acquire_async)
-    _wrap(redis.Redis, "transaction", _on_virtual_time)
+    _wrap(redis.Redis, "transaction", _call_with_virtual_time)
     _wrap(redis.asyncio.RedisCluster, "transaction", _transaction_async)
     _wrap(redis.client.PubSub, "get_message", _get_message)
     _wrap(redis.client.PubSub, "run_in_thread", _refuse_thread)
@@ -51,8 +51,8 @@ def install() -> None:
     except ImportError:  # redis-py 7
         return
     _wrap(blocking.AbstractKeyspaceNotifications, "run_in_thread", _refuse_thread)
-    _wrap(blocking.ClusterKeyspaceNotifications, "get_message", _on_virtual_time)
-    _wrap(awaiting.AsyncClusterKeyspaceNotifications, "get_message", _on_virtual_time)
+    _wrap(blocking.ClusterKeyspaceNotifications, "get_message", _call_with_virtual_time)
+    _wrap(awaiting.AsyncClusterKeyspaceNotifications, "get_message", _call_with_virtual_time)
 
 
 def time_module(driver: Driver) -> SimpleNamespace:
@@ -101,7 +101,7 @@ def _data_attribute(obj: Any, name: str) -> Any:
     return None if ismethod(value) else value
 
 
-def _on_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+def _call_with_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
     return redis_adapter.with_clock(original, time_module(driver))(*args, **kwargs)
 
 

@@ -33,18 +33,18 @@ from redislab.worlds.forks import ForkGuard
 from redislab.worlds.retries import set_async_retry
 from redislab.worlds.sim import blocking
 from redislab.worlds.sim.errors import os_error
-from redislab.worlds.sim.hosts import CURRENT, Process
+from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.loop import SimLoop
 
 T = TypeVar("T")
 
 # redis-py's default backoff parameters.
-RETRY_SECONDS_BASE = 0.01
-RETRY_SECONDS_MAX = 1.0
+BACKOFF_BASE_SECONDS = 0.01
+BACKOFF_CAP_SECONDS = 1.0
 # The duration of a non-blocking socket poll, so that time advances for code that polls.
 POLL_SECONDS = 0.000_1
 RECEIVE_BYTES = 64 * 1024
-_NO_WAIT = -1.0
+_NO_WAIT_TIMEOUT = -1.0
 # Waits longer than this many virtual seconds may be slow enough to need a progress line.
 _LONG_WAIT_SECONDS = 60.0
 # A timeout longer than a year is treated as no timeout.
@@ -281,12 +281,12 @@ class SimConnection(redis_adapter.PythonConnection):
         self.sim_driver.loop.one_thread.note_use()
         super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
 
-    def can_read(self, timeout: float = _NO_WAIT) -> bool:
+    def can_read(self, timeout: float = _NO_WAIT_TIMEOUT) -> bool:
         """Return whether data is readable within `timeout` virtual seconds.
 
         The pool calls this without a timeout before each command; that check takes no virtual time.
         """
-        waits = timeout != _NO_WAIT
+        waits = timeout != _NO_WAIT_TIMEOUT
         sock = redis_adapter.socket_of(self)
         if not waits and sock is not None and not sock.pending:
             return self.has_unread_bytes()
@@ -310,7 +310,9 @@ class SeededBackoff(AbstractBackoff):
 
     def compute(self, failures: int) -> float:
         """Return the backoff in seconds after the given number of failures."""
-        return min(RETRY_SECONDS_MAX, self._random.random() * RETRY_SECONDS_BASE * 2.0**failures)
+        return min(
+            BACKOFF_CAP_SECONDS, self._random.random() * BACKOFF_BASE_SECONDS * 2.0**failures
+        )
 
 
 class SimRetry(Retry):
@@ -390,9 +392,9 @@ class _AsyncConnection(_ConfinedConnection):
     sim_driver: Driver
 
     async def open_stream(self) -> None:
-        process = self.sim_driver.context()[CURRENT]
-        token = CURRENT.set(process)
+        process = self.sim_driver.context()[CURRENT_PROCESS]
+        token = CURRENT_PROCESS.set(process)
         try:
             await super().open_stream()
         finally:
-            CURRENT.reset(token)
+            CURRENT_PROCESS.reset(token)

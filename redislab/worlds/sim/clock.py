@@ -14,10 +14,10 @@ from redislab.worlds.sim.world import EPOCH, SimWorld
 
 # Code that spins on the clock, such as `while time.time() < end: pass`, must see it advance. So
 # SPIN_READS reads at one instant take SPIN_SECONDS.
-SPIN_READS = 1000
-SPIN_SECONDS = 0.01
+BUSY_WAIT_READS = 1000
+BUSY_WAIT_SECONDS = 0.01
 # A coroutine cannot advance time without an `await`, so this many reads raise DeadlockError.
-SPIN_READS_HOPELESS = 1_000_000
+SPIN_READS_DEADLOCK = 1_000_000
 
 
 class ClientClock:
@@ -50,10 +50,10 @@ class ClientClock:
         loop = self._loop
         self._reads = self._reads + 1 if loop.now == self._read_at else 0
         self._read_at = loop.now
-        if self._reads >= SPIN_READS and not loop.is_closed():
+        if self._reads >= BUSY_WAIT_READS and not loop.is_closed():
             if not loop.is_running():
-                self._run_for(SPIN_SECONDS)
-            elif self._reads >= SPIN_READS_HOPELESS:
+                self._run_for(BUSY_WAIT_SECONDS)
+            elif self._reads >= SPIN_READS_DEADLOCK:
                 self._reads = 0
                 raise DeadlockError(
                     "a coroutine keeps reading the clock, which does not advance until it awaits"

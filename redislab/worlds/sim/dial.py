@@ -14,7 +14,7 @@ from contextvars import copy_context
 from typing import TYPE_CHECKING, Any
 
 from redislab.worlds.sim.errors import os_error
-from redislab.worlds.sim.faults import CONNECT_GIVES_UP_SECONDS, SYN_SECONDS
+from redislab.worlds.sim.faults import CONNECT_TIMEOUT_SECONDS, SYN_SECONDS
 from redislab.worlds.sim.transport import SimTransport, connect_pair
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class ConnectAttempt:
             later = self.began + SYN_SECONDS[attempt + 1]
             self.timer = self.loop.kernel_timer(later, self._send_syn, attempt + 1)
         else:
-            later = self.began + CONNECT_GIVES_UP_SECONDS
+            later = self.began + CONNECT_TIMEOUT_SECONDS
             self.timer = self.loop.kernel_timer(later, self._time_out, None)
         if self.floating is not None:
             holder = self.network.holder(self.floating, self.process.host)
@@ -93,11 +93,11 @@ class ConnectAttempt:
         now = self.loop.now
         arrival = now + self.back.travel_seconds(now, 0)
         answer: Callable[[Any], object] = (
-            self._refused if listener is None else self._syn_ack_arrives
+            self._on_refused if listener is None else self._syn_ack_arrives
         )
         self.loop.schedule(arrival, answer, self.back.cuts)
 
-    def _refused(self, cuts: int) -> None:
+    def _on_refused(self, cuts: int) -> None:
         if self._reply_is_delivered(cuts):
             self._fail(ConnectionRefusedError, errno.ECONNREFUSED)
 

@@ -32,7 +32,7 @@ from posixpath import basename, dirname, normpath
 from random import Random
 from typing import TYPE_CHECKING, Literal
 
-from redislab.worlds.sim.medium import DIRECTORY, EntryChange, Inode, Tree
+from redislab.worlds.sim.medium import DIRECTORY_MARKER, DirectoryChange, Inode, Tree
 
 if TYPE_CHECKING:
     from redislab.server.environment import OpenMode
@@ -246,7 +246,7 @@ class SimDisk:
         if path in self._tree.visible.directories or path in self._tree.visible.files:
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), path)
         self._check_new(path)
-        self._change_entry((path, DIRECTORY))
+        self._change_entry((path, DIRECTORY_MARKER))
 
     def listdir(self, path: str) -> Iterator[str]:
         """Return the names in a directory, sorted."""
@@ -315,7 +315,7 @@ class SimDisk:
 
         return done
 
-    def _change_entry(self, change: EntryChange) -> None:
+    def _change_entry(self, change: DirectoryChange) -> None:
         self._tree.record_change(change)
         self.mark_dirty(self._tree)
 
@@ -335,7 +335,7 @@ class Mount:
 
     def open(self, path: str, mode: OpenMode) -> SimFile:
         """Open a file."""
-        path = self._begin("open", path)
+        path = self._begin_operation("open", path)
         inode = self._disk.inode(path) if mode == "read" else self._disk.create(path)
         file = SimFile(self, self._disk, path, inode, is_read=mode == "read")
         if mode == "create":
@@ -344,15 +344,15 @@ class Mount:
 
     def rename(self, source: str, target: str) -> None:
         """Rename a file, replacing the target if it exists."""
-        self._disk.rename(normpath(source), self._begin("rename", target))
+        self._disk.rename(normpath(source), self._begin_operation("rename", target))
 
     def unlink(self, path: str) -> None:
         """Remove a file."""
-        self._disk.unlink(self._begin("unlink", path))
+        self._disk.unlink(self._begin_operation("unlink", path))
 
     def mkdir(self, path: str) -> None:
         """Create a directory; raise FileExistsError if it exists."""
-        self._disk.mkdir(self._begin("mkdir", path))
+        self._disk.mkdir(self._begin_operation("mkdir", path))
 
     def listdir(self, path: str) -> list[str]:
         """Return the names in a directory, sorted."""
@@ -405,7 +405,7 @@ class Mount:
         if self.is_detached:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF))
 
-    def _begin(self, operation: Operation, path: str) -> str:
+    def _begin_operation(self, operation: Operation, path: str) -> str:
         self.check()
         path = normpath(path)
         self._disk.trigger_fault(operation, path)

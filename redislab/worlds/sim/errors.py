@@ -12,7 +12,7 @@ from typing import TypeVar
 
 Failure = TypeVar("Failure", bound=OSError)
 
-_LINUX = {
+_LINUX_ERRNOS = {
     errno.EAGAIN: (11, "Resource temporarily unavailable"),
     errno.EPIPE: (32, "Broken pipe"),
     errno.ECONNRESET: (104, "Connection reset by peer"),
@@ -29,7 +29,7 @@ def os_error(kind: type[Failure], code: int, text: str = "") -> Failure:
         code: The platform's `errno`.
         text: The message; "" uses Linux's text.
     """
-    number, default_text = _LINUX[code]
+    number, default_text = _LINUX_ERRNOS[code]
     failure = kind(number, text or default_text)
     failure.errno = code
     return failure

@@ -13,11 +13,11 @@ from dataclasses import dataclass, fields
 # (tcp_retries2 = 15: after about 15 minutes; RFC 1122 requires at least 100 seconds).
 RETRANSMISSION_SECONDS_MIN = 0.2
 RETRANSMISSION_SECONDS_MAX = 120.0
-RETRANSMISSION_GIVES_UP_SECONDS = 924.6
+RETRANSMISSION_DEADLINE_SECONDS = 924.6
 
 # When an unanswered SYN is retransmitted (tcp_syn_retries = 6), and when connect() times out.
 SYN_SECONDS = (0.0, 1.0, 3.0, 7.0, 15.0, 31.0, 63.0)
-CONNECT_GIVES_UP_SECONDS = 127.0
+CONNECT_TIMEOUT_SECONDS = 127.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from redislab.worlds.sim.faults import (
-    RETRANSMISSION_GIVES_UP_SECONDS,
+    RETRANSMISSION_DEADLINE_SECONDS,
     RETRANSMISSION_SECONDS_MAX,
     RETRANSMISSION_SECONDS_MIN,
 )
@@ -122,16 +122,16 @@ class Flow:
     def _probe_later(self, since: float) -> None:
         """Schedule a window probe with backoff, while acknowledgments are being lost."""
         loop = self.network.loop
-        loop.schedule(loop._now + _timeout(self.probes), self._probe, since)
+        loop.schedule(loop._now + _timeout(self.probes), self._probe_window, since)
         self.probes += 1
 
-    def _probe(self, since: float) -> None:
+    def _probe_window(self, since: float) -> None:
         if self.sender.is_aborted:
             return
         if not self.receiver.flow.link.is_cut:
             size, self.unacknowledged, self.probes = self.unacknowledged, 0, 0
             self.acknowledge(size)
-        elif self.network.loop._now - since >= RETRANSMISSION_GIVES_UP_SECONDS:
+        elif self.network.loop._now - since >= RETRANSMISSION_DEADLINE_SECONDS:
             self.sender.fail(errno.ETIMEDOUT)
         else:
             self._probe_later(since)
@@ -231,7 +231,7 @@ class Flow:
             self.lost.clear()
             return
         silent = self.network.loop._now - self.silent_since
-        if silent >= RETRANSMISSION_GIVES_UP_SECONDS:
+        if silent >= RETRANSMISSION_DEADLINE_SECONDS:
             self.lost.clear()
             self.sender.fail(errno.ETIMEDOUT)
         elif self.floating is None and (self.link.is_cut or not self.link.target.up):

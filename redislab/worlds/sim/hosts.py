@@ -3,7 +3,7 @@
 A `Host` is a machine: it has a name, an address and a clock, and is up or down. A `Process` is one
 run of a program on it; restarting a node creates a new process on the same host.
 
-The context variable `CURRENT` holds the process that the running code belongs to. asyncio copies
+The context variable `CURRENT_PROCESS` holds the process that the running code belongs to. asyncio copies
 the context into every task, callback and transport, so everything that a node starts belongs to it
 automatically, and the loop can find the owner of any handle. That is enough to implement pausing
 (events are deferred), killing (they are dropped) and clock drift (it reads a different time).
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.transport import SimTransport
     from redislab.worlds.sim.work import Worker
 
-CURRENT: ContextVar[Process | None] = ContextVar("redislab_process", default=None)
+CURRENT_PROCESS: ContextVar[Process | None] = ContextVar("redislab_process", default=None)
 
 _MIN_WAIT_SECONDS = 1e-7
 
@@ -99,7 +99,7 @@ class Process:
         # Models the CPU time of its single thread; None if work takes no time.
         self.worker: Worker | None = None
         # A context in which code belongs to this process.
-        self.context = self._own_context()
+        self.context = self._make_context()
 
     def __repr__(self) -> str:
         return f"<Process {self.number} of {self.host.name}, {self.state}>"
@@ -109,9 +109,9 @@ class Process:
         if self.state == "paused":
             self.deferred.append(handle)
 
-    def _own_context(self) -> Context:
+    def _make_context(self) -> Context:
         context = copy_context()
-        context.run(CURRENT.set, self)
+        context.run(CURRENT_PROCESS.set, self)
         return context
 
 

@@ -34,7 +34,7 @@ from weakref import WeakKeyDictionary
 
 from redislab.worlds import progress
 from redislab.worlds.sim.faults import Faults
-from redislab.worlds.sim.hosts import CURRENT, Process
+from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.interrupt import InterruptBetweenEvents
 from redislab.worlds.sim.journal import Journal
 from redislab.worlds.sim.network import Network
@@ -48,9 +48,9 @@ T = TypeVar("T")
 
 # After this many iterations at one instant, the clock advances anyway. Otherwise a task that polls
 # with `await asyncio.sleep(0)` would starve all timers.
-ROUNDS_MAX = 10_000
+BUSY_ITERATIONS_MAX = 10_000
 # After this many iterations with no timer, it is a busy loop that nothing can end.
-ROUNDS_DEADLOCK = 1_000_000
+DEADLOCK_ITERATIONS = 1_000_000
 # The virtual seconds that `run_until_complete` waits while only unrelated timers fire. Without a
 # limit, a server's cron would keep it waiting forever.
 MAX_WAIT_SECONDS = 24 * 3600.0
@@ -137,7 +137,7 @@ class SimLoop(asyncio.BaseEventLoop):
     def time(self) -> float:
         """Return the time on the current host's clock, in seconds."""
         if self.skewed:
-            process = CURRENT.get()
+            process = CURRENT_PROCESS.get()
             if process is not None:
                 return process.host.clock.to_local(self._now)
         return self._now
@@ -176,7 +176,7 @@ class SimLoop(asyncio.BaseEventLoop):
         timer = events.TimerHandle(when, callback, args, self, context)
         timer._scheduled = True  # type: ignore[attr-defined]
         if self.skewed:
-            process = CURRENT.get()
+            process = CURRENT_PROCESS.get()
             if process is not None:
                 when = process.host.clock.timer_deadline(when, self._now)
         self._sequence += 1
@@ -303,7 +303,7 @@ class SimLoop(asyncio.BaseEventLoop):
 
     def discard_process(self, process: Process) -> None:
         """Discard all events and tasks of a dead process."""
-        alive = [timer for timer in self._timers if not _belongs(timer[2], process)]
+        alive = [timer for timer in self._timers if not _belongs_to_process(timer[2], process)]
         if len(alive) < len(self._timers):
             # In place: the running loop holds on to this list.
             self._timers[:] = alive
@@ -331,7 +331,7 @@ class SimLoop(asyncio.BaseEventLoop):
         # asyncio's default names use a global counter, so they would differ in a second lab.
         name = name or f"Task-{self._tasks_made}"
         task = asyncio.Task(coro, loop=self, name=name, context=context, **options)
-        owner = CURRENT.get() if context is None else context.get(CURRENT)
+        owner = CURRENT_PROCESS.get() if context is None else context.get(CURRENT_PROCESS)
         self._task_processes[task] = owner
         return task
 
@@ -433,18 +433,18 @@ class SimLoop(asyncio.BaseEventLoop):
         """Run ready callbacks; when there are none, advance the clock and run the next timer."""
         ready = self._ready
         while True:
-            if ready and (self._rounds < ROUNDS_MAX or not self._has_timer()):
+            if ready and (self._rounds < BUSY_ITERATIONS_MAX or not self._has_timer()):
                 self._rounds += 1
                 for _ in range(len(ready)):
                     handle = ready.popleft()
                     if handle._cancelled:
                         continue
-                    process = handle._context.get(CURRENT)
+                    process = handle._context.get(CURRENT_PROCESS)
                     if process is not None and process.suspended:
                         process.defer(handle)
                     else:
                         handle._run()
-                if self._rounds > ROUNDS_DEADLOCK:
+                if self._rounds > DEADLOCK_ITERATIONS:
                     raise DeadlockError(deadlock_report(self, "only busy loops are left"))
             else:
                 self._rounds = 0
@@ -472,7 +472,7 @@ class SimLoop(asyncio.BaseEventLoop):
             callback(argument)
             return
         handle._scheduled = False
-        process = handle._context.get(CURRENT)
+        process = handle._context.get(CURRENT_PROCESS)
         if process is not None and process.suspended:
             process.defer(handle)
         else:
@@ -535,8 +535,8 @@ class SimLoop(asyncio.BaseEventLoop):
         """Do nothing, since there is no selector."""
 
 
-def _belongs(handle: Any, process: Process) -> bool:
-    return handle is not None and handle._context.get(CURRENT) is process
+def _belongs_to_process(handle: Any, process: Process) -> bool:
+    return handle is not None and handle._context.get(CURRENT_PROCESS) is process
 
 
 def _refuse_sockets(ssl: object, sock: object) -> None:

@@ -157,8 +157,8 @@ class Inode(WriteBackBuffer["bytes | int"]):
 
 # A directory operation: (target, source) renames, (path, inode) creates a file, (path, None)
 # deletes one, and (path, DIRECTORY) creates a directory.
-EntryChange = tuple[str, "str | Inode | None"]
-DIRECTORY = "/"
+DirectoryChange = tuple[str, "str | Inode | None"]
+DIRECTORY_MARKER = "/"
 
 
 class Namespace:
@@ -170,12 +170,12 @@ class Namespace:
         self.files: dict[str, Inode] = {}
         self.directories: dict[str, None] = {}
 
-    def apply(self, change: EntryChange) -> None:
+    def apply(self, change: DirectoryChange) -> None:
         """Apply a directory operation."""
         path, operand = change
         if operand is None:
             self.files.pop(path, None)
-        elif operand == DIRECTORY:
+        elif operand == DIRECTORY_MARKER:
             self.directories[path] = None
         elif isinstance(operand, str):
             self.files[path] = self.files.pop(operand)
@@ -183,7 +183,7 @@ class Namespace:
             self.files[path] = operand
 
 
-class Tree(WriteBackBuffer[EntryChange]):
+class Tree(WriteBackBuffer[DirectoryChange]):
     """A file system's directory tree, whose changes are directory operations.
 
     Args:
@@ -201,20 +201,20 @@ class Tree(WriteBackBuffer[EntryChange]):
         self.visible.directories = dict.fromkeys(directories)
         self.durable.directories = dict.fromkeys(directories)
 
-    def record_change(self, change: EntryChange) -> None:
+    def record_change(self, change: DirectoryChange) -> None:
         """Apply a directory operation to the visible tree, and queue it for the medium."""
         self.visible.apply(change)
         self.pending.append(change)
 
-    def apply(self, change: EntryChange) -> None:
+    def apply(self, change: DirectoryChange) -> None:
         """Write a directory operation to the medium."""
         self.durable.apply(change)
 
-    def step_count(self, change: EntryChange) -> int:
+    def step_count(self, change: DirectoryChange) -> int:
         """Return 1, since directory operations are atomic."""
         return 1
 
-    def apply_part(self, change: EntryChange, steps: int) -> None:
+    def apply_part(self, change: DirectoryChange, steps: int) -> None:
         """Do nothing, since directory operations are atomic."""
 
     def revert(self) -> None:

@@ -23,7 +23,7 @@ from redislab.worlds.base import OBSERVER
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.sim.dial import ConnectAttempt
 from redislab.worlds.sim.faults import Faults
-from redislab.worlds.sim.hosts import CURRENT, Host, Process
+from redislab.worlds.sim.hosts import CURRENT_PROCESS, Host, Process
 from redislab.worlds.sim.journal import Journal, Segment
 from redislab.worlds.sim.link import Link
 from redislab.worlds.sim.listeners import Listener, SimServer
@@ -119,7 +119,7 @@ class Network:
         process.state = "running"
         process.suspended = False
         self.loop.resume_process(process)
-        self.loop.schedule(self.loop.now, self._catch_up, process)
+        self.loop.schedule(self.loop.now, self._deliver_pending_io, process)
 
     def set_clock(self, name: str, *, rate: float | None = None, jump: float = 0.0) -> None:
         """Change the rate of a host's clock, or make it jump by some seconds."""
@@ -227,7 +227,7 @@ class Network:
         start_serving: bool,
     ) -> SimServer:
         """Listen as the current process; raise OSError if an address cannot be bound."""
-        process = self._current()
+        process = self._current_process()
         server = SimServer(self, self.loop)
         names = [hosts] if isinstance(hosts, str) or hosts is None else list(hosts)
         for name in names:
@@ -293,7 +293,7 @@ class Network:
             TimeoutError: If there is no answer within 127 seconds.
             socket.gaierror: If the host is unknown.
         """
-        process = self._current()
+        process = self._current_process()
         remote = (self.resolve(host), port)
         local_ip = local_addr[0] if local_addr else process.host.ip
         local = (local_ip, self._ephemeral_port(local_ip, local_addr))
@@ -347,8 +347,8 @@ class Network:
                 return port
         raise OSError(errno.EADDRNOTAVAIL, os.strerror(errno.EADDRNOTAVAIL))
 
-    def _current(self) -> Process:
-        process = CURRENT.get()
+    def _current_process(self) -> Process:
+        process = CURRENT_PROCESS.get()
         return process if process is not None else self.process("client")
 
     def _existing_host(self, name: str) -> Host:
@@ -372,7 +372,7 @@ class Network:
             transport.close_orphaned(silent=by_power)
         self.loop.discard_process(process)
 
-    def _catch_up(self, process: Process) -> None:
+    def _deliver_pending_io(self, process: Process) -> None:
         if process.worker is not None:
             process.worker.resume()
         for listener in list(process.listeners):

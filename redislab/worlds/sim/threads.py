@@ -10,14 +10,14 @@ from threading import RLock, Thread, current_thread
 from types import FrameType
 
 THREADS_ADVICE = "For code with threads, use world='live'."
-_TWO_THREADS = (
+_SECOND_THREAD_MESSAGE = (
     "another thread is using this simulation. The world 'sim' runs in one thread at a time, because"
     " a blocking client advances the shared clock. Use asyncio clients in `lab.run(...)`, or"
     f" `lab.after(...)`, for concurrency. {THREADS_ADVICE}"
 )
 # Any thread may create or close a lab. Views are called in whichever thread the kernel chooses.
-_LIFE_CYCLE = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")
-_VIEWS = "redislab.views."
+_LIFECYCLE_METHODS = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")
+_VIEWS_MODULE_PREFIX = "redislab.views."
 # A warning points at the first caller outside these packages.
 _LIBRARIES = frozenset({"redislab", "redis", "contextlib"})
 
@@ -40,7 +40,7 @@ class SingleThreadGuard:
 
     def __enter__(self) -> None:
         if not self._lock.acquire(blocking=False):
-            raise RuntimeError(_TWO_THREADS)
+            raise RuntimeError(_SECOND_THREAD_MESSAGE)
 
     def __exit__(self, *exception: object) -> None:
         self._lock.release()
@@ -61,12 +61,12 @@ class SingleThreadGuard:
         thread = current_thread()
         on_clock = self._on_clock[:1]
         if on_clock:
-            if on_clock[0] is not thread and not _is_exempt():
-                raise RuntimeError(_TWO_THREADS)
-        elif thread is not self._first and not self._warned and not _is_exempt():
+            if on_clock[0] is not thread and not _is_caller_exempt():
+                raise RuntimeError(_SECOND_THREAD_MESSAGE)
+        elif thread is not self._first and not self._warned and not _is_caller_exempt():
             self._first = self._first or thread
             if thread is not self._first:
-                _warn()
+                _warn_second_thread()
                 self._warned = True  # not reached if warnings are errors: then each use raises
 
     @contextmanager
@@ -89,19 +89,21 @@ def _callers() -> Iterator[tuple[str, FrameType]]:
         frame = frame.f_back
 
 
-def _is_exempt() -> bool:
+def _is_caller_exempt() -> bool:
     return any(
-        module.startswith(_VIEWS)
-        or (module.startswith("redislab.") and frame.f_code.co_qualname.endswith(_LIFE_CYCLE))
+        module.startswith(_VIEWS_MODULE_PREFIX)
+        or (
+            module.startswith("redislab.") and frame.f_code.co_qualname.endswith(_LIFECYCLE_METHODS)
+        )
         for module, frame in _callers()
     )
 
 
-def _warn() -> None:
+def _warn_second_thread() -> None:
     callers = list(_callers())
     outside = (each for each in callers if each[0].partition(".")[0] not in _LIBRARIES)
     module, frame = next(outside, callers[-1])
     # `warnings.warn` would stay silent for the next lab that the same line of code uses.
     warnings.warn_explicit(
-        _TWO_THREADS, RuntimeWarning, frame.f_code.co_filename, frame.f_lineno, module
+        _SECOND_THREAD_MESSAGE, RuntimeWarning, frame.f_code.co_filename, frame.f_lineno, module
     )

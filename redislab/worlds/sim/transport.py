@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 # The maximum size of one read, as in asyncio.
 READ_BYTES_MAX = 256 * 1024
 
-_FIN = object()
-_BYTES = (bytes, bytearray, memoryview)
+_FIN_MARKER = object()
+_BYTES_TYPES = (bytes, bytearray, memoryview)
 
 
 def connect_pair(
@@ -119,7 +119,7 @@ class SimTransport(_FlowControlMixin):
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         """Send bytes, or buffer what the window has no room for."""
-        if not isinstance(data, _BYTES):
+        if not isinstance(data, _BYTES_TYPES):
             raise TypeError(
                 f"data must be bytes, bytearray or memoryview, not {type(data).__name__}"
             )
@@ -230,7 +230,7 @@ class SimTransport(_FlowControlMixin):
             if segment.kind == "data":
                 self.flow.reset()
             return
-        self._inbox.append(_FIN if segment.kind == "fin" else segment.data)
+        self._inbox.append(_FIN_MARKER if segment.kind == "fin" else segment.data)
         self.drain()
 
     def drain(self) -> None:
@@ -239,24 +239,24 @@ class SimTransport(_FlowControlMixin):
         if self._protocol is None or process is None:
             return
         while inbox and not (self._paused or self._closing or process.suspended):
-            if process.worker is not None and inbox[0] is not _FIN:
+            if process.worker is not None and inbox[0] is not _FIN_MARKER:
                 process.worker.enqueue(self)
                 return
             item = inbox.popleft()
-            if item is _FIN:
+            if item is _FIN_MARKER:
                 self._read_eof()
                 continue
             if inbox and len(item) < READ_BYTES_MAX:
                 item = self._gather(item)
             self.peer.flow.acknowledge(len(item))
-            self._feed(item)
+            self._feed_protocol(item)
         if self._error is not None and not inbox and not (self._paused or process.suspended):
             self._report_error()
 
     def read_pending(self) -> bytes:
         """Read the pending data on behalf of a worker; return b"" if nothing can be read."""
         inbox = self._inbox
-        if not inbox or inbox[0] is _FIN or self._paused or self._closing:
+        if not inbox or inbox[0] is _FIN_MARKER or self._paused or self._closing:
             return b""
         data: bytes = self._gather(inbox.popleft())
         self.peer.flow.acknowledge(len(data))
@@ -267,7 +267,7 @@ class SimTransport(_FlowControlMixin):
         if self._closing or self._protocol is None:
             return 0
         before = self.flow.unread + self._buffered
-        self._feed(data)
+        self._feed_protocol(data)
         return max(self.flow.unread + self._buffered - before, 0)
 
     def window_opened(self) -> None:
@@ -367,7 +367,7 @@ class SimTransport(_FlowControlMixin):
             )
             self.abort()
 
-    def _feed(self, data: bytes) -> None:
+    def _feed_protocol(self, data: bytes) -> None:
         protocol = self._protocol
         if isinstance(protocol, asyncio.BufferedProtocol):
             self._call(_fill, protocol, data)
@@ -377,7 +377,7 @@ class SimTransport(_FlowControlMixin):
     def _gather(self, first: bytes) -> bytes:
         """Join queued segments into a single read, as recv() does."""
         pieces, size, inbox = [first], len(first), self._inbox
-        while inbox and inbox[0] is not _FIN and size + len(inbox[0]) <= READ_BYTES_MAX:
+        while inbox and inbox[0] is not _FIN_MARKER and size + len(inbox[0]) <= READ_BYTES_MAX:
             pieces.append(inbox.popleft())
             size += len(pieces[-1])
         return b"".join(pieces)
@@ -418,7 +418,7 @@ class SimTransport(_FlowControlMixin):
             return
         self._gone = True
         if self._error is None:
-            if reset or any(item is not _FIN for item in self._inbox):
+            if reset or any(item is not _FIN_MARKER for item in self._inbox):
                 self.flow.reset()
                 self._error = ConnectionResetError()
             elif not self._eof_written:

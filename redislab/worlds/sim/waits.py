@@ -9,25 +9,25 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from redislab.worlds.base import CLIENT
-from redislab.worlds.sim.hosts import CURRENT
+from redislab.worlds.sim.hosts import CURRENT_PROCESS
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.loop import SimLoop
 
-TASKS_MAX = 20
-_ASYNCIO = str(Path(asyncio.__file__).parent)
+REPORTED_TASKS_MAX = 20
+_ASYNCIO_DIRECTORY = str(Path(asyncio.__file__).parent)
 
 
 def deadlock_report(loop: SimLoop, reason: str) -> str:
     """Return a report of each unfinished task: its host, its location and what it awaits."""
     waiting = [(task, owner) for task, owner in loop._task_processes.items() if not task.done()]
     lines = [f"deadlock at {loop.now:.6f} s: {reason}, and these wait:"]
-    for task, owner in waiting[:TASKS_MAX]:
+    for task, owner in waiting[:REPORTED_TASKS_MAX]:
         where = f" on {owner.host.name!r}" if owner is not None else ""
         state = f" ({owner.state})" if owner is not None and owner.suspended else ""
         lines.append(f"  {task.get_name()}{where}{state}: {_describe(task)}")
-    if len(waiting) > TASKS_MAX:
-        lines.append(f"  ... and {len(waiting) - TASKS_MAX} more")
+    if len(waiting) > REPORTED_TASKS_MAX:
+        lines.append(f"  ... and {len(waiting) - REPORTED_TASKS_MAX} more")
     if not waiting:
         lines.append("  no tasks, only the caller")
     return "\n".join(lines)
@@ -65,7 +65,7 @@ def _is_user_timer(timer: Any) -> bool:
     """Return whether a timer belongs to the host "client" and is not a plain sleep."""
     if timer is None or timer._cancelled:
         return False
-    process = timer._context.get(CURRENT)
+    process = timer._context.get(CURRENT_PROCESS)
     is_sleep = getattr(timer._callback, "__name__", "") == "_set_result_unless_cancelled"
     return process is not None and process.host.name == CLIENT and not is_sleep
 
@@ -78,7 +78,7 @@ def _describe(task: asyncio.Task[Any]) -> str:
     while isinstance(awaited, Coroutine):
         names.append(getattr(awaited, "__qualname__", type(awaited).__name__))
         frame: FrameType | None = getattr(awaited, "cr_frame", None)
-        if frame is not None and not frame.f_code.co_filename.startswith(_ASYNCIO):
+        if frame is not None and not frame.f_code.co_filename.startswith(_ASYNCIO_DIRECTORY):
             location = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
         awaited = getattr(awaited, "cr_await", None)
     chain = " > ".join(names)

@@ -82,15 +82,15 @@ class Worker:
         """Queue a connection that has data to read."""
         self._waiting.setdefault(transport)
         if not self.busy:
-            self._next()
+            self._serve_next()
 
     def resume(self) -> None:
         """Finish the request that was in progress when the process was paused."""
         if self._deferred_request is not None:
             served, self._deferred_request = self._deferred_request, None
-            self._answer(served)
+            self._finish_request(served)
 
-    def _next(self) -> None:
+    def _serve_next(self) -> None:
         self.busy = False
         while self._waiting and not self._process.suspended:
             transport = next(iter(self._waiting))
@@ -99,10 +99,10 @@ class Worker:
             if data:
                 self.busy = True
                 done = self._loop.now + self._work.request_seconds(data)
-                self._loop.schedule(done, self._answer, (transport, data))
+                self._loop.schedule(done, self._finish_request, (transport, data))
                 return
 
-    def _answer(self, served: tuple[SimTransport, bytes]) -> None:
+    def _finish_request(self, served: tuple[SimTransport, bytes]) -> None:
         if self._process.state == "dead":
             return
         if self._process.suspended:
@@ -111,7 +111,9 @@ class Worker:
         transport, data = served
         written = transport.feed(data)
         transport.drain()  # data that arrived meanwhile goes to the back of the queue
-        self._loop.schedule(self._loop.now + self._work.reply_seconds(written), self._free, None)
+        self._loop.schedule(
+            self._loop.now + self._work.reply_seconds(written), self._on_reply_written, None
+        )
 
-    def _free(self, _: object) -> None:
-        self._next()
+    def _on_reply_written(self, _: object) -> None:
+        self._serve_next()

@@ -454,7 +454,7 @@ class SimWorld(CommonWorld[_SimNode]):
                     task.exception()  # retrieve it, or asyncio would log a warning
                 raise
 
-    def _driver(self, at: str) -> Driver:
+    def _make_driver(self, at: str) -> Driver:
         name = host_name(at)
         self.network.process(name)
         return Driver(self.loop, lambda: self.network.process(name), self._client_random)
@@ -522,13 +522,13 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
-        return blocking_connections(self._driver(at), options)
+        return blocking_connections(self._make_driver(at), options)
 
     def async_connection_class(
         self, at: str, options: dict[str, Any]
     ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
-        return asyncio_connections(self._driver(at), options, on_other_host=at != CLIENT)
+        return asyncio_connections(self._make_driver(at), options, on_other_host=at != CLIENT)
 
 
 def _directives(node: _SimNode) -> Directives:

@@ -5,13 +5,13 @@ import pytest
 from redislab.experiments.gossip.model import add_node, make_bus, run, silence, step, wake
 
 
-def warmed_up(nodes, timeout, **options):
+def warmed_up_bus(nodes, timeout, **options):
     bus = make_bus(nodes, timeout, **options)
     run(bus, timeout)
     return bus
 
 
-def pairs(bus):
+def known_node_pairs(bus):
     return [(node, other) for node in bus.nodes for other in node.known if other != node.number]
 
 
@@ -21,15 +21,19 @@ def events_of(bus, kind):
 
 @pytest.mark.parametrize("trusts", [True, False])
 def test_pong_age_never_exceeds_half_the_timeout_plus_a_tick(trusts):
-    bus = warmed_up(9, 3.0, trust_gossip=trusts)
+    bus = warmed_up_bus(9, 3.0, trust_gossip=trusts)
     for _ in range(60):
         step(bus)
-        assert max(bus.now - node.pongs[other] for node, other in pairs(bus)) <= 1.5 + 0.2
+        assert (
+            max(bus.now - node.pongs[other] for node, other in known_node_pairs(bus)) <= 1.5 + 0.2
+        )
 
 
 def test_gossiped_pong_times_are_whole_seconds():
-    bus = warmed_up(12, 10.0)
-    gossiped = [(node, other) for node, other in pairs(bus) if node.source[other] != node.number]
+    bus = warmed_up_bus(12, 10.0)
+    gossiped = [
+        (node, other) for node, other in known_node_pairs(bus) if node.source[other] != node.number
+    ]
     assert len(gossiped) > 20
     for node, other in gossiped:
         assert node.pongs[other] == int(node.pongs[other])
@@ -37,13 +41,13 @@ def test_gossiped_pong_times_are_whole_seconds():
         assert node.pongs[other] <= max(
             peer.pongs[other] for peer in bus.nodes if peer.knows[other]
         )
-    untrusting = warmed_up(12, 10.0, trust_gossip=False)
+    untrusting = warmed_up_bus(12, 10.0, trust_gossip=False)
     assert untrusting.believed == 0
-    assert all(node.source[other] == node.number for node, other in pairs(untrusting))
+    assert all(node.source[other] == node.number for node, other in known_node_pairs(untrusting))
 
 
 def test_message_log_matches_the_counters():
-    bus = warmed_up(7, 2.0)
+    bus = warmed_up_bus(7, 2.0)
     bus.sent, pings, pongs = [], bus.pings, bus.pongs
     silence(bus, 3)
     run(bus, 1.5)
@@ -57,7 +61,7 @@ def test_message_log_matches_the_counters():
 
 
 def test_new_node_is_discovered_through_gossip():
-    bus = warmed_up(15, 4.0)
+    bus = warmed_up_bus(15, 4.0)
     new = add_node(bus, known_to=4)
     assert [node.number for node in bus.nodes if node.knows[new]] == [4, new]
     run(bus, 30)
@@ -74,7 +78,7 @@ def test_new_node_is_discovered_through_gossip():
 
 
 def test_fail_needs_a_majority_and_is_broadcast_at_once():
-    bus = warmed_up(9, 2.0)
+    bus = warmed_up_bus(9, 2.0)
     silence(bus, 8)
     began = bus.now
     run(bus, 6)
@@ -93,7 +97,7 @@ def test_fail_needs_a_majority_and_is_broadcast_at_once():
 
 
 def test_minority_flags_pfail_but_never_fail():
-    bus = warmed_up(7, 1.0)
+    bus = warmed_up_bus(7, 1.0)
     for number in (3, 4, 5, 6):
         silence(bus, number)
     run(bus, 8)
@@ -102,7 +106,7 @@ def test_minority_flags_pfail_but_never_fail():
 
 
 def test_pfail_clears_at_once_but_fail_only_after_two_timeouts():
-    bus = warmed_up(6, 2.0)
+    bus = warmed_up_bus(6, 2.0)
     silence(bus, 5)
     while not events_of(bus, "fail?"):
         step(bus)
@@ -129,7 +133,7 @@ def test_pfail_clears_at_once_but_fail_only_after_two_timeouts():
 
 
 def test_bus_becomes_healthy_again_after_a_disturbance():
-    bus = warmed_up(6, 2.0)
+    bus = warmed_up_bus(6, 2.0)
     add_node(bus)
     silence(bus, 2)
     run(bus, 1)
@@ -137,4 +141,4 @@ def test_bus_becomes_healthy_again_after_a_disturbance():
     wake(bus, 2)
     run(bus, 10)
     assert bus.healthy
-    assert max(bus.now - node.pongs[other] for node, other in pairs(bus)) <= 1.2
+    assert max(bus.now - node.pongs[other] for node, other in known_node_pairs(bus)) <= 1.2

@@ -19,7 +19,7 @@ from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.reshard import rebalance_plan
 from tests.servers import WORLDS
 
-TIMEOUT_MS = {"sim": 1000, "live": 3000, "redis": 3000}
+NODE_TIMEOUT_MS = {"sim": 1000, "live": 3000, "redis": 3000}
 
 
 def fail_over(lab, key):
@@ -33,7 +33,7 @@ def fail_over(lab, key):
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_failover_and_reshard_work_in_every_world(world):
-    with ClusterLab(node_timeout_ms=TIMEOUT_MS[world], world=world, seed=1) as lab:
+    with ClusterLab(node_timeout_ms=NODE_TIMEOUT_MS[world], world=world, seed=1) as lab:
         client = lab.client(decode_responses=True)
         client.set("greeting", "hello")
         writer = lab.writer(rate=50)

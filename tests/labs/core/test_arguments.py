@@ -22,7 +22,7 @@ from redislab.worlds import WORLDS, options_of
 
 ROOT = Path(__file__).parents[3]
 # A line with a comment has a mistake, and the comment is the expected mypy message.
-PROGRAM = """\
+MISTYPED_PROGRAM = """\
 from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.labs.caches import CacheLab
 SentinelLab(replica=2)  # did you mean "replicas"?
@@ -46,13 +46,13 @@ def test_mypy_reports_each_wrong_argument(tmp_path: Path) -> None:
     if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():
         pytest.skip("mypy has no cache yet, and would read the whole package: make lint")
     program = tmp_path / "program.py"
-    program.write_text(PROGRAM, encoding="utf-8")
+    program.write_text(MISTYPED_PROGRAM, encoding="utf-8")
     command = [sys.executable, "-m", "mypy", "--no-error-summary", "--hide-error-context"]
     done = subprocess.run(
         [*command, program], cwd=ROOT, capture_output=True, text=True, check=False
     )
     errors = re.findall(r"program\.py:(\d+): error: (.*)", done.stdout)
-    lines = {n: line for n, line in enumerate(PROGRAM.splitlines(), 1) if "  # " in line}
+    lines = {n: line for n, line in enumerate(MISTYPED_PROGRAM.splitlines(), 1) if "  # " in line}
     assert [int(number) for number, _ in errors] == list(lines), done.stdout + done.stderr
     for number, message in errors:
         assert lines[int(number)].partition("  # ")[2] in message

@@ -8,7 +8,7 @@ import pytest
 import redis
 
 from redislab.worlds.base import WorldError
-from tests.labs.pair import ALL_REAL, KINDS, REPLY_TIMEOUT_SECONDS, Pair, real_param
+from tests.labs.pair import KINDS, REAL_REDIS_KINDS, REPLY_TIMEOUT_SECONDS, Pair, real_param
 from tests.waiting import until
 
 BOTH_DIRECTIONS = [("one", "two"), ("two", "one")]
@@ -151,7 +151,7 @@ def test_paused_node_times_out_until_resumed(lab):
     assert lab.reaches("one", "two")
 
 
-@pytest.mark.parametrize("lab", [*ALL_REAL, real_param("mixed")], indirect=True)
+@pytest.mark.parametrize("lab", [*REAL_REDIS_KINDS, real_param("mixed")], indirect=True)
 def test_node_refuses_connections_after_shutdown(lab):
     with pytest.raises(redis.ConnectionError):
         lab.client("two").execute_command("SHUTDOWN", "NOSAVE")
@@ -246,7 +246,7 @@ def test_external_programs_count_as_the_client_host(lab):
         redis_cli(node, "PING", seconds=1)
 
 
-@pytest.mark.parametrize("lab", ALL_REAL, indirect=True)
+@pytest.mark.parametrize("lab", REAL_REDIS_KINDS, indirect=True)
 def test_real_replication_survives_a_short_cut_without_a_resync(lab):
     """As on a real network, a cut that ends before any timeout breaks no connection."""
     master, replica = lab.find("one"), lab.find("two")
@@ -268,7 +268,7 @@ def test_real_replication_survives_a_short_cut_without_a_resync(lab):
     assert writes.info("stats")["sync_partial_ok"] == 0
 
 
-@pytest.mark.parametrize("lab", ALL_REAL, indirect=True)
+@pytest.mark.parametrize("lab", REAL_REDIS_KINDS, indirect=True)
 def test_cut_affects_the_cluster_bus_of_real_nodes(lab):
     lab.close()
     with ClusterPair(lab.kind) as pair:

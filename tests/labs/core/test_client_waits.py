@@ -13,8 +13,8 @@ from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.labs.caches import CacheLab
 from redislab.worlds.sim import DeadlockError, blocking
 
-LABS = [SingleLab, ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab, CacheLab]
-KINDS = ["client", "async_client"]
+LAB_CLASSES = [SingleLab, ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab, CacheLab]
+CLIENT_METHODS = ["client", "async_client"]
 
 
 @pytest.fixture
@@ -24,7 +24,7 @@ def lab():
 
 
 @pytest.fixture
-def early_check(monkeypatch):
+def short_lock_check_interval(monkeypatch):
     monkeypatch.setattr(blocking, "LOCK_CHECK_SECONDS", 5.0)
 
 
@@ -37,11 +37,11 @@ def result(lab, value):
     return lab.run(wait()) if inspect.isawaitable(value) else value
 
 
-@pytest.mark.parametrize("make", LABS)
+@pytest.mark.parametrize("make", LAB_CLASSES)
 @pytest.mark.usefixtures("short_lock_check_interval")
 def test_locks_wait_in_virtual_time_on_every_client(make):
     with make() as lab:
-        for kind in KINDS:
+        for kind in CLIENT_METHODS:
             node = next(iter(lab.nodes)) if make in {CacheLab, ReplicationLab} else None
             client = getattr(lab, kind)(node)
 
@@ -137,7 +137,7 @@ def test_asyncio_lock_wait_is_a_deadlock_only_if_nothing_can_end_it(lab):
         lab.run(together(acquire(), acquire()))
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", CLIENT_METHODS)
 def test_lock_tokens_depend_only_on_the_seed(kind):
     def tokens(seed):
         with SingleLab(seed=seed) as lab:
@@ -196,7 +196,7 @@ def test_get_message_without_a_subscription_waits_in_virtual_time(make):
         assert pubsub.get_message(timeout=None)["type"] == "subscribe"
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", CLIENT_METHODS)
 def test_keyspace_notifications_of_a_cluster_wait_in_virtual_time(kind):
     pytest.importorskip("redis.keyspace_notifications")
     with ClusterLab(replicas=0) as lab:
@@ -209,7 +209,7 @@ def test_keyspace_notifications_of_a_cluster_wait_in_virtual_time(kind):
         assert round(lab.now - began) == 2
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", CLIENT_METHODS)
 def test_health_checks_follow_virtual_time(lab, kind):
     client = getattr(lab, kind)(health_check_interval=30)
 

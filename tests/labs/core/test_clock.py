@@ -19,7 +19,7 @@ from redislab import RingLab, SingleLab
 from redislab.worlds.sim import DeadlockError
 from redislab.worlds.sim.world import EPOCH
 
-HOUR = 3600
+HOUR_SECONDS = 3600
 
 
 @pytest.fixture
@@ -50,9 +50,9 @@ def test_all_time_functions_return_lab_time(lab):
     from datetime import date, datetime  # a local name, bound before the block
 
     with lab.clock():
-        time.sleep(HOUR + 0.5)
+        time.sleep(HOUR_SECONDS + 0.5)
         now = EPOCH + lab.now
-        assert lab.now == pytest.approx(HOUR + 0.5, abs=0.01)
+        assert lab.now == pytest.approx(HOUR_SECONDS + 0.5, abs=0.01)
         assert time.time() == now
         assert time.monotonic() == time.perf_counter() == monotonic() == lab.now
         assert time.time_ns() == pytest.approx(now * 1e9, abs=2000)
@@ -94,14 +94,14 @@ def test_specialized_bytecode_follows_the_clock_inside_and_after_the_block(lab):
     """The interpreter caches the lookup of a method that is called often."""
 
     def uses_lab_time():
-        return {dt.datetime.now(dt.UTC).timestamp() < EPOCH + HOUR for _ in range(300)}
+        return {dt.datetime.now(dt.UTC).timestamp() < EPOCH + HOUR_SECONDS for _ in range(300)}
 
     assert uses_lab_time() == {False}
     with lab.clock():
         assert uses_lab_time() == {True}
         saved = time.time
     assert uses_lab_time() == {False}
-    assert saved() > EPOCH + HOUR
+    assert saved() > EPOCH + HOUR_SECONDS
 
 
 def test_exec_globals_are_patched_too(lab):

@@ -10,8 +10,8 @@ from redislab.labs.core import registry
 from redislab.labs.replication.writer import FixedWriter
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
 
-CLOSED = r"^the lab is closed$"
-KINDS = {
+CLOSED_ERROR_PATTERN = r"^the lab is closed$"
+LAB_FACTORIES = {
     "single": SingleLab,
     "caches": lambda **options: CacheLab(caches=2, **options),
     "replication": lambda **options: ReplicationLab(replicas=1, **options),
@@ -80,11 +80,11 @@ def world(request):
     return request.param
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", LAB_FACTORIES)
 def test_closed_lab_rejects_every_operation(kind, world):
     if (kind, world) == ("ring", "redis") and shutil.which("nutcracker") is None:
         pytest.skip("no nutcracker here")
-    lab = KINDS[kind](world=world)
+    lab = LAB_FACTORIES[kind](world=world)
     lab.snapshot()
     node, *others = lab.nodes
     if kind == "sentinel":
@@ -95,7 +95,7 @@ def test_closed_lab_rejects_every_operation(kind, world):
     operations = {name: act for name, act in OPERATIONS.items() if hasattr(type(lab), name)}
     assert len(operations) >= 21
     for act in operations.values():
-        with pytest.raises(RuntimeError, match=CLOSED):
+        with pytest.raises(RuntimeError, match=CLOSED_ERROR_PATTERN):
             act(lab, node, others[-1] if others else "client")
     assert readable_state(lab) == known
     assert repr(lab).endswith("closed>")
@@ -134,7 +134,7 @@ def test_scheduled_call_does_not_run_after_close(capfd):
         lab.after(0.05, done.append, 1)
     with SingleLab("sim") as other:
         other.after(1, other.close)
-        with pytest.raises(RuntimeError, match=CLOSED):
+        with pytest.raises(RuntimeError, match=CLOSED_ERROR_PATTERN):
             other.run_for(2)
     with SingleLab("live") as later:
         later.run_for(0.1)

@@ -15,7 +15,7 @@ needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="n
 WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
 
 
-def roles(lab):
+def node_roles(lab):
     return [node.role for node in lab.snapshot().nodes]
 
 
@@ -41,18 +41,18 @@ def test_only_a_rewritten_config_survives_a_kill(world):
         lab.promote(second)
         lab.follow(first, second)
         lab.wait_until(lambda now: now.in_sync, timeout=15)
-        assert roles(lab) == ["slave", "master"]
+        assert node_roles(lab) == ["slave", "master"]
         lab.cli("CONFIG SET maxclients 77", first)
         assert lab.cli("CONFIG REWRITE", first) == "OK"
         for name in lab.nodes:
             lab.kill(name)
             lab.restart(name)
         # The second server never ran CONFIG REWRITE, so its file still makes it a replica.
-        assert roles(lab) == ["slave", "slave"]
+        assert node_roles(lab) == ["slave", "slave"]
         assert lab.cli("CONFIG GET maxclients", first).endswith('"77"')
         assert lab.snapshot().follower(first).master == second
         lab.restart(first, wipe=True)
-        assert roles(lab) == ["slave", "slave"]
+        assert node_roles(lab) == ["slave", "slave"]
 
 
 @pytest.mark.parametrize("world", WORLDS)

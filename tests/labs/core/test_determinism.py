@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-HISTORY = """
+HISTORY_SCRIPT = """
 import asyncio, sys
 import redis
 from redislab import SingleLab
@@ -39,10 +39,10 @@ with SingleLab(world="sim", seed=int(sys.argv[1]), faults=faults) as lab:
 """
 
 
-def history(seed, hash_seed):
+def run_history_script(seed, hash_seed):
     environment = {**os.environ, "PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": str(Path.cwd())}
     done = subprocess.run(
-        [sys.executable, "-c", HISTORY, str(seed)],
+        [sys.executable, "-c", HISTORY_SCRIPT, str(seed)],
         env=environment,
         capture_output=True,
         check=True,
@@ -51,10 +51,10 @@ def history(seed, hash_seed):
 
 
 def test_journal_is_independent_of_the_python_hash_seed():
-    first = history(seed=7, hash_seed=1)
+    first = run_history_script(seed=7, hash_seed=1)
     assert len(first) > 10_000
-    assert history(seed=7, hash_seed=2) == first
+    assert run_history_script(seed=7, hash_seed=2) == first
 
 
 def test_different_seed_gives_a_different_journal():
-    assert history(seed=8, hash_seed=1) != history(seed=7, hash_seed=1)
+    assert run_history_script(seed=8, hash_seed=1) != run_history_script(seed=7, hash_seed=1)

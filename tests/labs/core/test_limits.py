@@ -14,7 +14,7 @@ from redislab.labs.core import limits
 from redislab.labs.core.lab import Lab
 from tests.conventions.tree import ROOT
 
-HUGE = 10**9
+HUGE_NUMBER = 10**9
 
 
 def lab_classes():
@@ -27,8 +27,8 @@ def lab_classes():
                 yield found
 
 
-LABS = list(lab_classes())
-SIMULATED = [each for each in LABS if each is not BusLab]
+LAB_CLASSES = list(lab_classes())
+SIM_LAB_CLASSES = [each for each in LAB_CLASSES if each is not BusLab]
 
 
 def numeric_parameters(function, kind):
@@ -37,18 +37,18 @@ def numeric_parameters(function, kind):
 
 
 @pytest.fixture
-def no_starts(monkeypatch):
+def forbid_node_starts(monkeypatch):
     monkeypatch.setattr(Lab, "_start", lambda *_: pytest.fail("a node was started"))
 
 
-@pytest.mark.parametrize("make", LABS)
+@pytest.mark.parametrize("make", LAB_CLASSES)
 @pytest.mark.usefixtures("forbid_node_starts")
 def test_every_number_of_every_lab_has_a_limit(make):
     names = [*numeric_parameters(make, "int"), *numeric_parameters(make, "float")]
     names.remove("seed")
     assert names
     for name in names:
-        for value in (HUGE, math.inf, math.nan, -1):
+        for value in (HUGE_NUMBER, math.inf, math.nan, -1):
             with pytest.raises(ValueError, match=name):
                 make(**{name: value})
 
@@ -105,7 +105,7 @@ OTHER_FLOAT_PARAMETERS = {
     "until",
 }
 # The lab does not run through these durations, so any finite value returns at once.
-UNLIMITED = {
+UNLIMITED_DURATIONS = {
     *("after.seconds", "delay.seconds", "delay.jitter", "jump.seconds", "run.timeout"),
     *("exchange.wait_s", "reshard.timeout", "wait_until.every", "write_for.step"),
 }
@@ -127,7 +127,7 @@ def valid_arguments(lab, method):
     return arguments | ({"coroutine": noop()} if "coroutine" in parameters else {})
 
 
-@pytest.mark.parametrize("make", SIMULATED)
+@pytest.mark.parametrize("make", SIM_LAB_CLASSES)
 def test_every_duration_parameter_is_validated(make, record_property):
     checked = 0
     with make() as lab:
@@ -138,7 +138,7 @@ def test_every_duration_parameter_is_validated(make, record_property):
             )
             for span in sorted(spans & DURATION_PARAMETERS):
                 refused = [math.nan, math.inf, 1e9]
-                if f"{name}.{span}" in UNLIMITED:
+                if f"{name}.{span}" in UNLIMITED_DURATIONS:
                     refused.remove(1e9)
                 if name == "run":  # here, infinity means no timeout
                     refused.remove(math.inf)
@@ -176,21 +176,21 @@ def test_amounts_of_work_are_limited():
         for call in (
             lambda: lab.write_for(1, 1e15),
             lambda: lab.write_for(1, math.inf),
-            lambda: lab.write_for(1, 100, value_bytes=HUGE),
+            lambda: lab.write_for(1, 100, value_bytes=HUGE_NUMBER),
             lambda: lab.write_for(1, 100, step=1e-9),
             lambda: lab.write_for(0, 100, step=0),
             lambda: lab.measure(duration_s=1e9),
-            lambda: lab.measure(requests=HUGE),
+            lambda: lab.measure(requests=HUGE_NUMBER),
             lambda: lab.measure(requests=1000, rate=1e-6),
-            lambda: lab.measure(clients=HUGE),
-            lambda: lab.measure(pipeline=HUGE),
+            lambda: lab.measure(clients=HUGE_NUMBER),
+            lambda: lab.measure(pipeline=HUGE_NUMBER),
             lambda: lab.drift("client", 1e9),
-            lambda: ring.load(keys=HUGE),
+            lambda: ring.load(keys=HUGE_NUMBER),
         ):
             with pytest.raises(ValueError, match="at most"):
                 call()
         with pytest.raises(RuntimeError, match="at most"):
-            lab.benchmark("-n", str(HUGE))
+            lab.benchmark("-n", str(HUGE_NUMBER))
 
 
 def test_the_book_states_every_limit():

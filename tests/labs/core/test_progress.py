@@ -14,13 +14,13 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds import progress
 
 
-class Terminal(io.StringIO):
+class FakeTerminal(io.StringIO):
     def isatty(self):
         return True
 
 
 @pytest.fixture
-def at_once(monkeypatch):
+def immediate_progress(monkeypatch):
     monkeypatch.setattr(progress, "QUIET_SECONDS", 0)
     monkeypatch.setattr(progress, "REFRESH_SECONDS", 0.001)
 
@@ -54,7 +54,7 @@ def sleep_on_the_clock(lab, seconds=60):
 @pytest.mark.usefixtures("immediate_progress")
 def test_terminal_gets_one_progress_line_that_is_erased(make, action, text):
     with make() as lab:
-        shown = capture_stderr(Terminal(), lambda: action(lab))
+        shown = capture_stderr(FakeTerminal(), lambda: action(lab))
     assert re.search(text, shown)
     assert "\n" not in shown
     *lines, last = filter(None, shown.split("\r"))
@@ -71,10 +71,10 @@ def test_nothing_is_shown_before_the_quiet_time_is_over(monkeypatch):
     monkeypatch.setattr(progress, "QUIET_SECONDS", 1000)
     with SingleLab() as lab:
         # Virtual time must not count as real time.
-        assert capture_stderr(Terminal(), lambda: sleep_on_the_clock(lab, 1200)) == ""
+        assert capture_stderr(FakeTerminal(), lambda: sleep_on_the_clock(lab, 1200)) == ""
 
 
-CELL = """
+PROGRESS_CELL_CODE = """
 from redislab import SingleLab
 from redislab.worlds import progress
 progress.QUIET_SECONDS = progress.REFRESH_SECONDS = 0
@@ -88,7 +88,7 @@ def test_only_an_interactive_notebook_shows_progress():
     import nbformat
     from nbclient import NotebookClient
 
-    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(CELL)])
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(PROGRESS_CELL_CODE)])
     client = NotebookClient(notebook, kernel_name="python3")
     messages = []
     with client.setup_kernel():
@@ -107,5 +107,5 @@ def test_only_an_interactive_notebook_shows_progress():
 def test_a_scenario_shows_progress_while_no_time_passes():
     polls = Action(0, "look", times=500, every=1e-9)
     scenario = Scenario(seconds=1, actions=(Action(0, "kill", "redis-6379"), polls), lab="single")
-    shown = capture_stderr(Terminal(), lambda: scenario.play().close())
+    shown = capture_stderr(FakeTerminal(), lambda: scenario.play().close())
     assert re.search(r"playing a scenario, \d+ of 501 actions, 0 of 1 s of lab time", shown)

@@ -10,11 +10,11 @@ import pytest
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab
 from redislab.labs.caches import CacheLab
 
-LABS = [SingleLab, ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab, CacheLab]
-MESSAGE = r"another thread.*world='live'"
+LAB_CLASSES = [SingleLab, ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab, CacheLab]
+SECOND_THREAD_PATTERN = r"another thread.*world='live'"
 
 
-def in_thread(call):
+def call_in_thread(call):
     with ThreadPoolExecutor(1) as pool:
         return pool.submit(call).result()
 
@@ -44,8 +44,8 @@ def lab_operations(lab):
 def test_every_use_from_another_thread_raises_inside_a_clock_block():
     with SingleLab() as lab, lab.clock():
         for use in lab_operations(lab):
-            with pytest.raises(RuntimeError, match=MESSAGE):
-                in_thread(use)
+            with pytest.raises(RuntimeError, match=SECOND_THREAD_PATTERN):
+                call_in_thread(use)
         assert lab.client().get("n") is None
         assert "INCR" not in lab.scenario().to_json()
 
@@ -53,8 +53,8 @@ def test_every_use_from_another_thread_raises_inside_a_clock_block():
 def test_every_use_from_another_thread_is_refused_if_warnings_are_errors():
     with SingleLab() as lab, warnings.catch_warnings(action="error"):
         for use in lab_operations(lab):
-            with pytest.raises(RuntimeWarning, match=MESSAGE):
-                in_thread(use)
+            with pytest.raises(RuntimeWarning, match=SECOND_THREAD_PATTERN):
+                call_in_thread(use)
         assert lab.client().get("n") is None
 
 
@@ -65,18 +65,18 @@ def test_each_lab_warns_once_at_the_callers_line():
                 client = lab.client()
                 with lab.clock():
                     client.incr("n")
-                assert [in_thread(lambda c=client: c.incr("n")) for _ in range(2)] == [2, 3]
+                assert [call_in_thread(lambda c=client: c.incr("n")) for _ in range(2)] == [2, 3]
     assert [(each.category, each.filename) for each in caught] == [(RuntimeWarning, __file__)] * 2
 
 
 def test_warning_is_issued_even_if_the_first_thread_has_ended():
     with SingleLab() as lab:
-        assert in_thread(lambda: lab.client().blpop("jobs", 2)) is None
-        with pytest.warns(RuntimeWarning, match=MESSAGE):
+        assert call_in_thread(lambda: lab.client().blpop("jobs", 2)) is None
+        with pytest.warns(RuntimeWarning, match=SECOND_THREAD_PATTERN):
             lab.client().rpush("jobs", "too late")
 
 
-@pytest.mark.parametrize("make", LABS)
+@pytest.mark.parametrize("make", LAB_CLASSES)
 def test_a_lab_is_made_and_closed_in_one_thread_and_used_in_another(make):
     def use():
         client = lab.client(lab.find() if make is CacheLab else None)
@@ -86,7 +86,7 @@ def test_a_lab_is_made_and_closed_in_one_thread_and_used_in_another(make):
         return client.get("a")
 
     with warnings.catch_warnings(action="error"), make() as lab:
-        assert in_thread(use) == b"1"
+        assert call_in_thread(use) == b"1"
 
 
 def test_a_view_may_use_the_lab_from_any_thread():
@@ -94,5 +94,5 @@ def test_a_view_may_use_the_lab_from_any_thread():
         view = lab.view()
         with lab.clock():
             before = lab.now
-            in_thread(view.watch.sample)
+            call_in_thread(view.watch.sample)
         assert lab.now > before

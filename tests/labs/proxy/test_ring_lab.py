@@ -17,22 +17,22 @@ needs_programs = pytest.mark.skipif(
 )
 
 
-def real(name, **options):
+def real_programs_param(name, **options):
     return pytest.param(options, id=name, marks=[pytest.mark.redis, needs_programs])
 
 
 WORLDS = [
     pytest.param({"world": "sim"}, id="sim"),
     pytest.param({"world": "live"}, id="live"),
-    real("redis", world="redis"),
-    real("ours-before-real", world="live", real_servers=True),
-    real("real-before-ours", world="redis", real_servers=False),
+    real_programs_param("redis", world="redis"),
+    real_programs_param("ours-before-real", world="live", real_servers=True),
+    real_programs_param("real-before-ours", world="redis", real_servers=False),
 ]
 # Test keys: with and without a hash tag, ASCII and binary.
 KEYS = [f"user:{n * 7919}".encode() for n in range(60)]
 KEYS += [b"{order:%d}:line:%d" % (n % 5, n) for n in range(20)]
 KEYS += [bytes([200 + n, 0, 255 - n, 13, 10]) for n in range(20)]
-QUICK = {"server_retry_timeout_ms": 600, "timeout_ms": 300}
+SHORT_TIMEOUTS = {"server_retry_timeout_ms": 600, "timeout_ms": 300}
 
 
 def shards_holding(lab, keys):
@@ -47,7 +47,7 @@ def expected():
     return {}
 
 
-POOLS = {
+POOL_VARIANTS = {
     "ketama": {},
     "weights": {"hash": "murmur", "weights": [3, 1, 2], "hash_tag": "{}"},
     "modula": {"hash": "hsieh", "distribution": "modula", "shards": 4},
@@ -55,10 +55,10 @@ POOLS = {
 
 
 @pytest.mark.turns(2)
-@pytest.mark.parametrize("pool", POOLS)
+@pytest.mark.parametrize("pool", POOL_VARIANTS)
 @pytest.mark.parametrize("where", WORLDS)
 def test_key_maps_to_the_same_single_shard_in_every_world(where, pool, expected):
-    with RingLab(seed=7, **POOLS[pool], **where) as lab:
+    with RingLab(seed=7, **POOL_VARIANTS[pool], **where) as lab:
         client = lab.client()
         for key in KEYS:
             assert client.set(key, key)
@@ -74,7 +74,7 @@ def test_key_maps_to_the_same_single_shard_in_every_world(where, pool, expected)
 
 @pytest.mark.parametrize("where", WORLDS)
 def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
-    with RingLab(seed=7, hash="md5", **QUICK, **where) as lab:
+    with RingLab(seed=7, hash="md5", **SHORT_TIMEOUTS, **where) as lab:
         load = lab.load(rate=200, keys=300, clients=2)
         lab.run_for(0.4)
         lab.kill("redis-2")
@@ -110,10 +110,10 @@ def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
 
 
 @pytest.mark.parametrize(
-    "where", [*WORLDS[1:3], real("shared", world="redis", own_addresses=False)]
+    "where", [*WORLDS[1:3], real_programs_param("shared", world="redis", own_addresses=False)]
 )
 def test_faults_affect_only_the_targeted_proxy(where):
-    with RingLab(seed=7, hash="md5", auto_eject=False, proxies=2, **QUICK, **where) as lab:
+    with RingLab(seed=7, hash="md5", auto_eject=False, proxies=2, **SHORT_TIMEOUTS, **where) as lab:
         first, second = lab.client("proxy-1"), lab.client("proxy-2")
         key = next(key for key in KEYS if lab.owner(key).name == "redis-1")
         assert first.set(key, "1")
@@ -188,7 +188,7 @@ def test_proxy_can_be_benchmarked(where):
 class TestInSim:
     def test_the_same_seed_gives_the_same_run(self):
         def run(seed):
-            with RingLab(seed=seed, hash="md5", **QUICK) as lab:
+            with RingLab(seed=seed, hash="md5", **SHORT_TIMEOUTS) as lab:
                 load = lab.load("cache", rate=300, keys=100, zipf=1.0, clients=3)
                 lab.run_for(1)
                 lab.kill("redis-3")

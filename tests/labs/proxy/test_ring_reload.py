@@ -5,14 +5,14 @@ import redis
 
 from redislab import RingLab
 from redislab.worlds.base import WorldError
-from tests.labs.proxy.test_ring_lab import KEYS, real, shards_holding
+from tests.labs.proxy.test_ring_lab import KEYS, real_programs_param, shards_holding
 
 WORLDS = [
     pytest.param({"world": "sim"}, id="sim"),
     pytest.param({"world": "live"}, id="live"),
     pytest.param({"world": "live", "own_process": True, "relayed": False}, id="own-process"),
-    real("redis", world="redis"),
-    real("mixed", world="redis", real_proxies=[0]),
+    real_programs_param("redis", world="redis"),
+    real_programs_param("mixed", world="redis", real_proxies=[0]),
 ]
 
 

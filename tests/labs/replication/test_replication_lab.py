@@ -14,7 +14,11 @@ from redislab.worlds.sim import Faults, Work
 
 needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
 WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
-QUICK_CONFIG = {"repl-backlog-size": "128kb", "repl-timeout": 2, "repl-ping-replica-period": 1}
+SHORT_TIMEOUT_CONFIG = {
+    "repl-backlog-size": "128kb",
+    "repl-timeout": 2,
+    "repl-ping-replica-period": 1,
+}
 
 
 @pytest.fixture(params=WORLDS)
@@ -145,7 +149,7 @@ def test_replicas_scale_reads_until_the_master_saturates(writes, replicas, expec
     [(0.5, 10_000, "not noticed"), (6, 10_000, "partial"), (6, 60_000, "full")],
 )
 def test_outage_ends_unnoticed_or_with_a_partial_or_full_resync(seconds, rate, verdict):
-    with ReplicationLab("sim", replicas=1, config=QUICK_CONFIG) as lab:
+    with ReplicationLab("sim", replicas=1, config=SHORT_TIMEOUT_CONFIG) as lab:
         result = outage(lab, seconds, rate)
         assert lab.snapshot().in_sync
     assert result.verdict == verdict
@@ -159,12 +163,12 @@ def test_outage_ends_unnoticed_or_with_a_partial_or_full_resync(seconds, rate, v
 @pytest.mark.slow
 @pytest.mark.parametrize(("rate", "verdict"), [(10_000, "partial"), (60_000, "full")])
 def test_real_redis_resyncs_after_an_outage_like_redislab(rate, verdict):
-    with ReplicationLab("redis", replicas=1, config=QUICK_CONFIG) as lab:
+    with ReplicationLab("redis", replicas=1, config=SHORT_TIMEOUT_CONFIG) as lab:
         assert outage(lab, 4, rate).verdict == verdict
 
 
 def test_an_outage_can_be_recorded():
-    with ReplicationLab("sim", replicas=1, config=QUICK_CONFIG) as lab:
+    with ReplicationLab("sim", replicas=1, config=SHORT_TIMEOUT_CONFIG) as lab:
         view = lab.view("backlog")
         outage(lab, 4, 60_000, watch=view.watch)
         rooms = [frame.state["replicas"][0]["room"] for frame in view.recording.frames]

@@ -9,7 +9,7 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds.sim.faults import Faults
 from tests.labs.proxy.test_ring_lab import WORLDS
 
-QUICK = {"server_retry_timeout_ms": 600, "timeout_ms": 300, "hash": "md5"}
+FAST_RING_OPTIONS = {"server_retry_timeout_ms": 600, "timeout_ms": 300, "hash": "md5"}
 
 
 def perform_every_action(lab):
@@ -51,7 +51,11 @@ def perform_every_action(lab):
 
 @pytest.fixture(scope="module")
 def recorded_lab():
-    setup = {"config": {"appendonly": "yes"}, "faults": Faults(jitter_seconds=0.002), **QUICK}
+    setup = {
+        "config": {"appendonly": "yes"},
+        "faults": Faults(jitter_seconds=0.002),
+        **FAST_RING_OPTIONS,
+    }
     with RingLab(seed=11, proxies=2, weights=[1, 2, 1], **setup) as lab:
         perform_every_action(lab)
         yield lab
@@ -75,7 +79,7 @@ def test_replay_is_byte_identical(recorded_lab):
 
 
 def test_replay_without_polls_is_byte_identical():
-    with RingLab(seed=3, **QUICK) as lab:
+    with RingLab(seed=3, **FAST_RING_OPTIONS) as lab:
         lab.load(rate=100)
         for _ in range(10):
             lab.run_for(0.1)
@@ -127,7 +131,7 @@ def scenario_json(*actions, **more):
 
 @pytest.mark.parametrize("where", WORLDS[:3])
 def test_handwritten_scenario_plays_in_every_world(where):
-    text = scenario_json(*HANDWRITTEN_ACTIONS, seconds=4, setup=QUICK)
+    text = scenario_json(*HANDWRITTEN_ACTIONS, seconds=4, setup=FAST_RING_OPTIONS)
     with RingLab.from_scenario(text, **where) as lab:
         assert lab.now >= 4
         assert lab.world == where["world"]

@@ -6,7 +6,7 @@ import pytest
 
 from redislab.labs.scenarios.scenario import Scenario
 
-SAVED = Path(__file__).parent / "saved"
+SAVED_SCENARIOS_FOLDER = Path(__file__).parent / "saved"
 
 
 @pytest.mark.parametrize(
@@ -17,7 +17,7 @@ SAVED = Path(__file__).parent / "saved"
     ],
 )
 def test_first_release_scenario_loads_and_replays(name, done, kinds):
-    text = (SAVED / f"{name}.json").read_text()
+    text = (SAVED_SCENARIOS_FOLDER / f"{name}.json").read_text()
     scenario = Scenario.from_json(text)
     assert len(scenario.actions) == done
     assert scenario.to_json() == text

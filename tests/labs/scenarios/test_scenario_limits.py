@@ -8,44 +8,47 @@ import pytest
 
 from redislab.chaos.schedule import Schedule
 from redislab.labs.caches import CacheLab
-from redislab.labs.scenarios.kinds import KINDS
+from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME
 from redislab.labs.scenarios.scenario import Scenario
 
-BOMB = base64.b64encode(zlib.compress(bytes(20_000_000))).decode()
-TOO_LONG = r"at most 2,592,000 \(30 days\)"
+DECOMPRESSION_BOMB = base64.b64encode(zlib.compress(bytes(20_000_000))).decode()
+DURATION_LIMIT_PATTERN = r"at most 2,592,000 \(30 days\)"
 
 
-def scenario(**fields):
+def scenario_json(**fields):
     return json.dumps({"version": 2} | fields)
 
 
-@pytest.mark.parametrize("lab", KINDS)
+@pytest.mark.parametrize("lab", LAB_KIND_BY_NAME)
 def test_every_kind_refuses_a_run_of_a_billion_seconds(lab):
-    with pytest.raises(ValueError, match=TOO_LONG):
-        Scenario.from_json(scenario(lab=lab, seconds=1e9))
+    with pytest.raises(ValueError, match=DURATION_LIMIT_PATTERN):
+        Scenario.from_json(scenario_json(lab=lab, seconds=1e9))
 
 
 @pytest.mark.parametrize(
     ("action", "message"),
     [
-        ({"at": 1e9, "do": "heal"}, TOO_LONG),
-        ({"at": 0, "do": "look", "times": 2, "every": 1e9}, TOO_LONG),
-        ({"at": 0, "do": "write_for", "options": {"seconds": 1e9}}, TOO_LONG),
+        ({"at": 1e9, "do": "heal"}, DURATION_LIMIT_PATTERN),
+        ({"at": 0, "do": "look", "times": 2, "every": 1e9}, DURATION_LIMIT_PATTERN),
+        ({"at": 0, "do": "write_for", "options": {"seconds": 1e9}}, DURATION_LIMIT_PATTERN),
         ({"at": 10**400, "do": "heal"}, "at of heal must be a number"),
-        ({"at": 0, "do": "say", "options": {"packed": BOMB}}, "inflates to over 16,777,216"),
+        (
+            {"at": 0, "do": "say", "options": {"packed": DECOMPRESSION_BOMB}},
+            "inflates to over 16,777,216",
+        ),
         ({"at": 0, "do": "cli"}, "command of cli must be a string"),
     ],
 )
 def test_an_action_beyond_a_limit_is_refused(action, message):
     with pytest.raises(ValueError, match=message):
-        Scenario.from_json(scenario(lab="replication", actions=[action]))
+        Scenario.from_json(scenario_json(lab="replication", actions=[action]))
 
 
 @pytest.mark.parametrize("depth", [21, 900, 100_000])
 @pytest.mark.parametrize(("opening", "closing"), [('{"a":', "}"), ("[", "]")])
 def test_deep_nesting_is_refused(depth, opening, closing):
     nested = opening * depth + "1" + closing * depth
-    text = scenario(setup={"config": {"save": "NESTED"}}).replace('"NESTED"', nested)
+    text = scenario_json(setup={"config": {"save": "NESTED"}}).replace('"NESTED"', nested)
     with pytest.raises(ValueError, match="nested more than 20 deep"):
         Scenario.from_json(text)
 
@@ -60,19 +63,19 @@ def test_deep_nesting_is_refused(depth, opening, closing):
 def test_thousands_of_nodes_are_refused(setup):
     arguments = {name: value for name, value in setup.items() if name != "lab"}
     with pytest.raises(ValueError, match=r"has 2,55\d nodes"):
-        Scenario.from_json(scenario(lab=setup["lab"], setup=arguments))
+        Scenario.from_json(scenario_json(lab=setup["lab"], setup=arguments))
     with pytest.raises(ValueError, match=r"has 2,55\d nodes"):
         Schedule.from_json(json.dumps({"seed": 1, "seconds": 1, "setup": setup}))
 
 
 def test_a_schedule_of_a_billion_seconds_is_refused():
-    with pytest.raises(ValueError, match=TOO_LONG):
+    with pytest.raises(ValueError, match=DURATION_LIMIT_PATTERN):
         Schedule.from_json('{"seed": 1, "seconds": 1e9}')
 
 
 def one_action(lab, do, **fields):
     """Return a scenario whose last action is valid except for the given `fields`."""
-    kind = KINDS[lab]
+    kind = LAB_KIND_BY_NAME[lab]
     node = kind.nodes(kind.default_arguments())[0]
     starter = "load" if "load" in kind.supported_actions else "write"
     before, action = [], {"at": 0, "do": do}
@@ -81,14 +84,14 @@ def one_action(lab, do, **fields):
         action["a"] = "set-1" if starter == "load" else "write-1"
     elif do not in {"write", "load", "look", "ask", "add_shard", "add_master", "reload"}:
         action |= {} if do == "write_for" else {"a": node, "b": "client"}
-    return scenario(lab=lab, actions=[*before, action | fields])
+    return scenario_json(lab=lab, actions=[*before, action | fields])
 
 
-@pytest.mark.parametrize("lab", KINDS)
+@pytest.mark.parametrize("lab", LAB_KIND_BY_NAME)
 def test_every_action_reports_an_unknown_option(lab):
-    for do in KINDS[lab].supported_actions:
+    for do in LAB_KIND_BY_NAME[lab].supported_actions:
         options = {"bogus": 1} | ({"command": "PING"} if do == "cli" else {})
-        has_method = do != "ask" or hasattr(KINDS[lab].lab_class, "topology")
+        has_method = do != "ask" or hasattr(LAB_KIND_BY_NAME[lab].lab_class, "topology")
         message = f"^{do} has no option 'bogus'" if has_method else "cannot ask"
         # The tests' configuration turns warnings into errors.
         with pytest.raises((ValueError, UserWarning), match=message):
@@ -107,7 +110,7 @@ def test_a_stored_scenario_with_an_ignored_option_still_plays():
     [
         *(
             (lab, do, {name: 1}, name)
-            for lab, kind in KINDS.items()
+            for lab, kind in LAB_KIND_BY_NAME.items()
             for do in ("write", "load")
             if do in kind.supported_actions
             for name in ("name", "lab", "self", "node", "host", "port", "retry")
@@ -137,7 +140,7 @@ def test_invalid_option_value_is_reported_during_replay(options):
 
 @pytest.mark.parametrize("lab", ["sentinel", "cluster", "ring"])
 def test_recorded_client_options_round_trip(lab):
-    with KINDS[lab].lab_class() as instance:
+    with LAB_KIND_BY_NAME[lab].lab_class() as instance:
         start = instance.load if lab == "ring" else instance.writer
         start(rate=5, at="app", socket_timeout=0.5, max_connections=3, health_check_interval=9)
         recorded = instance.scenario()
@@ -146,7 +149,7 @@ def test_recorded_client_options_round_trip(lab):
 
 def test_too_many_sentinels_are_refused():
     with pytest.raises(ValueError, match="hello messages"):
-        Scenario.from_json(scenario(lab="stack", setup={"shards": 50, "sentinels": 50}))
+        Scenario.from_json(scenario_json(lab="stack", setup={"shards": 50, "sentinels": 50}))
 
 
 @pytest.mark.parametrize(
@@ -154,16 +157,16 @@ def test_too_many_sentinels_are_refused():
 )
 def test_jumps_beyond_the_limits_are_refused(jumps):
     actions = [{"at": 0, "do": "jump", "a": "redis-1", "seconds": each} for each in jumps]
-    Scenario.from_json(scenario(actions=actions[:-1]))
+    Scenario.from_json(scenario_json(actions=actions[:-1]))
     with pytest.raises(ValueError, match="total jumps are limited to"):
-        Scenario.from_json(scenario(actions=actions))
+        Scenario.from_json(scenario_json(actions=actions))
 
 
-@pytest.mark.parametrize("lab", KINDS)
+@pytest.mark.parametrize("lab", LAB_KIND_BY_NAME)
 def test_every_kind_refuses_a_billion_databases(lab):
     for config in ({"databases": 10**9}, {"DATABASES": "100001"}):
         with pytest.raises(ValueError, match="databases must be at most 100,000"):
-            Scenario.from_json(scenario(lab=lab, setup={"config": config}))
-        for make in (KINDS[lab].lab_class, CacheLab):
+            Scenario.from_json(scenario_json(lab=lab, setup={"config": config}))
+        for make in (LAB_KIND_BY_NAME[lab].lab_class, CacheLab):
             with pytest.raises(ValueError, match="databases must be at most 100,000"):
                 make(config=config)

@@ -13,7 +13,7 @@ from redislab.worlds.base import WorldError
 from redislab.worlds.sim.faults import Faults
 from tests.servers import WORLDS
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def perform_every_action(lab):
@@ -50,7 +50,11 @@ def perform_every_action(lab):
 
 @pytest.fixture(scope="module")
 def recorded_lab():
-    setup = {"config": {"appendonly": "yes"}, "faults": Faults(jitter_seconds=0.002), **QUICK}
+    setup = {
+        "config": {"appendonly": "yes"},
+        "faults": Faults(jitter_seconds=0.002),
+        **FAST_FAILOVER,
+    }
     with SentinelLab(seed=11, sentinel_config={"sentinel": ("deny-scripts-reconfig yes",)},
                      **setup) as lab:  # fmt: skip
         perform_every_action(lab)
@@ -79,7 +83,7 @@ def test_fork_shares_the_past_and_then_diverges(recorded_lab):
         assert other.events != recorded_lab.events[: len(other.events)]
     last = recorded_lab.fork()
     assert last.now == recorded_lab.now
-    with SentinelLab(**QUICK) as short:
+    with SentinelLab(**FAST_FAILOVER) as short:
         fork = short.fork()
         short.kill("redis-2")
         assert fork.backend.state("redis-2") == "running"
@@ -102,7 +106,7 @@ def test_generated_code_reproduces_the_events(recorded_lab):
 
 
 def test_from_scenario_replays_up_to_the_given_time():
-    text = json.dumps({"version": 1, "seed": 3, "setup": QUICK, "actions": [
+    text = json.dumps({"version": 1, "seed": 3, "setup": FAST_FAILOVER, "actions": [
         {"at": 12, "do": "pause", "a": "redis-1"},
         {"at": 5, "do": "kill", "a": "redis-1"},
     ]})  # fmt: skip
@@ -117,7 +121,7 @@ def test_from_scenario_replays_up_to_the_given_time():
 
 
 def test_evenly_spaced_polls_are_recorded_as_one_action():
-    with SentinelLab(**QUICK) as lab:
+    with SentinelLab(**FAST_FAILOVER) as lab:
         for _ in range(10):
             lab.run_for(0.2)
             lab.snapshot()
@@ -127,7 +131,7 @@ def test_evenly_spaced_polls_are_recorded_as_one_action():
         ]  # fmt: skip
 
 
-def scenario_with(*actions, **more):
+def scenario_json(*actions, **more):
     return json.dumps({"version": 1, "actions": list(actions), **more})
 
 
@@ -152,19 +156,19 @@ def scenario_with(*actions, **more):
         ('{"version": 1, "setup": {"faults": {"rain": 1}}}', "faults: "),
         ('{"version": 1, "setup": {"config": 3}}', "config of SentinelLab cannot be 3"),
         ('{"version": 1, "actions": {}}', "actions must be a list"),
-        (scenario_with({"at": 1, "do": "sing"}), "unknown action 'sing'"),
-        (scenario_with({"at": -1, "do": "look"}), "at of look must be a number, 0 or more, not -1"),
-        (scenario_with({"at": 1, "do": "look", "times": 10**9}), "times of look"),
-        (scenario_with({"at": 1, "do": "kill", "a": "redis-4"}), "unknown name 'redis-4'"),
-        (scenario_with({"at": 1, "do": "kill", "a": "client"}), "kill: unknown name 'client'"),
-        (scenario_with({"at": 1, "do": "cut", "a": "redis-1"}), "cut: unknown name ''"),
-        (scenario_with({"at": 1, "do": "cut", "a": "redis-1", "b": "client", "direction": "up"}),
+        (scenario_json({"at": 1, "do": "sing"}), "unknown action 'sing'"),
+        (scenario_json({"at": -1, "do": "look"}), "at of look must be a number, 0 or more, not -1"),
+        (scenario_json({"at": 1, "do": "look", "times": 10**9}), "times of look"),
+        (scenario_json({"at": 1, "do": "kill", "a": "redis-4"}), "unknown name 'redis-4'"),
+        (scenario_json({"at": 1, "do": "kill", "a": "client"}), "kill: unknown name 'client'"),
+        (scenario_json({"at": 1, "do": "cut", "a": "redis-1"}), "cut: unknown name ''"),
+        (scenario_json({"at": 1, "do": "cut", "a": "redis-1", "b": "client", "direction": "up"}),
          "direction must be"),
-        (scenario_with({"at": 1, "do": "stop", "a": "write-1"}), "available: none"),
-        (scenario_with({"at": 1, "do": "write", "rate": 0}), "rate of write must be positive"),
-        (scenario_with({"at": 1, "do": "partition", "sides": [["mars"]]}), "unknown name 'mars'"),
-        (scenario_with({"at": 1, "do": "partition", "sides": "abc"}), "sides must be a list"),
-        (scenario_with({"at": 1, "do": "power_off", "a": "redis-1", "kept": 2}), "between 0 and 1"),
+        (scenario_json({"at": 1, "do": "stop", "a": "write-1"}), "available: none"),
+        (scenario_json({"at": 1, "do": "write", "rate": 0}), "rate of write must be positive"),
+        (scenario_json({"at": 1, "do": "partition", "sides": [["mars"]]}), "unknown name 'mars'"),
+        (scenario_json({"at": 1, "do": "partition", "sides": "abc"}), "sides must be a list"),
+        (scenario_json({"at": 1, "do": "power_off", "a": "redis-1", "kept": 2}), "between 0 and 1"),
     ],
 )  # fmt: skip
 def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
@@ -175,13 +179,13 @@ def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
 
 
 def test_unserializable_argument_is_reported_by_name():
-    with SentinelLab(make_node=None, **QUICK) as lab:
-        assert lab.scenario().setup == {"make_node": None, **QUICK}
-    with SentinelLab(faults=Faults(), **QUICK) as lab:
+    with SentinelLab(make_node=None, **FAST_FAILOVER) as lab:
+        assert lab.scenario().setup == {"make_node": None, **FAST_FAILOVER}
+    with SentinelLab(faults=Faults(), **FAST_FAILOVER) as lab:
         lab._arguments["make_node"] = print
         with pytest.raises(ValueError, match="cannot serialize make_node"):
             lab.scenario()
-    with SentinelLab(**QUICK) as lab:
+    with SentinelLab(**FAST_FAILOVER) as lab:
         view = lab.view()
         lab.writer(socket_timeout=0.5, encoder_class=Encoder)
         with pytest.raises(ValueError, match="cannot serialize encoder_class"):
@@ -191,7 +195,7 @@ def test_unserializable_argument_is_reported_by_name():
 
 
 def test_scheduled_actions_are_replayed_at_their_time():
-    with SentinelLab(seed=2, **QUICK) as lab:
+    with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(1.5, lambda: lab.kill("redis-1"))
         lab.after(4, lambda: lab.pause("sentinel-1"))
         lab.after(4.5, lab.cut, "redis-2", "redis-3")
@@ -204,7 +208,7 @@ def test_scheduled_actions_are_replayed_at_their_time():
 
 
 def test_scheduled_writers_replay_byte_identically():
-    with SentinelLab(seed=2, **QUICK) as lab:
+    with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(0.1, lab.writer)
         lab.after(0.3, lab.kill, "redis-1")
         lab.after(6, lab.failover)
@@ -216,7 +220,7 @@ def test_scheduled_writers_replay_byte_identically():
 
 
 def test_action_during_a_poll_is_recorded_after_the_poll():
-    with SentinelLab(seed=2, **QUICK) as lab:
+    with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(0.0002, lab.kill, "redis-1")
         lab.snapshot()
         lab.run_for(1)
@@ -356,7 +360,7 @@ def test_node_handle_can_be_used_as_a_host():
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_drop_resets_open_connections_once(world):
-    with SentinelLab(world=world, sentinels=1, quorum=1, replicas=1, **QUICK) as lab:
+    with SentinelLab(world=world, sentinels=1, quorum=1, replicas=1, **FAST_FAILOVER) as lab:
         client = lab.client("redis-1", client_name="mine")
         pubsub = lab.client("redis-1").pubsub()
         pubsub.subscribe("news")
@@ -387,7 +391,7 @@ def test_drop_resets_open_connections_once(world):
 
 
 def test_drop_loses_replication_data_in_flight():
-    with SentinelLab(sentinels=1, quorum=1, replicas=1, **QUICK) as lab:
+    with SentinelLab(sentinels=1, quorum=1, replicas=1, **FAST_FAILOVER) as lab:
         before = lab.client("redis-1").info("stats")["sync_partial_ok"]
         lab.delay("redis-1", "redis-2", 0.5)
         lab.client("redis-1").set("here", 1)

@@ -19,25 +19,25 @@ needs_redis = pytest.mark.skipif(
 )
 
 
-def real(*values, name):
+def real_redis_param(*values, name):
     return pytest.param(*values, id=name, marks=[pytest.mark.redis, needs_redis])
 
 
 WORLDS = [
     pytest.param({"world": "sim"}, id="sim"),
     pytest.param({"world": "live"}, id="live"),
-    real({"world": "redis"}, name="redis"),
-    real({"world": "live", "real_sentinels": [1], "real_servers": [0]}, name="mixed"),
-    real({"world": "redis", "own_addresses": False}, name="redis-shared"),
+    real_redis_param({"world": "redis"}, name="redis"),
+    real_redis_param({"world": "live", "real_sentinels": [1], "real_servers": [0]}, name="mixed"),
+    real_redis_param({"world": "redis", "own_addresses": False}, name="redis-shared"),
 ]
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 @pytest.mark.parametrize("where", WORLDS)
 def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
     # A busy machine can stall a node, and a Sentinel that stalls for 2 s enters TILT for 30 s.
     down_after_ms = 1000 if where["world"] == "sim" else 2000
-    with SentinelLab(seed=7, **{**QUICK, "down_after_ms": down_after_ms}, **where) as lab:
+    with SentinelLab(seed=7, **{**FAST_FAILOVER, "down_after_ms": down_after_ms}, **where) as lab:
         first, second, third = lab.servers
         assert (lab.master, lab.replicas) == (first, [second, third])
         assert_nodes_report_lab_addresses(lab)
@@ -90,7 +90,7 @@ def assert_nodes_report_lab_addresses(lab):
 @pytest.mark.parametrize("where", WORLDS[:1] + WORLDS[3:4])
 def test_failover_works_with_server_and_sentinel_passwords(where):
     passwords = {"password": "data", "sentinel_password": "watch"}
-    with SentinelLab(seed=7, **QUICK, **passwords, **where) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER, **passwords, **where) as lab:
         with pytest.raises(redis.AuthenticationError):
             lab.client("redis-1", password=None).ping()
         with pytest.raises(redis.AuthenticationError):
@@ -102,7 +102,7 @@ def test_failover_works_with_server_and_sentinel_passwords(where):
 
 
 def test_lab_settles_after_the_old_master_restarts():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master.up, timeout=60)
         lab.restart("redis-1")
@@ -117,7 +117,7 @@ def test_lab_settles_after_the_old_master_restarts():
 
 
 def test_sentinel_state_survives_a_power_failure():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master.up, timeout=60)
         master = lab.master
@@ -135,7 +135,7 @@ def test_sentinel_state_survives_a_power_failure():
 
 
 def test_sentinel_status_shows_sdown_and_leader_votes():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.cut("sentinel-1", "redis-1")
         now = lab.wait_until(lambda now: now.sentinels[0].s_down, timeout=10)
         assert [each.s_down for each in now.sentinels] == [True, False, False]
@@ -162,7 +162,7 @@ def isolate_master_with_client(lab):
 
 
 def test_split_brain_losses_are_identified_and_explained():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         writer = lab.writer(rate=20)
         lab.run_for(1)
         isolate_master_with_client(lab)
@@ -190,7 +190,7 @@ def test_invalid_node_counts_are_rejected(numbers):
 
 
 def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         for rate in (0, -1, float("nan")):
             with pytest.raises(ValueError, match="positive number"):
                 lab.writer(rate=rate)
@@ -203,7 +203,7 @@ def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
 
 def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
     config = {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}
-    with SentinelLab(seed=7, config=config, **QUICK) as lab:
+    with SentinelLab(seed=7, config=config, **FAST_FAILOVER) as lab:
         writer = lab.writer(rate=20)
         lab.run_for(1)
         isolate_master_with_client(lab)
@@ -219,7 +219,7 @@ def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
 
 
 def test_asyncio_client_follows_a_forced_failover():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
 
         async def count(client, times):
             for _ in range(times):
@@ -241,7 +241,7 @@ def test_asyncio_client_follows_a_forced_failover():
 
 def test_the_same_seed_has_the_same_history():
     def history():
-        with SentinelLab(seed=7, **QUICK) as lab:
+        with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
             writer = lab.writer(rate=20)
             lab.run_for(0.5)
             lab.kill("redis-1")

@@ -9,7 +9,7 @@ from redislab import StackLab
 from redislab.worlds.floating_ip import ARP_TIMEOUT_SECONDS
 
 KEYS = [f"user:{n}" for n in range(999)]
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 5000, "shards": 2}
+FAST_STACK_OPTIONS = {"down_after_ms": 1000, "failover_timeout_ms": 5000, "shards": 2}
 
 
 def outages(load, since, min_seconds=0.5):
@@ -23,7 +23,7 @@ def outages(load, since, min_seconds=0.5):
 
 
 def test_proxy_switches_to_a_new_master_without_dropping_clients():
-    with StackLab(seed=3, **QUICK) as lab:
+    with StackLab(seed=3, **FAST_STACK_OPTIONS) as lab:
         key = next(key for key in KEYS if lab.shard_of(key) == "shard-1")
         client = lab.client(single_connection_client=True)
         client.set(key, "before")
@@ -121,7 +121,7 @@ needs_programs = pytest.mark.skipif(
     "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_programs])]
 )
 def test_failover_works_with_real_sockets_and_real_programs(world):
-    with StackLab(world=world, seed=3, password="secret", **QUICK) as lab:
+    with StackLab(world=world, seed=3, password="secret", **FAST_STACK_OPTIONS) as lab:
         load = lab.load(rate=50)
         lab.wait_until(lambda _: len(load.answered) > 20, timeout=60, every=0.5)
         # The load may miss a restart, which can fit between two of its requests.

@@ -60,7 +60,7 @@ HIDDEN_ATTRIBUTES = {
 }
 WINDOWS_SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGABRT, signal.SIGFPE, signal.SIGILL}
 get_frame = sys._getframe
-BREAK = signal.SIGQUIT  # stands in for Ctrl-Break on Windows
+CTRL_BREAK_SIGNAL = signal.SIGQUIT  # stands in for Ctrl-Break on Windows
 
 
 def called_from_project(depth: int = 2) -> bool:
@@ -127,7 +127,7 @@ def select_sockets(*arguments):
 
 
 def handle_signal(number, handler):
-    if number not in WINDOWS_SIGNALS | {BREAK}:
+    if number not in WINDOWS_SIGNALS | {CTRL_BREAK_SIGNAL}:
         raise ValueError("invalid signal value")
     return signal.signal(number, handler)
 
@@ -157,7 +157,7 @@ REPLACED_ATTRIBUTES = {
     },
     select: {"select": select_sockets},
     selectors: {"DefaultSelector": WindowsSelector},
-    signal: {"SIGBREAK": BREAK, "signal": handle_signal},
+    signal: {"SIGBREAK": CTRL_BREAK_SIGNAL, "signal": handle_signal},
     subprocess: {"CREATE_NEW_PROCESS_GROUP": 0, "CREATE_NO_WINDOW": 0},
     sys: {"platform": "win32"},
 }
@@ -209,7 +209,7 @@ def add_reader(self, descriptor, callback, *arguments):
     return original_add_reader(self, descriptor, callback, *arguments)
 
 
-async def create_unix(self, *_arguments, **_options):
+async def reject_unix_socket(self, *_arguments, **_options):
     raise NotImplementedError
 
 
@@ -217,8 +217,8 @@ original_add_reader = asyncio.selector_events.BaseSelectorEventLoop.add_reader
 asyncio.SelectorEventLoop.add_reader = add_reader
 asyncio.SelectorEventLoop.add_signal_handler = not_implemented
 asyncio.SelectorEventLoop.remove_signal_handler = not_implemented
-asyncio.SelectorEventLoop.create_unix_server = create_unix
-asyncio.SelectorEventLoop.create_unix_connection = create_unix
+asyncio.SelectorEventLoop.create_unix_server = reject_unix_socket
+asyncio.SelectorEventLoop.create_unix_connection = reject_unix_socket
 
 
 class ProactorEventLoop(asyncio.SelectorEventLoop):

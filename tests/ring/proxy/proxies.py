@@ -19,7 +19,7 @@ from redislab.ring.proxy import ProxyNode
 from redislab.ring.proxy.conf import read_conf
 from redislab.server.main import environment
 from redislab.worlds.real.ports import free_port
-from tests.ring.nutcracker import nutcracker
+from tests.ring.nutcracker import nutcracker_path
 from tests.servers import HOST
 from tests.waiting import TIMEOUT_SCALE
 
@@ -68,7 +68,7 @@ def configuration(port: int, servers: Sequence[int | str], directives: str = "")
 @contextlib.asynccontextmanager
 async def real_proxy(servers: Sequence[int | str], directives: str = "") -> AsyncIterator[Proxy]:
     """Run real nutcracker."""
-    program = nutcracker()
+    program = nutcracker_path()
     port, stats_port = free_port(), free_port()
     with tempfile.TemporaryDirectory(prefix="redislab-proxy-") as folder:
         file = Path(folder) / "nutcracker.yml"

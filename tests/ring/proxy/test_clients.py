@@ -33,7 +33,7 @@ from tests.waiting import TIMEOUT_SCALE, async_until
 MIB = 1024 * 1024
 
 
-def _pool(proxy: Proxy) -> Pool:
+def _pool_of(proxy: Proxy) -> Pool:
     assert proxy.node is not None
     (pool,) = proxy.node.pools.values()
     return pool
@@ -58,7 +58,7 @@ def test_client_that_never_reads_uses_bounded_memory_and_blocks_no_one() -> None
                 assert len(await call(proxy, b"GET", b"b")) > 10
             _, peak = tracemalloc.get_traced_memory()
             tracemalloc.stop()
-            assert len(server.commands) < 20 + 2 * session.WINDOW
+            assert len(server.commands) < 20 + 2 * session.MAX_REQUEST_WINDOW
             assert peak < 64 * MIB
             # Once the client starts reading, it gets every reply.
             total = 0
@@ -72,7 +72,7 @@ def test_client_that_never_reads_uses_bounded_memory_and_blocks_no_one() -> None
 def test_client_with_too_much_unread_output_is_disconnected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(session, "UNREAD_BYTES", MIB)
+    monkeypatch.setattr(session, "UNREAD_OUTPUT_BYTES_MAX", MIB)
     lines: list[str] = []
 
     async def check() -> None:
@@ -269,10 +269,10 @@ def test_client_connections_limit_is_enforced() -> None:
         ):
             first = await asyncio.open_connection(HOST, proxy.port)
             second = await asyncio.open_connection(HOST, proxy.port)
-            await async_until(lambda: len(_pool(proxy).sessions) == 2)
+            await async_until(lambda: len(_pool_of(proxy).sessions) == 2)
             assert (await exchange(proxy, request(b"PING"), lines=UNTIL_CLOSED)).is_closed
             first[1].close()
-            await async_until(lambda: len(_pool(proxy).sessions) == 1)
+            await async_until(lambda: len(_pool_of(proxy).sessions) == 1)
             assert await call(proxy, b"PING") == b"+PONG\r\n"
             second[1].close()
 
@@ -285,13 +285,13 @@ def test_client_limit_reserves_file_descriptors_for_servers() -> None:
     async def check() -> None:
         async with fake_shard(replies_ok) as server, our_proxy([server.port], files=36) as proxy:
             clients = [await asyncio.open_connection(HOST, proxy.port) for _ in range(2)]
-            await async_until(lambda: len(_pool(proxy).sessions) == 2)
+            await async_until(lambda: len(_pool_of(proxy).sessions) == 2)
             assert (await exchange(proxy, request(b"PING"), lines=UNTIL_CLOSED)).is_closed
             for reader, writer in clients:
                 writer.write(request(b"GET", b"a"))
                 assert await asyncio.wait_for(reader.readline(), 2 * TIMEOUT_SCALE) == b"+OK\r\n"
                 writer.close()
-            await async_until(lambda: not _pool(proxy).sessions)
+            await async_until(lambda: not _pool_of(proxy).sessions)
             assert await call(proxy, b"PING") == b"+PONG\r\n"
 
     asyncio.run(check())
@@ -339,7 +339,7 @@ def test_client_stats_are_counted() -> None:
             assert (await exchange(proxy, b"nonsense\r\n")).is_closed
             await call(proxy, b"PING")
             _, writer = await asyncio.open_connection(HOST, proxy.port)
-            await async_until(lambda: len(_pool(proxy).sessions) == 1)
+            await async_until(lambda: len(_pool_of(proxy).sessions) == 1)
             pool = (await stats(proxy))["alpha"]
             assert isinstance(pool, dict)
             assert (pool["client_err"], pool["client_eof"], pool["client_connections"]) == (1, 1, 1)

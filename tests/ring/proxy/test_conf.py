@@ -12,20 +12,20 @@ import yaml
 from redislab.ring.proxy import conf
 from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.ring.proxy.main import _resolves
-from tests.ring.nutcracker import nutcracker
+from tests.ring.nutcracker import nutcracker_path
 from tests.ring.proxy.invalid_configs import INVALID_CONFIGS, VALID_CONFIG
 
 # Prefixes of nutcracker log lines that are not about the config file.
 _UNRELATED_PREFIXES = ("address resolution", "nutcracker-", "run, rabbit", "done, rabbit")
 # What our message adds: the YAML parser's description and the location.
 _ADDED_DETAIL = re.compile(r"(: [^(]+)?( \(line \d+, column \d+\))?").fullmatch
-CONCURRENCY = 8
-FILE = "nutcracker.yml"
+PARALLEL_CASES = 8
+CONFIG_FILE_NAME = "nutcracker.yml"
 
 
 def rejection_message(text: str) -> str:
     with pytest.raises(ConfError) as caught:
-        read_conf(text.encode("utf-8", "surrogateescape"), FILE, resolves=_resolves)
+        read_conf(text.encode("utf-8", "surrogateescape"), CONFIG_FILE_NAME, resolves=_resolves)
     return str(caught.value)
 
 
@@ -33,9 +33,11 @@ async def _run_nutcracker(folder: Path, number: int, text: str) -> tuple[int | N
     """Save a config as FILE; return nutcracker's exit code and its log lines about it."""
     directory = folder / str(number)
     directory.mkdir()
-    (directory / FILE).write_bytes(text.encode("utf-8", "surrogateescape"))
-    argv = ["-c", FILE, "-o", "log", "-p", "pid", "-a", "127.0.0.1"]
-    process = await asyncio.create_subprocess_exec(nutcracker(), *argv, cwd=directory, stderr=-3)
+    (directory / CONFIG_FILE_NAME).write_bytes(text.encode("utf-8", "surrogateescape"))
+    argv = ["-c", CONFIG_FILE_NAME, "-o", "log", "-p", "pid", "-a", "127.0.0.1"]
+    process = await asyncio.create_subprocess_exec(
+        nutcracker_path(), *argv, cwd=directory, stderr=-3
+    )
     try:
         code = await asyncio.wait_for(process.wait(), 20)
     except TimeoutError:
@@ -51,7 +53,7 @@ def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) 
     """Our message appends the YAML parser's description and the location."""
 
     async def run_all() -> dict[str, tuple[int | None, list[str]]]:
-        gate = asyncio.Semaphore(CONCURRENCY)
+        gate = asyncio.Semaphore(PARALLEL_CASES)
 
         async def run_one(number: int, name: str) -> tuple[int | None, list[str]]:
             async with gate:
@@ -90,7 +92,7 @@ def test_error_message_includes_line_and_column(name: str, line: int, column: in
 def test_messages_are_the_same_without_libyaml(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the YAML parser's own descriptions differ."""
     compiled = {name: rejection_message(text) for name, text in INVALID_CONFIGS.items()}
-    monkeypatch.setattr(conf, "_LOADER", yaml.Loader)
+    monkeypatch.setattr(conf, "_YAML_LOADER", yaml.Loader)
     for name, text in INVALID_CONFIGS.items():
         if compiled[name].startswith("conf: failed (err"):
             head = compiled[name].split(":")[1]
@@ -105,7 +107,7 @@ def test_deep_nesting_does_not_crash_the_parser() -> None:
 
 
 def test_course_config_is_accepted_unchanged() -> None:
-    (pool,) = read_conf(VALID_CONFIG.encode(), FILE).pools
+    (pool,) = read_conf(VALID_CONFIG.encode(), CONFIG_FILE_NAME).pools
     assert pool.name == "alpha"
     assert (pool.listen.host, pool.listen.port) == ("127.0.0.1", 22121)
     assert (pool.hash, pool.distribution, pool.timeout) == ("fnv1a_64", "ketama", -1)
@@ -116,7 +118,7 @@ def test_course_config_is_accepted_unchanged() -> None:
 
 def test_defaults_match_nutcracker() -> None:
     text = "a:\n  listen: /tmp/a.sock 600\n  redis: true\n  servers:\n   - /tmp/b.sock:2 b\n"
-    (pool,) = read_conf(text.encode(), FILE).pools
+    (pool,) = read_conf(text.encode(), CONFIG_FILE_NAME).pools
     assert (pool.listen.host, pool.listen.port, pool.listen.permissions) == (
         "/tmp/a.sock",
         0,
@@ -146,4 +148,8 @@ def test_pools_are_in_the_order_of_nutcracker() -> None:
         VALID_CONFIG.replace("alpha", name).replace("22121", str(port))
         for name, port in (("beta", 22122), ("omega", 22123), ("a", 22124))
     )
-    assert [pool.name for pool in read_conf(text.encode(), FILE).pools] == ["a", "beta", "omega"]
+    assert [pool.name for pool in read_conf(text.encode(), CONFIG_FILE_NAME).pools] == [
+        "a",
+        "beta",
+        "omega",
+    ]

@@ -22,11 +22,11 @@ from tests.ring.proxy.proxies import (
 )
 from tests.waiting import async_until
 
-GET = request(b"GET", b"a")
+GET_REQUEST = request(b"GET", b"a")
 SETTLE_S = 0.03
 
 
-def _pool(proxy: Proxy) -> Pool:
+def _pool_of(proxy: Proxy) -> Pool:
     assert proxy.node is not None
     (pool,) = proxy.node.pools.values()
     return pool
@@ -36,12 +36,12 @@ def test_closed_connection_fails_unsent_requests_and_does_not_reconnect() -> Non
     async def check() -> None:
         async with fake_shard(silent) as server, our_proxy([server.port]) as proxy:
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
-            writer.write(GET)
+            writer.write(GET_REQUEST)
             await async_until(lambda: server.commands)
-            pool = _pool(proxy)
+            pool = _pool_of(proxy)
             (session,) = pool.sessions
             # A request arrives, and then its server connection closes before the flush.
-            session.data_received(GET)
+            session.data_received(GET_REQUEST)
             pool.shards[0].connections[0].on_closed(0)
             assert await reader.readline() == await reader.readline() == b"-ERR unknown\r\n"
             await asyncio.sleep(SETTLE_S)
@@ -64,9 +64,9 @@ def test_queue_for_a_server_that_does_not_read_is_bounded(
             our_proxy([server.port]) as proxy,
         ):
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
-            writer.write(GET)
+            writer.write(GET_REQUEST)
             await async_until(lambda: server.commands)
-            (connection,) = _pool(proxy).shards[0].connections
+            (connection,) = _pool_of(proxy).shards[0].connections
             peak = client_count = 0
             while connection.waiting:  # the remaining client's request is first in the queue
                 client_count += 1
@@ -92,10 +92,10 @@ def test_closed_pool_opens_no_connections() -> None:
     async def check() -> None:
         async with fake_shard(silent) as server, our_proxy([server.port]) as proxy:
             _, writer = await asyncio.open_connection(HOST, proxy.port)
-            pool = _pool(proxy)
+            pool = _pool_of(proxy)
             await async_until(lambda: pool.sessions)
             (session,) = pool.sessions
-            session.data_received(GET)
+            session.data_received(GET_REQUEST)
             pool.close()
             await asyncio.sleep(SETTLE_S)
             assert not server.connections
@@ -109,7 +109,7 @@ def test_closing_a_pool_closes_connections_to_removed_servers() -> None:
         async with fake_shard(silent) as old, fake_shard(replies_ok) as new:
             async with our_proxy([old.port]) as proxy:
                 _, writer = await asyncio.open_connection(HOST, proxy.port)
-                writer.write(GET)
+                writer.write(GET_REQUEST)
                 await async_until(lambda: old.commands)
                 assert proxy.node is not None
                 text = configuration(proxy.port, [new.port])
@@ -128,7 +128,7 @@ def test_aborted_connection_attempt_is_not_counted() -> None:
 
     async def check() -> None:
         async with fake_shard(silent) as server, our_proxy([server.port]) as proxy:
-            (pool_shard,) = _pool(proxy).shards
+            (pool_shard,) = _pool_of(proxy).shards
             (connection,) = pool_shard.connections
             was_open = set()
             for iterations in range(16):
@@ -173,7 +173,7 @@ def test_sequential_requests_use_connections_round_robin() -> None:
         ):
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
             for _ in range(4):
-                writer.write(GET)
+                writer.write(GET_REQUEST)
                 assert await reader.readline() == b"+OK\r\n"
             assert [len(server_side.commands) for server_side in server.connections] == [2, 2]
             writer.close()
@@ -196,7 +196,7 @@ def test_write_failure_on_one_connection_does_not_block_others(
             fake_shard(replies_ok) as two,
             our_proxy([one.port, two.port], "distribution: modula", log=lines.append) as proxy,
         ):
-            pool = _pool(proxy)
+            pool = _pool_of(proxy)
             keys = {pool.index_of(b"%d-key" % n): b"%d-key" % n for n in range(8)}
             monkeypatch.setattr(pool.shards[0].connections[0], "flush", fails)
             data = b"".join(request(b"GET", keys[index]) for index in (0, 1))

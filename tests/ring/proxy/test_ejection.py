@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from redislab.ring.proxy.ejection import RULES, Action, Event, Health, State
+from redislab.ring.proxy.ejection import TRANSITIONS, Action, Event, Health, State
 
 
 def test_every_possible_state_and_event_has_a_rule() -> None:
-    lines = {(rule.state, rule.event) for rule in RULES}
-    assert len(lines) == len(RULES)
+    lines = {(rule.state, rule.event) for rule in TRANSITIONS}
+    assert len(lines) == len(TRANSITIONS)
     # A live server has no retry timer.
     every = {(state, event) for state in State for event in Event}
     assert every - lines == {(State.LIVE, Event.TIME_UP)}
 
 
 def test_only_eject_and_return_change_the_state() -> None:
-    for rule in RULES:
+    for rule in TRANSITIONS:
         if Action.EJECT in rule.actions:
             assert rule.leads_to is State.EJECTED
         elif Action.RETURN in rule.actions:

@@ -33,9 +33,9 @@ from tests.ring.proxy.proxies import (
 )
 from tests.waiting import TIMEOUT_SCALE
 
-CONCURRENCY = 6
-GET = request(b"GET", b"a")
-BEHAVIORS: dict[str, Behavior] = {
+PARALLEL_CASES = 6
+GET_REQUEST = request(b"GET", b"a")
+FAULTY_SERVER_BEHAVIORS: dict[str, Behavior] = {
     "says nothing": silent,
     "hangs up": replies_and_closes(b""),
     "dies in a reply": replies_and_closes(b"$5\r\nab"),
@@ -67,9 +67,9 @@ SERVER_COUNTERS += ("requests", "request_bytes", "responses", "response_bytes")
 @pytest.fixture(autouse=True)
 def require_nutcracker() -> Iterator[None]:
     """Skip the test if nutcracker is not installed."""
-    from tests.ring.nutcracker import nutcracker
+    from tests.ring.nutcracker import nutcracker_path
 
-    nutcracker()
+    nutcracker_path()
     return
 
 
@@ -88,22 +88,24 @@ async def _counters(proxy: Proxy) -> list[object]:
 
 
 def test_server_faults_give_the_same_replies_and_stats_as_nutcracker() -> None:
-    gate = asyncio.Semaphore(CONCURRENCY)
+    gate = asyncio.Semaphore(PARALLEL_CASES)
 
     async def compare(name: str) -> None:
         async with (
             gate,
-            fake_shard(BEHAVIORS[name]) as server,
+            fake_shard(FAULTY_SERVER_BEHAVIORS[name]) as server,
             both_proxies([server.port], timeout_directive(name)) as proxies,
         ):
-            received = [await exchange(proxy, GET + GET, lines=2) for proxy in proxies]
+            received = [
+                await exchange(proxy, GET_REQUEST + GET_REQUEST, lines=2) for proxy in proxies
+            ]
             assert received[0] == received[1], name
             assert received[0].data.count(b"\r\n") >= 2, name
             assert not received[0].is_closed, name
             assert await _counters(proxies[0]) == await _counters(proxies[1]), name
 
     async def compare_all() -> None:
-        await asyncio.gather(*map(compare, BEHAVIORS))
+        await asyncio.gather(*map(compare, FAULTY_SERVER_BEHAVIORS))
 
     asyncio.run(compare_all())
 
@@ -175,7 +177,7 @@ SPLIT_REQUESTS = [
 def test_split_request_replies_are_merged(name: str) -> None:
     """If one fragment fails, the whole request fails. Both proxies send the same fragments."""
     behavior = {
-        **BEHAVIORS,
+        **FAULTY_SERVER_BEHAVIORS,
         "is well": _answer_fragments,
         "refuses": replies_with(b"-WRONGTYPE no\r\n"),
     }[name]
@@ -201,12 +203,15 @@ def test_split_request_replies_are_merged(name: str) -> None:
     asyncio.run(compare())
 
 
-AUTH = "redis_auth: secret"
+AUTH_DIRECTIVE = "redis_auth: secret"
 
 
 def test_redis_auth_is_required_from_clients_and_sent_to_servers() -> None:
     async def compare() -> None:
-        async with fake_shard(replies_ok) as server, both_proxies([server.port], AUTH) as proxies:
+        async with (
+            fake_shard(replies_ok) as server,
+            both_proxies([server.port], AUTH_DIRECTIVE) as proxies,
+        ):
             outcomes = []
             for proxy in proxies:
                 server.connections.clear()
@@ -242,9 +247,9 @@ def test_auth_is_sent_before_select() -> None:
     async def check() -> None:
         async with (
             fake_shard(replies_ok) as server,
-            our_proxy([server.port], f"{AUTH}\nredis_db: 3") as proxy,
+            our_proxy([server.port], f"{AUTH_DIRECTIVE}\nredis_db: 3") as proxy,
         ):
-            await exchange(proxy, request(b"AUTH", b"secret") + GET, lines=2)
+            await exchange(proxy, request(b"AUTH", b"secret") + GET_REQUEST, lines=2)
             assert [words[0] for words in server.commands] == [b"AUTH", b"SELECT", b"GET"]
 
     asyncio.run(check())

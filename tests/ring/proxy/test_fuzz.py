@@ -28,15 +28,15 @@ from redislab.ring.servers import Server
 from tests.ring.fuzz_inputs import TRICKY_WORDS, corrupt, random_input
 from tests.ring.fuzz_requests import search
 from tests.ring.proxy.proxies import request
-from tests.wire.test_requests import CRAFTED, random_parts
+from tests.wire.test_requests import WRONG_TYPE_REQUESTS, random_parts
 
 # -- against a strict parser -----------------------------------------------------------------------
 
-_LENGTH = re.compile(rb"(0|[1-9][0-9]*)\r\n").match
-_PARTIAL_LENGTH = re.compile(rb"[0-9]*\r?").fullmatch
-KEY_MAX = 200
+_match_length = re.compile(rb"(0|[1-9][0-9]*)\r\n").match
+_match_partial_length = re.compile(rb"[0-9]*\r?").fullmatch
+KEY_LENGTH_MAX = 200
 PLACEMENT = Placement([Server("127.0.0.1", port) for port in (7601, 7602, 7603)])
-ROUTES = PlainRoutes(PLACEMENT, KEY_MAX)
+ROUTES = PlainRoutes(PLACEMENT, KEY_LENGTH_MAX)
 Requests = list[tuple[list[bytes], bytes]]
 
 
@@ -48,9 +48,9 @@ def _parse_strictly(data: bytes) -> tuple[Requests, str]:
         begin, words, missing = at, [], -1
         while missing:
             marker = b"$" if missing > 0 else b"*"
-            found = _LENGTH(data, at + 1)
+            found = _match_length(data, at + 1)
             if data[at : at + 1] not in (marker, b"") or (
-                not found and not _PARTIAL_LENGTH(data[at + 1 : at + 32])
+                not found and not _match_partial_length(data[at + 1 : at + 32])
             ):
                 return requests, "broken"
             if not found:
@@ -95,7 +95,7 @@ def test_request_boundaries_match_the_strict_parser(seed: int) -> None:
 @pytest.mark.parametrize("seed", range(4))
 def test_fast_parsers_accept_only_valid_requests(seed: int) -> None:
     random = Random(seed)
-    for data in [*CRAFTED, *(random_parts(random) for _ in range(5000))]:
+    for data in [*WRONG_TYPE_REQUESTS, *(random_parts(random) for _ in range(5000))]:
         split = _split_fast(data)
         assert split == _parse_strictly(data)[0][: len(split)], data
         _takes_fast_path(data)
@@ -142,7 +142,7 @@ def test_plain_requests_take_the_fast_path(value: bytes) -> None:
         assert not _takes_fast_path(data[:-2] + b"ab")
         assert not _takes_fast_path(data + b"\r\n$1\r\na\r\n")
         assert not _takes_fast_path(data + data)
-    assert not _takes_fast_path(request(b"GET", b"a" * (KEY_MAX + 1)))
+    assert not _takes_fast_path(request(b"GET", b"a" * (KEY_LENGTH_MAX + 1)))
 
 
 def _random_reply(random: Random, depth: int = 0) -> bytes:

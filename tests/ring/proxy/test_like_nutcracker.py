@@ -30,7 +30,7 @@ def servers() -> Iterator[list[int]]:
         yield [stack.enter_context(real_server()).port for _ in range(3)]
 
 
-CALLS = [
+SAMPLE_COMMANDS = [
     [b"SET", b"a", b"b"],
     [b"get", b"a"],
     [b"GET", b"not-there"],
@@ -68,8 +68,8 @@ def test_requests_are_answered_in_order(servers: list[int]) -> None:
             received = []
             assert await call(proxies[0], b"SET", b"the end", b"the end") == b"+OK\r\n"
             for proxy in proxies:
-                together = await send_calls(proxy, *CALLS)
-                alone = [await send_calls(proxy, words) for words in CALLS]
+                together = await send_calls(proxy, *SAMPLE_COMMANDS)
+                alone = [await send_calls(proxy, words) for words in SAMPLE_COMMANDS]
                 received.append((together, alone))
             assert received[0] == received[1]
             assert b"+OK\r\n$1\r\nb\r\n$-1\r\n" in received[0][0].data
@@ -104,7 +104,7 @@ def test_supported_commands_match_nutcracker(servers: list[int]) -> None:
     asyncio.run(compare())
 
 
-GARBAGE = {
+MALFORMED_INPUTS = {
     "a line": b"PING\r\n",
     "an empty line": b"\r\n",
     "no words": b"*0\r\n",
@@ -138,7 +138,7 @@ GARBAGE = {
 STAYS_OPEN = {"not all of a request": 0, "the longest key": 1, "the longest password": 1}
 
 
-@pytest.mark.parametrize("name", GARBAGE)
+@pytest.mark.parametrize("name", MALFORMED_INPUTS)
 def test_garbage_closes_only_the_offending_connection(
     name: str, proxies: tuple[Proxy, Proxy], runner: asyncio.Runner
 ) -> None:
@@ -149,7 +149,9 @@ def test_garbage_closes_only_the_offending_connection(
             writer.write(request(b"PING"))
             await reader.readexactly(7)
             received.append(
-                await exchange(proxy, GARBAGE[name], lines=STAYS_OPEN.get(name, UNTIL_CLOSED))
+                await exchange(
+                    proxy, MALFORMED_INPUTS[name], lines=STAYS_OPEN.get(name, UNTIL_CLOSED)
+                )
             )
             writer.write(request(b"GET", b"not-there"))
             assert await reader.readexactly(5) == b"$-1\r\n"

@@ -21,7 +21,7 @@ from redislab.ring.proxy.main import main
 from redislab.ring.proxy.options import OptionError, read_options
 from redislab.ring.proxy.stats import POOL_FIELDS, SERVER_FIELDS
 from redislab.worlds.real.ports import free_port
-from tests.ring.nutcracker import nutcracker
+from tests.ring.nutcracker import nutcracker_path
 from tests.ring.proxy.invalid_configs import INVALID_CONFIGS, VALID_CONFIG
 from tests.ring.proxy.proxies import configuration, request
 from tests.servers import HOST
@@ -33,7 +33,7 @@ WAIT_S = 20.0 * TIMEOUT_SCALE
 
 def run_nutcracker(*argv: str) -> tuple[int, str]:
     """Run nutcracker to completion and return its exit code and stderr."""
-    argv = (nutcracker(), *argv)
+    argv = (nutcracker_path(), *argv)
     done = subprocess.run(argv, check=False, capture_output=True, text=True, timeout=WAIT_S)
     return done.returncode, done.stderr
 
@@ -214,7 +214,7 @@ def _stats(port: int) -> bytes:
 
 def test_the_stats_have_the_same_fields_in_the_same_order(tmp_path: Path) -> None:
     all_stats = []
-    for name, program in (("real", (nutcracker(),)), ("ours", OUR_COMMAND)):
+    for name, program in (("real", (nutcracker_path(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()
         with run_proxy(tmp_path / name, program) as proxy:
             data = _stats(proxy.stats_port)
@@ -272,7 +272,7 @@ def test_signals_reload_change_log_level_and_stop_the_proxy(tmp_path: Path) -> N
 
 
 def test_sigint_exits_with_code_1_like_nutcracker(tmp_path: Path) -> None:
-    for name, program in (("real", (nutcracker(),)), ("ours", OUR_COMMAND)):
+    for name, program in (("real", (nutcracker_path(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()
         with run_proxy(tmp_path / name, program) as proxy:
             proxy.process.send_signal(signal.SIGINT)

@@ -114,7 +114,7 @@ def test_reload_with_an_unbindable_address_changes_nothing() -> None:
             text += configuration(two.port, [two.port]).replace("alpha", "omega")
             assert not await _reload(proxy, text)
             assert await client.get() == await call(proxy, b"GET", b"a") == b"+one\r\n"
-            assert (await asyncio.gather(_connects(new)))[0] is False
+            assert (await asyncio.gather(_can_connect(new)))[0] is False
             assert "the present configuration is kept" in lines[-1]
             client.close()
 
@@ -164,14 +164,14 @@ def test_reloads_are_serialized_and_fail_after_stop() -> None:
             assert proxy.node is not None
             proxy.node.abort()
             assert not await reload
-            assert not await _connects(new)
-            assert not await _connects(last)
+            assert not await _can_connect(new)
+            assert not await _can_connect(last)
             client.close()
 
     asyncio.run(check())
 
 
-async def _connects(port: int) -> bool:
+async def _can_connect(port: int) -> bool:
     try:
         _, writer = await asyncio.open_connection(HOST, port)
     except OSError:
@@ -187,8 +187,8 @@ def test_clients_stay_connected_when_a_pool_is_moved_or_renamed() -> None:
             new = free_port()
             assert await _reload(proxy, configuration(new, [one.port]))
             assert await client.get() == b"+one\r\n"
-            assert await _connects(new)
-            assert not await _connects(proxy.port)
+            assert await _can_connect(new)
+            assert not await _can_connect(proxy.port)
             assert await _reload(proxy, configuration(new, [one.port]).replace("alpha", "beta"))
             assert await client.get() == b"+one\r\n"
             # With both a new name and a new address it is a different pool, and the old one closes.

@@ -13,14 +13,14 @@ from tests.conventions.tree import ROOT
 from tests.ring.vrrp.segment import Segment, skip_reason
 from tests.waiting import TIMEOUT_SCALE
 
-FILE = ROOT / "notebooks/06-choosing/stack/keepalived.conf"
-FIRST, SECOND = "192.168.200.11", "192.168.200.12"
-PRIORITIES = {FIRST: priority_of(0), SECOND: priority_of(1)}
+KEEPALIVED_CONF = ROOT / "notebooks/06-choosing/stack/keepalived.conf"
+FIRST_PROXY_IP, SECOND_PROXY_IP = "192.168.200.11", "192.168.200.12"
+PRIORITIES = {FIRST_PROXY_IP: priority_of(0), SECOND_PROXY_IP: priority_of(1)}
 
 
 def configuration(address: str, check: str) -> str:
     """Return the lesson's keepalived.conf with the lab's priorities."""
-    text = FILE.read_text(encoding="utf-8")
+    text = KEEPALIVED_CONF.read_text(encoding="utf-8")
     for old, new in (
         ("priority 150", f"priority {PRIORITIES[address]}"),
         ("script_user nobody", "script_user root"),
@@ -37,7 +37,7 @@ def measure_lab_takeover():
         lab.partition(["proxy-1"])
         lab.run_for(5)
         messages = [
-            (each.sent, each.source, Advertisement.from_bytes(each.data, ADDRESSES[each.source]))
+            (each.sent, each.source, Advertisement.from_bytes(each.data, PROXY_IPS[each.source]))
             for each in lab.journal.messages
             if each.kind == "datagram" and (each.source != "proxy-1" or each.delivered)
         ]
@@ -53,7 +53,7 @@ def measure_lab_takeover():
         return silence, after - resigned
 
 
-ADDRESSES = {"proxy-1": FIRST, "proxy-2": SECOND}
+PROXY_IPS = {"proxy-1": FIRST_PROXY_IP, "proxy-2": SECOND_PROXY_IP}
 
 
 @pytest.mark.slow
@@ -64,29 +64,31 @@ def test_failover_timing_matches_keepalived(tmp_path: Path):
         pytest.skip(reason)
     silence, after_resigning = measure_lab_takeover()
     broken = tmp_path / "broken"
-    checks = {FIRST: tmp_path / "check.sh", SECOND: Path("/bin/true")}
-    checks[FIRST].write_text(f"#!/bin/sh\ntest ! -e {broken}\n")
-    checks[FIRST].chmod(0o755)
+    checks = {FIRST_PROXY_IP: tmp_path / "check.sh", SECOND_PROXY_IP: Path("/bin/true")}
+    checks[FIRST_PROXY_IP].write_text(f"#!/bin/sh\ntest ! -e {broken}\n")
+    checks[FIRST_PROXY_IP].chmod(0o755)
     files = {address: configuration(address, str(check)) for address, check in checks.items()}
     with Segment(tmp_path, files) as segment:
-        segment.wait_for(FIRST, 150)
-        segment.plug(FIRST, is_connected=False)
+        segment.wait_for(FIRST_PROXY_IP, 150)
+        segment.plug(FIRST_PROXY_IP, is_connected=False)
         cut = time.monotonic()
-        took = segment.wait_for(SECOND, 100, since=cut)
-        first_times = [at for at, source, _, _ in segment.advertisements() if source == FIRST]
+        took = segment.wait_for(SECOND_PROXY_IP, 100, since=cut)
+        first_times = [
+            at for at, source, _, _ in segment.advertisements() if source == FIRST_PROXY_IP
+        ]
         # A timer never fires early, but on a busy machine it can be arbitrarily late.
         assert (
             silence - 0.05
             < took - max(at for at in first_times if at < took)
             < silence + TIMEOUT_SCALE
         )
-        segment.plug(FIRST, is_connected=True)
-        back = segment.wait_for(FIRST, 150, since=took)
+        segment.plug(FIRST_PROXY_IP, is_connected=True)
+        back = segment.wait_for(FIRST_PROXY_IP, 150, since=took)
         broken.touch()
-        resigned = segment.wait_for(FIRST, RESIGN_PRIORITY, since=back)
-        took = segment.wait_for(SECOND, 100, since=resigned)
+        resigned = segment.wait_for(FIRST_PROXY_IP, RESIGN_PRIORITY, since=back)
+        took = segment.wait_for(SECOND_PROXY_IP, 100, since=resigned)
         assert after_resigning - 0.05 < took - resigned < after_resigning + TIMEOUT_SCALE
         broken.unlink()
-        segment.wait_for(FIRST, 150, since=took)
+        segment.wait_for(FIRST_PROXY_IP, 150, since=took)
         for _, source, advertisement, data in segment.advertisements():
             assert advertisement.to_bytes(source) == data

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from redislab.ring.vrrp import TABLE, Advertisement, Event, Router, Settings, State
+from redislab.ring.vrrp import TRANSITIONS, Advertisement, Event, Router, Settings, State
 from redislab.ring.vrrp.messages import NotVrrpError
 from redislab.ring.vrrp.table import (
     Action,
@@ -58,7 +58,7 @@ def test_higher_priority_takes_over_sooner():
 
 
 def test_every_transition_out_of_master_removes_the_address():
-    for transition in TABLE[State.MASTER].values():
+    for transition in TRANSITIONS[State.MASTER].values():
         assert (transition.target is State.MASTER) == (Action.LEAVE not in transition.actions)
 
 

@@ -8,14 +8,17 @@ from redislab import SentinelLab
 from redislab.views.core.channel import Channel
 from redislab.views.core.controls import Control, Panel
 
-LATE_META_KEYS = ("scenario", "code")
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+SCENARIO_META_KEYS = ("scenario", "code")
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def without_scenario(recording):
     """Return a recording as JSON data without the scenario, which is sent only on request."""
     plain = json.loads(recording.to_json())
-    return {**plain, "meta": {k: v for k, v in plain["meta"].items() if k not in LATE_META_KEYS}}
+    return {
+        **plain,
+        "meta": {k: v for k, v in plain["meta"].items() if k not in SCENARIO_META_KEYS},
+    }
 
 
 class Page:
@@ -36,7 +39,7 @@ class Page:
         self.messages.append(message)
         match message.pop("type"):
             case "grow":
-                self.grow(**message)
+                self.append_update(**message)
             case "all":
                 self.set_recording(message["recording"])
             case "control":
@@ -46,10 +49,10 @@ class Page:
 
     def set_recording(self, recording):
         self.recording = recording
-        for name in LATE_META_KEYS:
+        for name in SCENARIO_META_KEYS:
             del recording["meta"][name]
 
-    def grow(self, frames, events=None, meta=None):
+    def append_update(self, frames, events=None, meta=None):
         for frame in frames:
             before = {} if frame.pop("whole", False) else self.recording["frames"][-1]["state"]
             self.recording["frames"].append({**frame, "state": before | frame["state"]})
@@ -65,7 +68,7 @@ class Page:
 
 
 def test_page_controls_the_lab_and_stays_in_sync_with_the_recording():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = lab.view()
         page = Page(view)
         assert page.controls["node"]["value"] == "redis-1"
@@ -101,7 +104,7 @@ def test_page_controls_the_lab_and_stays_in_sync_with_the_recording():
 
 
 def test_updates_contain_only_changes():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = lab.view()
         page = Page(view)
         page.press("run 1 s")

@@ -13,8 +13,8 @@ from traitlets.config import Config
 
 from redislab import SingleLab
 
-CELLS = ["lab.view()", "client = lab.client()", "client.set('a', 1)", "1 + 1"]
-LINE = "One Redis node: redis-6379: 1 frame; a notebook shows it as a picture"
+NOTEBOOK_CELLS = ["lab.view()", "client = lab.client()", "client.set('a', 1)", "1 + 1"]
+TERMINAL_SUMMARY = "One Redis node: redis-6379: 1 frame; a notebook shows it as a picture"
 
 
 @pytest.fixture
@@ -31,7 +31,7 @@ def shell() -> Iterator[Any]:
 
 
 def test_a_terminal_shows_a_view_once(shell: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    for cell in CELLS:
+    for cell in NOTEBOOK_CELLS:
         shell.run_cell(cell).raise_error()
     assert capsys.readouterr().out.count("redis-6379") == 1
 
@@ -39,10 +39,10 @@ def test_a_terminal_shows_a_view_once(shell: Any, capsys: pytest.CaptureFixture[
 def test_notebook_output_is_updated_with_the_whole_run(shell: Any) -> None:
     """A notebook's publisher can update displayed output, and so can IPython's capturing one."""
     shell.display_pub = publisher = CapturingDisplayPublisher()
-    for cell in CELLS:
+    for cell in NOTEBOOK_CELLS:
         shell.run_cell(cell).raise_error()
     shown = [each["data"]["text/plain"] for each in publisher.outputs]
-    assert shown[0] == LINE
+    assert shown[0] == TERMINAL_SUMMARY
     assert len(shown) == 5
     assert "5 frames" in shown[-1]
     assert "pip install" not in publisher.outputs[-1]["data"]["text/html"]
@@ -63,4 +63,4 @@ def test_without_widgets_the_page_says_what_to_install(
 
 def test_repr_summarizes_the_view() -> None:
     with SingleLab() as lab:
-        assert repr(lab.view()) == f"<ServerView: {LINE}>"
+        assert repr(lab.view()) == f"<ServerView: {TERMINAL_SUMMARY}>"

@@ -6,7 +6,7 @@ import redis
 from redislab import ClusterLab, ReplicationLab, SingleLab
 from redislab.views import RingView
 from redislab.views.core.channel import Channel
-from redislab.views.core.errors import UNEXPECTED, describe, without_class_name
+from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe, without_class_name
 
 
 def test_refusal_keeps_its_type_and_message(caplog):
@@ -21,7 +21,7 @@ def test_refusal_keeps_its_type_and_message(caplog):
 
 def test_a_bug_is_logged_and_not_shown(caplog):
     bug = LookupError("of the same type as a refusal")
-    assert describe(bug) == UNEXPECTED
+    assert describe(bug) == UNEXPECTED_ERROR_MESSAGE
     assert [record.exc_info[1] for record in caplog.records] == [bug]
 
 

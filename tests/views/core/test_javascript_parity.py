@@ -11,7 +11,7 @@ import pytest
 import redislab
 from redislab.views.lessons.partition import Rules, Side, expected_answers
 
-STATIC = Path(redislab.__file__).parent / "views" / "static"
+STATIC_FOLDER = Path(redislab.__file__).parent / "views" / "static"
 SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]
 HOSTS = [*SERVERS, *SENTINELS, "client-1"]
 
@@ -21,7 +21,7 @@ pytestmark = [
 ]
 
 
-PROGRAM = """
+JS_PRELUDE = """
 let text = "";
 for await (const piece of process.stdin) text += piece;
 const { source, data } = JSON.parse(text);
@@ -32,9 +32,9 @@ const say = (answer) => console.log(JSON.stringify(answer));
 
 def run(kind, script, data):
     """Run a script against a kind's JavaScript module; it reads `data` and replies with `say`."""
-    source = (STATIC / f"kind-{kind}.js").read_text(encoding="utf-8")
+    source = (STATIC_FOLDER / f"kind-{kind}.js").read_text(encoding="utf-8")
     done = subprocess.run(
-        ["node", "--input-type=module", "--eval", PROGRAM + script],
+        ["node", "--input-type=module", "--eval", JS_PRELUDE + script],
         input=json.dumps({"source": source, "data": data}),
         capture_output=True,
         text=True,

@@ -7,7 +7,7 @@ from redislab.views.core.static_html import for_site, page_html, recording_html
 from redislab.worlds.base import Event
 
 
-def sample() -> Recording:
+def sample_recording() -> Recording:
     return Recording(
         "server",
         "One <node>",
@@ -18,7 +18,7 @@ def sample() -> Recording:
 
 
 def test_recording_round_trips_through_deterministic_json():
-    one = sample()
+    one = sample_recording()
     again = Recording.from_json(one.to_json())
     assert again == one
     assert again.to_json() == one.to_json()
@@ -51,21 +51,23 @@ def test_time_does_not_run_backwards():
 
 
 def test_fragment_escapes_its_data_and_has_a_fallback():
-    fragment = recording_html(sample())
+    fragment = recording_html(sample_recording())
     data = fragment.partition('<script type="application/json">')[2].partition("</script>")[0]
-    assert Recording.from_json(data) == sample()  # the event's "</script>" did not end the script
+    assert (
+        Recording.from_json(data) == sample_recording()
+    )  # the event's "</script>" did not end the script
     assert 'aria-label="One &lt;node&gt;"' in fragment
     assert "<table>" in fragment
     assert "http://" not in fragment.replace("http://www.w3.org/", "")
-    assert recording_html(sample(), inline=False) in page_html(sample()).replace(
-        fragment, recording_html(sample(), inline=False)
-    )
+    assert recording_html(sample_recording(), inline=False) in page_html(
+        sample_recording()
+    ).replace(fragment, recording_html(sample_recording(), inline=False))
 
 
 def test_for_site_replaces_widgets_with_html():
     widget = "application/vnd.jupyter.widget-view+json"
-    lean = recording_html(sample(), inline=False)
-    data = {widget: {"model_id": "1"}, "text/html": recording_html(sample())}
+    lean = recording_html(sample_recording(), inline=False)
+    data = {widget: {"model_id": "1"}, "text/html": recording_html(sample_recording())}
     alone = {widget: {"model_id": "2"}}
     notebook = {
         "metadata": {"widgets": {}, "kernelspec": {}},

@@ -11,7 +11,7 @@ from redislab.views.diagrams import figures
 from redislab.views.lessons.benchmark import RunsRecorder, coarse_buckets, label_of, runs_recording
 
 
-def result(clients: int = 50) -> Result:
+def make_result(clients: int = 50) -> Result:
     windows = tuple(
         Window(at * 0.5, 0.5, 4, Histogram.of([100, 200, 200, 5000], digits=2)) for at in range(3)
     )
@@ -24,7 +24,7 @@ def test_histogram_has_ten_buckets_per_decade():
 
 
 def test_runs_are_recorded_consecutively_with_their_labels():
-    recording = runs_recording([result(), result(200)])
+    recording = runs_recording([make_result(), make_result(200)])
     assert [frame.time for frame in recording.frames] == [0.5, 1.0, 1.5, 2.0, 2.5, 3.0]
     last = recording.frames[-1].state
     assert (last["run"], last["requests"], last["errors"]) == (1, 12, 0)
@@ -36,11 +36,11 @@ def test_runs_are_recorded_consecutively_with_their_labels():
     ]
     assert "SET, 200 clients" in recording_html(recording)
     with pytest.raises(ValueError, match="begin"):
-        RunsRecorder().add(result().windows[0])
+        RunsRecorder().add(make_result().windows[0])
 
 
 def test_every_figure_has_a_title_and_alt_text():
-    runs = {"one": result(), "two": result(200)}
+    runs = {"one": make_result(), "two": make_result(200)}
     plans = {"mine": figures.plan_capacity(peak_qps=2e7, node_qps=1e5, data_bytes=7e13,
                                            node_bytes=6.4e10)}  # fmt: skip
     drawn = [
@@ -58,7 +58,7 @@ def test_every_figure_has_a_title_and_alt_text():
 
 
 def test_the_latency_curve_rises_and_ends_at_the_maximum():
-    curve = figures.latency_curve(result())
+    curve = figures.latency_curve(make_result())
     assert [ms for _, ms in curve] == sorted(ms for _, ms in curve)
     assert curve[-1][1] == pytest.approx(5.0, rel=0.02)
 

@@ -13,14 +13,16 @@ from redislab.worlds.base import Event
 from redislab.worlds.sim.journal import Message
 from tests.servers import WORLDS
 
-EDGES = {
+HANDSHAKE_EDGES = {
     (step.value, answer.value, target.value)
     for step, answers in TRANSITIONS.items()
     for answer, target in answers.items()
 }
 
 
-def message(data, *, kind="data", sent=0.0, source="a", target="b", arrives=True, connection=1):
+def make_message(
+    data, *, kind="data", sent=0.0, source="a", target="b", arrives=True, connection=1
+):
     delivered = sent + 0.001 if arrives else None
     return Message(sent, delivered, source, target, connection, kind, data, 0)
 
@@ -52,28 +54,32 @@ def message(data, *, kind="data", sent=0.0, source="a", target="b", arrives=True
     ],
 )
 def test_message_is_labeled_by_its_resp_content(data, text, tone):
-    assert describe(message(data)) == Label(text, tone)
+    assert describe(make_message(data)) == Label(text, tone)
 
 
 @pytest.mark.parametrize("kind", ["open", "fin", "rst"])
 def test_connection_open_and_close_messages_have_labels(kind):
-    assert describe(message(b"", kind=kind)).text
+    assert describe(make_message(b"", kind=kind)).text
 
 
 def test_client_handshakes_and_their_replies_are_omitted():
     journal = [
-        message(b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n", sent=0.1),
-        message(b"%1\r\n+a\r\n:1\r\n", sent=0.2, source="b", target="a"),
-        message(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", sent=0.3),
-        message(b"$1\r\nv\r\n", sent=0.4, source="b", target="a"),
+        make_message(b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n", sent=0.1),
+        make_message(b"%1\r\n+a\r\n:1\r\n", sent=0.2, source="b", target="a"),
+        make_message(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", sent=0.3),
+        make_message(b"$1\r\nv\r\n", sent=0.4, source="b", target="a"),
     ]
     assert [one.text for one in entries(journal)] == ["GET k", "v"]
     assert len(list(entries(journal, greetings=True))) == 4
 
 
 def test_data_chunks_sent_together_become_one_arrow():
-    pieces = [message(b"REDIS0010", sent=1.0), message(b"xyz", sent=1.0), message(b"+OK\r\n")]
-    pieces[2] = message(b"+OK\r\n", sent=1.5)
+    pieces = [
+        make_message(b"REDIS0010", sent=1.0),
+        make_message(b"xyz", sent=1.0),
+        make_message(b"+OK\r\n"),
+    ]
+    pieces[2] = make_message(b"+OK\r\n", sent=1.5)
     drawn = [frame.state for frame in SpaceTimeView(entries(pieces)).recording.frames]
     assert [one["text"] for one in drawn] == ["data set: 12 bytes in 2 messages", "+OK"]
     assert drawn[0]["size"] == 12
@@ -81,11 +87,11 @@ def test_data_chunks_sent_together_become_one_arrow():
 
 def test_entries_are_filtered_by_host_time_and_describe_function():
     journal = [
-        message(b"+1\r\n", sent=1.0),
+        make_message(b"+1\r\n", sent=1.0),
         Event(1.5, "c", "kill"),
-        message(b"+2\r\n", sent=2.0, source="b", target="c"),
+        make_message(b"+2\r\n", sent=2.0, source="b", target="c"),
         Event(2.5, "", "cut", "a -> b"),
-        message(b"+3\r\n", sent=3.0, arrives=False),
+        make_message(b"+3\r\n", sent=3.0, arrives=False),
     ]
     assert [one.text for one in entries(journal)] == ["+1", "kill", "+2", "cut a -> b", "+3"]
     assert [one.text for one in entries(journal, hosts=["a", "b"])] == ["+1", "cut a -> b", "+3"]
@@ -97,7 +103,7 @@ def test_entries_are_filtered_by_host_time_and_describe_function():
 def test_empty_or_oversized_diagram_is_rejected():
     with pytest.raises(ValueError, match="no messages"):
         SpaceTimeView([])
-    many = [message(b"+1\r\n", sent=float(at)) for at in range(401)]
+    many = [make_message(b"+1\r\n", sent=float(at)) for at in range(401)]
     with pytest.raises(ValueError, match="401"):
         SpaceTimeView(entries(many))
 

@@ -6,7 +6,7 @@ from redislab import SentinelLab
 from redislab.views.diagrams.votes import describe_vote, votes
 from redislab.worlds.sim.journal import Message
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def diagram_lines(recording):
@@ -14,8 +14,8 @@ def diagram_lines(recording):
     return [(f.state["source"], f.state["target"], f.state["text"]) for f in recording.frames]
 
 
-def election(one_way=0.0, seconds=8.0, **options):
-    with SentinelLab(seed=7, **QUICK, **options) as lab:
+def run_election(one_way=0.0, seconds=8.0, **options):
+    with SentinelLab(seed=7, **FAST_FAILOVER, **options) as lab:
         for at, a in enumerate(lab.sentinels):
             for b in lab.sentinels[at + 1 :]:
                 lab.delay(a, b, one_way)
@@ -26,7 +26,7 @@ def election(one_way=0.0, seconds=8.0, **options):
 
 
 def test_election_is_shown_in_chronological_order():
-    lines, events = election()
+    lines, events = run_election()
     (leader,) = [event.node for event in events if event.kind == "+elected-leader"]
     others = [f"sentinel-{number}" for number in (1, 2, 3) if f"sentinel-{number}" != leader]
     requests = [(leader, other, f"is it down? Vote for {leader} in epoch 1") for other in others]
@@ -52,7 +52,7 @@ def test_election_is_shown_in_chronological_order():
 
 
 def test_split_vote_gives_each_sentinel_one_vote_and_starts_a_second_epoch():
-    lines, events = election(one_way=0.15, seconds=20.0)
+    lines, events = run_election(one_way=0.15, seconds=20.0)
     ballots = [text.split()[1:] for _, _, text in lines if text.startswith("+vote-for-leader")]
     assert sorted(ballots[:3]) == [[f"sentinel-{number}", "1"] for number in (1, 2, 3)]
     assert len([text for *_, text in lines if text == "-failover-abort-not-elected"]) == 3
@@ -61,24 +61,26 @@ def test_split_vote_gives_each_sentinel_one_vote_and_starts_a_second_epoch():
     assert any(text.startswith("+switch-master to redis-") for *_, text in lines)
 
 
-def message(data, kind="data"):
+def make_message(data, kind="data"):
     return Message(1.0, 1.1, "sentinel-1", "sentinel-2", 1, kind, data, 0)
 
 
-QUESTION = b"*6\r\n$8\r\nSENTINEL\r\n$22\r\nis-master-down-by-addr\r\n$1\r\nh\r\n$1\r\n1\r\n$1\r\n"
+VOTE_REQUEST_PREFIX = (
+    b"*6\r\n$8\r\nSENTINEL\r\n$22\r\nis-master-down-by-addr\r\n$1\r\nh\r\n$1\r\n1\r\n$1\r\n"
+)
 
 
 @pytest.mark.parametrize(
     ("data", "text"),
     [
-        (QUESTION + b"3\r\n$1\r\n*\r\n", "is it down? (epoch 3, *)"),
-        (QUESTION + b"3\r\n$2\r\nid\r\n", "is it down? Vote for sentinel-9 in epoch 3"),
-        (QUESTION + b"3\r\n$2\r\nno\r\n", "is it down? Vote for no in epoch 3"),
+        (VOTE_REQUEST_PREFIX + b"3\r\n$1\r\n*\r\n", "is it down? (epoch 3, *)"),
+        (VOTE_REQUEST_PREFIX + b"3\r\n$2\r\nid\r\n", "is it down? Vote for sentinel-9 in epoch 3"),
+        (VOTE_REQUEST_PREFIX + b"3\r\n$2\r\nno\r\n", "is it down? Vote for no in epoch 3"),
         (b"*3\r\n:1\r\n$1\r\n*\r\n:0\r\n", "down"),
         (b"*3\r\n:0\r\n$1\r\n*\r\n:0\r\n", "not down"),
         (b"+PONG\r\n*3\r\n:1\r\n$2\r\nid\r\n:4\r\n", "down; my vote of epoch 4: sentinel-9"),
         (b"*3\r\n:0\r\n$2\r\nid\r\n:4\r\n", "not down; my vote of epoch 4: sentinel-9"),
-        (QUESTION + b"3\r\n", None),
+        (VOTE_REQUEST_PREFIX + b"3\r\n", None),
         (b"*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n", None),
         (b"+PONG\r\n", None),
         (b"*1\r\n$4\r\nPING\r\n", None),
@@ -86,11 +88,14 @@ QUESTION = b"*6\r\n$8\r\nSENTINEL\r\n$22\r\nis-master-down-by-addr\r\n$1\r\nh\r\
     ],
 )
 def test_vote_requests_and_replies_are_labeled(data, text):
-    label = describe_vote(message(data), {"id": "sentinel-9"})
+    label = describe_vote(make_message(data), {"id": "sentinel-9"})
     assert (label and label.text) == text
-    assert describe_vote(message(data, "fin"), {}) is None
+    assert describe_vote(make_message(data, "fin"), {}) is None
 
 
 def test_diagram_without_vote_messages_is_rejected():
-    with SentinelLab(seed=7, **QUICK) as lab, pytest.raises(ValueError, match="no messages"):
+    with (
+        SentinelLab(seed=7, **FAST_FAILOVER) as lab,
+        pytest.raises(ValueError, match="no messages"),
+    ):
         votes(lab)

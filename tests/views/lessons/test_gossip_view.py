@@ -11,18 +11,18 @@ from redislab.views.core.static_html import page_html, recording_html
 from redislab.views.lessons.gossip import NODES_MAX
 
 
-def last(view):
+def last_frame_state(view):
     return view.recording.frames[-1].state
 
 
-def kinds(view):
+def event_kinds(view):
     return [event.kind for event in view.recording.events]
 
 
 def test_frame_has_the_pong_age_and_source_for_each_node_pair():
     view = GossipView(8, 4.0, seed=3)
     view.run_for(5)
-    state = last(view)
+    state = last_frame_state(view)
     for node, ages, letters in zip(view.bus.nodes, state["ages"], state["how"], strict=True):
         for other in range(8):
             if other == node.number:
@@ -42,35 +42,35 @@ def test_distrusting_gossip_uses_only_direct_pongs_and_sends_more_messages():
     view = GossipView(12, 5.0)
     view.run_for(8)
     believing = [frame.state["rate"] for frame in view.recording.frames[1:]]
-    assert "g" in "".join(last(view)["how"])
+    assert "g" in "".join(last_frame_state(view)["how"])
     view.trust(others=False)
     view.run_for(3)
     mark = len(view.recording.frames)
     view.run_for(8)
     doubting = [frame.state["rate"] for frame in view.recording.frames[mark:]]
-    assert "g" not in "".join(last(view)["how"])
+    assert "g" not in "".join(last_frame_state(view)["how"])
     assert sum(doubting) / len(doubting) > 1.1 * sum(believing) / len(believing)
-    assert kinds(view) == ["believe nobody"]
+    assert event_kinds(view) == ["believe nobody"]
 
 
 def test_new_node_is_discovered_and_silent_node_is_marked_failed():
     view = GossipView(6, 2.0)
     assert view.add() == "n7"
-    assert [letters[6] for letters in last(view)["how"]] == list("p.....-")
+    assert [letters[6] for letters in last_frame_state(view)["how"]] == list("p.....-")
     view.run_for(10)
     heard = [event for event in view.recording.events if event.kind == "hears of n7"]
     assert sorted(event.node for event in heard) == ["n2", "n3", "n4", "n5", "n6"]
     assert view.recording.meta["names"][-1] == "n7"
     view.silence("n2")
     view.run_for(4.4)
-    assert kinds(view).count("n2: fail?") >= 4
+    assert event_kinds(view).count("n2: fail?") >= 4
     # Only the node that decides FAIL gets an event; those that adopt it show in the frame.
-    assert kinds(view).count("n2: fail") == 1
-    assert [letters[1] for letters in last(view)["how"]] == list("x-xxxxx")
+    assert event_kinds(view).count("n2: fail") == 1
+    assert [letters[1] for letters in last_frame_state(view)["how"]] == list("x-xxxxx")
     view.wake("n2")
     view.run_for(8)
-    assert "x" not in "".join(last(view)["how"])
-    assert kinds(view).count("n2: well") == 6
+    assert "x" not in "".join(last_frame_state(view)["how"])
+    assert event_kinds(view).count("n2: well") == 6
 
 
 def test_time_advances_in_whole_ticks_and_carries_the_remainder():
@@ -119,9 +119,9 @@ def test_buttons_perform_their_actions_and_report_errors():
     assert widgets["node"].options == ("n1", "n2", "n3", "n4", "n5")
     view.receive({"type": "pick", "target": "n2"})
     widgets["silence"].click()
-    assert last(view)["silent"] == [1]
+    assert last_frame_state(view)["silent"] == [1]
     widgets["wake"].click()
-    assert last(view)["silent"] == []
+    assert last_frame_state(view)["silent"] == []
     widgets["believe gossip (Redis 4)"].value = False
     assert not view.bus.trust_gossip
     widgets["play time"].click()
@@ -129,7 +129,7 @@ def test_buttons_perform_their_actions_and_report_errors():
     widgets["nodes"].value = 9
     widgets["timeout"].value = 2.0
     widgets["new cluster"].click()
-    assert len(last(view)["how"]) == 9
+    assert len(last_frame_state(view)["how"]) == 9
     assert view.recording.meta["timeout"] == 2.0
     assert not view.bus.trust_gossip
     assert widgets["play time"].description == "play time"

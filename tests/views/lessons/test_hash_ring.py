@@ -13,7 +13,7 @@ from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import page_html, recording_html
 
 
-def last(view):
+def last_frame_state(view):
     return view.recording.frames[-1].state
 
 
@@ -35,10 +35,10 @@ def test_added_node_is_the_only_one_that_gains_keys():
     moved = [new for old, new in zip(before, after, strict=True) if old != new]
     assert step.ring_moved == len(moved)
     assert set(moved) == {"D"}
-    counted = {node["name"]: node["keys"] for node in last(view)["nodes"]}
+    counted = {node["name"]: node["keys"] for node in last_frame_state(view)["nodes"]}
     assert counted == {node: after.count(node) for node in "ABCD"}
     assert counted["D"] == step.ring_moved
-    assert last(view)["moved"]["to"] == ["D"]
+    assert last_frame_state(view)["moved"]["to"] == ["D"]
     # Under modulo, a key stays only if its hash has the same remainder mod 3 and mod 4: 3 of 12.
     values = [get_hash_function("md5")(key.encode()) for key in keys]
     assert step.modulo_moved == sum(value % 3 != value % 4 for value in values)
@@ -47,9 +47,11 @@ def test_added_node_is_the_only_one_that_gains_keys():
 
 def test_removing_a_node_moves_only_its_own_keys():
     view = RingView(list("ABCD"), points_per_weight=3, keys=["one", "two", "three", "four", "five"])
-    before = dict(zip(["one", "two", "three", "four", "five"], last(view)["owners"], strict=True))
+    before = dict(
+        zip(["one", "two", "three", "four", "five"], last_frame_state(view)["owners"], strict=True)
+    )
     view.remove("B")
-    state = last(view)
+    state = last_frame_state(view)
     after = dict(zip(before, state["owners"], strict=True))
     moved = [at for at, key in enumerate(before) if before[key] == "B"]
     assert state["ring_moved"] == moved
@@ -60,7 +62,7 @@ def test_removing_a_node_moves_only_its_own_keys():
 
 def test_weights_and_points_change_the_shares():
     view = RingView({"A": 1, "B": 3}, points_per_weight=160)
-    state = last(view)
+    state = last_frame_state(view)
     shares = {node["name"]: node["keys"] / 10_000 for node in state["nodes"]}
     assert [node["fair"] for node in state["nodes"]] == [0.25, 0.75]
     assert shares["A"] == pytest.approx(0.25, abs=0.05)
@@ -69,7 +71,7 @@ def test_weights_and_points_change_the_shares():
         480,
     ]
     view.weigh("B", 1)
-    assert last(view)["nodes"][1]["keys"] == pytest.approx(5000, abs=700)
+    assert last_frame_state(view)["nodes"][1]["keys"] == pytest.approx(5000, abs=700)
     step = view.set_points(1)
     assert step.modulo_moved == 0
     assert "1 point for" in step.what
@@ -79,12 +81,12 @@ def test_weights_and_points_change_the_shares():
 def test_custom_ring_keeps_its_points_until_set_points_is_called():
     view = RingView(Ring.placed({"A": 0.25, "D": [0.0, 0.5]}, hash="md5"))
     assert view.recording.meta["points"] == {"A 1": [2**30], "D 2": [0, 2**31]}
-    shares = {node["name"]: node["keys"] / 10_000 for node in last(view)["nodes"]}
+    shares = {node["name"]: node["keys"] / 10_000 for node in last_frame_state(view)["nodes"]}
     assert shares == {"A": pytest.approx(0.25, abs=0.02), "D": pytest.approx(0.75, abs=0.02)}
     view.add("E")
     assert view.recording.meta["points"]["D 2"] == [0, 2**31]
     view.set_points(1)
-    state = last(view)
+    state = last_frame_state(view)
     assert state["before"] == [["A", "A 1"], ["D", "D 2"], ["E", "E 1"]]
     assert [node["points"] for node in state["nodes"]] == ["A 1'", "D 1", "E 1"]
     assert view.recording.meta["points"]["A 1'"] == list(points_of(b"A", 1))
@@ -93,10 +95,10 @@ def test_custom_ring_keeps_its_points_until_set_points_is_called():
 def test_key_lookup_is_shown_and_does_not_count_as_a_step():
     view = RingView("ABC")
     assert view.find("user:7") == reference_owners("ABC", ["user:7"])[0]
-    looked = last(view)["looked"]
+    looked = last_frame_state(view)["looked"]
     assert looked["hash"] == get_hash_function("md5")(b"user:7")
     assert [looked["point"]] == list(points_of(looked["node"].encode(), 1))
-    assert last(view)["moved"] is None
+    assert last_frame_state(view)["moved"] is None
     assert view.steps == []
 
 
@@ -141,7 +143,7 @@ def test_buttons_perform_their_actions_and_report_errors():
     widgets["points"].value = 40
     assert view.ring.points_per_weight == 40
     widgets["find"].click()
-    assert last(view)["looked"]["key"] == "user:7"
+    assert last_frame_state(view)["looked"]["key"] == "user:7"
     widgets["node"].value = "B"
     widgets["add"].click()
     assert "There is already a node" in rows[-1].value
@@ -184,10 +186,10 @@ def test_recording_is_self_contained():
 def test_modulo_is_not_compared_when_only_points_change():
     view = RingView("AB")
     view.set_points(8)
-    assert last(view)["moved"]["modulo"] is None
+    assert last_frame_state(view)["moved"]["modulo"] is None
     assert view.table.rows[-1][-1] == "-"
     view.weigh("A", 2)
-    assert last(view)["moved"]["modulo"] > 0
+    assert last_frame_state(view)["moved"]["modulo"] > 0
 
 
 @pytest.mark.browser
@@ -206,7 +208,7 @@ def test_page_shows_the_moved_keys(show):
 
     slider = driver.find_element("css selector", "input[type=range]")
     slider.send_keys(Keys.END)
-    assert f"of {last(view)['looked']['node']}; by modulo" in aria_label()
+    assert f"of {last_frame_state(view)['looked']['node']}; by modulo" in aria_label()
     slider.send_keys(Keys.ARROW_LEFT)
     assert f"on the ring {step.ring_moved:,} of 10,000 keys moved" in aria_label()
     assert f"({step.ring_moved / 10_000:.1%}, all to D)" in aria_label()
@@ -226,12 +228,12 @@ def test_explicit_places_apply_while_each_node_has_one_point():
     view.remove("B")
     view.remove("C")
     # D is at three quarters, and owns its own quarter plus those of B and C before it.
-    shares = {node["name"]: node["keys"] / 10_000 for node in last(view)["nodes"]}
+    shares = {node["name"]: node["keys"] / 10_000 for node in last_frame_state(view)["nodes"]}
     assert shares == {"A": pytest.approx(0.25, abs=0.02), "D": pytest.approx(0.75, abs=0.02)}
     view.set_points(2)
     assert sorted(view.recording.meta["points"]["D 2"]) == sorted(points_of(b"D", 2))
     view.set_points(1)
-    assert [node["points"] for node in last(view)["nodes"]] == ["A 1", "D 1"]
+    assert [node["points"] for node in last_frame_state(view)["nodes"]] == ["A 1", "D 1"]
     view.add("Z")
     assert view.recording.meta["points"]["Z 1"] == list(points_of(b"Z", 1))
     with pytest.raises(ValueError, match=r"positions in \[0, 1\), not"):

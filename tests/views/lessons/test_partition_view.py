@@ -9,8 +9,8 @@ from redislab.views.core.fallback import fallback_html
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import page_html
 from redislab.views.lessons.partition import (
-    CHOICES,
     QUESTIONS,
+    SIDE_CHOICES,
     PartitionView,
     PartitionWatch,
     Rules,
@@ -19,12 +19,12 @@ from redislab.views.lessons.partition import (
 )
 from tests.servers import WORLDS
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
-MINORITY = ["redis-1", "sentinel-1", "client-1"]
-HALVES = ["redis-1", "redis-2", "sentinel-1", "sentinel-2", "client-1"]
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+MINORITY_SIDE = ["redis-1", "sentinel-1", "client-1"]
+EVEN_SPLIT_SIDE = ["redis-1", "redis-2", "sentinel-1", "sentinel-2", "client-1"]
 
 
-def answers(*given):
+def answers_by_question(*given):
     return dict(zip(QUESTIONS, given, strict=True))
 
 
@@ -52,7 +52,7 @@ def answers(*given):
 )
 def test_expected_outcome_follows_from_the_sides(a, b, rules, expected):
     words = {"A": "side A", "B": "side B"}
-    assert expected_answers(a, b, rules) == answers(
+    assert expected_answers(a, b, rules) == answers_by_question(
         *(words.get(one, one) for one in expected.split())
     )
     back = {"side A": "side B", "side B": "side A"}
@@ -66,12 +66,16 @@ def test_expected_outcome_follows_from_the_sides(a, b, rules, expected):
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
-    with SentinelLab(world=world, seed=7, **QUICK) as lab:
+    with SentinelLab(world=world, seed=7, **FAST_FAILOVER) as lab:
         watch = PartitionWatch(lab)
         watch.put("B", *watch.hosts)
-        watch.put("A", *MINORITY)
+        watch.put("A", *MINORITY_SIDE)
         tried = watch.split(6.0)
-        assert tried.foretold == tried.outcome == answers("side B", "side B", "side B", "both")
+        assert (
+            tried.foretold
+            == tried.outcome
+            == answers_by_question("side B", "side B", "side B", "both")
+        )
         assert "NOQUORUM 1 usable Sentinels" in tried.said["A"]
         assert tried.said["B"].startswith("OK 2 usable Sentinels")
         assert len(set(lab.snapshot().masters)) == 2
@@ -81,17 +85,19 @@ def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
-        (2, 3, {}, HALVES),
+        (2, 3, {}, EVEN_SPLIT_SIDE),
         (2, 3, {}, ["redis-1", "redis-2", "redis-3"]),
-        (2, 4, {}, HALVES),
+        (2, 4, {}, EVEN_SPLIT_SIDE),
         (2, 5, {}, ["redis-2", "sentinel-1", "sentinel-2", "client-1", "client-2"]),
         (4, 5, {}, ["redis-1", "sentinel-1", "sentinel-2", "client-1"]),
-        (2, 3, {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}, MINORITY),
+        (2, 3, {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}, MINORITY_SIDE),
         (2, 3, {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}, ["redis-2", "client-2"]),
     ],
 )
 def test_expected_outcome_matches_the_lab_for_other_partitions(quorum, sentinels, config, side_a):
-    with SentinelLab(seed=7, quorum=quorum, sentinels=sentinels, config=config, **QUICK) as lab:
+    with SentinelLab(
+        seed=7, quorum=quorum, sentinels=sentinels, config=config, **FAST_FAILOVER
+    ) as lab:
         watch = PartitionWatch(lab)
         watch.put("B", *watch.hosts)
         watch.put("A", *side_a)
@@ -100,11 +106,11 @@ def test_expected_outcome_matches_the_lab_for_other_partitions(quorum, sentinels
 
 
 def test_consecutive_partitions_report_separate_losses():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         watch = PartitionWatch(lab)
         first = watch.split()
         watch.heal()
-        watch.put("A", *HALVES)
+        watch.put("A", *EVEN_SPLIT_SIDE)
         second = watch.split()
         watch.heal()
         watch.stop()
@@ -120,7 +126,7 @@ def test_consecutive_partitions_report_separate_losses():
 
 
 def test_invalid_moves_are_rejected_with_a_reason():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         watch = PartitionWatch(lab)
         with pytest.raises(ValueError, match="no side 'C'"):
             watch.put("C", "redis-1")
@@ -128,9 +134,9 @@ def test_invalid_moves_are_rejected_with_a_reason():
             watch.put("A", "redis-9")
         with pytest.raises(ValueError, match="majority: one of side A, side B, both, neither"):
             watch.answer(quorum="both", majority="most")
-        watch.answer(**answers("side B", "side B", "side B", "side B"))
+        watch.answer(**answers_by_question("side B", "side B", "side B", "side B"))
         with pytest.raises(ValueError, match="already answered"):
-            watch.answer(**answers("both", "both", "both", "both"))
+            watch.answer(**answers_by_question("both", "both", "both", "both"))
         with pytest.raises(ValueError, match="cut the network now"):
             watch.put("A", "redis-2")
         watch.split(1.0)
@@ -143,7 +149,7 @@ def test_invalid_moves_are_rejected_with_a_reason():
 
 
 def test_a_reader_toggles_commits_cuts_and_heals():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = PartitionView(lab)
         toggles, buttons, status = view.controls()
         by_name = {each.description: each for each in (*toggles.children, *buttons.children)}
@@ -153,7 +159,9 @@ def test_a_reader_toggles_commits_cuts_and_heals():
         by_name["cut"].click()
         assert "First answer" in status.value
         assert not lab.cuts
-        view.receive({"type": "commit", "answers": answers("side A", "side A", "both", "side A")})
+        view.receive(
+            {"type": "commit", "answers": answers_by_question("side A", "side A", "both", "side A")}
+        )
         by_name["sentinel-2"].value = "B"
         assert "cut the network now" in status.value
         assert by_name["sentinel-2"].value == "A"
@@ -174,9 +182,9 @@ def test_a_reader_toggles_commits_cuts_and_heals():
 
 @pytest.fixture(scope="module")
 def recording():
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = PartitionView(lab)
-        for side_a in (MINORITY, HALVES):
+        for side_a in (MINORITY_SIDE, EVEN_SPLIT_SIDE):
             view.watch.put("B", *view.watch.hosts)
             view.watch.put("A", *side_a)
             view.watch.split()
@@ -215,7 +223,7 @@ def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
         assert "Answer the questions first" in text()
         driver.find_elements("css selector", ".rl-tabs button")[0].click()
         for select in driver.find_elements("css selector", ".rl-asks select"):
-            select.send_keys(CHOICES[1])
+            select.send_keys(SIDE_CHOICES[1])
         driver.find_element("css selector", ".rl-commit").click()
         assert "what happened" in text()
         assert f"{recording.meta['rounds'][0]['total']} acknowledged writes lost" in text()
@@ -240,4 +248,4 @@ def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
         driver.find_elements("css selector", ".rl-tabs button")[1].click()
         assert "what happened" not in text()
         side_text = driver.find_elements("css selector", ".rl-sides section")[0].text
-        assert [line for line in side_text.split("\n") if "-" in line] == HALVES
+        assert [line for line in side_text.split("\n") if "-" in line] == EVEN_SPLIT_SIDE

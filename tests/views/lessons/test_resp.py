@@ -4,7 +4,7 @@ import pytest
 
 from redislab.views.lessons.resp import Conversation, explain, printable
 
-REPLIES = [
+SAMPLE_REPLIES = [
     b"+OK\r\n",
     b"-ERR unknown command 'x'\r\n",
     b":1000\r\n",
@@ -24,7 +24,7 @@ REPLIES = [
 ]
 
 
-@pytest.mark.parametrize("data", REPLIES)
+@pytest.mark.parametrize("data", SAMPLE_REPLIES)
 def test_a_whole_reply_is_explained_to_the_last_byte(data):
     segments = explain(data)
     assert b"".join(one.data for one in segments) == data
@@ -35,7 +35,7 @@ def test_a_whole_reply_is_explained_to_the_last_byte(data):
     assert segments[0].role == "type"
 
 
-@pytest.mark.parametrize("data", REPLIES)
+@pytest.mark.parametrize("data", SAMPLE_REPLIES)
 def test_partial_reply_ends_in_a_rest_segment_and_loses_no_byte(data):
     for cut in range(1, len(data)):
         segments = explain(data[:cut])

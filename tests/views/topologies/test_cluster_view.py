@@ -12,7 +12,7 @@ from redislab.views.core.fallback import fallback_html
 from redislab.views.core.static_html import page_html
 from tests.conventions.tree import ROOT
 
-in_browser = pytest.mark.skipif(
+needs_chromium = pytest.mark.skipif(
     not (shutil.which("chromium") and shutil.which("chromedriver")), reason="needs chromium"
 )
 
@@ -32,7 +32,7 @@ def run():
         yield {"recording": view.recording, "lost": lost, "lab": lab}
 
 
-def node(frame, name):
+def node_state(frame, name):
     return next(each for each in frame.state["nodes"] if each["name"] == name)
 
 
@@ -45,11 +45,11 @@ def test_slot_map_follows_failover_and_resharding(run):
     ]
     owners = {name for _, _, name in frames[-1].state["shares"]}
     assert owners == {"redis-2", "redis-3", "redis-4"}
-    assert node(frames[-1], "redis-2")["slots"] == 5462 + 300
+    assert node_state(frames[-1], "redis-2")["slots"] == 5462 + 300
 
 
 def test_dead_node_is_marked_failed_by_all_peers(run):
-    seen = [node(frame, "redis-1") for frame in run["recording"].frames]
+    seen = [node_state(frame, "redis-1") for frame in run["recording"].frames]
     assert any(len(each["failed_by"]) == 5 for each in seen)
     assert seen[-1]["state"] == "killed"
     assert seen[0]["failed_by"] == ()
@@ -130,7 +130,7 @@ def last_frame_texts(show, view):
     return texts, driver.find_element("css selector", ".rl-explain").text
 
 
-@in_browser
+@needs_chromium
 def test_drawing_shows_which_node_suspects_which(show):
     with ClusterLab(masters=2, replicas=0, node_timeout_ms=1000) as lab:
         view = lab.view()
@@ -143,7 +143,7 @@ def test_drawing_shows_which_node_suspects_which(show):
     assert "up to date" not in texts
 
 
-@in_browser
+@needs_chromium
 def test_shard_keeps_its_position_through_a_failover(show):
     with ClusterLab() as lab:
         view = lab.view()

@@ -11,13 +11,13 @@ from redislab.views.core.static_html import page_html
 from tests.servers import WORLDS
 from tests.views.topologies.test_sentinel_controls import capture_messages, controls, expect_refused
 
-QUICK = {"hash": "md5", "server_retry_timeout_ms": 600}
+FAST_RING_OPTIONS = {"hash": "md5", "server_retry_timeout_ms": 600}
 
 
 @pytest.fixture(scope="module")
 def played_view():
     """The view of a run in which a shard dies under load and another shard is added."""
-    with RingLab(seed=7, **QUICK) as lab:
+    with RingLab(seed=7, **FAST_RING_OPTIONS) as lab:
         view = lab.view()
         watch = view.watch
         watch.start_load()
@@ -87,13 +87,13 @@ def test_exported_scenario_is_imported_with_identical_frames(played_view):
     ],
 )
 def test_invalid_import_shows_a_one_line_error_and_changes_nothing(text, words):
-    with RingLab(**QUICK) as lab:
+    with RingLab(**FAST_RING_OPTIONS) as lab:
         expect_refused(lab, text, words)
 
 
 @pytest.mark.parametrize("world", WORLDS[1:])
 def test_fork_is_refused_in_real_time_worlds(world):
-    with RingLab(world=world, **QUICK) as lab:
+    with RingLab(world=world, **FAST_RING_OPTIONS) as lab:
         view = lab.view()
         messages = capture_messages(view)
         view.receive({"type": "fork", "time": 1.0})

@@ -37,7 +37,7 @@ def frame_at(recording, time):
     return [frame for frame in recording.frames if frame.time <= time][-1].state
 
 
-def named(listed, name):
+def find_by_name(listed, name):
     (found,) = [each for each in listed if each["name"] == name]
     return found
 
@@ -45,17 +45,17 @@ def named(listed, name):
 def test_request_rates_add_up_and_shift_while_a_shard_is_ejected(run):
     recording, *_ = run
     before, dead = frame_at(recording, 2.0), frame_at(recording, 3.6)
-    assert named(before["proxies"], "proxy-1")["rate"] == pytest.approx(200, rel=0.1)
-    assert named(before["proxies"], "proxy-2")["rate"] == 0
+    assert find_by_name(before["proxies"], "proxy-1")["rate"] == pytest.approx(200, rel=0.1)
+    assert find_by_name(before["proxies"], "proxy-2")["rate"] == 0
     assert sum(each["rate"] for each in before["shards"]) == pytest.approx(200, rel=0.1)
-    assert named(before["shards"], "redis-2")["rate"] > 20
-    shard = named(dead["shards"], "redis-2")
+    assert find_by_name(before["shards"], "redis-2")["rate"] > 20
+    shard = find_by_name(dead["shards"], "redis-2")
     assert (shard["state"], shard["ejected"], shard["keys"]) == ("killed", ["proxy-1"], 0)
     assert shard["rate"] == 0
     assert sum(each["rate"] for each in dead["shards"]) == pytest.approx(200, rel=0.1)
     after = recording.frames[-1].state
-    assert named(after["shards"], "redis-2")["ejected"] == []
-    assert named(after["shards"], "redis-2")["rate"] > 20
+    assert find_by_name(after["shards"], "redis-2")["ejected"] == []
+    assert find_by_name(after["shards"], "redis-2")["rate"] > 20
 
 
 def test_client_outcomes_are_counted_exactly_once(run):
@@ -211,7 +211,7 @@ def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
     assert [each["name"] for each in between["shards"]] == [f"redis-{n}" for n in range(1, 5)]
     assert [each["name"] for each in last["shards"]] == [f"redis-{n}" for n in range(2, 5)]
     # Keys stay on their previous owners.
-    kept = sum(named(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4))
+    kept = sum(find_by_name(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4))
     assert kept == 300 < sum(each["keys"] for each in between["shards"])
     assert last["missed"] == sum(each[3] for each in recording.meta["loads"][0]["buckets"])
     kinds = [event.kind for event in recording.events]

@@ -127,10 +127,10 @@ def test_durability_view_shows_what_each_fault_would_lose(show, recordings):
     assert "Now a kill -9 would lose 0, a power failure up to" in aria_label(driver)
 
 
-NAMES = ["topology", "backlog", "spacetime", "states", "stale", "durability"]
+RECORDING_NAMES = ["topology", "backlog", "spacetime", "states", "stale", "durability"]
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", RECORDING_NAMES)
 @pytest.mark.parametrize("dark", [False, True])
 def test_every_view_fits_a_phone_and_a_screen(show, recordings, name, dark):
     for width in (360, 900):

@@ -10,7 +10,7 @@ from redislab.views.topologies.replication import backlog_state, node_states
 from tests.servers import WORLDS
 
 
-def node(frame, name):
+def node_state(frame, name):
     return next(each for each in frame.state["nodes"] if each["name"] == name)
 
 
@@ -40,19 +40,19 @@ def test_view_reflects_faults_applied_to_nodes_and_links(world):
         lab.wait_until(lambda now: now.linked, timeout=20)
         view.close()
         ring.close()
-    assert node(in_sync, master)["keys"] == node(in_sync, first)["keys"] == 100
-    assert node(in_sync, first)["behind"] == 0
-    assert node(in_sync, first)["follows"] == master
+    assert node_state(in_sync, master)["keys"] == node_state(in_sync, first)["keys"] == 100
+    assert node_state(in_sync, first)["behind"] == 0
+    assert node_state(in_sync, first)["follows"] == master
     assert sorted(cut_off.state["cuts"]) == sorted([[master, first], [first, master]])
-    assert node(cut_off, first)["behind"] > 10_000
+    assert node_state(cut_off, first)["behind"] > 10_000
     place = next(each for each in cut_off_ring.state["replicas"] if each["name"] == first)
     assert place["cut"]
-    assert place["room"] == cut_off_ring.state["size"] - node(cut_off, first)["behind"]
-    assert node(paused, second)["state"] == "paused"
-    assert node(paused, second)["offset"] >= node(in_sync, second)["offset"]
-    assert node(paused, second)["behind"] > 5_000
-    assert node(killed, first)["state"] == "killed"
-    assert node(killed, first)["behind"] is None
+    assert place["room"] == cut_off_ring.state["size"] - node_state(cut_off, first)["behind"]
+    assert node_state(paused, second)["state"] == "paused"
+    assert node_state(paused, second)["offset"] >= node_state(in_sync, second)["offset"]
+    assert node_state(paused, second)["behind"] > 5_000
+    assert node_state(killed, first)["state"] == "killed"
+    assert node_state(killed, first)["behind"] is None
     kinds = [event.kind for event in view.recording.events]
     assert [kind for kind in kinds if kind not in {"start", "cut"}] == [
         "heal",
@@ -66,7 +66,11 @@ def test_chained_replicas_show_their_own_master():
     with ReplicationLab("sim", replicas=2, chain=True) as lab:
         first, second, third = lab.nodes
         frame = lab.view().recording.frames[-1]
-    assert [node(frame, name)["follows"] for name in (first, second, third)] == ["", first, second]
+    assert [node_state(frame, name)["follows"] for name in (first, second, third)] == [
+        "",
+        first,
+        second,
+    ]
 
 
 def test_unknown_view_name_is_rejected():
@@ -111,7 +115,7 @@ def test_buttons_perform_their_actions_and_report_errors():
         assert "No master is running" in status.value
 
 
-def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
+def make_snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
     info = {
         "repl_backlog_active": 1,
         "repl_backlog_size": size,
@@ -140,7 +144,7 @@ def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
     ],
 )
 def test_room_is_the_bytes_writable_before_the_replicas_position_is_overwritten(case, room):
-    shot = snapshot(**case)
+    shot = make_snapshot(**case)
     ring = backlog_state(shot, node_states(shot, {}))
     assert [place.room for place in ring.replicas] == [room]
     assert ring.master == "a"

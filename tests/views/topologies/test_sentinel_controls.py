@@ -9,12 +9,12 @@ import pytest
 
 from redislab import ReplicationLab, SentinelLab
 from redislab.labs.scenarios.scenario import Scenario
-from redislab.views.core.errors import UNEXPECTED
+from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE
 from redislab.views.core.static_html import page_html
 from redislab.views.core.timed import SPEEDS, TICK_SECONDS
 from tests.servers import WORLDS
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def controls(view):
@@ -52,7 +52,7 @@ def expect_refused(lab, text, words):
 @pytest.fixture(scope="module")
 def played_view():
     """The view of a run in which the master dies while a client writes, and is restarted."""
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = lab.view()
         watch = view.watch
         watch.start_writer()
@@ -105,14 +105,14 @@ def test_playback_advances_time_one_requested_step_at_a_time(make):
 
 
 def test_failed_step_pauses_playback_and_shows_an_error(caplog):
-    with SentinelLab(**QUICK) as lab:
+    with SentinelLab(**FAST_FAILOVER) as lab:
         view = lab.view()
         _, status = controls(view)
         view.play()
         view.pass_time = lambda _seconds: lab.kill("redis-9")
         request_step(view)
         assert view.greeting()["turn"] is None
-        assert UNEXPECTED in status.value
+        assert UNEXPECTED_ERROR_MESSAGE in status.value
         assert "no node 'redis-9'" in caplog.text
         assert 'role="alert"' in status.value
 
@@ -152,7 +152,7 @@ def test_exported_scenario_is_imported_with_identical_frames(played_view):
     assert Scenario.from_json(exported) == played_view.lab.scenario().until(
         json.loads(exported)["seconds"]
     )
-    with SentinelLab(replicas=1, sentinels=1, quorum=1, **QUICK) as lab:
+    with SentinelLab(replicas=1, sentinels=1, quorum=1, **FAST_FAILOVER) as lab:
         view = lab.view()
         widgets, _ = controls(view)
         assert len(widgets["node"].options) == 3
@@ -166,9 +166,9 @@ def test_exported_scenario_is_imported_with_identical_frames(played_view):
 
 
 def test_scenario_without_look_actions_still_gets_frames():
-    text = json.dumps({"version": 1, "seed": 3, "seconds": 12, "setup": QUICK, "actions": [
+    text = json.dumps({"version": 1, "seed": 3, "seconds": 12, "setup": FAST_FAILOVER, "actions": [
         {"at": 4, "do": "write", "rate": 5}, {"at": 5, "do": "kill", "a": "redis-1"}]})  # fmt: skip
-    with SentinelLab(**QUICK) as lab:
+    with SentinelLab(**FAST_FAILOVER) as lab:
         view = lab.view()
         view.load(text)
         times = [frame.time for frame in view.recording.frames]
@@ -191,13 +191,13 @@ def test_scenario_without_look_actions_still_gets_frames():
     ],
 )
 def test_invalid_import_shows_a_one_line_error_and_changes_nothing(text, words):
-    with SentinelLab(**QUICK) as lab:
+    with SentinelLab(**FAST_FAILOVER) as lab:
         expect_refused(lab, text, words)
 
 
 def test_simulation_is_accessed_only_from_the_cell_thread():
     """JupyterLab delivers widget messages in a separate thread while a cell runs."""
-    lab = SentinelLab(**QUICK)
+    lab = SentinelLab(**FAST_FAILOVER)
     view = lab.view()
     thread_ids = []
 
@@ -225,7 +225,7 @@ def test_simulation_is_accessed_only_from_the_cell_thread():
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_real_time_worlds_have_no_playback_fork_or_import(world):
-    with SentinelLab(world=world, replicas=1, sentinels=1, quorum=1, **QUICK) as lab:
+    with SentinelLab(world=world, replicas=1, sentinels=1, quorum=1, **FAST_FAILOVER) as lab:
         view = lab.view()
         widgets, status = controls(view)
         messages = capture_messages(view)

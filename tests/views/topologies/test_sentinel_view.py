@@ -15,31 +15,31 @@ from redislab.views.topologies.sentinel import WriteSpan, write_spans
 from redislab.worlds.base import Event
 from tests.servers import WORLDS
 
-QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
-EDGES = {
+FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+FAILOVER_EDGES = {
     (state.value, outcome.value, transition.target.value)
     for state, stage in STATES.items()
     for outcome, transition in stage.transitions.items()
 }
 
 
-def sentinel(frame, name):
+def sentinel_state(frame, name):
     return next(each for each in frame.state["sentinels"] if each["name"] == name)
 
 
-def hosts(lab):
+def replica_and_sentinel_names(lab):
     return [each.name for each in [*lab.servers[1:], *lab.sentinels]]
 
 
 @pytest.fixture(scope="module")
 def split_brain():
     """A run in which the master and its client are cut off, followed by a check for lost writes."""
-    with SentinelLab(seed=7, **QUICK) as lab:
+    with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = lab.view()
         watch = view.watch
         writer = watch.start_writer()
         watch.run_for(2)
-        for host in hosts(lab):
+        for host in replica_and_sentinel_names(lab):
             watch.cut("redis-1", host)
         watch.run_for(5)
         watch.heal()
@@ -118,7 +118,7 @@ def test_consecutive_writes_with_the_same_outcome_form_one_span():
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_view_reflects_faults_applied_to_sentinels_and_servers(world):
-    with SentinelLab(world=world, seed=7, replicas=1, **QUICK) as lab:
+    with SentinelLab(world=world, seed=7, replicas=1, **FAST_FAILOVER) as lab:
         view = lab.view()
         assert lab.view().watch is view.watch
         watch = view.watch
@@ -133,9 +133,9 @@ def test_view_reflects_faults_applied_to_sentinels_and_servers(world):
         lab.wait_until(lambda now: now.master_name == "redis-2", timeout=60)
         watch.sample()
         view.close()
-    assert sentinel(paused, "sentinel-3")["state"] == "paused"
-    assert sentinel(paused, "sentinel-3")["master"] == "redis-1"
-    assert sentinel(killed, "sentinel-2")["state"] == "killed"
+    assert sentinel_state(paused, "sentinel-3")["state"] == "paused"
+    assert sentinel_state(paused, "sentinel-3")["master"] == "redis-1"
+    assert sentinel_state(killed, "sentinel-2")["state"] == "killed"
     assert view.recording.frames[-1].state["master"] == "redis-2"
     kinds = [event.kind for event in view.recording.events]
     assert kinds.index("pause") < kinds.index("kill") < kinds.index("+promoted-slave")
@@ -143,7 +143,7 @@ def test_view_reflects_faults_applied_to_sentinels_and_servers(world):
 
 
 def test_buttons_perform_their_actions_and_report_errors():
-    with SentinelLab(seed=7, replicas=1, **QUICK) as lab:
+    with SentinelLab(seed=7, replicas=1, **FAST_FAILOVER) as lab:
         view = lab.view()
         *rows, status = view.controls()
         buttons = {
@@ -179,11 +179,11 @@ def test_buttons_perform_their_actions_and_report_errors():
 
 def test_failover_diagram_matches_its_table_and_traces_a_run(split_brain):
     bare = failover().recording
-    assert {tuple(edge) for edge in bare.meta["edges"]} == EDGES
+    assert {tuple(edge) for edge in bare.meta["edges"]} == FAILOVER_EDGES
     assert bare.meta["states"] == [state.value for state in STATES]
     assert bare.meta["says"] == {state.value: stage.does for state, stage in STATES.items()}
     steps = [frame.state for frame in split_brain["states"].frames]
-    assert {(step["before"], step["answer"], step["state"]) for step in steps} <= EDGES
+    assert {(step["before"], step["answer"], step["state"]) for step in steps} <= FAILOVER_EDGES
     assert [step["state"] for step in steps] == [*bare.meta["states"][1:], "none"]
     assert steps[-1]["detail"].startswith("+switch-master mymaster")
     assert split_brain["states"].title.startswith("How sentinel-")
@@ -211,7 +211,7 @@ def test_timed_out_failover_still_completes():
     kinds += ["+promoted-slave", "+failover-end-for-timeout", "+failover-end", "+switch-master"]
     walk = trace_failover([Event(float(at), "s", kind) for at, kind in enumerate(kinds)], "s")
     assert [step.state for step in walk][-3:] == ["reconf_slaves", "update_config", "none"]
-    assert {(step.before, step.answer, step.state) for step in walk} <= EDGES
+    assert {(step.before, step.answer, step.state) for step in walk} <= FAILOVER_EDGES
 
 
 def test_fallback_has_tables(split_brain):

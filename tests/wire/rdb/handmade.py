@@ -134,19 +134,23 @@ def old_score(score: bytes) -> bytes:
 
 
 # One value for every type and encoding: the RDB type, the encoded bytes and the decoded value.
-LONG = b"x" * 300
+LONG_VALUE = b"x" * 300
 OLD_ENCODINGS: dict[str, tuple[int, bytes, Any]] = {
     "zipmap": (
         Type.HASH_ZIPMAP,
-        blob(zipmap(b"f", b"v", b"", LONG, LONG, b"", unused=3)),
-        {b"f": b"v", b"": LONG, LONG: b""},
+        blob(zipmap(b"f", b"v", b"", LONG_VALUE, LONG_VALUE, b"", unused=3)),
+        {b"f": b"v", b"": LONG_VALUE, LONG_VALUE: b""},
     ),
     "list ziplist": (
         Type.LIST_ZIPLIST,
-        blob(ziplist(b"a", 0, 12, 13, -1, 300, -70000, 1 << 30, -(1 << 62), LONG, LONG, b"z")),
+        blob(
+            ziplist(
+                b"a", 0, 12, 13, -1, 300, -70000, 1 << 30, -(1 << 62), LONG_VALUE, LONG_VALUE, b"z"
+            )
+        ),
         [
             *(b"a", b"0", b"12", b"13", b"-1", b"300", b"-70000", b"1073741824"),
-            *(b"%d" % -(1 << 62), LONG, LONG, b"z"),
+            *(b"%d" % -(1 << 62), LONG_VALUE, LONG_VALUE, b"z"),
         ],
     ),
     "zset ziplist": (
@@ -182,6 +186,6 @@ OLD_ENCODINGS: dict[str, tuple[int, bytes, Any]] = {
     "intset of 64 bits": (Type.SET_INTSET, blob(intset(1 << 40)), {b"%d" % (1 << 40): 0}),
     "list": (Type.LIST, length(2) + string(b"a") + string(b"100"), [b"a", b"100"]),
     "set": (Type.SET, length(2) + string(b"a") + string(b"1"), {b"a": 0, b"1": 1}),
-    "hash": (Type.HASH, length(1) + string(b"f") + string(LONG), {b"f": LONG}),
+    "hash": (Type.HASH, length(1) + string(b"f") + string(LONG_VALUE), {b"f": LONG_VALUE}),
     "zset": (Type.ZSET_2, length(1) + string(b"m") + pack("<d", 0.1), {b"m": 0.1}),
 }

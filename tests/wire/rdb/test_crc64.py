@@ -11,7 +11,7 @@ POLYNOMIAL = 1 << 64 | 0xAD93D23594C935A9
 CHECK_VALUE = 0xE9C6D914C4B8D9CA  # the CRC of 123456789, as in the test in `src/crc64.c`
 
 
-def bit_by_bit(data: bytes, crc: int = 0) -> int:
+def bitwise_crc64(data: bytes, crc: int = 0) -> int:
     reflected = int(f"{POLYNOMIAL & (1 << 64) - 1:064b}"[::-1], 2)
     for byte in data:
         crc ^= byte
@@ -20,20 +20,20 @@ def bit_by_bit(data: bytes, crc: int = 0) -> int:
     return crc
 
 
-def remainder(value: int) -> int:
+def polynomial_remainder(value: int) -> int:
     while value.bit_length() > 64:
         value ^= POLYNOMIAL << value.bit_length() - 65
     return value
 
 
 def test_known_value():
-    assert crc64(b"123456789") == CHECK_VALUE == bit_by_bit(b"123456789")
+    assert crc64(b"123456789") == CHECK_VALUE == bitwise_crc64(b"123456789")
     assert crc64(b"") == 0
 
 
 @pytest.mark.parametrize("exponents", MULTIPLES, ids=str)
 def test_each_multiple_is_divisible_by_the_polynomial(exponents):
-    assert remainder(sum(1 << exponent for exponent in exponents)) == 0
+    assert polynomial_remainder(sum(1 << exponent for exponent in exponents)) == 0
     assert list(exponents) == sorted(exponents, reverse=True)
     assert exponents[-1] == 0
 
@@ -42,7 +42,7 @@ def test_each_multiple_is_divisible_by_the_polynomial(exponents):
 def test_same_as_bit_by_bit(size):
     data = Random(size).randbytes(size)
     crc = Random(-size).getrandbits(64)
-    assert crc64(data, crc) == bit_by_bit(data, crc)
+    assert crc64(data, crc) == bitwise_crc64(data, crc)
 
 
 def test_checksum_can_be_continued_at_any_offset():
@@ -56,4 +56,4 @@ def test_checksum_can_be_continued_at_any_offset():
 
 def test_trailing_zero_bytes_affect_the_checksum():
     data = b"\1" + bytes(70_000)
-    assert crc64(data) == bit_by_bit(data)
+    assert crc64(data) == bitwise_crc64(data)

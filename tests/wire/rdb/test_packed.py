@@ -8,7 +8,7 @@ from redislab.wire.rdb import lzf, packed, packing
 from tests.rotation import rotating_subset
 from tests.wire.rdb import handmade
 
-NUMBERS = sorted(
+BOUNDARY_INTEGERS = sorted(
     {
         sign * (1 << bits) + off
         for bits in (0, 6, 7, 12, 13, 15, 16, 23, 24, 31, 32, 62, 63)
@@ -17,7 +17,25 @@ NUMBERS = sorted(
         if -(1 << 63) <= sign * (1 << bits) + off < 1 << 63
     }
 )
-SIZES = (0, 1, 62, 63, 64, 65, 125, 126, 127, 128, 4094, 4095, 4096, 16376, 16380, 16384, 2097150)
+BOUNDARY_SIZES = (
+    0,
+    1,
+    62,
+    63,
+    64,
+    65,
+    125,
+    126,
+    127,
+    128,
+    4094,
+    4095,
+    4096,
+    16376,
+    16380,
+    16384,
+    2097150,
+)
 
 
 def listpack_of(*elements: bytes | int) -> bytes:
@@ -29,11 +47,13 @@ def listpack_of(*elements: bytes | int) -> bytes:
 
 
 def test_listpack_of_integers():
-    assert packed.listpack(listpack_of(*NUMBERS)) == [b"%d" % number for number in NUMBERS]
+    assert packed.listpack(listpack_of(*BOUNDARY_INTEGERS)) == [
+        b"%d" % number for number in BOUNDARY_INTEGERS
+    ]
 
 
 def test_listpack_of_strings():
-    texts = [b"y" * size for size in SIZES]
+    texts = [b"y" * size for size in BOUNDARY_SIZES]
     assert packed.listpack(listpack_of(*texts)) == texts
 
 
@@ -63,7 +83,7 @@ def test_more_elements_than_the_header_can_count():
 
 
 def test_ziplist():
-    numbers = [number for number in NUMBERS if number >= -(1 << 63)]
+    numbers = [number for number in BOUNDARY_INTEGERS if number >= -(1 << 63)]
     texts = [b"t" * size for size in (0, 63, 64, 252, 253, 254, 16383, 16384, 3)]
     found = packed.ziplist(handmade.ziplist(*numbers, *texts))
     assert found == [b"%d" % number for number in numbers] + texts
@@ -82,7 +102,7 @@ def test_intset_must_be_nonempty_and_strictly_ascending():
     assert packed.intset(b"\2\0\0\0\0\0\0\0") is None
 
 
-SAMPLES = {
+ENCODED_SAMPLES = {
     "listpack": (packed.listpack, listpack_of(b"abc", 5, -300, b"x" * 70, 1 << 40, b"")),
     "ziplist": (packed.ziplist, handmade.ziplist(b"abc", 5, -300, b"x" * 70, 1 << 40, b"")),
     "zipmap": (packed.zipmap, handmade.zipmap(b"abc", b"d", b"e", b"x" * 70, unused=2)),
@@ -90,17 +110,17 @@ SAMPLES = {
 }
 
 
-@pytest.mark.parametrize("name", SAMPLES)
+@pytest.mark.parametrize("name", ENCODED_SAMPLES)
 def test_truncated_encoding_is_rejected(name):
-    unpack, blob = SAMPLES[name]
+    unpack, blob = ENCODED_SAMPLES[name]
     assert unpack(blob) is not None
     assert [cut for cut in range(len(blob)) if unpack(blob[:cut]) is not None] == []
     assert unpack(blob + b"\xff") is None
 
 
-@pytest.mark.parametrize("name", SAMPLES)
+@pytest.mark.parametrize("name", ENCODED_SAMPLES)
 def test_flipped_bit_is_rejected_or_changes_the_elements(name):
-    unpack, blob = SAMPLES[name]
+    unpack, blob = ENCODED_SAMPLES[name]
     whole = unpack(blob)
     for index in range(len(blob)):
         for bit in range(8):
@@ -111,9 +131,9 @@ def test_flipped_bit_is_rejected_or_changes_the_elements(name):
             assert found is None or found != whole or name == "zipmap"
 
 
-@pytest.mark.parametrize("name", SAMPLES)
+@pytest.mark.parametrize("name", ENCODED_SAMPLES)
 def test_garbage_raises_nothing(name):
-    unpack, blob = SAMPLES[name]
+    unpack, blob = ENCODED_SAMPLES[name]
     random = Random(name)
     for _ in range(3000):
         garbage = bytearray(
@@ -127,7 +147,7 @@ def test_garbage_raises_nothing(name):
 
 
 # liblzf output: literals, a short copy, an overlapping copy and a long copy.
-LZF = [
+LZF_VECTORS = [
     ("00 61 e0 0a 00", b"a" * 20),
     ("02 61 62 63 e0 05 02", b"abc" * 5 + b"ab"),
     ("04 68 65 6c 6c 6f", b"hello"),
@@ -139,7 +159,7 @@ def decompress(request):
     return lzf.decompress if request.param == "as installed" else lzf.decompress_in_python
 
 
-@pytest.mark.parametrize(("packed_hex", "text"), LZF)
+@pytest.mark.parametrize(("packed_hex", "text"), LZF_VECTORS)
 def test_lzf(decompress, packed_hex, text):
     data = bytes.fromhex(packed_hex)
     assert decompress(data, len(text)) == text

@@ -21,8 +21,8 @@ from redislab.wire.rdb.writer import aux, database_head, key_head
 from tests.rotation import rotating_subset
 from tests.wire.rdb.handmade import OLD_ENCODINGS, Recorder, blob, file_of, intset, key_of, read
 
-AT_MS = 1_700_000_000_000
-STREAM = StreamData(
+EXPIRE_AT_MS = 1_700_000_000_000
+SAMPLE_STREAM = StreamData(
     [
         NodeData(
             (5, 1),
@@ -46,13 +46,16 @@ STREAM = StreamData(
             b"g",
             (7, 0),
             3,
-            {(5, 1): (AT_MS, 1), (5, 3): (AT_MS + 1, 400)},
-            [ConsumerData(b"idle", AT_MS, []), ConsumerData(b"c", AT_MS, [(5, 1), (5, 3)])],
+            {(5, 1): (EXPIRE_AT_MS, 1), (5, 3): (EXPIRE_AT_MS + 1, 400)},
+            [
+                ConsumerData(b"idle", EXPIRE_AT_MS, []),
+                ConsumerData(b"c", EXPIRE_AT_MS, [(5, 1), (5, 3)]),
+            ],
         ),
     ],
 )
-STREAM_BODY = b"".join(write_stream(STREAM, STREAM.nodes, len(STREAM.nodes)))
-LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+STREAM_BODY = b"".join(write_stream(SAMPLE_STREAM, SAMPLE_STREAM.nodes, len(SAMPLE_STREAM.nodes)))
+LUA_LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 
 
 def build_full_file() -> bytes:
@@ -61,12 +64,12 @@ def build_full_file() -> bytes:
     return file_of(
         aux(b"redis-ver", b"7.0.15"),
         aux(b"ctime", b"1700000000"),
-        b"\xf5" + string(LIBRARY),
+        b"\xf5" + string(LUA_LIBRARY),
         database_head(0, len(old) + 4, 2),
         *old,
         key_head(Type.STRING, b"plain", None, None, None) + string(b"text"),
-        key_head(Type.STRING, b"expires", AT_MS, None, None) + string(b"-70000"),
-        key_head(Type.STRING, b"idle", AT_MS, 9000, None) + string(b"100"),
+        key_head(Type.STRING, b"expires", EXPIRE_AT_MS, None, None) + string(b"-70000"),
+        key_head(Type.STRING, b"idle", EXPIRE_AT_MS, 9000, None) + string(b"100"),
         key_head(Type.STRING, b"used", None, None, 200) + blob(b"y" * 200),
         key_head(Type.LIST, b"nothing", None, None, None) + length(0),
         b"\xfd" + pack("<i", 1_700_000_000) + key_of(Type.STRING, b"\xc3\x05\x14\x00a\xe0\x0a\x00"),
@@ -88,15 +91,15 @@ def test_sink_receives_every_item(sink_calls):
     for name, (kind, _, value) in OLD_ENCODINGS.items():
         assert keys[name.encode()][2:4] == (kind, value), name
     assert keys[b"plain"][2:] == (Type.STRING, b"text", None, None, None)
-    assert keys[b"expires"][2:] == (Type.STRING, b"-70000", AT_MS, None, None)
-    assert keys[b"idle"][2:] == (Type.STRING, b"100", AT_MS, 9000, None)
+    assert keys[b"expires"][2:] == (Type.STRING, b"-70000", EXPIRE_AT_MS, None, None)
+    assert keys[b"idle"][2:] == (Type.STRING, b"100", EXPIRE_AT_MS, 9000, None)
     assert keys[b"used"][2:] == (Type.STRING, b"y" * 200, None, None, 200)
-    assert keys[b"k"][2:] == (Type.STRING, b"a" * 20, AT_MS, None, None)
+    assert keys[b"k"][2:] == (Type.STRING, b"a" * 20, EXPIRE_AT_MS, None, None)
     others = [item for item in sink_calls if item[0] != "key"]
     assert others == [
         ("aux", b"redis-ver", b"7.0.15"),
         ("aux", b"ctime", b"1700000000"),
-        ("library", LIBRARY),
+        ("library", LUA_LIBRARY),
         ("select", 0),
         ("resize", len(OLD_ENCODINGS) + 4, 2),
         ("empty", b"nothing"),
@@ -108,7 +111,7 @@ def test_sink_receives_every_item(sink_calls):
 def test_stream_round_trips(sink_calls):
     found = sink_calls[-1][3]
     nodes = [replace(node, last=(0, 0), size=0) for node in found.nodes]
-    assert replace(found, nodes=nodes) == STREAM
+    assert replace(found, nodes=nodes) == SAMPLE_STREAM
     assert [node.last for node in found.nodes] == [(7, 0), (8, 0)]
 
 
@@ -174,7 +177,7 @@ def test_corruption_without_checksum_raises_only_rdb_error():
     assert min(offsets) >= 0
 
 
-FAULTS = {
+CORRUPT_FILE_CASES = {
     "signature": (b"RUDIS0010", "Wrong signature trying to load DB from file", 9),
     "version": (b"REDIS0018", "Can't handle RDB format version 18", 9),
     "no version": (b"REDISabcd", "Can't handle RDB format version 0", 9),
@@ -234,9 +237,9 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("piece", [1, 1 << 16])
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize("name", CORRUPT_FILE_CASES)
 def test_errors_have_the_expected_reason_and_offset(name, piece):
-    data, reason, offset = FAULTS[name]
+    data, reason, offset = CORRUPT_FILE_CASES[name]
     with pytest.raises(RdbError) as caught:
         read(data, piece, databases=16)
     assert (caught.value.reason, caught.value.offset) == (reason, offset)

@@ -37,21 +37,21 @@ from redislab.wire.rdb.writer import (
 )
 from tests.wire.rdb.handmade import read
 
-NUMBERS = (0, 63, 64, 16383, 16384, 2**32 - 1, 2**32, 2**64 - 1)
-TEXTS = (
+BOUNDARY_LENGTHS = (0, 63, 64, 16383, 16384, 2**32 - 1, 2**32, 2**64 - 1)
+SAMPLE_STRINGS = (
     *(b"", b"0", b"-1", b"127", b"128", b"-128", b"-129", b"32767", b"-32769", b"2147483647"),
     *(b"-2147483648", b"2147483648", b"01", b"+1", b" 1", b"1 ", b"-0", b"1_0", b"x" * 63),
     *(b"x" * 64, b"x" * 16383, b"x" * 16384, bytes(range(256))),
 )
 
 
-@pytest.mark.parametrize("number", NUMBERS)
+@pytest.mark.parametrize("number", BOUNDARY_LENGTHS)
 def test_lengths(number):
     written = write_length(number)
     assert read_length(written, 0) == (number, len(written))
 
 
-@pytest.mark.parametrize("text", TEXTS, ids=lambda text: repr(text[:12]))
+@pytest.mark.parametrize("text", SAMPLE_STRINGS, ids=lambda text: repr(text[:12]))
 def test_strings(text):
     written = write_string(text)
     assert read_string(written, 0) == (text, len(written))

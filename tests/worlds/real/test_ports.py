@@ -13,7 +13,7 @@ import pytest
 from redislab.worlds.real import ports
 from redislab.worlds.real.ports import BUS_PORT_OFFSET, LOCALHOST, PortAllocator, PortBlocks
 
-PROCESSES, ALLOCATIONS = 8, 250
+PROCESS_COUNT, ALLOCATION_COUNT = 8, 250
 PORTS_USED = 6
 ALLOCATE_SCRIPT = """
 import sys
@@ -59,12 +59,12 @@ def ephemeral_ports():
 def test_concurrent_processes_never_allocate_the_same_port():
     started = [
         subprocess.Popen(
-            [sys.executable, "-c", ALLOCATE_SCRIPT, str(ALLOCATIONS)],
+            [sys.executable, "-c", ALLOCATE_SCRIPT, str(ALLOCATION_COUNT)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
         )
-        for _ in range(PROCESSES)
+        for _ in range(PROCESS_COUNT)
     ]
     allocated = []
     for process in started:
@@ -78,7 +78,7 @@ def test_concurrent_processes_never_allocate_the_same_port():
         process.communicate("end\n")
         assert process.returncode == 0
     buses = [port + BUS_PORT_OFFSET for port in allocated]
-    assert len({*allocated, *buses}) == 2 * PROCESSES * ALLOCATIONS
+    assert len({*allocated, *buses}) == 2 * PROCESS_COUNT * ALLOCATION_COUNT
     assert not {*allocated, *buses} & {*ephemeral_ports()}
 
 
@@ -98,16 +98,16 @@ def test_forked_child_allocates_different_ports_than_parent():
     assert len({*here, *there}) == len(here) + len(there)
 
 
-def listening(port):
+def listen_on(port):
     return socket.create_server((LOCALHOST, port))
 
 
 def test_port_in_use_is_skipped(make_allocator):
     allocator, first = make_allocator(5, 1)
-    with listening(first + 2):
+    with listen_on(first + 2):
         assert [allocator.draw() - first for _ in range(3)] == [1, 3, 4]
     assert [allocator.draw() - first for _ in range(2)] == [1, 2]
-    with listening(first + 3 + BUS_PORT_OFFSET):
+    with listen_on(first + 3 + BUS_PORT_OFFSET):
         assert allocator.draw(with_bus=True) - first == 4
 
 
@@ -117,11 +117,11 @@ def test_extra_blocks_are_claimed_only_if_all_ports_are_in_use(make_allocator):
         allocated = [allocator.draw() for _ in range(4)]
         assert allocated[:2] == allocated[2:]
         for port in allocated[:2]:
-            stack.enter_context(listening(port))
+            stack.enter_context(listen_on(port))
         more = [allocator.draw() for _ in range(2)]
         assert {*allocated, *more} == {first + at for at in (1, 2, 4, 5)}
-        stack.enter_context(listening(more[0]))
-        with listening(more[1]), pytest.raises(OSError, match="in use"):
+        stack.enter_context(listen_on(more[0]))
+        with listen_on(more[1]), pytest.raises(OSError, match="in use"):
             allocator.draw()
         assert allocator.draw() == more[1]
 

@@ -15,17 +15,33 @@ from redislab.worlds.real import datafiles
 from redislab.worlds.real.datafiles import read_files
 from redislab.worlds.real.logs import parse_log_time
 
-GERMAN = ["", *["Jan", "Feb", "Mär", "Apr", "Mai", "Jun", "Jul", "Aug", "Sep", "Okt", "Nov", "Dez"]]
-ENGLISH = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+GERMAN_MONTHS = [
+    "",
+    *["Jan", "Feb", "Mär", "Apr", "Mai", "Jun", "Jul", "Aug", "Sep", "Okt", "Nov", "Dez"],
+]
+ENGLISH_MONTHS = [
+    "Jan",
+    "Feb",
+    "Mar",
+    "Apr",
+    "May",
+    "Jun",
+    "Jul",
+    "Aug",
+    "Sep",
+    "Oct",
+    "Nov",
+    "Dec",
+]
 
 
 @pytest.mark.parametrize("month", range(1, 13))
 def test_logs_are_read_in_any_locale(monkeypatch, month):
-    monkeypatch.setattr(calendar, "month_abbr", GERMAN)
+    monkeypatch.setattr(calendar, "month_abbr", GERMAN_MONTHS)
     monkeypatch.setattr(_strptime, "_getlang", lambda: ("de_DE", "UTF-8"))
     with pytest.raises(ValueError, match="Dec"):
         datetime.strptime("Dec", "%b")  # noqa: DTZ007 - checks that strptime uses the locale
-    line = f"4711:M 23 {ENGLISH[month - 1]} 2026 09:00:00.125 * Ready to accept connections"
+    line = f"4711:M 23 {ENGLISH_MONTHS[month - 1]} 2026 09:00:00.125 * Ready to accept connections"
     assert parse_log_time(line) == datetime(2026, month, 23, 9, 0, 0, 125_000).timestamp()  # noqa: DTZ001
 
 

@@ -14,13 +14,13 @@ from redislab.worlds.real.loop_thread import OwnedLoop
 from redislab.worlds.real.relay import Link, Relay
 
 LOCALHOST = "127.0.0.1"
-LOOPS = {
+LOOP_FACTORIES = {
     "asyncio": asyncio.SelectorEventLoop,
     "ours": OwnedLoop,
 }  # "ours" uses uvloop if it is installed
 
 
-@pytest.fixture(params=LOOPS)
+@pytest.fixture(params=LOOP_FACTORIES)
 def run_with_relay(request):
     """A function that runs a test coroutine with a new `RelayRig`, on each kind of loop."""
 
@@ -33,7 +33,7 @@ def run_with_relay(request):
             finally:
                 await rig.close()
 
-        with asyncio.Runner(loop_factory=LOOPS[request.param]) as runner:
+        with asyncio.Runner(loop_factory=LOOP_FACTORIES[request.param]) as runner:
             return runner.run(run())
 
     return perform

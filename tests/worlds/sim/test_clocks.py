@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from redislab import ClusterLab, SentinelLab, SingleLab
-from redislab.worlds.base import MAX_CLUSTER_JUMP_AHEAD, MAX_JUMP_AHEAD, MAX_JUMP_BACK
+from redislab.worlds.base import MAX_CLOCK_JUMP_AHEAD, MAX_CLOCK_JUMP_BACK, MAX_CLUSTER_JUMP_AHEAD
 from redislab.worlds.sim.hosts import HostClock
 from redislab.worlds.sim.world import EPOCH
 
@@ -32,8 +32,8 @@ def test_node_starts_with_its_clock_set_before_the_lab_began():
 @pytest.mark.parametrize("ahead", [True, False])
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
 def test_nodes_run_at_the_jump_limit_and_larger_jumps_are_rejected(make, ahead, caplog):
-    furthest = MAX_CLUSTER_JUMP_AHEAD if make is ClusterLab else MAX_JUMP_AHEAD
-    limit = furthest if ahead else -MAX_JUMP_BACK
+    furthest = MAX_CLUSTER_JUMP_AHEAD if make is ClusterLab else MAX_CLOCK_JUMP_AHEAD
+    limit = furthest if ahead else -MAX_CLOCK_JUMP_BACK
     with make() as lab:
         first, last = lab.find(), list(lab.nodes)[-1]
         for node in sorted({first.name, last}):

@@ -15,10 +15,10 @@ class Machine:
     def __init__(self, seed=1):
         self.loop = SimLoop(seed=seed)
         self.notes = []
-        self.disk = SimDisk(Random(f"disk/{seed}"), self.later, on_fault=self.notes.append)
+        self.disk = SimDisk(Random(f"disk/{seed}"), self.call_later, on_fault=self.notes.append)
         self.mount = self.disk.mount()
 
-    def later(self, seconds, call):
+    def call_later(self, seconds, call):
         self.loop.schedule(self.loop.now + seconds, lambda _: call(), None)
 
     def run(self, coroutine):
@@ -216,7 +216,7 @@ def test_sync_covers_only_data_written_before_it_began(machine):
 
     async def write_meanwhile():
         task = machine.loop.create_task(file.sync())
-        await asyncio_sleep(machine, SYNC_SECONDS / 2)
+        await sleep_on_loop(machine, SYNC_SECONDS / 2)
         file.write(b" meanwhile")
         await task
 
@@ -227,9 +227,9 @@ def test_sync_covers_only_data_written_before_it_began(machine):
     assert machine.read("/data/a") == b"before"
 
 
-async def asyncio_sleep(machine, seconds):
+async def sleep_on_loop(machine, seconds):
     future = machine.loop.create_future()
-    machine.later(seconds, lambda: future.set_result(None))
+    machine.call_later(seconds, lambda: future.set_result(None))
     await future
 
 

@@ -6,7 +6,7 @@ import errno
 import pytest
 
 from redislab.worlds.sim import DeadlockError, Faults, SimLoop
-from redislab.worlds.sim.hosts import CURRENT
+from redislab.worlds.sim.hosts import CURRENT_PROCESS
 
 PORT = 7000
 OPEN_STREAMS = []
@@ -29,21 +29,21 @@ def run_on_host(loop, host, coroutine):
 
 
 def serve(loop, handler, host="server"):
-    run_on_host(loop, host, asyncio_start(handler))
+    run_on_host(loop, host, start_test_server(handler))
 
 
-async def asyncio_start(handler):
+async def start_test_server(handler):
     return await asyncio.start_server(handler, "127.0.0.1", PORT)
 
 
 def connect(loop, host="client"):
-    ends = run_on_host(loop, host, asyncio_connect())
+    ends = run_on_host(loop, host, open_test_connection())
     # A writer that is garbage collected after its loop has closed would emit a warning.
     OPEN_STREAMS.append(ends)
     return ends
 
 
-async def asyncio_connect():
+async def open_test_connection():
     return await asyncio.open_connection("127.0.0.1", PORT)
 
 
@@ -329,11 +329,11 @@ def test_killed_process_never_runs_again(loop):
 def test_protocol_callbacks_run_as_the_connecting_process(loop):
     class Caller(asyncio.Protocol):
         def data_received(self, _data):
-            ran.append(("data", CURRENT.get().host.name))
+            ran.append(("data", CURRENT_PROCESS.get().host.name))
             loop.call_later(5, ran.append, "a timer of a killed process")
 
         def connection_lost(self, _error):
-            ran.append(("lost", CURRENT.get().host.name))
+            ran.append(("lost", CURRENT_PROCESS.get().host.name))
 
     async def hello(_reader, writer):
         writer.write(b"hello")

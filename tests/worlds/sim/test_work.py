@@ -8,28 +8,30 @@ from redislab.worlds.sim import Faults, Work
 from redislab.worlds.sim.work import count_commands
 
 LOW_LATENCY = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
-SLOW = Work(read_seconds=0.5, command_seconds=0.0, byte_seconds=0.0)
+SLOW_READ_WORK = Work(read_seconds=0.5, command_seconds=0.0, byte_seconds=0.0)
 
 
 def busy_lab(work=None):
     return SingleLab(world="sim", seed=1, faults=LOW_LATENCY, work=work or Work())
 
 
-def load(lab, test="GET", seconds=0.05, **options):
+def measure_load(lab, test="GET", seconds=0.05, **options):
     return lab.measure(test, requests=None, duration_s=seconds, **options)
 
 
 def test_default_costs_match_the_course_benchmark():
     with busy_lab() as lab:
-        load(lab, "SET", clients=50)
-        assert load(lab, clients=50).throughput == pytest.approx(52_110, rel=0.01)
-        load(lab, "SET", clients=100, payload=2048)
-        assert load(lab, clients=100, payload=2048).throughput == pytest.approx(42_955, rel=0.01)
+        measure_load(lab, "SET", clients=50)
+        assert measure_load(lab, clients=50).throughput == pytest.approx(52_110, rel=0.01)
+        measure_load(lab, "SET", clients=100, payload=2048)
+        assert measure_load(lab, clients=100, payload=2048).throughput == pytest.approx(
+            42_955, rel=0.01
+        )
 
 
 def test_clients_beyond_saturation_only_add_latency():
     with busy_lab() as lab:
-        ten, hundred = load(lab, clients=10), load(lab, clients=100)
+        ten, hundred = measure_load(lab, clients=10), measure_load(lab, clients=100)
     assert hundred.throughput == pytest.approx(ten.throughput, rel=0.01)
     assert hundred.p50_ms == pytest.approx(10 * ten.p50_ms, rel=0.02)
     assert hundred.max_ms < 1.1 * hundred.p50_ms  # first come, first served
@@ -38,26 +40,28 @@ def test_clients_beyond_saturation_only_add_latency():
 def test_pipeline_amortizes_the_read_cost():
     work = Work(read_seconds=100e-6, command_seconds=1e-6, byte_seconds=0.0)
     with busy_lab(work) as lab:
-        assert load(lab, clients=10).throughput == pytest.approx(1e6 / 101, rel=0.02)
-        assert load(lab, clients=10, pipeline=20).throughput == pytest.approx(20e6 / 120, rel=0.02)
+        assert measure_load(lab, clients=10).throughput == pytest.approx(1e6 / 101, rel=0.02)
+        assert measure_load(lab, clients=10, pipeline=20).throughput == pytest.approx(
+            20e6 / 120, rel=0.02
+        )
 
 
 def test_commands_take_no_time_by_default():
     with SingleLab(world="sim", seed=1, faults=LOW_LATENCY) as lab:
-        assert load(lab, seconds=0.005, clients=100).throughput > 1e6
+        assert measure_load(lab, seconds=0.005, clients=100).throughput > 1e6
 
 
 def test_the_same_seed_gives_the_same_history():
     def history():
         with busy_lab() as lab:
-            load(lab, clients=7, pipeline=3)
+            measure_load(lab, clients=7, pipeline=3)
             return lab.journal.messages
 
     assert list(history()) == list(history())
 
 
 def test_pause_during_a_command_only_delays_it():
-    with busy_lab(SLOW) as lab:
+    with busy_lab(SLOW_READ_WORK) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
         before = lab.now
@@ -69,7 +73,7 @@ def test_pause_during_a_command_only_delays_it():
 
 
 def test_node_paused_while_idle_serves_pending_requests_on_resume():
-    with busy_lab(SLOW) as lab:
+    with busy_lab(SLOW_READ_WORK) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
         lab.pause()
@@ -80,7 +84,7 @@ def test_node_paused_while_idle_serves_pending_requests_on_resume():
 
 
 def test_kill_during_a_command_raises_and_node_can_restart():
-    with busy_lab(SLOW) as lab:
+    with busy_lab(SLOW_READ_WORK) as lab:
         client = lab.client(socket_timeout=None)
         client.ping()
         lab.after(0.1, lab.kill)
@@ -91,7 +95,7 @@ def test_kill_during_a_command_raises_and_node_can_restart():
 
 
 def test_client_that_disconnects_while_queued_is_skipped():
-    with busy_lab(SLOW) as lab:
+    with busy_lab(SLOW_READ_WORK) as lab:
         no_timeout, short_timeout = lab.client(socket_timeout=None), lab.client(socket_timeout=0.1)
         no_timeout.ping()
         with pytest.raises(redis.TimeoutError):

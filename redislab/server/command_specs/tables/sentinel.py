@@ -6,7 +6,7 @@ The notation is described in `redislab/server/command_specs/loader.py`.
 from __future__ import annotations
 
 # The server commands that a Sentinel also has, including all their subcommands.
-SHARED = (
+SHARED_COMMANDS = (
     "acl",
     "auth",
     "client",
