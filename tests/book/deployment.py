@@ -21,7 +21,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.worlds.real.ports import free_port
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.waiting import TIMEOUT_SCALE, until
 
 STACK_FOLDER = ROOT / "notebooks/06-choosing/stack"

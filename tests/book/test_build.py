@@ -18,7 +18,7 @@ from book.tools.execute import last_run
 from book.tools.lessons import lessons
 from book.tools.site import Site
 from tests.book.conftest import ROOT
-from tests.book.smallbook import notebook, write_book
+from tests.book.minimal_book import notebook, write_book
 
 FLAKY_LESSON = """
 import os, time

@@ -4,7 +4,7 @@ import subprocess
 import sys
 
 from book.tools import bundle
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 BUNDLE_SMOKE_SCRIPT = """
 import sys

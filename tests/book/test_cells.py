@@ -10,7 +10,7 @@ from book.alive import cells, output
 from book.alive.completion import complete
 from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 
 class FakePage:

@@ -10,7 +10,7 @@ import pytest
 
 from book.tools.execute import NEVER_RUN_REASON, cached_run, execute, last_run
 from book.tools.lessons import read_lesson
-from tests.book.smallbook import notebook
+from tests.book.minimal_book import notebook
 
 LESSON_CODE = """
 import os, shutil, subprocess, sys

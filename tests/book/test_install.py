@@ -10,7 +10,7 @@ import venv
 
 import pytest
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 BUILD_BACKEND_SOURCE = '''
 """A build backend for an empty package. It leaves a file behind that says it ran."""

@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from book.tools.jslint import checked_files, environment, exempt_files
-from tests.conventions.tree import ROOT, project_files, relative_name
+from tests.conventions.source_files import ROOT, project_files, relative_name
 
 TYPED_SOURCE = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
 VALID_FILES = {

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from book.tools import node
-from tests.book.smallbook import notebook, write_book
-from tests.conventions.tree import ROOT
+from tests.book.minimal_book import notebook, write_book
+from tests.conventions.source_files import ROOT
 
 SHOW_VERSIONS_COMMAND = "node --version && npm --version && command -v node"
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 PLAN_RUNNER_JS = """
 const { plan } = await import(process.argv[1]);

@@ -12,7 +12,7 @@ import redislab
 from book.tools import command_reference, docstrings, public, reference
 from book.tools.lessons import GENERATED_PAGES, pages
 from redislab import cli, compat
-from tests.conventions.tree import ROOT, project_files, relative_name
+from tests.conventions.source_files import ROOT, project_files, relative_name
 
 LABS = ["SingleLab", "ReplicationLab", "SentinelLab", "ClusterLab", "RingLab", "StackLab"]
 

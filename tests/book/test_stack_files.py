@@ -23,7 +23,7 @@ from tests.book.deployment import (
     STACK_FOLDER,
     Deployment,
 )
-from tests.ring.vrrp.segment import Segment, skip_reason
+from tests.ring.vrrp.network_segment import Segment, skip_reason
 
 STACK_FILE_NAMES = sorted(file.name for file in STACK_FOLDER.iterdir())
 SHELL_SCRIPT_NAMES = [name for name in STACK_FILE_NAMES if name.endswith(".sh")]

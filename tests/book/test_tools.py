@@ -34,7 +34,7 @@ from redislab.views.core.recording import Frame, Recording
 from redislab.views.core.static_html import recording_html
 from redislab.views.predictions import check, predict
 from tests.book.conftest import ROOT
-from tests.book.smallbook import notebook, write_book
+from tests.book.minimal_book import notebook, write_book
 
 
 @pytest.fixture

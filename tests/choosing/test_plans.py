@@ -10,7 +10,7 @@ import pytest
 
 from redislab.choosing import RULES, choose
 from redislab.choosing.formatting import ANY, format_figure
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 ZHIHU_REQUIREMENTS = {
     "data_gb": 40_000,

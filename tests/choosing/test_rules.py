@@ -5,7 +5,7 @@ import yaml
 
 from redislab.choosing import RULES, FormulaError, Rules, choose
 from redislab.choosing.formulas import evaluate, parse_formula
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 RULES_FILE = ROOT / "redislab" / "choosing" / "rules.toml"
 

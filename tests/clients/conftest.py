@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from book.tools.node import install
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 # The program of lesson 3.4; the package file next to it pins the ioredis version.
 IOREDIS_WRITER = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"

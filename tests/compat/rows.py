@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from redislab import compat
-from tests.conventions.tree import syntax_tree
+from tests.conventions.source_files import syntax_tree
 
 
 class Row(NamedTuple):

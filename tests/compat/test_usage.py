@@ -15,7 +15,7 @@ from redislab import SentinelLab, SingleLab, compat
 from redislab.compat import importer
 from redislab.labs.scenarios import kinds
 from redislab.worlds.sim.loop import DeadlockError
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 pytestmark = pytest.mark.old_names
 

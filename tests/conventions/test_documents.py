@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 from redislab import compat
-from tests.conventions.tree import ROOT, project_files, relative_name
+from tests.conventions.source_files import ROOT, project_files, relative_name
 
 DOCUMENTS = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "book").glob("*.md"))]
 SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf")

@@ -11,7 +11,7 @@ from importlib import import_module
 import pytest
 
 from book.tools.public import PACKAGES, is_public
-from tests.conventions.tree import ROOT, project_files, relative_name
+from tests.conventions.source_files import ROOT, project_files, relative_name
 
 READER_FILES = [
     ROOT / "README.md",

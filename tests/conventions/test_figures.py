@@ -5,7 +5,7 @@ import time
 import pytest
 
 from benchmarks import figures, suites
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.tcl.suite import Outcome
 
 RUN = {

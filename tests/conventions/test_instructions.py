@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 import yaml
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 # The project is not on PyPI, where its name finds nothing or a stranger's package.
 INSTALL_BY_NAME = re.compile(

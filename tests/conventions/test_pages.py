@@ -6,7 +6,7 @@ import re
 import pytest
 
 from book.tools.lessons import GENERATED_PAGES, lessons, pages
-from tests.conventions.tree import ROOT, project_files, relative_name
+from tests.conventions.source_files import ROOT, project_files, relative_name
 
 # Split in halves, so that a search for these names does not match this file.
 CDN_NAMES = tuple(

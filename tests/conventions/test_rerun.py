@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.rerun import FILES_MAX
 from tests.waiting import SCALE_ENV_VAR
 

@@ -7,7 +7,7 @@ import pytest
 
 from book.tools.dependencies import fingerprint
 from tests import rotation, waiting
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.rotation import RotationPlugin, commit_number
 
 

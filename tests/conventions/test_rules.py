@@ -10,7 +10,7 @@ from graphlib import CycleError, TopologicalSorter
 import grimp
 import pytest
 
-from tests.conventions.tree import ROOT, project_files, relative_name, syntax_tree
+from tests.conventions.source_files import ROOT, project_files, relative_name, syntax_tree
 
 pytestmark = pytest.mark.xdist_group("source")  # so that one worker parses the sources once
 

@@ -12,7 +12,7 @@ from packaging.requirements import Requirement
 
 import redislab
 from book.tools import node
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 BOOK_EXTRAS = ("fast", "scripts", "book")
 

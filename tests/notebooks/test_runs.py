@@ -10,7 +10,7 @@ import pytest
 
 from book.tools.execute import execute, executed_path
 from book.tools.lessons import available_worlds, lessons
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.notebooks.answers import check_results, checks, expected_answers
 
 LESSONS = lessons(ROOT)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.persistence.data import describe_dataset, fill
+from tests.persistence.dataset import describe_dataset, fill
 from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind, program, server
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]

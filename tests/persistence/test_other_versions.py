@@ -15,7 +15,7 @@ from redislab.wire.rdb.faults import RdbError, UnsupportedError
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.replies import ReplyParser
 from tests.engine.callers import TestCaller
-from tests.persistence.other_versions import EXPECTED_READS, LUA_LIBRARY, RDB_FOLDER, plain
+from tests.persistence.rdb_fixtures import EXPECTED_READS, LUA_LIBRARY, RDB_FOLDER, plain
 from tests.wire.rdb.handmade import file_of, key_of
 
 SERVER_VERSIONS = ("redis-6.2", "redis-8.2", "valkey-8.1", "valkey-9.1")

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from redislab.worlds.real.ports import free_port
-from tests.book.smallbook import notebook, write_book
+from tests.book.minimal_book import notebook, write_book
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]

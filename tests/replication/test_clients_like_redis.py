@@ -7,7 +7,7 @@ import time
 import pytest
 
 from tests.replication.comparison import ServerGroup, compare_both
-from tests.replication.raw import RawReplica
+from tests.replication.raw_peers import RawReplica
 from tests.servers import HOST
 from tests.waiting import TIMEOUT_SCALE
 

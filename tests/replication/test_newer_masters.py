@@ -11,7 +11,7 @@ import pytest
 
 from redislab.worlds.base import ProgramMissingError
 from redislab.worlds.programs import PACKAGED, SERVER_ENV_VAR, real_server
-from tests.persistence.other_versions import EXPECTED_READS, call, fill
+from tests.persistence.rdb_fixtures import EXPECTED_READS, call, fill
 from tests.servers import HOST, Address, Wire, free_port, our_server, started
 from tests.versions.packages import server_path
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.replication.comparison import QUIET_OPTIONS, ServerGroup, compare_both
-from tests.replication.raw import RawReplica
+from tests.replication.raw_peers import RawReplica
 from tests.servers import HOST, Wire, our_server, real_server
 from tests.waiting import until
 

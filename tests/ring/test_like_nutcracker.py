@@ -8,7 +8,7 @@ import pytest
 
 from redislab.ring.placement import Placement
 from redislab.ring.servers import Server
-from tests.ring.fuzz import fuzz_placements
+from tests.ring.fuzz_placement import fuzz_placements
 from tests.ring.nutcracker import (
     Backends,
     Pool,

@@ -17,7 +17,7 @@ from redislab.server.clients import memory as client_memory
 from redislab.server.eviction import UNBOUNDED_GROWTH_COMMANDS, extra_growth, growth_bound
 from tests.differential.harness import read_cases
 from tests.engine.recount import recount
-from tests.engine.test_ledger import RecountingCaller
+from tests.engine.test_memory_accounting import RecountingCaller
 from tests.servers import our_server, real_server
 
 MB = 2**20

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 INSTALL_FOLDER = ROOT / "_build" / "nbgrader"
 PACKAGES = ("nbgrader==0.9.6", "alembic==1.20.1", "Mako==1.4.3", "RapidFuzz==4.0.1")

@@ -16,7 +16,7 @@ from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Program
 from redislab.sheets.submission import read
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.sheets.students import EDITIONS, sheet_of
 
 FROZEN_SHEETS = ROOT / "tests" / "sheets" / "kept"

@@ -9,7 +9,7 @@ import yaml
 
 from redislab.sheets import Sheet, notebooks, printing
 from redislab.sheets.catalog import SHEETS
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 ALL_SHEETS = list(SHEETS.values())
 

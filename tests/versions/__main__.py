@@ -16,7 +16,7 @@ from book.tools.lessons import lessons
 from book.tools.runner import LessonRunner
 from book.tools.terminal import Terminal
 from redislab.worlds.programs import SERVER_ENV_VAR
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.versions.packages import PACKAGES, install, server_path
 
 SERVER_NAMES = sorted(["redis-7.0", *PACKAGES])

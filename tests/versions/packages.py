@@ -11,7 +11,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 INSTALL_FOLDER = ROOT / "_build" / "servers"
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 INSTALL_FOLDER = ROOT / "_build" / "redis-py"
 VERSION_RANGE_ENDS = ("oldest", "newest")

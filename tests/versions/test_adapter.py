@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from tests.conventions.tree import ROOT, project_files, relative_name, syntax_tree
+from tests.conventions.source_files import ROOT, project_files, relative_name, syntax_tree
 from tests.versions import contract
 
 ADAPTER = ROOT / "redislab" / "redis_adapter.py"

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 from tests.versions import redis_py
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")

@@ -12,7 +12,7 @@ from redislab import ClusterLab, ReplicationLab, RingLab, SingleLab, StackLab
 from redislab.experiments.gossip.real import BusLab
 from redislab.labs.core import limits
 from redislab.labs.core.lab import Lab
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 HUGE_NUMBER = 10**9
 

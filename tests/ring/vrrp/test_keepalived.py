@@ -9,8 +9,8 @@ from redislab import StackLab
 from redislab.labs.stack.virtual_ip import priority_of
 from redislab.ring.vrrp import Advertisement
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
-from tests.conventions.tree import ROOT
-from tests.ring.vrrp.segment import Segment, skip_reason
+from tests.conventions.source_files import ROOT
+from tests.ring.vrrp.network_segment import Segment, skip_reason
 from tests.waiting import TIMEOUT_SCALE
 
 KEEPALIVED_CONF = ROOT / "notebooks/06-choosing/stack/keepalived.conf"

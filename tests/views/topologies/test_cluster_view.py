@@ -10,7 +10,7 @@ from redislab.labs.cluster.snapshot import parse_cluster_nodes, to_slot_ranges
 from redislab.views import slot_migration
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.static_html import page_html
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 needs_chromium = pytest.mark.skipif(
     not (shutil.which("chromium") and shutil.which("chromedriver")), reason="needs chromium"

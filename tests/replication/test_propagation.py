@@ -10,8 +10,8 @@ from redislab.wire.requests import split_words
 from tests.differential import fuzz
 from tests.differential.fuzz_generator import Plan, Step
 from tests.differential.fuzz_runner import MismatchError
-from tests.replication.raw import Command, RawReplica
-from tests.replication.streams import SERVER_OPTIONS, StreamRunner, same_streams, writing_plan
+from tests.replication.raw_peers import Command, RawReplica
+from tests.replication.stream_fuzzer import SERVER_OPTIONS, StreamRunner, same_streams, writing_plan
 from tests.servers import Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis

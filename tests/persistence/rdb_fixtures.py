@@ -3,7 +3,7 @@ r"""A dataset for testing RDB files from servers other than Redis 7.0, and its e
 Run as a program, it starts a server and keeps the RDB file that it saves. Each file in `files/` was
 generated this way by the server in its name:
 
-    python -m tests.persistence.other_versions \
+    python -m tests.persistence.rdb_fixtures \
         /usr/bin/valkey-server tests/persistence/files/valkey-9.1.rdb
 """
 

@@ -6,7 +6,7 @@ import nbformat
 import yaml
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
-from tests.conventions.tree import ROOT
+from tests.conventions.source_files import ROOT
 
 
 def notebook(

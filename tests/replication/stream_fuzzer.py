@@ -4,7 +4,7 @@ The command sequences come from `tests/differential/fuzz_generator.py`. After ea
 is published and both streams are read up to it, so a difference points to its command.
 
 ```console
-$ python -m tests.replication.streams --seed 1 --seconds 600
+$ python -m tests.replication.stream_fuzzer --seed 1 --seconds 600
 ```
 """
 
@@ -26,7 +26,7 @@ from tests.differential.fuzz_runner import (
     uses_auto_id,
 )
 from tests.differential.fuzz_values import ArgumentSource
-from tests.replication.raw import Command, RawReplica
+from tests.replication.raw_peers import Command, RawReplica
 from tests.servers import Address, our_server, real_server
 
 # A millisecond timestamp, alone or as the first part of a stream ID. It differs between the two
