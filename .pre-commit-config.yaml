@@ -35,8 +35,8 @@ repos:
         language: system
         files: \.[cm]?js$
         pass_filenames: false
-      - id: tidy
-        name: the rules of the house
+      - id: conventions
+        name: project conventions
         entry: .venv/bin/python -m pytest -q --no-header tests/conventions
         language: system
         pass_filenames: false

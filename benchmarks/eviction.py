@@ -2,8 +2,8 @@
 
 A cache-aside client reads keys and writes those that it missed, with values of 20 to 5,000 bytes.
 The LRU clock counts seconds, so the pace matters: the real servers get the requests spread over
-`TRACE_SECONDS`, and ours gets them in a simulation at the same moments. Redis has overhead that we don't
-model, so our limit is adjusted until both hold the same number of keys.
+`TRACE_SECONDS`, and ours gets them in a simulation at the same moments. Redis has overhead that we
+don't model, so our limit is adjusted until both hold the same number of keys.
 """
 
 from __future__ import annotations

@@ -62,7 +62,10 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     """Measure cold and warm starts, click latency, simulation speed, and download sizes."""
     manifest = built_labs()
     rounds = 3 if plan.quick else ROUNDS
-    loop = f"{BASELINE_LOOP_ITERATIONS // MB} million additions here: {median(additions() for _ in range(5)):.2f} s"
+    loop = (
+        f"{BASELINE_LOOP_ITERATIONS // MB} million additions "
+        f"here: {median(additions() for _ in range(5)):.2f} s"
+    )
     found = [_visit() for _ in range(rounds)]
 
     def median_of(name: str) -> float:

@@ -7,6 +7,8 @@ import inspect
 import re
 from typing import Any, get_type_hints
 
+from redislab.compat import without_aliases
+
 _TRAILING_NAME = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
 _OPEN_CALL = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
 COMPLETIONS_MAX = 200
@@ -25,7 +27,9 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
     try:
         if path:
             target = _resolve(namespace, path)
-            names = {name: inspect.getattr_static(target, name, None) for name in dir(target)}
+            cls = target if isinstance(target, type) else type(target)
+            listed = without_aliases(cls, dir(target))
+            names = {name: inspect.getattr_static(target, name, None) for name in listed}
         else:
             names = _keyword_arguments(namespace, before[:start]) | namespace | vars(builtins)
     except (AttributeError, KeyError, TypeError, ValueError):

@@ -1,7 +1,7 @@
 """Request handlers for the page's web worker: the Python side of the in-browser labs.
 
-The worker passes each request to `hear`, and `post` sends messages back, both as JSON. `REQUEST_HANDLERS`
-maps request names to handlers. To add a request type, register another handler:
+The worker passes each request to `hear`, and `post` sends messages back, both as JSON.
+`REQUEST_HANDLERS` maps request names to handlers. To add a request type, register another handler:
 
 ```python
 @request("run")

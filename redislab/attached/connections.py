@@ -35,7 +35,7 @@ from redislab.worlds.real.loop_thread import CURRENT_OWNER
 T = TypeVar("T")
 
 CONNECT_SECONDS = 10.0
-HIDDEN_PASSWORD = "(hidden)"
+REDACTED = "(hidden)"
 
 UNKNOWN_HOST = "unknown.invalid"
 """A placeholder for a host that a cluster omits, since redis-py needs one. Never resolved."""
@@ -212,7 +212,7 @@ def _without_password(failure: redis.RedisError, password: object) -> redis.Redi
     """Copy a login error. Redis quotes the arguments of a command that it does not know."""
     text = str(failure).partition(", with args")[0]
     if isinstance(password, str) and password and not _is_standard(text):
-        text = text.replace(password, HIDDEN_PASSWORD)
+        text = text.replace(password, REDACTED)
     return type(failure)(text)
 
 

@@ -19,7 +19,7 @@ affects only code that uses the old name. And the package passes current keyword
 To rename something that was released, add a row to the table.
 """
 
-from redislab.compat.aliases import HidesOldNames, listeners
+from redislab.compat.aliases import HidesOldNames, listeners, without_aliases
 from redislab.compat.importer import install, table
 
-__all__ = ["HidesOldNames", "install", "listeners", "table"]
+__all__ = ["HidesOldNames", "install", "listeners", "table", "without_aliases"]

@@ -48,7 +48,7 @@ class HidesOldNames(ABCMeta):
     """A metaclass that hides old names from `dir()` of the class, which rlcompleter also reads."""
 
     def __dir__(cls) -> list[str]:
-        return _without_aliases(cls, super().__dir__())
+        return without_aliases(cls, super().__dir__())
 
 
 def _alias_globals(module: ModuleType, renamed: Mapping[str, str]) -> None:
@@ -167,7 +167,7 @@ def _alias_attributes(cls: Any, renamed: Mapping[str, str]) -> None:
         setattr(cls, old, _Alias(cls, old, current))
     cls.__init_subclass__ = classmethod(init_subclass)
     own_dir = cls.__dir__
-    cls.__dir__ = lambda self: _without_aliases(type(self), own_dir(self))
+    cls.__dir__ = lambda self: without_aliases(type(self), own_dir(self))
     # Pickle restores slots by position or with `setattr`, but fills a `__dict__` directly.
     has_dict = hasattr(cls, "__dataclass_fields__") and "__slots__" not in vars(cls)
     if has_dict and not hasattr(cls, "__setstate__"):
@@ -181,7 +181,8 @@ def _restore_fields(self: object, state: Any) -> None:
             object.__setattr__(self, alias.current if _is_alias(alias) else name, value)
 
 
-def _without_aliases(cls: type, names: Iterable[str]) -> list[str]:
+def without_aliases(cls: type, names: Iterable[str]) -> list[str]:
+    """Return the names that are not old names of a class."""
     return [name for name in names if not _is_alias(_lookup(cls, name))]
 
 

@@ -37,7 +37,10 @@ _POLICY_CHANGE_NOTE = (
 _NO_IDLE_TIME_ERROR = (
     f"ERR An LFU maxmemory policy is selected, idle time not tracked. {_POLICY_CHANGE_NOTE}"
 )
-_NO_FREQUENCY_ERROR = f"ERR An LFU maxmemory policy is not selected, access frequency not tracked. {_POLICY_CHANGE_NOTE}"
+_NO_FREQUENCY_ERROR = (
+    f"ERR An LFU maxmemory policy is not selected, "
+    f"access frequency not tracked. {_POLICY_CHANGE_NOTE}"
+)
 _LAZYFREE_THRESHOLD = 64  # Redis frees a value with more allocations in another thread
 _SHARED_INTEGERS = 10_000  # Redis keeps one object for each integer below this
 _SHARED_REFCOUNT = 2**31 - 1  # the reference count such an object shows

@@ -14,8 +14,8 @@ a limit of the configuration (`t_hash.c`, `t_set.c`, `t_zset.c`, `object.c` of R
 values here use one representation each, and remember whether the conversion has happened.
 
 A collection also keeps its `weight`: the bytes that its elements take in Redis, in its present
-encoding (`sizes.py`). Code that adds or removes an element adjusts it, or sets it to `UNKNOWN_WEIGHT` to
-have it computed again when it is next needed (`footprint.py`).
+encoding (`sizes.py`). Code that adds or removes an element adjusts it, or sets it to
+`UNKNOWN_WEIGHT` to have it computed again when it is next needed (`footprint.py`).
 
 All of them iterate in an order that depends on their history alone, never on a hash seed: the same
 seed must give the same simulation in every process.

@@ -56,8 +56,8 @@ def measure_memory_release(
 ) -> tuple[MemoryStep, ...]:
     """Fill a real server, delete 90% of the keys, then all, and return the memory per step.
 
-    Lua scripts write and delete the keys on the server. Returns `RECORDED_STEPS` if no real server is
-    installed.
+    Lua scripts write and delete the keys on the server. Returns `RECORDED_STEPS` if no real server
+    is installed.
     """
     if server_here() is None:
         return RECORDED_STEPS

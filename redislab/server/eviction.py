@@ -73,7 +73,7 @@ def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
 
 
 def growth_bound(commands: list[list[bytes]]) -> int:
-    """Return an upper bound on the memory these requests add, except for `UNBOUNDED_GROWTH_COMMANDS` commands."""
+    """Return an upper bound on the memory that requests add, except `UNBOUNDED_GROWTH_COMMANDS`."""
     words = sum(map(len, commands))
     return _GROWTH_PER_ARGUMENT * words + _GROWTH_PER_INPUT_BYTE * sum(
         map(len, chain.from_iterable(commands))

@@ -56,8 +56,8 @@ class CatalogEntry:
             )
         package = "redislab.sheets" if number == 1 else f"redislab.sheets.edition{number}"
         module = import_module(f"{package}.{self.module}")
-        found: list[Question] = [getattr(module, name) for name in self.editions[number - 1]]
-        return tuple(found)
+        by_name = {each.name: each for each in vars(module).values() if isinstance(each, Question)}
+        return tuple(by_name[name] for name in self.editions[number - 1])
 
 
 SHEETS = {

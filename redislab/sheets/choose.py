@@ -205,7 +205,7 @@ def _draw_smallest_server(draw: Draw) -> Numbers:
 
 
 def fits(numbers: Numbers, server_gb: float) -> bool:
-    """Return whether the planner accepts servers of this size for the question `smallest_server_question`."""
+    """Return whether the planner accepts servers of this size in `smallest_server_question`."""
     plan = choose(
         data_gb=numbers["data_gb"],
         data_year_gb=numbers["data_gb"],

@@ -1,6 +1,7 @@
 """Questions of the final sheet, each of which draws on several chapters.
 
-`partition_outcome_question` is the question of sheet 3 with different numbers, since each sheet has its own seed.
+`partition_outcome_question` is the question of sheet 3 with different numbers, since each sheet has
+its own seed.
 """
 
 from __future__ import annotations

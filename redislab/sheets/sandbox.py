@@ -319,7 +319,8 @@ class Sandbox:
             )
         if by_signal == "SIGPROF":
             return CellFailure(
-                f"{ENDLESS_LOOP_MESSAGE} after more than {limits.cell_seconds:g} seconds of computing"
+                f"{ENDLESS_LOOP_MESSAGE} after more than "
+                f"{limits.cell_seconds:g} seconds of computing"
             )
         if by_signal == "SIGXCPU":
             text = f"the notebook used up its {limits.cpu_seconds:g} seconds of computing here"

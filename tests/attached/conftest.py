@@ -26,7 +26,7 @@ FAKE_DNS_RECORDS = {
 
 @pytest.fixture(autouse=True)
 def lookups(monkeypatch):
-    """Patch the resolver to know only `FAKE_DNS_RECORDS`, and return the list of names looked up."""
+    """Patch the resolver to know only `FAKE_DNS_RECORDS`, and return the names looked up."""
     names, real = [], socket.getaddrinfo
 
     def resolve(host, port, *args, **options):

@@ -87,7 +87,7 @@ REPLICA_OBSERVATION = MASTER_OBSERVATION._replace(
 
 
 def check_shared_epoch(before, logged, slots):
-    """Return the failures and notes when a second node takes the config epoch of `MASTER_OBSERVATION`."""
+    """Return the failures and notes when a node takes the config epoch of `MASTER_OBSERVATION`."""
     checks = ClusterChecks()
     checks.check_states(1.0, [MASTER_OBSERVATION, before])
     for text in logged:

@@ -1,6 +1,7 @@
 """No completer offers an old name of a module, a lab or a view."""
 
 import enum
+import inspect
 import rlcompleter
 from contextlib import ExitStack
 from importlib import import_module
@@ -63,6 +64,20 @@ def test_lab_offers_no_old_name(name):
     with getattr(redislab, name)(world="sim") as lab:
         assert old_names_of(type(lab))
         check_hidden(lab)
+
+
+@pytest.mark.parametrize("name", LABS)
+def test_website_offers_no_old_name_behind_a_property(name):
+    # The website's completer lists the annotated class, because it must not evaluate a property.
+    with getattr(redislab, name)(world="sim") as lab:
+        for attribute, _ in inspect.getmembers(type(lab), lambda each: isinstance(each, property)):
+            try:
+                candidates = complete({"lab": lab}, f"lab.{attribute}.")[1]
+            except NameError:  # its type is imported only for type checkers
+                continue
+            if candidates and not attribute.startswith("_"):
+                old = old_names_of(type(getattr(lab, attribute)))
+                assert old & {each["label"] for each in candidates} == set(), attribute
 
 
 @pytest.mark.parametrize("cls", VIEW_FACTORIES, ids=lambda cls: cls.__name__)

@@ -1,9 +1,9 @@
 """Generate random command sequences from templates, deterministically from a seed.
 
 A template (`fuzz_templates.txt`) is a call with placeholders: `{k}` is a key, `{v}` a value, `{n}`
-a small or boundary number, and so on (`PLACEHOLDER_GENERATORS`). `[ A | B ]` is optional and `( A | B )` is
-required. A `+` after a placeholder or closing bracket repeats it, `;` separates calls that stay
-together, and `{@}` is the first key of the previous call. A template can have a prefix:
+a small or boundary number, and so on (`PLACEHOLDER_GENERATORS`). `[ A | B ]` is optional and `( A |
+B )` is required. A `+` after a placeholder or closing bracket repeats it, `;` separates calls that
+stay together, and `{@}` is the first key of the previous call. A template can have a prefix:
 
 | prefix | meaning |
 | --- | --- |

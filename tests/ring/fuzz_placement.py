@@ -1,8 +1,9 @@
 """Differential fuzzer: compare key placement in random pools with real nutcracker.
 
 ```console
-$ python -m tests.ring.fuzz_placement --seeds 1..100            # a few minutes, a million placements
-$ python -m tests.ring.fuzz_placement --seeds 17 --keys 2000    # rerun one seed with more keys
+$ python -m tests.ring.fuzz_placement --seeds 1..100            # a few minutes, a million
+placements $ python -m tests.ring.fuzz_placement --seeds 17 --keys 2000    # rerun one seed with
+more keys
 ```
 
 A seed generates 1 to 100 servers with all kinds of labels and weights, including weights whose

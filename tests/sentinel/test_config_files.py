@@ -81,7 +81,10 @@ CONFIG_TEXTS = [
     f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 2",
     f"{MONITOR_LINE}\nsentinel known-sentinel n 127.0.0.1 2",
     f"{MONITOR_LINE}\nsentinel known-sentinel n 127.0.0.1 2 {'a' * 40}",
-    f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 2 x\nsentinel known-sentinel m 127.0.0.1 3 x",
+    (
+        f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 2 x\n"
+        "sentinel known-sentinel m 127.0.0.1 3 x"
+    ),
     f"{MONITOR_LINE}\nsentinel known-sentinel m nosuch.invalid 2 x",
     f"{MONITOR_LINE}\nsentinel known-sentinel m 127.0.0.1 -2 x",
     "sentinel down-after-milliseconds m 100\n" + MONITOR_LINE,

@@ -19,7 +19,7 @@ from redislab.sheets.submission import read
 from tests.conventions.source_files import ROOT
 from tests.sheets.students import EDITIONS, sheet_of
 
-FROZEN_SHEETS = ROOT / "tests" / "sheets" / "kept"
+FROZEN_SHEETS = ROOT / "tests" / "sheets" / "frozen"
 
 
 def frozen_sheet_path(name, edition):

@@ -82,6 +82,11 @@ class Detection:
     failed: float
 
 
+def entries(nodes: int) -> int:
+    """Return the number of gossip entries in each message of a cluster of this size."""
+    return gossip_entry_count(nodes)
+
+
 def message_bytes(nodes: int) -> int:
     """Return the size of a ping or pong in a cluster of this size, in bytes."""
     return HEADER_BYTES + GOSSIP_BYTES * gossip_entry_count(nodes)

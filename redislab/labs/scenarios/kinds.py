@@ -4,7 +4,8 @@ A `LabKind` describes a type of lab: its name in scenario files, its initial nod
 that it supports beyond the common ones. Argument names and types come from the lab's constructor;
 the kind adds the bounds of the numeric ones.
 
-To support another lab, add an entry to `LAB_KIND_BY_NAME`, and add its specific actions to `actions.py`.
+To support another lab, add an entry to `LAB_KIND_BY_NAME`, and add its specific actions to
+`actions.py`.
 """
 
 from __future__ import annotations

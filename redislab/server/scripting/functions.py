@@ -209,7 +209,8 @@ def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
     """Build a function from a table of named arguments."""
     if kind_of(table) != "table":
         raise CommandError(
-            f"ERR calling {_REGISTER_FUNCTION_NAME} with a single argument is only applicable to Lua table "
+            f"ERR calling {_REGISTER_FUNCTION_NAME} with a "
+            f"single argument is only applicable to Lua table "
             "(representing named arguments)."
         )
     name: bytes | None = None
@@ -230,13 +231,15 @@ def _function_from_table(table: Any, kind_of: Callable[[Any], str]) -> Function:
             case b"callback":
                 if kind_of(value) != "function":
                     raise CommandError(
-                        f"ERR callback argument given to {_REGISTER_FUNCTION_NAME} must be a function"
+                        f"ERR callback argument given to "
+                        f"{_REGISTER_FUNCTION_NAME} must be a function"
                     )
                 callback = value
             case b"flags":
                 if kind_of(value) != "table":
                     raise CommandError(
-                        f"ERR flags argument to {_REGISTER_FUNCTION_NAME} must be a table representing function flags"
+                        f"ERR flags argument to {_REGISTER_FUNCTION_NAME} "
+                        f"must be a table representing function flags"
                     )
                 flags = _read_flags(value)
             case _:

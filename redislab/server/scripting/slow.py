@@ -44,7 +44,8 @@ _LOAD_LIMIT_S = 0.5
 _BUSY_ERROR = "BUSY Redis is busy running a script. You can only call {0} KILL or SHUTDOWN NOSAVE."
 _KILLED_ERROR = "ERR Script killed by user with SCRIPT KILL..."
 _INSTRUCTION_LIMIT_ERROR = (
-    f"ERR Script killed: it ran for more than {int(RUN_TIME_LIMIT_S / TICK_S) * INSTRUCTIONS_PER_TICK} "
+    f"ERR Script killed: it ran for more than "
+    f"{int(RUN_TIME_LIMIT_S / TICK_S) * INSTRUCTIONS_PER_TICK} "
     "instructions"
 )
 _LOAD_TIMEOUT_ERROR = "ERR FUNCTION LOAD timeout"

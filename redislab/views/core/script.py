@@ -70,6 +70,7 @@ def scripted(method: Callable[P, T]) -> Callable[P, T]:
         finally:
             script.in_step = False
 
+    vars(wrapper)["is_scripted"] = True
     return wrapper
 
 
@@ -129,7 +130,7 @@ def replay_script(target: Any, script_data: Mapping[str, Any], until: float) -> 
         if each["at"] > until:
             break
         method = getattr(type(target), str(each["do"]), None)
-        if not hasattr(method, "__wrapped__"):
+        if not getattr(method, "is_scripted", False):
             raise ValueError(f"{type(target).__name__} has no step {each['do']!r}")
         target.advance_to(each["at"])
         getattr(target, each["do"])(*each["with"], **each.get("named", {}))

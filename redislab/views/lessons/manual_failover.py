@@ -503,8 +503,8 @@ class ManualFailoverView(LabView):
     def _run_timed(self, action: Callable[[], object]) -> None:
         """Run an action after advancing the clock by the time the reader took.
 
-        In `sim`, `AFTER_STEP_SECONDS` pass afterward so that the effect is visible. They are deducted
-        from the next step.
+        In `sim`, `AFTER_STEP_SECONDS` pass afterward so that the effect is visible. They are
+        deducted from the next step.
         """
         took = self._clock() - self._last_press_at - AFTER_STEP_SECONDS
         in_sim = self.watch.lab.world == "sim"

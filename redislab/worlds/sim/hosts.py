@@ -3,10 +3,11 @@
 A `Host` is a machine: it has a name, an address and a clock, and is up or down. A `Process` is one
 run of a program on it; restarting a node creates a new process on the same host.
 
-The context variable `CURRENT_PROCESS` holds the process that the running code belongs to. asyncio copies
-the context into every task, callback and transport, so everything that a node starts belongs to it
-automatically, and the loop can find the owner of any handle. That is enough to implement pausing
-(events are deferred), killing (they are dropped) and clock drift (it reads a different time).
+The context variable `CURRENT_PROCESS` holds the process that the running code belongs to. asyncio
+copies the context into every task, callback and transport, so everything that a node starts belongs
+to it automatically, and the loop can find the owner of any handle. That is enough to implement
+pausing (events are deferred), killing (they are dropped) and clock drift (it reads a different
+time).
 """
 
 from __future__ import annotations

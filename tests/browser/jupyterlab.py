@@ -1,0 +1,237 @@
+"""Start `jupyter lab`, and drive its front end in a browser."""
+
+import json
+import os
+import secrets
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import psutil
+import pytest
+
+from redislab.worlds.real.ports import free_port
+from tests.waiting import TIMEOUT_SCALE
+
+MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
+NO_NOTIFICATIONS = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
+
+
+class JupyterLab:
+    """A running `jupyter lab` server, with its address and its descendant processes."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.mark = secrets.token_hex(8)
+        self.token = secrets.token_hex(16)
+        self.port = free_port()
+        self.origin = f"http://127.0.0.1:{self.port}"
+        settings = folder / "settings" / "@jupyterlab" / "apputils-extension"
+        settings.mkdir(parents=True)
+        (settings / "notification.jupyterlab-settings").write_text(json.dumps(NO_NOTIFICATIONS))
+        (folder / "home").mkdir()
+        with (folder / "log").open("w") as log:
+            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, env=self.env())
+
+    def command(self):
+        return [
+            str(Path(sys.executable).parent / "jupyter"),
+            "lab",
+            "--no-browser",
+            "--allow-root",
+            f"--ServerApp.root_dir={self.folder / 'notebooks'}",
+            f"--ServerApp.port={self.port}",
+            "--ServerApp.port_retries=0",
+            f"--IdentityProvider.token={self.token}",
+            "--LabApp.expose_app_in_browser=True",
+        ]
+
+    def env(self):
+        folders = {
+            "HOME": "home",
+            "IPYTHONDIR": "ipython",
+            "JUPYTER_CONFIG_DIR": "config",
+            "JUPYTER_DATA_DIR": "data",
+            "JUPYTER_RUNTIME_DIR": "runtime",
+            "JUPYTERLAB_SETTINGS_DIR": "settings",
+            "JUPYTERLAB_WORKSPACES_DIR": "workspaces",
+        }
+        ours = {name: str(self.folder / subfolder) for name, subfolder in folders.items()}
+        return {**os.environ, **ours, MARKER_ENV_VAR: self.mark, "TMPDIR": str(self.folder)}
+
+    def wait_until_it_listens(self):
+        deadline = time.monotonic() + 60 * TIMEOUT_SCALE
+        while time.monotonic() < deadline and self.process.poll() is None:
+            with socket.socket() as probe:
+                if probe.connect_ex(("127.0.0.1", self.port)) == 0:
+                    return
+            time.sleep(0.1)
+        pytest.fail((self.folder / "log").read_text())
+
+    def processes(self, *words):
+        """Return the command lines of its running processes that contain all of these words."""
+        found = []
+        for process in psutil.process_iter():
+            try:
+                command = " ".join(process.cmdline())
+                if process.environ().get(MARKER_ENV_VAR) == self.mark and all(
+                    w in command for w in words
+                ):
+                    found.append(command)
+            except (psutil.NoSuchProcess, psutil.AccessDenied, psutil.ZombieProcess):
+                continue
+        return found
+
+    def stop(self):
+        """Send SIGTERM, wait for the exit, and return any leftover processes."""
+        self.process.send_signal(signal.SIGTERM)
+        self.process.wait(30)
+        deadline = time.monotonic() + 10 * TIMEOUT_SCALE
+        while self.processes() and time.monotonic() < deadline:
+            time.sleep(0.1)
+        return self.processes()
+
+
+class JupyterLabDriver:
+    """Drives JupyterLab in a browser, as a reader would."""
+
+    def __init__(self, browser, lab):
+        self.browser = browser
+        self.lab = lab
+
+    def run(self, script, *arguments):
+        """Run a script in the page; `book` is the notebook's widget, `cells` are its cells."""
+        return self.browser.execute_script(
+            "const book = window.jupyterapp?.shell.currentWidget; "
+            f"const cells = book?.content?.widgets ?? []; {script}",
+            *arguments,
+        )
+
+    def wait(self, script, *arguments, seconds=60):
+        """Wait until a script in the page returns a true value, and return that value."""
+        deadline = time.monotonic() + seconds * TIMEOUT_SCALE
+        while time.monotonic() < deadline:
+            found = self.run(script, *arguments)
+            if found:
+                return found
+            time.sleep(0.05)
+        self.browser.save_screenshot(str(self.lab.folder / "late.png"))
+        raise TimeoutError(script)
+
+    def command(self, name, seconds=120):
+        """Run a JupyterLab command and wait for it to finish."""
+        self.run(
+            "window.done = null; window.jupyterapp.commands.execute(arguments[0])"
+            ".then(() => { window.done = 'yes'; }, (e) => { window.done = String(e); })",
+            name,
+        )
+        assert self.wait("return window.done", seconds=seconds) == "yes"
+
+    def open(self, path, min_cells=10):
+        """Save the open notebook, open a copy of another, and wait for its kernel.
+
+        Also wait until more than `min_cells` cells have loaded.
+        """
+        if self.run("return book?.context?.model.dirty"):
+            self.command("docmanager:save")
+        # Use a fresh copy and workspace. Otherwise JupyterLab restores what another test ran or
+        # opened, and logs errors about widgets that no longer exist.
+        token = secrets.token_hex(4)
+        notebooks = self.lab.folder / "notebooks"
+        original, path = path, path.replace(".ipynb", f"-{token}.ipynb")
+        shutil.copyfile(notebooks / original, notebooks / path)
+        workspace_url = f"{self.lab.origin}/lab/workspaces/{token}"
+        self.browser.get(f"{workspace_url}/tree/{path}?token={self.lab.token}")
+        self.wait(
+            "return cells.length > arguments[1] && book.context.path === arguments[0]"
+            " && book.sessionContext.session?.kernel?.status === 'idle'",
+            path,
+            min_cells,
+        )
+
+    def choose(self, text):
+        """Select and scroll to the code cell that contains this text; return its index."""
+        cell_index = self.run(
+            "return cells.findIndex((cell) => cell.model.type === 'code'"
+            " && cell.model.sharedModel.source.includes(arguments[0]))",
+            text,
+        )
+        assert cell_index >= 0, text
+        self.run("book.content.activeCellIndex = arguments[0]", cell_index)
+        self.run("book.content.scrollToItem(arguments[0], 'start')", cell_index)
+        self.wait("return cells[arguments[0]].node.isConnected", cell_index)
+        return cell_index
+
+    def within(self, cell_index, selector, match_index=0):
+        """Wait for an element in a cell's output, scroll it into view, and return it."""
+        script = "return cells[arguments[0]].node.querySelectorAll(arguments[1])[arguments[2]]"
+        found = self.wait(script, cell_index, selector, match_index)
+        self.run("arguments[0].scrollIntoView({block: 'center'})", found)
+        return found
+
+    def button(self, cell_index, name):
+        """Return the button with this label in a cell's output."""
+        script = (
+            "return [...cells[arguments[0]].node.querySelectorAll('button')]"
+            ".find((one) => one.textContent.trim() === arguments[1])"
+        )
+        found = self.wait(script, cell_index, name)
+        self.run("arguments[0].scrollIntoView({block: 'center'})", found)
+        return found
+
+    def text(self, cell_index, selector):
+        """Return the text and the aria-label of an element in a cell's output."""
+        return self.run(
+            "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
+            "return one ? one.textContent + ' ' + (one.getAttribute('aria-label') ?? '') : ''",
+            cell_index,
+            selector,
+        )
+
+    def wait_for_text(self, cell_index, selector, text, seconds=30):
+        """Wait until an element in a cell's output has this text in its content or label."""
+        self.wait(
+            "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
+            "return one && (one.textContent + ' ' + (one.getAttribute('aria-label') ?? ''))"
+            ".includes(arguments[2])",
+            cell_index,
+            selector,
+            text,
+            seconds=seconds,
+        )
+
+    def outputs(self):
+        """Return [cell index, type, text] for every output."""
+        return self.run(
+            "return cells.flatMap((cell, at) => cell.model.type !== 'code' ? [] :"
+            " [...Array(cell.model.outputs.length).keys()].map((i) =>"
+            " cell.model.outputs.get(i)).map((one) => [at, one.type,"
+            " String(one.data['text/plain'] ?? one.data['application/vnd.jupyter.error'] ?? '')]))"
+        )
+
+    def python(self, expression):
+        """Evaluate an expression in the notebook's kernel; return its repr."""
+        return self.browser.execute_async_script(
+            """
+            const [expression, done] = arguments;
+            const { kernel } = window.jupyterapp.shell.currentWidget.sessionContext.session;
+            kernel.requestExecute({ code: "", silent: true, user_expressions: { it: expression } })
+              .done.then(({ content }) => done(content.user_expressions.it.data["text/plain"]));
+            """,
+            expression,
+        )
+
+    def browser_errors(self):
+        """Return console errors and external requests."""
+        found = [
+            entry["message"]
+            for entry in self.browser.get_log("browser")
+            if entry["level"] == "SEVERE"
+        ]
+        names = self.run("return performance.getEntriesByType('resource').map((one) => one.name)")
+        ours = (self.lab.origin, "data:", "blob:")
+        return found + [f"external request: {name}" for name in names if not name.startswith(ours)]
