@@ -14,6 +14,7 @@ from __future__ import annotations
 import gc
 import re
 import signal
+import sysconfig
 import traceback
 import zlib
 from collections.abc import Iterator
@@ -28,6 +29,7 @@ BROWSER_FIXTURES = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
 _SKIPPED_FRAME_FILES = re.compile(r"redislab.compat|importlib|tests.conftest")
+_STDLIB = sysconfig.get_path("stdlib")
 
 pytest_plugins = ["tests.rerun", "tests.timing", "tests.rotation"]
 
@@ -135,7 +137,9 @@ def _no_old_names(request: pytest.FixtureRequest) -> Iterator[None]:
     def record(old: str, current: str) -> None:
         frames = traceback.StackSummary.extract(traceback.walk_stack(None), lookup_lines=False)
         caller = next(each for each in frames if not _SKIPPED_FRAME_FILES.search(each.filename))
-        used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
+        # Libraries such as traitlets read every attribute of a class.
+        if "site-packages" not in caller.filename and not caller.filename.startswith(_STDLIB):
+            used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
 
     compat.listeners.append(record)
     yield

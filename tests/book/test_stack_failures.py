@@ -44,7 +44,7 @@ def stack(proxy):
     return proxy
 
 
-def wait_for_healthy_check(stack, proxy, *arguments):
+def expect_healthy(stack, proxy, *arguments):
     # Retry like keepalived does, because a busy machine can exceed the script's own timeouts.
     until(
         lambda: stack.run(proxy, "check-proxy.sh", *arguments).ok,
@@ -52,7 +52,7 @@ def wait_for_healthy_check(stack, proxy, *arguments):
     )
 
 
-def wait_for_failing_check(stack, proxy, reason, *arguments):
+def expect_unhealthy(stack, proxy, reason, *arguments):
     def fails_for_that_reason():
         result = stack.run(proxy, "check-proxy.sh", *arguments)
         assert result.status == 1, result
@@ -151,17 +151,17 @@ def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(ho
     assert [hosts.ask(12, "GET", key) for key in KEYS] == KEYS
     until(lambda: replicas_online(promoted), "the other replica does not follow")
     assert all(hosts.ask(12, "SET", key, "new") for key in KEYS)
-    wait_for_healthy_check(hosts, 12)
+    expect_healthy(hosts, 12)
 
     # The proxy returns with its old file. The old master returns too, still acting as a master.
     hosts.start(11)
-    wait_for_failing_check(hosts, 11, "shard-2 may have moved")
+    expect_unhealthy(hosts, 11, "shard-2 may have moved")
     hosts.start(22)
-    wait_for_failing_check(hosts, 11, "shard-2 may have moved")
+    expect_unhealthy(hosts, 11, "shard-2 may have moved")
 
     # The Sentinels' own retries bring it up to date.
     hosts.repair(11)
-    wait_for_healthy_check(hosts, 11)
+    expect_healthy(hosts, 11)
     assert hosts.routes(11) == {21, promoted, 23}
     assert [hosts.restarts(proxy) for proxy in PROXY_HOSTS] == [1, 1]
 
@@ -172,7 +172,7 @@ class TestMoveShardScript:
         assert proxy.move(11, "shard-2", 25).status == 1
         assert proxy.move(11, "shard-2", 25).status == 1
         assert proxy.routes(11) == {21, 22, 23}
-        wait_for_failing_check(proxy, 11, "has not loaded its new file")
+        expect_unhealthy(proxy, 11, "has not loaded its new file")
         proxy.repair(11)
         assert proxy.move(11, "shard-2", 25).ok
         assert proxy.routes(11) == {21, 25, 23}
@@ -278,7 +278,7 @@ class TestReconfigureProxiesScript:
         stack.fault(11, fault)
         assert Result(stack.notify(31, "shard-2", 22, 25)).status == 1
         assert [stack.routes(proxy) for proxy in PROXY_HOSTS] == [{21, 22, 23}, {21, 25, 23}]
-        wait_for_failing_check(stack, 11, "check-proxy.sh: ")
+        expect_unhealthy(stack, 11, "check-proxy.sh: ")
         stack.repair(11)
         check_notification_succeeds(stack, 31, "shard-2", 22, 25)
         assert stack.routes(11) == {21, 25, 23}
@@ -297,35 +297,33 @@ class TestCheckProxyScript:
     def test_passes_until_every_shard_is_down(self, stack, fault):
         getattr(stack, fault)(21, 22)
         for proxy in PROXY_HOSTS:
-            wait_for_healthy_check(stack, proxy)
-            wait_for_healthy_check(stack, proxy, "--allow-stale")
+            expect_healthy(stack, proxy)
+            expect_healthy(stack, proxy, "--allow-stale")
         getattr(stack, fault)(23)
-        wait_for_failing_check(stack, 11, "no master answers")
-        wait_for_failing_check(stack, 11, "no master answers", "--allow-stale")
+        expect_unhealthy(stack, 11, "no master answers")
+        expect_unhealthy(stack, 11, "no master answers", "--allow-stale")
 
     @pytest.mark.parametrize("fault", ["kill", "hang"])
     def test_fails_when_the_proxy_is_down(self, proxy, fault):
-        wait_for_healthy_check(proxy, 11, "--allow-stale")
+        expect_healthy(proxy, 11, "--allow-stale")
         getattr(proxy, fault)(11)
-        wait_for_failing_check(proxy, 11, "the proxy does not answer", "--allow-stale")
+        expect_unhealthy(proxy, 11, "the proxy does not answer", "--allow-stale")
 
     def test_a_stale_proxy_fails_until_the_timer_has_run(self, stack):
         stack.point(SENTINEL_HOSTS, "shard-2", 25)
-        wait_for_failing_check(stack, 11, "shard-2 may have moved")
-        wait_for_healthy_check(
-            stack, 11, "--allow-stale"
-        )  # it can still serve if the other proxy dies
+        expect_unhealthy(stack, 11, "shard-2 may have moved")
+        expect_healthy(stack, 11, "--allow-stale")  # it can still serve if the other proxy dies
         command = stack.path(11, "sync-shards.service").read_text().split("ExecStart=")[1].strip()
         until(lambda: stack.run(11, Path(command)).ok, "sync-shards.sh keeps failing")
-        wait_for_healthy_check(stack, 11)
+        expect_healthy(stack, 11)
         assert stack.routes(11) == {21, 25, 23}
 
     def test_without_sentinels_server_roles_reveal_a_stale_proxy(self, proxy):
         proxy.start(12)
         proxy.ask(22, "REPLICAOF", *proxy.address(25))
         assert proxy.move(12, "shard-2", 25).ok
-        wait_for_healthy_check(proxy, 12)
-        wait_for_failing_check(proxy, 11, "shard-2 may have moved")
+        expect_healthy(proxy, 12)
+        expect_unhealthy(proxy, 11, "shard-2 may have moved")
 
 
 @pytest.mark.parametrize(("quote", "line_end"), [('"', "\n"), ("'", "\r\n"), ("", "\r\n")])
@@ -334,7 +332,7 @@ def test_the_scripts_read_quoted_servers_and_windows_line_ends(stack, quote, lin
     text = re.sub(r"(?m)^( +- )(.*)$", rf"\1{quote}\2{quote}", file.read_text())
     before = text.replace("\n", line_end).encode()
     file.write_bytes(before)
-    wait_for_healthy_check(stack, 11)
+    expect_healthy(stack, 11)
     stack.point(SENTINEL_HOSTS, "shard-2", 25)
     until(lambda: stack.run(11, "sync-shards.sh").ok, "sync-shards.sh keeps failing")
     assert stack.routes(11) == {21, 25, 23}

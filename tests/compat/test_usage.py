@@ -79,8 +79,8 @@ before, names = module.Lab, list(views.__all__)
 assert reload(module) is module and module.Lab is not before
 assert module.Named is module.NodeRef and "place" in vars(module.Lab)
 assert reload(views).HandView is views.ManualFailoverView and views.__all__ == names
-assert reload(__import__("redislab")).SingleLab"""
-    python("-c", code)
+print(reload(__import__("redislab")).SingleLab.__name__)"""
+    assert python("-c", code) == "SingleLab"
 
 
 def test_hook_is_installed_once():

@@ -43,7 +43,7 @@ class RecountingCaller(TestCaller):
         self.ran = set()
         self.volatile = limits is not None
 
-    def run(self, words):
+    def check_call(self, words):
         name = words[0].lower()
         if name == b"select" and words[1:] and words[1].isdigit():
             self.db = self.engine.databases[int(words[1]) % 16]
@@ -83,7 +83,7 @@ def test_count_is_exact_after_every_listed_call(limits):
     for case in CALL_CASES:
         c = RecountingCaller(limits)
         for call in case.calls:
-            c.run(call.words)
+            c.check_call(call.words)
         ran |= c.ran
     writes = {name for name in DATA_COMMANDS if "write" in COMMANDS[name].flags}
     assert writes - ran <= {b"restore-asking"}  # the same handler as RESTORE
@@ -97,7 +97,7 @@ def test_count_is_exact_after_calls_in_random_order(family):
         c = RecountingCaller(limits)
         for words in random.choices(calls, k=800):
             c.now_ms += random.choice([0, 0, 50, 30_000])
-            c.run(words)
+            c.check_call(words)
 
 
 def test_count_is_exact_for_elements_of_every_size():
@@ -113,7 +113,7 @@ def test_count_is_exact_for_elements_of_every_size():
     for template in random.choices(templates, k=600):
         size = random.choice([1, 20, 45, 64, 511, 512, 1024, 5000, 70_000])
         value = random.choice(["x" * size, random.getrandbits(random.choice([6, 20, 70])) - 30])
-        c.run(template.format(v=value, n=random.randrange(1, 30)).encode().split())
+        c.check_call(template.format(v=value, n=random.randrange(1, 30)).encode().split())
 
 
 @pytest.mark.parametrize(

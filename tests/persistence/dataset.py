@@ -96,7 +96,7 @@ def describe_dataset(wire: Wire) -> list[str]:
             "", _IDLE_TIME_PATTERN.sub("", repr(wire.call(*encoded)))
         )
 
-    keys = ("number", "list", "intset", "set", "hash", "longhash", "zset", "longzset", "stream")
+    keys = ("negative", "list", "intset", "set", "hash", "longhash", "zset", "longzset", "stream")
     return [
         *(call("OBJECT", "ENCODING", key) for key in keys),
         *(call("PEXPIRETIME", key) for key in ("expiring at", "list")),

@@ -247,8 +247,8 @@ class Chaos:
                 self._run_step(f"restart {shard}", lambda: lab.restart(shard))
             case "pause shard" if states[shard] == "running":
                 self._run_step(f"pause {shard}", lambda: lab.pause(shard))
-            case "mend shards":
-                self._run_step("mend shards", self._recover_shards)
+            case "recover shards":
+                self._run_step("recover shards", self._recover_shards)
             case "kill proxy" if states[proxy] != "killed":
                 self._mark_outage(proxy, begins=True)
                 with self._expect_disconnects(proxy):
@@ -256,8 +256,8 @@ class Chaos:
             case "pause proxy" if states[proxy] == "running":
                 self._mark_outage(proxy, begins=True)
                 self._run_step(f"pause {proxy}", lambda: lab.pause(proxy))
-            case "mend proxies":
-                self._run_step("mend proxies", self._recover_proxies)
+            case "recover proxies":
+                self._run_step("recover proxies", self._recover_proxies)
             case "cut":
                 direction = random.choice(("both", f"{proxy}->{shard}", f"{shard}->{proxy}"))
                 self._run_step(
@@ -469,10 +469,10 @@ _STEP_WEIGHTS = {
     "kill shard": 6,
     "restart shard": 4,
     "pause shard": 4,
-    "mend shards": 8,
+    "recover shards": 8,
     "kill proxy": 1,
     "pause proxy": 2,
-    "mend proxies": 6,
+    "recover proxies": 6,
     "cut": 5,
     "cut client": 1,
     "slow": 5,
