@@ -75,6 +75,24 @@ class AttachedLab(metaclass=HidesOldNames):
         keys_prefix: The prefix of all keys that the lab writes.
         keys_expire_s: The TTL of those keys, in seconds.
         seed: The seed for the lab's own random choices.
+        nodes: The node handles by name.
+        find: A method that returns the handle of a node.
+        server: The implementation and version of the first server that has answered.
+        world: Always "redis".
+        events: The events so far, in order, as a list that displays as a table.
+        journal: The journal that holds the events.
+        log: A method that returns the events that a node has published, as log text.
+        now: The seconds since the lab was attached.
+        run: A method that runs a coroutine on the lab's event loop and returns its result.
+        run_for: A method that runs the lab for a number of seconds.
+        run_until: A method that runs the lab until `now` reaches the given time.
+        after: A method that schedules a function call after a delay in seconds.
+        close: A method that disconnects the lab. The servers keep running.
+        closed: Whether the lab is closed.
+        actions: The actions that the lab has recorded.
+        cuts, delays: Always empty, because an attached lab cannot inject network faults.
+        client: A method that returns a blocking redis-py client.
+        async_client: A method that returns an asyncio redis-py client.
     """
 
     _backend_class: ClassVar[type] = Backend  # supplies the docstrings of delegated members

@@ -52,7 +52,12 @@ __all__ = [
 
 
 class AttachedServer(AttachedLab):
-    """A lab attached to a single existing server."""
+    """A lab attached to a single existing server.
+
+    Attributes:
+        snapshot: A method that queries the server and returns its state.
+        node: The handle of the server: its name, host and port.
+    """
 
     _backend_class = ServerBackend
 
@@ -72,7 +77,15 @@ class AttachedServer(AttachedLab):
 
 
 class AttachedReplicas(AttachedLab):
-    """A lab attached to an existing master and its replicas."""
+    """A lab attached to an existing master and its replicas.
+
+    Attributes:
+        master: The current master, as the servers report it.
+        replicas: All servers except the master, including unresponsive ones.
+        snapshot: A method that queries the servers and returns their state.
+        router: A method that returns a client, which writes to the master and reads from the
+            replicas.
+    """
 
     _backend_class = ReplicasBackend
 
@@ -106,7 +119,17 @@ class AttachedReplicas(AttachedLab):
 
 
 class _AttachedFailover(AttachedLab):
-    """The base class of Sentinel and cluster labs, whose writers follow a failover."""
+    """The base class of Sentinel and cluster labs, whose writers follow a failover.
+
+    Attributes:
+        topology: A method that returns the current view of the Sentinels or cluster nodes, without
+            the servers' statistics.
+        log_events: A method that returns the failure detection and failover events.
+        log_lines: A method that returns the events that a node has published, as log lines.
+        master_history: A method that returns the successive masters.
+        writers: The clients that `writer` has started, in order.
+        writer_of: A method that returns a writer by its name.
+    """
 
     _backend_class: ClassVar[type] = SentinelsBackend
 
@@ -135,6 +158,14 @@ class AttachedSentinels(_AttachedFailover):
 
     Attributes:
         service: The master name in the Sentinel configuration.
+        snapshot: A method that queries the servers and Sentinels and returns their state.
+        master: The current master, according to the Sentinels.
+        replicas: All servers except that master.
+        servers: The Redis servers, both masters and replicas.
+        sentinels: The Sentinels.
+        replica_client: A method that returns a blocking client for the replicas, used round-robin.
+        sentinel_client: A method that returns a blocking client for a Sentinel, by default the
+            first one.
     """
 
     _backend_class = SentinelsBackend
@@ -163,7 +194,21 @@ class AttachedSentinels(_AttachedFailover):
 
 
 class AttachedCluster(_AttachedFailover):
-    """A lab attached to an existing cluster."""
+    """A lab attached to an existing cluster.
+
+    Attributes:
+        snapshot: A method that returns the state of every node and its view of the cluster.
+        topology: A method that returns every node's view of the cluster, without INFO.
+        master_history: A method that returns the observed masters of a slot, with times that are
+            accurate to about a second.
+        masters: The nodes that currently report serving slots.
+        owner: A method that returns the node that serves a key, or a slot given by its number.
+        replicas_of: A method that returns the nodes that report being replicas of a master.
+        id_of: A method that returns a node's cluster ID, 40 hexadecimal digits.
+        read_all: A coroutine method that reads keys from the nodes that currently own them.
+        slot_client: A method that returns an asyncio client, which exposes its slot map and counts
+            redirects.
+    """
 
     _backend_class = ClusterBackend
     _backend: ClusterBackend

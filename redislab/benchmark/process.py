@@ -79,6 +79,9 @@ class Benchmark:
         processes: The number of generator processes that share the load.
         **options: `payload` in bytes, and the fields of `Settings`.
 
+    Attributes:
+        settings: The settings of the run.
+
     Raises:
         ValueError: If an option is out of range, or the test is unknown.
     """

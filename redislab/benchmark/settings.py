@@ -35,6 +35,14 @@ class Tls:
         check_hostname: Requires a certificate for the name in `sni`. redis-benchmark never does.
         key_password: Decrypts `key`.
         min_version: The oldest protocol to accept, as a value of `ssl.TLSVersion`.
+        sni: The server name to send in the handshake. None sends no name.
+        cacert, cacertdir: The file and the directory of trusted CA certificates. If both are None,
+            the system's certificates are trusted.
+        insecure: Whether to skip the verification of the server's certificate.
+        cert: The file of the client certificate. None presents no certificate.
+        key: The file of its private key. None reads the key from `cert`.
+        ciphers: The OpenSSL cipher list for TLS 1.2 and older. None uses Python's default.
+        ciphersuites: The cipher suites for TLS 1.3. Accepted, but not applied.
     """
 
     sni: str | None = None
@@ -52,7 +60,13 @@ class Tls:
 
 @dataclass(frozen=True)
 class Node:
-    """A target server: its address and, in cluster mode, a hash tag for one of its slots."""
+    """A target server: its address and, in cluster mode, a hash tag for one of its slots.
+
+    Attributes:
+        host, port: The server's address.
+        name: The node's cluster ID, or "" outside cluster mode.
+        tag: A hash tag that maps to one of the node's slots, or None outside cluster mode.
+    """
 
     host: str
     port: int

@@ -56,7 +56,13 @@ class Plan:
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The plans of all modes for one set of needs; a notebook shows them as a table."""
+    """The plans of all modes for one set of needs; a notebook shows them as a table.
+
+    Attributes:
+        needs: The value of every need by name, including those left at their defaults.
+        plans: One plan per mode, in the order of the rules.
+        rules: The rules that produced the plans.
+    """
 
     needs: dict[str, float]
     plans: tuple[Plan, ...]

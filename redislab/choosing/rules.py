@@ -28,6 +28,9 @@ class Rules:
     Args:
         sheet: The contents of a rules file, as parsed by `tomllib`.
 
+    Attributes:
+        sheet: A copy of the parsed rules file.
+
     Raises:
         FormulaError: A formula is invalid, or refers to a name that is not defined at that point.
         ValueError: A section or a part of a rule is missing.

@@ -59,6 +59,9 @@ class ServerPair:
         world: "live" or "redis". In "sim", commands take no time.
         options: Additional arguments for `SingleLab`, such as `own_process=True`.
 
+    Attributes:
+        world: The world that runs the servers: "live" or "redis".
+
     Raises:
         ValueError: The world is "sim".
     """

@@ -55,6 +55,7 @@ class ExternalWriter:
     Attributes:
         writes: All completed writes, in order.
         events: The events that the client library reported.
+        name: The writer's name.
 
     Raises:
         RuntimeError: The program is missing a dependency, exited at once, or cannot reach the

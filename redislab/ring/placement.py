@@ -67,6 +67,9 @@ class Placement:
         live: The sorted indexes of the servers that currently receive keys.
         index_of: A function from a key (bytes) to its server's index, which raises LookupError if
             no server is live. It remains the same object for the life of the placement.
+        hash_name: The name of the hash function.
+        distribution: "ketama", "modula" or "random".
+        hash_tag: The two delimiters of the hashed part of a key; empty if whole keys are hashed.
 
     Raises:
         ValueError: The hash or distribution is unknown, the hash tag has the wrong length, there

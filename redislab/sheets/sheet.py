@@ -75,6 +75,13 @@ class Sheet:
         seed: The seed of the numbers. `redislab sheets make` writes it into the notebook.
         edition: The edition of the questions. None means the newest.
 
+    Attributes:
+        entry: The sheet's entry in the catalog.
+        student: The student's ID.
+        seed: The seed of the student's numbers.
+        edition: The number of the edition in use.
+        questions: That edition's questions by name, in order.
+
     Raises:
         ValueError: There is no such sheet, or this version of redislab does not know the edition.
     """

@@ -140,7 +140,12 @@ class Verdict:
 
 
 class Prediction(View):
-    """A question and the reader's answer to it, which is locked once it is given."""
+    """A question and the reader's answer to it, which is locked once it is given.
+
+    Attributes:
+        question: The question.
+        guess: The reader's answer, or None until it is submitted.
+    """
 
     def __init__(self, question: Question) -> None:
         self.question = question

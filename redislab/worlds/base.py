@@ -81,7 +81,12 @@ class NodeSpec:
 
 @dataclass(frozen=True, slots=True)
 class NodeHandle:
-    """A reference to a node. Its `str` is its name, so it is accepted wherever a name is."""
+    """A reference to a node. Its `str` is its name, so it is accepted wherever a name is.
+
+    Attributes:
+        name: The node's name in its lab, such as "redis-1".
+        host, port: The node's address.
+    """
 
     name: str
     host: str

@@ -97,6 +97,21 @@ def test_every_public_class_function_and_method_has_a_docstring(objects):
     assert missing == []
 
 
+def test_every_public_attribute_has_a_description(entries, objects):
+    missing, count = [], 0
+    for key, entry in entries.items():
+        if not inspect.isclass(objects[key]):
+            continue
+        # A constructor's parameter of the same name does not count as a description.
+        section = entry.partition("**Attributes**\n\n")[2].partition("\n\n")[0]
+        described = re.findall(r"(?m)^- `(\w+)`(?: \(`[^`]*`\))?: \S", section)
+        names = [each.name for each in public.members(objects[key]) if each.function is None]
+        count += len(names)
+        missing += [(*key, name) for name in names if name not in described]
+    assert count > 500
+    assert missing == []
+
+
 def old_members(cls):
     return {
         key.partition(".")[2]

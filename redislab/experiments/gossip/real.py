@@ -60,6 +60,7 @@ class BusMeter:
         sizes: The number of messages by type and size.
         first: The first complete message of each type.
         connections: The open connections.
+        target: The host and bus port to which the traffic is forwarded.
     """
 
     def __init__(self, target: tuple[str, int]) -> None:
@@ -186,6 +187,10 @@ class BusLab(Lab):
         timeout: `cluster-node-timeout`, in seconds.
         metered: Count the messages and bytes on the cluster bus.
         seed: The seed for the node IDs.
+
+    Attributes:
+        timeout: `cluster-node-timeout`, in seconds.
+        meters: One meter per server, or none if the lab is not metered.
 
     Raises:
         ProgramMissingError: No real server is installed. The message names the package.

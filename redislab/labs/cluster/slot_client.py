@@ -39,6 +39,7 @@ class RedirectStats:
         asked: The number of ASK redirects.
         refused: The number of TRYAGAIN errors.
         refreshed: The number of times that the whole slot map was loaded.
+        by_node: Always empty; the client does not count by node.
     """
 
     moved: int = 0

@@ -56,6 +56,7 @@ class NumberedWriter(ABC):
     Attributes:
         writes: All writes so far, in order.
         is_listed: Whether the lab can look the writer up by name, as scenario replay requires.
+        name: The writer's name.
     """
 
     is_listed = True

@@ -119,6 +119,8 @@ class Load:
 
     Attributes:
         requests: All requests so far, in order.
+        name: The name of the client.
+        kind: "set", "get", or "cache" for a GET that is followed by a SET if it misses.
     """
 
     def __init__(

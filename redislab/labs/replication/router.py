@@ -35,6 +35,8 @@ class Router(redis.Redis):
 
     Attributes:
         sent: The number of commands for each server, by "master", "replica 1", and so on.
+        master: The client for writes.
+        replicas: The clients for reads.
     """
 
     def __init__(self, master: redis.Redis, replicas: Sequence[redis.Redis]) -> None:

@@ -46,6 +46,7 @@ class View(metaclass=HidesOldNames):
         cell_thread_only: Whether the reader's commands must run in the thread that runs the cells.
             A simulation is single-threaded.
         channels: The channels to all open front ends.
+        recorder: The recorder whose frames the view shows.
     """
 
     cell_thread_only = False

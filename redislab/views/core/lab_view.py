@@ -148,10 +148,12 @@ class LabView(TimedView):
 
     In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
     `sim`, where time is frozen between cells, frames are sampled as time is advanced.
+
+    Attributes:
+        watch_class: The class of the watch that records this view's frames.
     """
 
     watch_class: ClassVar[type[Any]]
-    """The class of the watch that records this view's frames."""
 
     def __init__(self, watch: LabWatch, recorder: Recorder) -> None:
         super().__init__(recorder, steps_time=watch.lab.world == "sim")

@@ -29,7 +29,12 @@ FRAMES_MAX = 600  # about 100 kB of JSON for a server view
 
 @dataclass(frozen=True)
 class Frame:
-    """The `state` that a view draws at one `time`, in seconds."""
+    """The state that a view draws at one point in time.
+
+    Attributes:
+        time: The time of the frame, in seconds.
+        state: The data that the view draws, as JSON values.
+    """
 
     time: float
     state: Mapping[str, Json]
@@ -39,8 +44,12 @@ class Frame:
 class Recording:
     """The frames, events and metadata of one run, as a view shows it.
 
-    `kind` names the drawing ("server", "wire", "benchmark" ...), `title` is also the view's
-    accessible name, and `meta` holds the data that applies to the whole run.
+    Attributes:
+        kind: The name of the drawing, such as "server", "wire" or "benchmark".
+        title: The title, which is also the view's accessible name.
+        frames: The sampled states, in time order.
+        events: The events of the run.
+        meta: The data that applies to the whole run.
     """
 
     kind: str
@@ -125,6 +134,9 @@ class Recorder:
     `frames_max` frames are kept: beyond that, every second frame is dropped, so that a long run
     keeps its full length at half the detail instead of losing its beginning. `late_meta` computes
     the expensive part of `meta`, which is needed only for a complete recording.
+
+    Attributes:
+        revision: A counter that increases with every change to the recording.
     """
 
     def __init__(
@@ -151,7 +163,7 @@ class Recorder:
         self._lab_events: list[Event] = []  # as received, with unrounded times
         self._listeners: list[Callable[[Frame], Any]] = []
         self._late_meta = late_meta
-        self.revision = 0  # incremented on every change
+        self.revision = 0
 
     def sample(self) -> Frame:
         """Record the current state and return the frame."""

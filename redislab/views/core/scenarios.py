@@ -108,12 +108,15 @@ class ScenarioWatch(Rewindable, LabWatch, Generic[AnyLab]):
 
 
 class ScenarioView(LabView, Generic[AnyLab]):
-    """A lab view that can fork its run at an earlier moment and import scenarios."""
+    """A lab view that can fork its run at an earlier moment and import scenarios.
+
+    Attributes:
+        kind: The kind of recording to show, if the watch records several kinds; otherwise "".
+    """
 
     watch: ScenarioWatch[AnyLab]
 
     kind = ""
-    """The kind of recording to show, if the watch records several kinds."""
 
     def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
         super().__init__(watch, watch.recorder_of(self.kind))

@@ -14,6 +14,11 @@ class Table:
     """A table with a header row; each cell is text, a number, a boolean or None.
 
     A column is right-aligned if all its cells are numbers.
+
+    Attributes:
+        head: The column headings.
+        rows: The rows, each with one cell per heading.
+        caption: The caption, or "" for none.
     """
 
     head: tuple[str, ...]

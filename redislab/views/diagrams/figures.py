@@ -231,7 +231,8 @@ def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = Tr
 class CapacityPlan:
     """The number of nodes that a service needs for each of its requirements.
 
-    `needs` maps each requirement to a node count; `nodes` is the resulting total.
+    Attributes:
+        needs: The number of nodes that each requirement needs, by requirement.
     """
 
     needs: Mapping[str, int]

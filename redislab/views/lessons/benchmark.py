@@ -223,6 +223,9 @@ class BenchmarkDashboard(View):
     will read. With `background`, a thread follows the run so that the buttons keep working. Without
     it (in a simulation, where time passes only while something runs), the run is over when `start`
     returns.
+
+    Attributes:
+        runs: The recorder of the benchmark runs, with one frame per window.
     """
 
     def __init__(

@@ -67,6 +67,7 @@ class GossipView(TimedView):
 
     Attributes:
         bus: The current state of the cluster model.
+        script: The log of the steps performed on the view so far.
 
     Raises:
         ValueError: There are too few or too many nodes to draw, or the timeout is not positive.

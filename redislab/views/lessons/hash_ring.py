@@ -72,6 +72,7 @@ class RingView(View):
         ring: The current ring.
         modulo: The same nodes under modulo hashing.
         steps: The changes so far.
+        script: The log of the steps performed on the view so far.
 
     Raises:
         ValueError: There are no nodes or too many, the hash is unknown, or a number is out of

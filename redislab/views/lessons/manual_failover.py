@@ -98,6 +98,9 @@ class ManualFailoverWatch(LabWatch):
     Attributes:
         recorder: The recorder of the view's frames.
         incidents: All incidents so far.
+        rate: The client's writes per second.
+        boot_seconds: How long the dead master's machine takes to boot.
+        script: The log of the steps performed so far.
     """
 
     lab: ReplicationLab
@@ -424,6 +427,9 @@ class ManualFailoverView(LabView):
     Args:
         watch: The watch to display.
         clock: Returns the reader's real time in seconds; in `sim` each step is charged by it.
+
+    Attributes:
+        watch: The watch that records the lab and performs the failover steps.
     """
 
     watch: ManualFailoverWatch

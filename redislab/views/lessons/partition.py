@@ -478,7 +478,11 @@ def client_status(writer: SentinelWriter, now: float) -> tuple[str, str]:
 
 
 class PartitionView(LabView):
-    """The partition exercise, with a toggle that assigns each host to a side."""
+    """The partition exercise, with a toggle that assigns each host to a side.
+
+    Attributes:
+        watch: The watch that records the lab and performs the reader's actions.
+    """
 
     watch: PartitionWatch
 

@@ -360,6 +360,9 @@ class WireView(View):
     """A notebook view in which the reader types a command and sees its RESP bytes.
 
     `lab` is any lab with one node.
+
+    Attributes:
+        conversation: The record of the requests and replies so far.
     """
 
     def __init__(self, lab: Any) -> None:

@@ -49,6 +49,10 @@ class StaleReadMeter(View):
 
     Attributes:
         runs: The measurements so far.
+        lab: The lab that is measured.
+        replica: The handle of the replica that is read from.
+        seconds: The duration of a run, on the lab's clock.
+        keys: The number of keys that are written and read.
     """
 
     def __init__(

@@ -183,7 +183,11 @@ def _shares_as_lists(shares: Sequence[OwnedRange]) -> Json:
 
 
 class ClusterView(WriterView[ClusterLab]):
-    """A view of the slot map and of the nodes that serve the slots."""
+    """A view of the slot map and of the nodes that serve the slots.
+
+    Attributes:
+        watch: The watch that records the lab and performs the reader's actions.
+    """
 
     watch: ClusterWatch
     watch_class = ClusterWatch

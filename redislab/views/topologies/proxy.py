@@ -229,7 +229,11 @@ def _buckets(tally: Tally, errors: Sequence[str]) -> list[Json]:
 
 
 class ProxyView(ScenarioView[RingLab]):
-    """A view of clients, proxies and shards, with a timeline of events."""
+    """A view of clients, proxies and shards, with a timeline of events.
+
+    Attributes:
+        watch: The watch that records the lab and performs the reader's actions.
+    """
 
     watch: ProxyWatch
     watch_class: ClassVar[type[Any]] = ProxyWatch

@@ -295,7 +295,11 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
 
 
 class _ReplicationView(ScenarioView[ReplicationLab]):
-    """The base class of the topology and backlog views, with their shared buttons."""
+    """The base class of the topology and backlog views, with their shared buttons.
+
+    Attributes:
+        watch: The watch that records the lab and performs the reader's actions.
+    """
 
     watch: ReplicationWatch
     watch_class = ReplicationWatch

@@ -269,7 +269,11 @@ def _counts(spans: Iterable[WriteSpan]) -> dict[str, Json]:
 
 
 class SentinelView(WriterView[SentinelLab]):
-    """A view of servers and Sentinels, with a timeline of events."""
+    """A view of servers and Sentinels, with a timeline of events.
+
+    Attributes:
+        watch: The watch that records the lab and performs the reader's actions.
+    """
 
     watch: SentinelWatch
     watch_class = SentinelWatch

@@ -228,6 +228,9 @@ class ServerView(View):
 
     In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
     `sim`, where time is frozen between cells, frames are sampled as time is advanced.
+
+    Attributes:
+        watch: The watch that records the server.
     """
 
     def __init__(self, watch: ServerWatch, *, background: bool = False) -> None:
