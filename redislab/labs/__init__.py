@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from redislab.labs.caches import CacheLab
     from redislab.labs.cluster.lab import ClusterLab
+    from redislab.labs.core.arguments import WorldOptions
     from redislab.labs.proxy.ring_lab import RingLab
     from redislab.labs.replication.lab import ReplicationLab
     from redislab.labs.sentinel.lab import SentinelLab
@@ -32,6 +33,7 @@ __all__ = [
     "SentinelLab",
     "SingleLab",
     "StackLab",
+    "WorldOptions",
 ]
 
 _MODULE_BY_EXPORT = {
@@ -42,11 +44,12 @@ _MODULE_BY_EXPORT = {
     "SentinelLab": "sentinel.lab",
     "SingleLab": "single",
     "StackLab": "stack.lab",
+    "WorldOptions": "core.arguments",
 }
 
 
 def __getattr__(name: str) -> Any:
-    """Import a lab class on first use; raise AttributeError for any other name."""
+    """Import an exported class on first use; raise AttributeError for any other name."""
     if name not in _MODULE_BY_EXPORT:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"{__name__}.{_MODULE_BY_EXPORT[name]}"), name)

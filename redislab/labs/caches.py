@@ -48,7 +48,7 @@ class CacheLab(Lab):
             `requirepass` in `config`.
         config: redis.conf directives for every server.
         seed: The seed for all random choices.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or the number is out of range.

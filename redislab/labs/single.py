@@ -44,9 +44,9 @@ class SingleLab(WriterLab[MasterWriter]):
         config: redis.conf directives by name, such as {"maxmemory": "10mb"}.
         port: The port that the server listens on. None picks a free one, or 6379 in "sim".
         ready: Accepted as in every lab. It has no effect, because there is nothing to wait for.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`. With
-            `own_process=True`, "live" runs the server in a separate process, so that it does not
-            share an interpreter with the notebook.
+        options: Options for the world; see `WorldOptions`. With `own_process=True`, "live" runs the
+            server in a separate process, so that it does not share an interpreter with the
+            notebook.
 
     Raises:
         ValueError: The world does not exist.

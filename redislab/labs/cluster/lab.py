@@ -72,7 +72,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
         ready: Form the cluster and wait until it is up. False starts unconnected nodes.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Attributes:
         node_timeout: `cluster-node-timeout`, in seconds.

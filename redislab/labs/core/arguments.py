@@ -45,16 +45,26 @@ HashName = Literal[
 class WorldOptions(TypedDict, total=False):
     """Keyword arguments that a lab passes on to its world.
 
+    An option for another world raises TypeError, except `own_process`, which is ignored.
+
     Attributes:
-        own_process: In "live", run each node in a separate process.
-        faults: In "sim", the network faults that apply to messages.
-        work: In "sim", the time that a node takes to serve a request.
-        messages_max: In "sim", the number of messages that the journal keeps. None keeps all.
-        bytes_max: In "sim", the bytes of messages that the journal keeps. None keeps all.
-        max_wait_s: In "sim", the virtual seconds after which a wait counts as a deadlock.
-        make_node: A factory for nodes, for tests.
-        own_addresses: In "live" and "redis", give each host its own loopback address.
-        program: In "redis", the server executable.
+        own_process: In "live", whether each node runs in a separate process. False by default.
+        faults: In "sim", the network's latency, bandwidth and packet loss. None, the default,
+            models a healthy data center.
+        work: In "sim", the CPU time that a node takes to serve a request. With None, the default,
+            nodes are never busy.
+        messages_max: In "sim", the number of recent messages that the journal keeps, 100,000 by
+            default. None sets no limit.
+        bytes_max: In "sim", the total bytes of the messages that the journal keeps, 64 MiB by
+            default. None sets no limit.
+        max_wait_s: In "sim", the virtual seconds after which a call without a timeout counts as a
+            deadlock. One day by default.
+        make_node: In "sim", and in "live" without `own_process`, a factory for all nodes, for
+            tests. None, the default, creates the usual nodes.
+        own_addresses: In "live" and "redis", whether each host has its own loopback address. None,
+            the default, enables that if the machine supports it.
+        program: In "redis", the path of the server executable, or its name on the PATH. None, the
+            default, looks for an installed server.
     """
 
     own_process: bool

@@ -70,7 +70,7 @@ class Lab(TimedLab):
         world: The world that runs the nodes: "sim", "live" or "redis".
         seed: The seed for all random choices.
         password: The password that the lab uses to query its nodes.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Attributes:
         seed: The seed for all random choices.

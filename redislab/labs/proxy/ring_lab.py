@@ -80,7 +80,7 @@ class RingLab(ProxyLab):
             through a relay, which adds latency; use False for benchmarks. `kill`, `pause` and
             `restart` work without a relay, and so do faults between a client and a node.
         ready: Accepted as in every lab. It has no effect, because there is nothing to wait for.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number or a name is not valid.

@@ -154,7 +154,7 @@ class ReplicationLab(WriterLab[MasterWriter]):
         real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
         ready: Wait for the initial sync. False returns immediately.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.

@@ -91,7 +91,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
         real_sentinels: Which Sentinels are real ones, in the same format.
         ready: Wait until all nodes have discovered each other. False returns immediately.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Attributes:
         service: The master name in the Sentinel configuration.

@@ -107,7 +107,7 @@ class StackLab(ProxyLab):
             addresses, so a failover also remaps keys to other shards.
         seed: The seed for all random choices.
         ready: Wait until all nodes have discovered each other. False returns immediately.
-        options: Options for the world; see `redislab.labs.core.arguments.WorldOptions`.
+        options: Options for the world; see `WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number or a name is not valid.
