@@ -56,7 +56,7 @@ class Placement:
 
     Args:
         servers: The pool's servers, in any order.
-        hash: The name of a hash function in `hashes.HASHES`.
+        hash: The name of a hash function in `redislab.ring.HASHES`.
         distribution: "ketama", "modula" or "random".
         hash_tag: Two delimiter characters, or empty. If a key has a nonempty part between the first
             and the second, only that part is hashed.

@@ -58,7 +58,7 @@ class Sharding:
 
     Args:
         nodes: Names, or a mapping of names to integer weights from 1 to 2**31 - 1.
-        hash: The name of a hash function in `hashes.HASHES`.
+        hash: The name of a hash function in `redislab.ring.HASHES`.
 
     Attributes:
         nodes: The names, in the order given.

@@ -1,4 +1,4 @@
-"""Estimate the traffic and latency of Cluster gossip with the model in `model.py`.
+"""Estimate the traffic and latency of Cluster gossip with a model of the cluster bus.
 
 The functions compute the messages and bytes that a cluster sends, the time until all nodes know a
 new node, and the time until an unresponsive node is flagged FAIL. Each starts from a warmed-up bus

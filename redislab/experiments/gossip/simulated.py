@@ -1,7 +1,7 @@
 """Measure cluster bus traffic and failure detection time in a simulated cluster.
 
-The model in `model.py` estimates the same figures for a thousand nodes. This module runs about a
-dozen full redislab nodes, so that the model can be validated against them.
+`redislab.experiments.gossip.analysis` estimates the same figures for a thousand nodes with a model.
+This module runs about a dozen full redislab nodes, so that the model can be validated against them.
 """
 
 from __future__ import annotations

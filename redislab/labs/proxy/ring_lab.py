@@ -68,8 +68,8 @@ class RingLab(ProxyLab):
         timeout_ms: Milliseconds that a shard may take to reply. None sets no limit.
         password: The password of the shards and proxies. The lab's clients use it automatically.
         config: redis.conf directives for every shard.
-        proxy_config: Additional pool settings for nutcracker.yml, and the proxy options listed in
-            `redislab.worlds.proxies.OPTIONS`.
+        proxy_config: Additional pool settings for nutcracker.yml, and the proxy options
+            `stats_interval`, `mbuf_size` and `verbosity`.
         named: Give the shards names in the proxy configuration. With False, the proxies hash
             addresses, as is common, so a key's shard depends on the addresses.
         seed: The seed for all random choices.

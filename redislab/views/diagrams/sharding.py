@@ -1,6 +1,6 @@
 """Charts for chapter 5: the cost of cluster gossip, and how evenly keys are distributed.
 
-They use the style of `figures.py`, and each has alternative text.
+They use the style of `redislab.views.diagrams.figures`, and each has alternative text.
 """
 
 from __future__ import annotations
