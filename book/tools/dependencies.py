@@ -52,7 +52,10 @@ class Dependencies:
     surroundings: str
 
     def changes(self, root: Path) -> list[str]:
-        """Return the names of the dependencies that have changed; empty if the run is valid."""
+        """Return the names of the dependencies that have changed; empty if the run is valid.
+
+        If `surroundings` has changed, the list ends with its current value.
+        """
         recorded, current = self, fingerprint(root, self.files, self.packages, self.programs)
         changed = [
             name

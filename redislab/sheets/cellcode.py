@@ -1,7 +1,11 @@
 """Translate the text of a notebook's cell into Python statements, without IPython.
 
-A magic that wraps Python (`%%time`, `%time x = ...`) is replaced by that Python. Any other magic or
-shell escape becomes a call of `get_ipython()`, which `interpreter.py` provides. Line numbers stay.
+A magic that wraps Python (`%%time`, `%time x = ...`) is replaced by that Python. Help queries
+(`x?`) and automagics (`pip install x`) become `pass`. Any other magic or shell escape becomes a
+call of `get_ipython()`, which `interpreter.py` provides.
+
+Line numbers are preserved, except after a cell magic that wraps Python and was exported as a
+one-line `run_cell_magic` call: its body expands to several lines.
 """
 
 from __future__ import annotations

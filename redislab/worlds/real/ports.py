@@ -134,7 +134,10 @@ if hasattr(os, "register_at_fork"):
 
 
 def free_port(*, with_bus: bool = False) -> int:
-    """Return a free port of 127.0.0.1 for a server, which no other caller will be given.
+    """Return a free port of 127.0.0.1 for a server.
+
+    The allocator wraps around after `SERVER_PORT_BLOCKS` blocks, and then reissues any port that
+    is not bound, including that of a stopped server.
 
     Raises:
         OSError: If no port is left.
@@ -143,7 +146,11 @@ def free_port(*, with_bus: bool = False) -> int:
 
 
 def source_port() -> int:
-    """Return a free source port of 127.0.0.1, which no other caller will be given."""
+    """Return a free source port of 127.0.0.1.
+
+    Bind it promptly: the allocator wraps around after `SOURCE_PORT_BLOCKS` blocks, and then
+    reissues any port that is not bound.
+    """
     return _source_port_allocator.allocate()
 
 
