@@ -9,7 +9,6 @@ The templates of practice sheets are a file of their own, which only the page fo
 """
 
 import json
-import re
 from collections.abc import Iterable, Iterator
 from importlib import metadata
 from pathlib import Path
@@ -49,7 +48,6 @@ _EXCLUDED_SUFFIXES = (
     ".geojson.gz",
 )
 _GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
-_GRADER_ONLY_BLOCK = re.compile(r"(?ms)^[ \t]*### BEGIN (SOLUTION|HIDDEN TESTS)\n.*?### END \1\n?")
 
 
 def distributions() -> list[str]:
@@ -111,9 +109,9 @@ def sheet_templates() -> bytes:
     for entry in SHEETS.values():
         source = notebooks.source(entry)
         for cell in source["cells"]:
-            text = _GRADER_ONLY_BLOCK.sub("", notebooks.text_of(cell))
+            text = notebooks.strip_solutions(notebooks.text_of(cell))
             # Python in a page has no `_config.yml` to look the address up in.
-            cell["source"] = text.replace("REPOSITORY_ADDRESS", notebooks.repository())
+            cell["source"] = notebooks.fill_in_repository(text)
         title = f"{entry.label}: {entry.title}"
         templates.append({"name": entry.name, "title": title, "template": source})
     return json.dumps(templates, separators=(",", ":")).encode()

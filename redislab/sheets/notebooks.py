@@ -148,9 +148,19 @@ def _without_solutions(notebook: Notebook) -> Notebook:
     for cell in notebook["cells"]:
         text = text_of(cell)
         if cell["cell_type"] == "code":
-            text = _HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
+            text = strip_solutions(text)
         set_text(cell, text.rstrip("\n"))
     return notebook
+
+
+def strip_solutions(text: str) -> str:
+    """Remove the solutions and hidden tests from the text of a cell."""
+    return _HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
+
+
+def fill_in_repository(text: str) -> str:
+    """Replace the placeholder for the repository's address in the text of a cell."""
+    return text.replace(_REPOSITORY_PLACEHOLDER, repository())
 
 
 def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
@@ -241,7 +251,7 @@ def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") ->
             set_text(cell, text)
         elif cell["cell_type"] == "markdown":
             text = _collapse_blank_lines(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
-            set_text(cell, text.replace(_REPOSITORY_PLACEHOLDER, repository()))
+            set_text(cell, fill_in_repository(text))
     notebook["metadata"]["redislab"] = {
         "format": FORMAT_VERSION,
         "sheet": entry.name,
