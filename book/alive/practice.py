@@ -7,8 +7,6 @@ marks it, so editing the name on a graded sheet does not make the page solve tha
 from __future__ import annotations
 
 import secrets
-import tempfile
-from pathlib import Path
 from typing import Any
 
 from redislab.sheets import notebooks
@@ -27,15 +25,7 @@ def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Noteboo
     """Return a sheet with new random numbers, made from the template that the website serves."""
     sheet = Sheet(name, student=PRACTICE_STUDENT, seed=PRACTICE_PREFIX + secrets.token_hex(8))
     # The bundle has no sources of sheets, because every lesson would download them.
-    original = notebooks.folder
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, f"{sheet.entry.file}.ipynb")
-        path.write_text(notebooks.dumps(template), encoding="utf-8")
-        notebooks.folder = lambda: path.parent
-        try:
-            notebook = notebooks.for_student(sheet.entry, sheet)
-        finally:
-            notebooks.folder = original
+    notebook = notebooks.for_student(sheet.entry, sheet, template)
     notice: dict[str, Any] = {"cell_type": "markdown", "id": "practice", "metadata": {}}
     notebook["cells"].insert(1, notice | {"source": [PRACTICE_NOTICE]})
     return notebook

@@ -134,9 +134,15 @@ def _with_values(text: str, sheet: Sheet, question: str) -> str:
     return _VALUE_PLACEHOLDER.sub(value, text)
 
 
-def for_student(entry: CatalogEntry, sheet: Sheet) -> Notebook:
-    """Return a student's notebook, with their numbers and without solutions."""
-    return _without_solutions(_personalize(entry, sheet))
+def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = None) -> Notebook:
+    """Return a student's notebook, with their numbers and without solutions.
+
+    Args:
+        entry: The sheet's entry in the catalog.
+        sheet: The sheet with the student's numbers.
+        template: The source notebook, which is not modified. None loads it from `folder()`.
+    """
+    return _without_solutions(_personalize(entry, sheet, template=template))
 
 
 def for_paper(entry: CatalogEntry, sheet: Sheet) -> Notebook:
@@ -237,9 +243,11 @@ def _collapse_blank_lines(text: str) -> str:
     return re.sub(r"\n{3,}", "\n\n", text.strip())
 
 
-def _personalize(entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
+def _personalize(
+    entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only", template: Notebook | None = None
+) -> Notebook:
     """Return the source with one student's numbers, ID and seed, and without its comments."""
-    original = source(entry, sheet.edition)
+    original = source(entry, sheet.edition) if template is None else dict(template)
     original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
     notebook = fill_in_values(original, sheet)
     for cell in notebook["cells"]:
