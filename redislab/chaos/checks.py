@@ -116,7 +116,9 @@ class SentinelChecks:
         """Record a vote, and check that it is the voter's only one in its epoch."""
         before = self._votes.setdefault((voter, epoch), leader)
         if before != leader:
-            self._fail(time, f"{voter} votes for {leader} in epoch {epoch}, after {before}")
+            self._fail(
+                time, f"{voter} votes for {leader} in epoch {epoch} after voting for {before}"
+            )
 
     def _check_election(self, time: float, leader: str, epoch: int) -> None:
         before = self.leaders.setdefault(epoch, leader)
@@ -169,8 +171,8 @@ class SentinelChecks:
             if first[0] != observation.master:
                 self._fail(
                     time,
-                    f"{observation.name} names {observation.master} in epoch {epoch},"
-                    f" in which {first[1]} named {first[0]}",
+                    f"{observation.name} reports master {observation.master} in epoch {epoch},"
+                    f" but {first[1]} reported {first[0]}",
                 )
 
     def _check_transition(
@@ -214,7 +216,9 @@ class SentinelChecks:
                 self._fail(time, f"{name} promotes {chosen.name}, {wrong}")
             for other in master.replicas.values():
                 if not ineligibility_reason(master, other, now) and _is_better(other, chosen):
-                    self._fail(time, f"{name} promotes {chosen.name}, and {other.name} is better")
+                    self._fail(
+                        time, f"{name} promotes {chosen.name}, but {other.name} ranks higher"
+                    )
 
     def _fail(self, time: float, message: str) -> None:
         self.failures.append(Failure(time, message))

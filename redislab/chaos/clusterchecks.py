@@ -109,7 +109,9 @@ class ClusterChecks:
                 self._shared.add(int(voted[2]))
             first = self._votes.setdefault((name, int(voted[2])), voted[1])
             if first != voted[1]:
-                message = f"{name} votes for {voted[1]} in epoch {voted[2]}, after {first}"
+                message = (
+                    f"{name} votes for {voted[1]} in epoch {voted[2]} after voting for {first}"
+                )
                 self._fail(line.time, message)
 
     def on_exit(self, name: str) -> None:

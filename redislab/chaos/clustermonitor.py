@@ -101,7 +101,7 @@ class ClusterMonitor(Monitor):
         ):
             self.fail(name, "start", f"{accepts} before it can know whether it was replaced")
         if 0 <= node.clock() - self._handovers.get(node, float("inf")) < _MANUAL_FAILOVER_SECONDS:
-            self.fail(name, "handover", f"{accepts} while it hands over to a replica")
+            self.fail(name, "handover", f"{accepts} during a manual failover")
 
     def _is_in_minority(self, name: str, node: ClusterNode, cuts: set[tuple[str, str]]) -> bool:
         """Whether a master that runs on time is cut off from most masters, even via gossip."""
@@ -210,7 +210,9 @@ class ClusterMonitor(Monitor):
             return
         ahead = sum(each is not cluster.myself and each.offset > offset for each in master.replicas)
         if delay_ms < _ELECTION_DELAY_MS + ahead * _RANK_DELAY_MS:
-            message = f"starts an election after {delay_ms} ms, with {ahead} better replicas"
+            message = (
+                f"starts an election after {delay_ms} ms, although {ahead} replicas rank higher"
+            )
             self.fail(name, "rank", message)
 
     def _check_candidate(self, name: str, node: ClusterNode, epoch: int) -> None:
@@ -221,7 +223,9 @@ class ClusterMonitor(Monitor):
         if cluster.manual_failover.deadline:
             return
         if not master.has_failed:
-            self.fail(name, "stands", f"runs in epoch {epoch}, but its master has not failed")
+            self.fail(
+                name, "stands", f"runs for election in epoch {epoch}, but its master has not failed"
+            )
         factor, silence = config.cluster_replica_validity_factor, node.master_silence_ms() / 1000
         if factor and silence > config.repl_ping_replica_period + (factor + 1) * _node_timeout_s(
             node
@@ -250,7 +254,7 @@ class ClusterMonitor(Monitor):
         waited = node.clock() - self._voted_at.get(about, float("-inf"))
         self._voted_at[about] = node.clock()
         if waited < 2 * _node_timeout_s(node) - 0.01:
-            self.fail(name, "again", f"{votes}, {waited:.1f} s after a vote about the same master")
+            self.fail(name, "again", f"{votes}, {waited:.1f} s after voting to replace its master")
 
     def _check_win(self, name: str, cluster: Cluster) -> None:
         # Redis also counts late votes for the previous attempt that arrive before the next begins.
@@ -265,7 +269,9 @@ class ClusterMonitor(Monitor):
         # The node recounts the masters only at the end of an event loop iteration.
         voters = min(len(_voters(cluster)), cluster.size)
         if reports <= voters // 2:
-            message = f"marks {self._names[member.port]} as failed on {reports} of {voters} reports"
+            message = (
+                f"marks {self._names[member.port]} as failed with {reports} of {voters} reports"
+            )
             self.fail(name, "failing", message)
 
     def _track_manual_failover(self, name: str, node: ClusterNode, text: str) -> None:

@@ -318,7 +318,7 @@ class _Runner:
             self._print(f"  {failure}")
         if len(report.failures) > _FAILURES_SHOWN:
             self._print(f"  and {len(report.failures) - _FAILURES_SHOWN} more")
-        self._print(f"  again: {self._command(report)}")
+        self._print(f"  to reproduce: {self._command(report)}")
 
     def _command(self, report: Report) -> str:
         """Return the command line that reproduces a run."""
@@ -355,7 +355,7 @@ class _Runner:
                 f"recovery time: median {median(settled):.1f} s, maximum {settled[-1]:.1f} s"
                 f" (limit {longest:g} s)"
             )
-        self._print(f"{len(reports) / wall_s * 60:.1f} schedules a minute")
+        self._print(f"{len(reports) / wall_s * 60:.1f} schedules per minute")
         if bad:
             self._print(f"failed: {','.join(str(each.schedule.seed) for each in bad)}")
 

@@ -56,10 +56,10 @@ class Comparison:
         """Descriptions of the differences between the two outcomes."""
         mine, theirs = Outcome.of(self.one), Outcome.of(self.other)
         pairs = (
-            ("how it ended", _verdict(mine), _verdict(theirs)),
+            ("result", _verdict(mine), _verdict(theirs)),
             ("masters", ", ".join(mine.masters), ", ".join(theirs.masters)),
             ("elections won", str(mine.elections), str(theirs.elections)),
-            ("ways of loss", _loss_causes(mine), _loss_causes(theirs)),
+            ("loss causes", _loss_causes(mine), _loss_causes(theirs)),
         )
         return [f"{aspect}: {one} / {other}" for aspect, one, other in pairs if one != other]
 
@@ -70,10 +70,10 @@ class Comparison:
         figures = (
             f"acknowledged {_format_acknowledged_share(one)} / {_format_acknowledged_share(other)}",
             f"lost {len(one.lost)} / {len(other.lost)}",
-            f"well after {_format_recovery_time(one)} / {_format_recovery_time(other)}",
+            f"recovery time {_format_recovery_time(one)} / {_format_recovery_time(other)}",
         )
         return [
-            f"  {one.world} / {other.world}: {'other in ' + verdict if verdict else 'alike'}",
+            f"  {one.world} / {other.world}: {'differ in ' + verdict if verdict else 'match'}",
             f"    {', '.join(figures)}",
         ]
 
@@ -94,7 +94,7 @@ def summary(comparisons: list[Comparison]) -> str:
 
 
 def _verdict(outcome: Outcome) -> str:
-    return "failed" if outcome.failed else "well"
+    return "failed" if outcome.failed else "passed"
 
 
 def _loss_causes(outcome: Outcome) -> str:
@@ -102,7 +102,7 @@ def _loss_causes(outcome: Outcome) -> str:
 
 
 def _format_acknowledged_share(report: Report) -> str:
-    return f"{report.acknowledged / report.writes:.1%}" if report.writes else "nothing"
+    return f"{report.acknowledged / report.writes:.1%}" if report.writes else "n/a"
 
 
 def _format_recovery_time(report: Report) -> str:

@@ -264,7 +264,7 @@ class KeyLossChecker:
                 cause: Cause = "resync" if is_resync else "dropped"
                 removals = dict.fromkeys(gone, Removal(cause, history=now.place[0]))
             if wrong := {key for key, each in removals.items() if each.cause == "dropped"}:
-                verb = "starts again without" if has_restarted else "drops"
+                verb = "restarts without" if has_restarted else "drops"
                 self._fail(time, f"{now.name} {verb} {_describe_keys(wrong)}")
             for key, removal in removals.items():
                 self.remove(time, now.name, key, removal)
@@ -310,7 +310,7 @@ class KeyLossChecker:
                 for key, copies in self.copies.items()
                 if any(each.node == other and each.since <= when < each.until for each in copies)
             }
-            message = f"{other} and {name} are at offset {offset} of one history, but differ in"
+            message = f"{other} and {name} are at offset {offset} of the same history but differ in"
             self._fail(time, f"{message} {_describe_keys(theirs ^ record.copies.keys())}")
 
     def _check_value(self, time: float, name: str, key: bytes, value: object) -> None:

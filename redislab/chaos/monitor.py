@@ -146,7 +146,7 @@ class Monitor:
     def _on_key_received(self, name: str, node: Node, key: bytes, *, is_written: bool) -> None:
         key_checker, replication = self.key_checker, node.replication
         if replication.is_replica:
-            self.fail(name, "read-only", f"is a replica, and accepts a write of {key.decode()}")
+            self.fail(name, "read-only", f"is a replica but accepts a write of {key.decode()}")
         elif is_written:
             self._check_write(name, node, key)
         copy = key_checker.add(self.lab.now, name, key, node.engine.databases[0].values[key])

@@ -90,13 +90,15 @@ class Report:
             for reason in dict.fromkeys(each.reason for each in self.lost)
             if (count := self.lost_by(reason))
         ]
-        settled = "never" if self.settled_s is None else f"after {self.settled_s:.1f} s"
+        settled = (
+            "did not recover" if self.settled_s is None else f"recovered in {self.settled_s:.1f} s"
+        )
         return (
             f"seed {self.schedule.seed}: {'ok' if self.is_good else 'FAILED'},"
             f" {self.schedule.faults} faults, {self.failovers} failovers,"
             f" {self.acknowledged} of {self.writes} writes acknowledged,"
-            f" lost {', '.join(lost) or 'none'}; all well {settled}"
-            f" ({self.wall_s:.1f} s wall)"
+            f" lost {', '.join(lost) or 'none'}; {settled}"
+            f" ({self.wall_s:.1f} s wall time)"
         )
 
     def to_dict(self) -> dict[str, Any]:
@@ -223,7 +225,7 @@ class Run(ABC):
             self._check_replicas()
         for reader in self.readers:
             for key, value in reader.wrong:
-                self._fail(f"{key} was read as {value}")
+                self._fail(f"a read of {key} returned the wrong value {value}")
         acknowledgments = self._acknowledgments()
         return Report(
             self.schedule,
@@ -304,7 +306,7 @@ class Run(ABC):
             problem = self._recovery_problem(began)
             if not problem:
                 return float(lab.now - began)
-        self._fail(f"{longest:g} s after the last fault {problem}")
+        self._fail(f"{longest:g} s after the last fault, {problem}")
         return None
 
     def _stalled_writer(self, since: float) -> str:

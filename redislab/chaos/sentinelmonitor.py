@@ -102,7 +102,7 @@ class SentinelMonitor:
         votes = len(set().union(*(self._votes.get((service, state.my_id, e), ()) for e in epochs)))
         needed = max(self._setup.sentinels // 2 + 1, self._setup.quorum)
         if votes < needed:
-            self._fail(f"{name} leads epoch {epochs[0]} with {votes} votes, and needs {needed}")
+            self._fail(f"{name} leads epoch {epochs[0]} with {votes} votes but needs {needed}")
 
     def _check_quorum(self, name: str, state: SentinelState, service: str) -> None:
         master = state.masters[service]
@@ -110,7 +110,7 @@ class SentinelMonitor:
         agree = min(agree, len(self._seen_down.get(service, ())))
         if agree < self._setup.quorum:
             message = f"{name} marks {master.address} objectively down with {agree} Sentinels"
-            self._fail(f"{message} and a quorum of {self._setup.quorum}")
+            self._fail(f"{message}, but the quorum is {self._setup.quorum}")
 
     def _fail(self, message: str) -> None:
         self._failures.append(Failure(self._lab.now, message))

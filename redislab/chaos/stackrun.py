@@ -134,7 +134,7 @@ class StackRun(Run):
         unsettled = [each.name for each in now.shards if not each.settled]
         return (
             f"the lab has not recovered: shards {', '.join(unsettled) or 'ok'},"
-            f" address at {', '.join(now.holders) or 'nobody'}"
+            f" address held by {', '.join(now.holders) or 'no node'}"
         )
 
     def _lost_writes(self) -> list[LostWrite]:

@@ -64,14 +64,14 @@ def partial_resync_after_divergence(monkeypatch):
     monkeypatch.setattr(History, "psync_refusal_reason", lenient)
 
 
-@bug(r"are at offset \d+ of one history, but differ", "lagging_failover", sentinel=131)
+@bug(r"are at offset \d+ of the same history but differ", "lagging_failover", sentinel=131)
 def partial_resync_skips_the_backlog(monkeypatch):
     """The replica's offset catches up with the master's, but it gets newlines for missed data."""
     since = Backlog.since
     monkeypatch.setattr(Backlog, "since", lambda self, offset: b"\n" * len(since(self, offset)))
 
 
-@bug(r"are at offset \d+ of one history, but differ", "kill", stack=1)
+@bug(r"are at offset \d+ of the same history but differ", "kill", stack=1)
 def replica_drops_part_of_the_stream(monkeypatch):
     run = Applier._run
 
@@ -87,7 +87,7 @@ def wait_counts_replicas_that_have_not_acknowledged(monkeypatch):
     monkeypatch.setattr(MasterSide, "count_acks", lambda self, _: len(list(self.online())))
 
 
-@bug(r"starts again without", "power_off", sentinel=1)
+@bug(r"restarts without", "power_off", sentinel=1)
 def append_only_file_is_never_synced(monkeypatch):
     async def nothing(self, _file):
         self._syncing = None
@@ -98,12 +98,12 @@ def append_only_file_is_never_synced(monkeypatch):
 # -- Sentinel --------------------------------------------------------------------------------------
 
 
-@bug(r"votes for \w+ in epoch \d+, after", "rival_sentinels", sentinel=131, stack=717)
+@bug(r"votes for \w+ in epoch \d+ after voting", "rival_sentinels", sentinel=131, stack=717)
 def sentinel_votes_twice_in_an_epoch(monkeypatch):
     monkeypatch.setattr(sentinel_votes, "may_vote", lambda _, current, asked: current <= asked)
 
 
-@bug(r"leads epoch \d+ with \d votes, and needs", "rival_sentinels", sentinel=179)
+@bug(r"leads epoch \d+ with \d votes but needs", "rival_sentinels", sentinel=179)
 def sentinel_leads_without_a_majority(monkeypatch):
     winner = sentinel_votes.winner
     monkeypatch.setattr(
@@ -111,7 +111,7 @@ def sentinel_leads_without_a_majority(monkeypatch):
     )
 
 
-@bug(r"promotes \S+, and \S+ is better", "lagging_failover", sentinel=179)
+@bug(r"promotes \S+, but \S+ ranks higher", "lagging_failover", sentinel=179)
 def sentinel_promotes_the_replica_with_less_data(monkeypatch):
     rank = replica_selection.rank
     monkeypatch.setattr(replica_selection, "rank", lambda replica: (replica.offset, rank(replica)))
@@ -144,7 +144,7 @@ def stale_config_epoch_wins(monkeypatch):
     )
 
 
-@bug(r"votes for \w+ in epoch \d+, after", "rival_replicas", cluster=229)
+@bug(r"votes for \w+ in epoch \d+ after voting", "rival_replicas", cluster=229)
 def master_votes_twice_in_an_epoch(monkeypatch):
     refusal = cluster_votes.denial_reason
 
@@ -179,11 +179,11 @@ def minority_master_keeps_accepting_writes(monkeypatch):
     monkeypatch.setattr(state, "update_state", confident)
 
 
-@bug(r"starts an election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
+@bug(r"starts an election after \d+ ms, although \d replicas", "lagging_failover", cluster=478)
 def replica_with_less_data_ranks_first(monkeypatch):
     monkeypatch.setattr(election, "rank", lambda _: 0)
 
 
-@bug(r"accepts \S+ while it hands over", "lagging_handover", cluster=137)
+@bug(r"accepts \S+ during a manual failover", "lagging_handover", cluster=137)
 def master_keeps_writing_in_a_manual_failover(monkeypatch):
     monkeypatch.setattr(ClusterNode, "pause_writes", lambda *_: None)

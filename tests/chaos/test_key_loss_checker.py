@@ -39,12 +39,12 @@ def failure_text(checker):
         ({}, {}, "one drops b and 1 more"),
         ({}, {"is_replica": True}, "one drops b and 1 more"),
         ({"is_replica": True}, {}, "one drops b and 1 more"),
-        ({}, {"process": 2}, "one starts again without b and 1 more"),
-        ({"is_replica": True}, {"process": 2}, "one starts again without b and 1 more"),
+        ({}, {"process": 2}, "one restarts without b and 1 more"),
+        ({"is_replica": True}, {"process": 2}, "one restarts without b and 1 more"),
         (
             {},
             {"process": 2, "claim_on": {b"b": SLOT_CLAIM_REMOVAL}.get},
-            "one starts again without c",
+            "one restarts without c",
         ),
         ({"is_durable": False}, {"process": 2}, ""),
     ],
@@ -55,7 +55,7 @@ def test_key_loss_without_a_cause_is_reported(before, after, expected):
     assert failure_text(checker) == expected
 
 
-@pytest.mark.parametrize(("kept", "expected"), [("ab", ""), ("ac", "one starts again without b")])
+@pytest.mark.parametrize(("kept", "expected"), [("ab", ""), ("ac", "one restarts without b")])
 def test_power_failure_excuses_only_the_newest_keys_and_only_once(kept, expected):
     checker = filled_checker()
     checker.power_off("one")
@@ -63,14 +63,14 @@ def test_power_failure_excuses_only_the_newest_keys_and_only_once(kept, expected
     assert failure_text(checker) == expected
     checker.failures.clear()
     checker.check_servers(5, [node_keys("a", process=3)])
-    assert failure_text(checker) == f"one starts again without {kept[1]}"
+    assert failure_text(checker) == f"one restarts without {kept[1]}"
 
 
 def test_kill_excuses_only_keys_written_since_the_aof_buffer_was_empty():
     checker = filled_checker()
     checker.check_servers(4, [node_keys("abcd", buffered=27)])
     checker.check_servers(5, [node_keys("ab", process=2)])
-    assert failure_text(checker) == "one starts again without c"
+    assert failure_text(checker) == "one restarts without c"
 
 
 def test_a_replica_may_lag_but_not_differ():
@@ -79,7 +79,9 @@ def test_a_replica_may_lag_but_not_differ():
     assert not checker.failures
     for time in (2, 3):
         checker.check_servers(time, [master, node_keys("a", name="two", place=("id", 9))])
-    assert failure_text(checker) == "one and two are at offset 9 of one history, but differ in b"
+    assert (
+        failure_text(checker) == "one and two are at offset 9 of the same history but differ in b"
+    )
 
 
 def test_lagging_replica_is_compared_with_the_master_at_the_same_offset():
@@ -87,7 +89,9 @@ def test_lagging_replica_is_compared_with_the_master_at_the_same_offset():
     checker.check_servers(1, [node_keys("ab", place=("id", 9))])
     later = node_keys("abc", place=("id", 12))
     checker.check_servers(2, [later, node_keys("a", name="two", place=("id", 9), is_replica=True)])
-    assert failure_text(checker) == "one and two are at offset 9 of one history, but differ in b"
+    assert (
+        failure_text(checker) == "one and two are at offset 9 of the same history but differ in b"
+    )
 
 
 def test_a_full_resync_may_remove_keys_but_not_change_values():
@@ -103,7 +107,7 @@ def test_a_full_resync_may_remove_keys_but_not_change_values():
 @pytest.mark.parametrize(
     ("clocks", "expected"),
     [
-        ([1, 2, 3, 4, 5], "one starts again without a"),
+        ([1, 2, 3, 4, 5], "one restarts without a"),
         ([1, 2, None, None, 5], ""),  # paused
         ([1, 2, -37, -36, -35], ""),  # set back
     ],

@@ -45,7 +45,7 @@ def test_double_vote_and_two_winners_in_one_epoch_are_detected():
     assert log("two", f"Failover auth granted to {NODE_ID_B} for epoch 7") == []
     assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 8") == []
     assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 7") == [
-        f"one votes for {NODE_ID_B} in epoch 7, after {NODE_ID_A}"
+        f"one votes for {NODE_ID_B} in epoch 7 after voting for {NODE_ID_A}"
     ]
     assert len(log("one", "configEpoch set to 7 after successful failover")) == 1
     assert log("two", "configEpoch set to 7 after successful failover")[1:] == [
@@ -174,7 +174,7 @@ def test_second_winner_is_only_a_note_if_the_first_voted_for_it():
         2.0, [MASTER_OBSERVATION, MASTER_OBSERVATION._replace(name="two", slots=0b1100)]
     )
     assert not checks.failures
-    assert checks.notes[0].what.endswith("in which one was, with the vote of one")
+    assert checks.notes[0].what.endswith("which one already won, with the vote of one")
     checks.check_states(
         3.0, [MASTER_OBSERVATION, MASTER_OBSERVATION._replace(name="two", slots=0b1110)]
     )

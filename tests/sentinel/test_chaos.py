@@ -131,7 +131,7 @@ def test_double_vote_in_an_epoch_is_detected_across_a_restart():
     assert feed_events(checks, "one", f"+vote-for-leader {RUN_ID_B} 2") == []
     assert feed_events(checks, "two", f"+vote-for-leader {RUN_ID_B} 1") == []
     (failure,) = feed_events(checks, "one", f"+vote-for-leader {RUN_ID_B} 1")
-    assert failure == f"one votes for {RUN_ID_B} in epoch 1, after {RUN_ID_A}"
+    assert failure == f"one votes for {RUN_ID_B} in epoch 1 after voting for {RUN_ID_A}"
 
 
 def test_two_leaders_in_an_epoch_are_detected():
@@ -149,7 +149,7 @@ def test_second_leader_with_votes_of_a_later_epoch_is_only_a_note():
     feed_events(checks, "one", "+new-epoch 4", "+try-failover m", "+elected-leader m")
     steps = ("+new-epoch 4", "+try-failover m", "+new-epoch 5", "+elected-leader m")
     assert feed_events(checks, "two", *steps) == []
-    assert checks.notes[0].what.endswith("in which one was, with the votes of epoch 5")
+    assert checks.notes[0].what.endswith("which one already won, with the votes of epoch 5")
 
 
 def test_run_waits_for_a_replica_still_linked_to_a_restarted_master():
@@ -201,7 +201,7 @@ def test_two_masters_in_an_epoch_are_detected():
     assert not checks.failures
     checks.check_states(2.0, [replace(sight, name="two", master="127.0.0.1:6380")])
     assert [failure.what for failure in checks.failures] == [
-        "two names 127.0.0.1:6380 in epoch 5, in which one named 127.0.0.1:6379"
+        "two reports master 127.0.0.1:6380 in epoch 5, but one reported 127.0.0.1:6379"
     ]
 
 
@@ -299,7 +299,7 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
         checks.check_selection(1.0, "one", detail, host.state, host.now)
     expected = f"one promotes {second.name}, {problem}"
     if not wrong:
-        expected = f"one promotes {first.name}, and {second.name} is better"
+        expected = f"one promotes {first.name}, but {second.name} ranks higher"
     assert [failure.what for failure in checks.failures] == [expected]
 
 
@@ -357,7 +357,7 @@ def selects_ineligible_replica(monkeypatch):
             selects_worst_replica,
             2,
             [(1, "cut", "redis-1", "redis-2"), (4, "kill", "redis-1")],
-            "promotes 127.0.0.1:6380, and 127.0.0.1:6381 is better",
+            "promotes 127.0.0.1:6380, but 127.0.0.1:6381 ranks higher",
         ),
         (
             selects_ineligible_replica,
@@ -451,8 +451,8 @@ def test_comparison_describes_the_differences():
     one = run_schedule(Schedule(7, 3.0, Setup(), (Action(1.0, "pause", "redis-1"),)))
     same = replace(one, world="redis", settled_s=4.2)
     assert Comparison(one, same).differences == []
-    assert Comparison(one, same).lines()[0] == "  sim / redis: alike"
-    assert Comparison(one, same).lines()[1].endswith(f"well after {one.settled_s:.1f} s / 4.2 s")
+    assert Comparison(one, same).lines()[0] == "  sim / redis: match"
+    assert Comparison(one, same).lines()[1].endswith(f"recovery time {one.settled_s:.1f} s / 4.2 s")
     lost = LostWrite("k", 1.0, "redis-1", "split brain")
     other = replace(
         same,
@@ -466,12 +466,12 @@ def test_comparison_describes_the_differences():
     found = Comparison(one, other)
     masters = ", ".join(term.node for term in one.reigns)
     assert found.differences == [
-        "how it ended: well / failed",
+        "result: passed / failed",
         f"masters: {masters} / {masters}, redis-9",
         f"elections won: {one.failovers} / {one.failovers + 1}",
-        "ways of loss: none / split brain",
+        "loss causes: none / split brain",
     ]
-    assert found.lines()[1].endswith("/ nothing, lost 0 / 1, well after 1.0 s / never")
+    assert found.lines()[1].endswith("/ n/a, lost 0 / 1, recovery time 1.0 s / never")
     assert summary([Comparison(one, same), found]) == (
         "2 schedules in two worlds: 1 matched; 0 failed in sim, 1 failed in redis"
     )
@@ -555,5 +555,7 @@ def test_aborted_run_fails_and_prints_the_command_to_reproduce_it(capsys, tmp_pa
     path.write_text(impossible.to_json())
     assert main(["--schedule", str(path)]) == 1
     shown = capsys.readouterr().out
-    assert f"again: redislab chaos --lab sentinel --schedule {path} --journal chaos-7" in shown
+    assert (
+        f"to reproduce: redislab chaos --lab sentinel --schedule {path} --journal chaos-7" in shown
+    )
     assert str(Failure(1.0, "so")) == "at 1.000 s: so"
