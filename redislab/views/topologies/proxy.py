@@ -300,9 +300,7 @@ def _proxy_fallback(recording: Recording) -> str:
         f" {_pluralize(state['failed'], 'error')}.</p>"
     )
     if state["missed"]:
-        summary += (
-            f"<p>{cell_text(state['missed'])} of the answers were that there is no value.</p>"
-        )
+        summary += f"<p>{cell_text(state['missed'])} of the answers were cache misses.</p>"
     texts = recording.meta.get("errors")
     if isinstance(texts, list) and texts:
         summary += f"<p>The errors: {html.escape('; '.join(map(str, texts)))}.</p>"

@@ -216,9 +216,7 @@ def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
     assert last["missed"] == sum(each[3] for each in recording.meta["loads"][0]["buckets"])
     kinds = [event.kind for event in recording.events]
     assert (kinds.count("reload"), kinds[-1]) == (2, "stop")
-    assert f"{last['missed']} of the answers were that there is no value" in recording_html(
-        recording
-    )
+    assert f"{last['missed']} of the answers were cache misses" in recording_html(recording)
 
 
 def test_a_shard_can_be_added_and_removed_by_buttons():
