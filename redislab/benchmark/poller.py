@@ -1,8 +1,9 @@
-"""Socket polling with microsecond timeouts: epoll on Linux, select on Windows, poll elsewhere.
+"""Socket polling: epoll on Linux, select on Windows, poll elsewhere.
 
 Python rounds epoll's timeout up to whole milliseconds, which is too coarse for a request that is
 due in 80 µs. But an epoll descriptor can itself be waited for, so `wait` blocks in select, which
-has microsecond timeouts, and uses epoll only to list the ready sockets.
+has microsecond timeouts, and uses epoll only to list the ready sockets. Where poll is used (macOS,
+for example), timeouts are rounded up to whole milliseconds.
 """
 
 from __future__ import annotations

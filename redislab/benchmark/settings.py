@@ -42,7 +42,7 @@ class Tls:
         cert: The file of the client certificate. None presents no certificate.
         key: The file of its private key. None reads the key from `cert`.
         ciphers: The OpenSSL cipher list for TLS 1.2 and older. None uses Python's default.
-        ciphersuites: The cipher suites for TLS 1.3. Accepted, but not applied.
+        ciphersuites: The cipher suites for TLS 1.3. Ignored: Python's ssl module cannot set them.
     """
 
     sni: str | None = None

@@ -334,7 +334,7 @@ def _rename(c: Caller, args: list[bytes], *, only_if_free: bool) -> bool:
 
 
 def _store(database: Keyspace, key: bytes, value: Any, at_ms: int | None) -> None:
-    """Add a key that is not there; clients that wait for it are served."""
+    """Add a new key and signal it as ready; clients blocked on it are served later."""
     database.values[key] = value
     if at_ms is not None:
         database.set_expiry(key, at_ms)

@@ -103,7 +103,11 @@ REWRITE_CASES: dict[str, tuple[str, list[str]]] = {
 
 
 def normalize(text: bytes) -> tuple[list[bytes], list[bytes], list[bytes]]:
-    """Return a file's directive names in order, its lines sorted, and its added lines sorted."""
+    """Return the directive names in order, the lines before SIGNATURE sorted, and the rest sorted.
+
+    Lines are always sorted, so only the order of the directive names before SIGNATURE is compared.
+    With several masters, all lines are sorted together into the second list.
+    """
     text = re.sub(rb"(?m)^(sentinel myid|dir) .*", rb"\1", text)
     lines = text.split(b"\n")
     at = lines.index(SIGNATURE) if SIGNATURE in lines else len(lines)

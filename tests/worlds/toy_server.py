@@ -1,4 +1,4 @@
-"""A minimal RESP server on plain asyncio, for testing the worlds in isolation.
+"""A minimal RESP server on plain asyncio, for testing the backends that run a lab's nodes.
 
 Besides the commands that a client needs, it has ASK SECONDS HOST PORT WORD ..., which forwards a
 command to another node and relays the reply, and KEEP, which saves its data to disk for the next

@@ -1,4 +1,4 @@
-"""The `live` world: redislab nodes on real ports of 127.0.0.1, in one background thread.
+"""Run redislab nodes on real ports of 127.0.0.1, in one background thread (`world="live"`).
 
 Any Redis client can connect to them: redis-cli, redis-benchmark, third-party libraries, real Redis
 processes. The nodes share this interpreter, so a load generator should run in a separate process,

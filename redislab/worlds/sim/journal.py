@@ -1,8 +1,11 @@
-"""The journal of a simulation: every message and every event, with virtual timestamps.
+"""The journal of a simulation: its messages and events, with virtual timestamps.
 
-Space-time diagrams are drawn from it, and two runs with the same seed must produce it byte for
-byte. A message is one segment of a connection: the data of one `write()`, split as required by the
-receiver's window or `SEGMENT_BYTES_MAX` (see `flow.py`).
+All events are kept. The oldest messages are evicted once their number or total size exceeds the
+journal's limits (by default `MESSAGES_MAX` and `BYTES_MAX`).
+
+Space-time diagrams are drawn from the journal, and two runs with the same seed must produce it byte
+for byte. A message is one segment of a connection: the data of one `write()`, split as required by
+the receiver's window or `SEGMENT_BYTES_MAX` (see `flow.py`).
 """
 
 from __future__ import annotations
