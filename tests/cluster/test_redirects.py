@@ -20,7 +20,7 @@ pytestmark = pytest.mark.redis
 IMPORT_SLOT_COMMAND = f"CLUSTER SETSLOT 7365 IMPORTING {NODE_ID_B}"
 EVAL_GET_COMMAND = "EVAL \"return redis.call('get', KEYS[1])\" 1"
 SCENARIOS = {
-    "a script is asked for": f"""
+    "ASKING with a script": f"""
         {IMPORT_SLOT_COMMAND}
         {EVAL_GET_COMMAND} c
         ASKING
@@ -33,7 +33,7 @@ SCENARIOS = {
         EXEC
         GET c
     """,
-    "asking outlasts a pause": f"""
+    "ASKING survives a pause": f"""
         {IMPORT_SLOT_COMMAND}
         2 CLIENT PAUSE 60000 WRITE
         ASKING
@@ -43,7 +43,7 @@ SCENARIOS = {
         <
         GET c
     """,
-    "asking is for one request": f"""
+    "ASKING applies to one request": f"""
         {IMPORT_SLOT_COMMAND}
         ASKING
         PING
@@ -79,7 +79,7 @@ SCENARIOS = {
         ASKING
         MGET c {{c}}2
     """,
-    "a request that is refused uses up asking": f"""
+    "a rejected request clears ASKING": f"""
         {IMPORT_SLOT_COMMAND}
         ASKING
         NONSENSE
@@ -117,7 +117,7 @@ SCENARIOS = {
         MULTI
         GET c
     """,
-    "keys are found in a request that is wrong as well": """
+    "keys are extracted from invalid requests too": """
         PFMERGE a
         XREAD STREAMS a c 0
         XREAD FOO STREAMS a 0
@@ -130,7 +130,7 @@ SCENARIOS = {
         SUNSUBSCRIBE a
         SUNSUBSCRIBE
     """,
-    "a slot leaves": f"""
+    "a slot migrates away": f"""
         SET b 1
         CLUSTER SETSLOT 3300 MIGRATING {NODE_ID_B}
         MGET b {{b}}2
@@ -146,7 +146,7 @@ SCENARIOS = {
         2 DEL b
         EXEC
     """,
-    "who waits is sent on": f"""
+    "blocked clients are redirected": f"""
         > BLPOP b 0
         2 ? blocked_clients:1
         2 CLUSTER SETSLOT 3300 NODE {NODE_ID_B}
@@ -159,7 +159,7 @@ SCENARIOS = {
         GET {{b}}
         2 CLUSTER SETSLOT 3300 NODE {NODE_ID_A}
     """,
-    "the keys of a script lie in the slot of its transaction": """
+    "script keys must be in the transaction's slot": """
         MULTI
         GET b
         EVAL "#!lua\\nreturn redis.call('get', 'f')" 0
@@ -192,7 +192,7 @@ SCENARIOS = {
         CLUSTER ADDSLOTS 0
         ? cluster_state:ok
     """,
-    "a replica is read from": f"""
+    "reads from a replica": f"""
         CLUSTER FLUSHSLOTS
         CONFIG SET cluster-require-full-coverage no
         CLUSTER REPLICATE {NODE_ID_B}

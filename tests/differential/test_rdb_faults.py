@@ -114,7 +114,7 @@ STREAM_FAULTS = {
         serialize_stream_with(groups=[GroupData(b"g", MASTER_ENTRY_ID, 1)])[:-2]
         + length(2) + 2 * (RAW_ID + bytes(8) + length(1))
     ),
-    "pending of two": (
+    "pending for two consumers": (
         serialize_stream_with(groups=[CONSUMER_GROUP])[:-1]
         + length(2) + string(b"c") + bytes(8) + length(1) + RAW_ID
         + string(b"d") + bytes(8) + length(1) + RAW_ID

@@ -55,43 +55,50 @@ def aof_with_base(
 
 
 REJECTED_FILE_CASES: dict[str, tuple[dict[str, bytes], tuple[str, ...]]] = {
-    "no rdb at all": ({"dump.rdb": b"hello, world"}, RDB_OPTIONS),
+    "not an RDB file": ({"dump.rdb": b"hello, world"}, RDB_OPTIONS),
     "an empty rdb": ({"dump.rdb": b""}, RDB_OPTIONS),
-    "half a header": ({"dump.rdb": b"REDIS00"}, RDB_OPTIONS),
+    "truncated header": ({"dump.rdb": b"REDIS00"}, RDB_OPTIONS),
     "a later version": ({"dump.rdb": b"REDIS0099" + GOOD_RDB[9:]}, RDB_OPTIONS),
-    "half an rdb": ({"dump.rdb": GOOD_RDB[:30]}, RDB_OPTIONS),
+    "truncated RDB": ({"dump.rdb": GOOD_RDB[:30]}, RDB_OPTIONS),
     "a wrong checksum": ({"dump.rdb": GOOD_RDB[:-8] + b"foobar00"}, RDB_OPTIONS),
     "an unknown type": (
         {"dump.rdb": GOOD_RDB.replace(b"\x00\x03two", b"\x77\x03two")},
         RDB_OPTIONS,
     ),
-    "a database too many": ({"dump.rdb": GOOD_RDB.replace(b"\xfe\x00", b"\xfe\x20")}, RDB_OPTIONS),
-    "no commands": (increments(SET_COMMANDS + b"!!!" + SET_COMMANDS), AOF_OPTIONS),
-    "a word without length": (increments(SET_COMMANDS + b"*1\r\nPING\r\n"), AOF_OPTIONS),
-    "a length below zero": (increments(SET_COMMANDS + b"*0\r\n"), AOF_OPTIONS),
+    "database index out of range": (
+        {"dump.rdb": GOOD_RDB.replace(b"\xfe\x00", b"\xfe\x20")},
+        RDB_OPTIONS,
+    ),
+    "garbage between commands": (increments(SET_COMMANDS + b"!!!" + SET_COMMANDS), AOF_OPTIONS),
+    "argument without a length": (increments(SET_COMMANDS + b"*1\r\nPING\r\n"), AOF_OPTIONS),
+    "zero argument count": (increments(SET_COMMANDS + b"*0\r\n"), AOF_OPTIONS),
     "an unknown command": (increments(request((b"BLA", b"x"))), AOF_OPTIONS),
     "an unknown subcommand": (increments(request((b"CONFIG", b"bla", b"x"))), AOF_OPTIONS),
-    "half a command": (increments(SET_COMMANDS[:-3]), STRICT_AOF_OPTIONS),
-    "half a transaction": (
+    "truncated command": (increments(SET_COMMANDS[:-3]), STRICT_AOF_OPTIONS),
+    "truncated transaction": (
         increments(SET_COMMANDS + request((b"MULTI",)) + SET_COMMANDS),
         STRICT_AOF_OPTIONS,
     ),
-    "half a command in the middle": (increments(SET_COMMANDS[:-3], SET_COMMANDS), AOF_OPTIONS),
-    "half a transaction in the middle": (
+    "truncated command in an earlier file": (
+        increments(SET_COMMANDS[:-3], SET_COMMANDS),
+        AOF_OPTIONS,
+    ),
+    "truncated transaction in an earlier file": (
         increments(SET_COMMANDS + request((b"MULTI",)), SET_COMMANDS),
         AOF_OPTIONS,
     ),
-    "half a base": (aof_with_base(GOOD_RDB[:30]), AOF_OPTIONS),
+    "truncated RDB base": (aof_with_base(GOOD_RDB[:30]), AOF_OPTIONS),
     "a base with a wrong checksum": (aof_with_base(GOOD_RDB[:-8] + b"foobar00"), AOF_OPTIONS),
     "a base of a later version": (aof_with_base(b"REDIS0099" + GOOD_RDB[9:]), AOF_OPTIONS),
-    "half a base of commands": (aof_with_base(SET_COMMANDS[:-3], suffix="aof"), AOF_OPTIONS),
-    "no increment": ({f"{AOF_PATH_PREFIX}.manifest": MANIFEST_LINE}, AOF_OPTIONS),
-    "no base": (dict(list(aof_with_base(b"").items())[:2]), AOF_OPTIONS),
+    "truncated command base": (aof_with_base(SET_COMMANDS[:-3], suffix="aof"), AOF_OPTIONS),
+    "missing incremental file": ({f"{AOF_PATH_PREFIX}.manifest": MANIFEST_LINE}, AOF_OPTIONS),
+    "missing base file": (dict(list(aof_with_base(b"").items())[:2]), AOF_OPTIONS),
 }
 # Redis truncates these files, and logs that, before noticing that others follow; redislab does not.
-TRUNCATED_CASES = {"half a command in the middle", "half a transaction in the middle"} | {
-    "half a base of commands"
-}
+TRUNCATED_CASES = {
+    "truncated command in an earlier file",
+    "truncated transaction in an earlier file",
+} | {"truncated command base"}
 TRUNCATION_LOG = re.compile("Truncating the AOF|loaded anyway")
 
 
@@ -136,27 +143,27 @@ def test_duplicate_key_in_rdb_file_aborts_startup(tmp_path: Path) -> None:
 
 BAD_MANIFESTS = {
     "empty": b"",
-    "without end": MANIFEST_LINE[:-1],
+    "no final newline": MANIFEST_LINE[:-1],
     "an empty line": MANIFEST_LINE + b"\n",
     "a blank line": b"  \n" + MANIFEST_LINE,
-    "four words": b"file appendonly.aof.1.incr.aof seq 1\n",
-    "seven words": MANIFEST_LINE[:-1] + b" more\n",
-    "no number": b"file appendonly.aof.1.incr.aof seq x type i\n",
+    "too few fields": b"file appendonly.aof.1.incr.aof seq 1\n",
+    "odd number of fields": MANIFEST_LINE[:-1] + b" more\n",
+    "non-numeric sequence number": b"file appendonly.aof.1.incr.aof seq x type i\n",
     "a path": b"file ../appendonly.aof.1.incr.aof seq 1 type i\n",
     "an unknown type": b"file appendonly.aof.1.incr.aof seq 1 type x\n",
     "two bases": b"file a seq 1 type b\nfile b seq 2 type b\n",
-    "falling numbers": b"file a seq 2 type i\nfile b seq 1 type i\n",
+    "decreasing sequence numbers": b"file a seq 2 type i\nfile b seq 1 type i\n",
     "a long line": b"file " + b"x" * 1100 + b" seq 1 type i\n",
-    "open quotes": b'file "a seq 1 type i\n',
+    "unterminated quote": b'file "a seq 1 type i\n',
     "garbage": bytes(range(256)),
-    "a null": b"file a\0 seq 1 type i\n",
+    "NUL byte": b"file a\0 seq 1 type i\n",
 }
 GOOD_MANIFESTS = {
     "a comment": b"# comment\n" + MANIFEST_LINE,
     "upper case": MANIFEST_LINE.replace(b"file", b"FILE").replace(b"seq", b"SEQ"),
     "quotes": b'file "appendonly.aof.1.incr.aof" seq 1 type i\n',
-    "more words": MANIFEST_LINE[:-1] + b" later version\n",
-    "tabs and returns": MANIFEST_LINE.replace(b" ", b"\t").replace(b"\n", b"\r\n"),
+    "unknown extra fields": MANIFEST_LINE[:-1] + b" later version\n",
+    "tabs and CRLF": MANIFEST_LINE.replace(b" ", b"\t").replace(b"\n", b"\r\n"),
     "history": b"file gone seq 1 type h\n" + MANIFEST_LINE,
 }
 
@@ -175,7 +182,7 @@ def test_invalid_manifests_are_rejected_like_redis(name: str, tmp_path: Path) ->
 
 def test_invalid_manifest_aborts_startup(tmp_path: Path) -> None:
     files = increments(SET_COMMANDS) | {
-        f"{AOF_PATH_PREFIX}.manifest": BAD_MANIFESTS["falling numbers"]
+        f"{AOF_PATH_PREFIX}.manifest": BAD_MANIFESTS["decreasing sequence numbers"]
     }
     real = failed_start("real", tmp_path / "real", files, AOF_OPTIONS)
     assert failed_start("ours", tmp_path / "ours", files, AOF_OPTIONS) == real

@@ -173,11 +173,11 @@ NO_SAVE_OPTIONS = ("--save", "")
 SCENARIOS: dict[str, tuple[Scenario, tuple[str, ...]]] = {
     "saves": (save_commands_scenario, NO_SAVE_OPTIONS),
     "save points": (save_points_scenario, NO_SAVE_OPTIONS),
-    "disk refuses": (failed_save_scenario, ("--save", "900 1")),
+    "disk errors": (failed_save_scenario, ("--save", "900 1")),
     "switched on and off": (aof_enabled_and_disabled, NO_SAVE_OPTIONS),
     "rewrite fails": (failed_rewrite_scenario, (*NO_SAVE_OPTIONS, "--appendonly", "yes")),
     "killed while it saves": (shutdown_during_bgsave, NO_SAVE_OPTIONS),
-    "first rewrite under way": (shutdown_during_initial_rewrite, NO_SAVE_OPTIONS),
+    "first rewrite in progress": (shutdown_during_initial_rewrite, NO_SAVE_OPTIONS),
 }
 
 

@@ -55,7 +55,7 @@ async def well_behaved_master(connection: ReplicaConnection) -> None:
 BAD_REPLIES = {
     "no offset": (b"+FULLRESYNC %b\r\n" % REPLICATION_ID.encode(), "wrong +FULLRESYNC syntax"),
     "a short id": (b"+FULLRESYNC abc 100\r\n", "wrong +FULLRESYNC syntax"),
-    "an offset in words": (
+    "non-numeric offset": (
         b"+FULLRESYNC %b many\r\n" % REPLICATION_ID.encode(),
         "wrong +FULLRESYNC syntax",
     ),
@@ -72,18 +72,18 @@ BAD_REPLIES = {
         "the first byte is not '$' (we received 'garbage')",
     ),
     "a negative length": (FULLRESYNC + b"$-1\r\n", "announces a data set of '-1' bytes"),
-    "a length in words": (FULLRESYNC + b"$ten\r\n", "announces a data set of 'ten' bytes"),
-    "a length beyond any limit": (
+    "non-numeric length": (FULLRESYNC + b"$ten\r\n", "announces a data set of 'ten' bytes"),
+    "oversized length": (
         FULLRESYNC + b"$9223372036854775807\r\n",
         "announces a data set of",
     ),
-    "a length of many digits": (FULLRESYNC + b"$" + b"9" * 50 + b"\r\n", "announces a data set of"),
+    "50-digit length": (FULLRESYNC + b"$" + b"9" * 50 + b"\r\n", "announces a data set of"),
     "garbage": (FULLRESYNC + b"$10\r\n0123456789", "Wrong signature trying to load DB from file"),
-    "another version": (
+    "unsupported RDB version": (
         FULLRESYNC + b"$%d\r\n%b" % (len(VALID_RDB), VALID_RDB.replace(b"0010", b"0099")),
         "Can't handle RDB format version 99",
     ),
-    "damage": (
+    "corrupt RDB": (
         FULLRESYNC + b"$%d\r\n%b" % (len(CORRUPT_RDB), CORRUPT_RDB),
         "Failed trying to load the MASTER",
     ),
@@ -91,15 +91,15 @@ BAD_REPLIES = {
         FULLRESYNC + b"$%d\r\n%b" % (len(BAD_CHECKSUM_RDB), BAD_CHECKSUM_RDB),
         "RDB CRC error",
     ),
-    "too short a data set": (
+    "truncated data set": (
         FULLRESYNC + b"$%d\r\n%b" % (len(VALID_RDB) - 9, VALID_RDB[:-9]),
         "Failed trying to load the MASTER",
     ),
-    "more than a data set": (
+    "extra bytes after the data set": (
         FULLRESYNC + b"$%d\r\n%bmore" % (len(VALID_RDB) + 4, VALID_RDB),
         "there is more than the data set",
     ),
-    "a line without end": (b"x" * 100_000, "line too long"),
+    "unterminated line": (b"x" * 100_000, "line too long"),
 }
 
 
@@ -120,7 +120,7 @@ def test_invalid_full_sync_is_rejected(lie: str, load: str) -> None:
 
 @pytest.mark.parametrize("load", LOAD_MODES)
 def test_sync_succeeds_once_the_master_behaves(load: str) -> None:
-    bad_master = reply_to_psync(BAD_REPLIES["damage"][0])
+    bad_master = reply_to_psync(BAD_REPLIES["corrupt RDB"][0])
     with FakeMasterLab(
         bad_master, bad_master, well_behaved_master, config={"repl-diskless-load": load}
     ) as lab:
@@ -370,7 +370,7 @@ def test_rejected_masterauth_is_logged_and_retried() -> None:
 
 def test_replica_serve_stale_data() -> None:
     config = {"replica-serve-stale-data": "no"}
-    with FakeMasterLab(reply_to_psync(BAD_REPLIES["damage"][0]), config=config) as lab:
+    with FakeMasterLab(reply_to_psync(BAD_REPLIES["corrupt RDB"][0]), config=config) as lab:
         lab.run_for(5)
         with pytest.raises(redis.RedisError, match="Link with MASTER is down"):
             lab.replica.get("mine")

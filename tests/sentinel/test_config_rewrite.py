@@ -69,8 +69,11 @@ sentinel known-slave m 127.0.0.1 2
 sentinel Quorum x
 """
 REWRITE_CASES: dict[str, tuple[str, list[str]]] = {
-    "nothing": ("", []),
-    "course": (TUTORIAL_CONFIG, ["sentinel flushconfig", "sentinel set mymaster parallel-syncs 2"]),
+    "empty file": ("", []),
+    "tutorial config": (
+        TUTORIAL_CONFIG,
+        ["sentinel flushconfig", "sentinel set mymaster parallel-syncs 2"],
+    ),
     "all kinds of lines": (
         FULL_CONFIG,
         [
@@ -97,7 +100,10 @@ REWRITE_CASES: dict[str, tuple[str, list[str]]] = {
             "sentinel remove m",
         ],
     ),
-    "names of old": ("sentinel monitor m 127.0.0.1 1 2\nsentinel known-slave m 127.0.0.1 2\n", []),
+    "legacy directive names": (
+        "sentinel monitor m 127.0.0.1 1 2\nsentinel known-slave m 127.0.0.1 2\n",
+        [],
+    ),
     "options": ("requirepass secret\nsentinel resolve-hostnames yes\n", []),
 }
 

@@ -187,8 +187,8 @@ INVALID_REPLIES = {
     "a huge string": b"$999999999\r\n",
     "an endless line": b"+" + b"x" * 100_000,
     "a deep array": b"*1\r\n" * 10_000,
-    "more than was asked for": b"+PONG\r\n" * 50,
-    "half a reply, and the end": None,
+    "unsolicited replies": b"+PONG\r\n" * 50,
+    "partial reply, then EOF": None,
 }
 
 
@@ -220,12 +220,12 @@ def test_invalid_reply_only_closes_the_connection(command, answer):
 
 PEER_RUN_ID = "e" * 40
 INVALID_VOTES = {
-    "no array": b"+OK\r\n",
+    "not an array": b"+OK\r\n",
     "too short": b"*2\r\n:1\r\n$1\r\n*\r\n",
-    "words for numbers": b"*3\r\n$1\r\n1\r\n$1\r\n*\r\n$1\r\n0\r\n",
+    "strings instead of integers": b"*3\r\n$1\r\n1\r\n$1\r\n*\r\n$1\r\n0\r\n",
     "a null": b"*3\r\n:1\r\n$-1\r\n:1\r\n",
-    "a leader in two lines": b"*3\r\n:1\r\n$3\r\na\nb\r\n:1\r\n",
-    "an epoch below zero": b"*3\r\n:1\r\n$1\r\n*\r\n:-1\r\n",
+    "newline in the leader ID": b"*3\r\n:1\r\n$3\r\na\nb\r\n:1\r\n",
+    "negative epoch": b"*3\r\n:1\r\n$1\r\n*\r\n:-1\r\n",
 }
 
 

@@ -16,9 +16,9 @@ pytestmark = [
 
 # The indexes of the real servers, of the real Sentinels, and of the leading Sentinel.
 MIXED_DEPLOYMENTS = {
-    "ours watch real servers": ((0, 1, 2), (), 0),
-    "a real one leads, over servers of ours": ((), (0, 1), 0),
-    "one of ours leads, with two real ones": ((0, 2), (1, 2), 0),
+    "our Sentinels monitor real servers": ((0, 1, 2), (), 0),
+    "real Sentinel leads, with our servers": ((), (0, 1), 0),
+    "our Sentinel leads two real Sentinels": ((0, 2), (1, 2), 0),
 }
 
 

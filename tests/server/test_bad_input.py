@@ -11,21 +11,21 @@ from tests.servers import Address, Wire, our_server, real_server
 from tests.waiting import until
 
 MALFORMED_REQUESTS = {
-    "an array length that is no number": b"*abc\r\n",
+    "non-numeric array length": b"*abc\r\n",
     "an array that is too long": b"*2147483648\r\n",
-    "a negative array": b"*-5\r\nPING\r\n",
+    "negative array length": b"*-5\r\nPING\r\n",
     "an empty array": b"*0\r\nPING\r\n",
-    "no dollar": b"*1\r\n:3\r\nfoo\r\n",
-    "a bulk length that is no number": b"*1\r\n$x\r\n",
-    "a negative bulk": b"*1\r\n$-1\r\n",
+    "missing bulk prefix": b"*1\r\n:3\r\nfoo\r\n",
+    "non-numeric bulk length": b"*1\r\n$x\r\n",
+    "negative bulk length": b"*1\r\n$-1\r\n",
     "a bulk beyond the limit": b"*1\r\n$999999999999\r\n",
-    "quotes that do not balance": b'SET a "b\r\n',
-    "a line without end": b"x" * 70_000,
-    "a count without end": b"*" + b"1" * 70_000,
+    "unbalanced quotes": b'SET a "b\r\n',
+    "unterminated line": b"x" * 70_000,
+    "unterminated count": b"*" + b"1" * 70_000,
     "a command, then garbage": b"PING\r\n*1\r\n!\r\n",
     "inline commands": b"PING\r\nECHO 'it''s'\r\nECHO \"a\\x41\"\r\n\r\nPING\n",
-    "an unknown command with bytes": b"*2\r\n$3\r\n\xff\x00\x01\r\n$2\r\n\r\n\r\n",
-    "a browser": b"POST / HTTP/1.1\r\nHost: a\r\n\r\n",
+    "unknown binary command": b"*2\r\n$3\r\n\xff\x00\x01\r\n$2\r\n\r\n\r\n",
+    "HTTP request": b"POST / HTTP/1.1\r\nHost: a\r\n\r\n",
 }
 
 

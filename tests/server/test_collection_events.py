@@ -98,7 +98,7 @@ COMMANDS_BY_TYPE: dict[str, list[str]] = {
         "ZDIFFSTORE d 2 z z",
         "ZREMRANGEBYRANK z 0 -1",
     ],
-    "places": [
+    "geo": [
         "GEOADD g 13.361389 38.115556 Palermo 15.087269 37.502669 Catania",
         "GEOADD g 13.361389 38.115556 Palermo",
         "GEOSEARCHSTORE d g FROMLONLAT 15 37 BYRADIUS 200 km",

@@ -36,8 +36,8 @@ SCENARIO_JSON = """{"version": 1,
 """
 
 ENCODERS: dict[str, Callable[[str], bytes]] = {
-    "as it is": str.encode,
-    "Notepad, UTF-8 with a mark": lambda text: codecs.BOM_UTF8 + text.encode(),
+    "unchanged": str.encode,
+    "Notepad, UTF-8 with BOM": lambda text: codecs.BOM_UTF8 + text.encode(),
     "Notepad, Unicode": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
     "Notepad, Unicode big endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
     "PowerShell": lambda text: codecs.BOM_UTF16_LE + text.replace("\n", "\r\n").encode("utf-16-le"),

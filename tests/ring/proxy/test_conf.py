@@ -77,7 +77,7 @@ def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) 
         ("a tab", 2, 1),
         ("an anchor", 9, 13),
         ("two lists", 14, 4),
-        ("an unknown one", 9, 3),
+        ("unknown directive", 9, 3),
         ("an unknown hash", 3, 9),
         ("a server of weight 0", 13, 6),
         ("no listen", 1, 1),

@@ -36,26 +36,26 @@ from tests.waiting import TIMEOUT_SCALE
 PARALLEL_CASES = 6
 GET_REQUEST = request(b"GET", b"a")
 FAULTY_SERVER_BEHAVIORS: dict[str, Behavior] = {
-    "says nothing": silent,
+    "never replies": silent,
     "hangs up": replies_and_closes(b""),
-    "dies in a reply": replies_and_closes(b"$5\r\nab"),
-    "dies after a reply, in the next": replies_and_closes(b"+OK\r\n$5\r\nab"),
+    "closes mid-reply": replies_and_closes(b"$5\r\nab"),
+    "closes during the second reply": replies_and_closes(b"+OK\r\n$5\r\nab"),
     "resets": resets,
-    "says what is no reply": replies_with(b"hello\r\n"),
-    "begins what is no reply": replies_with(b"$j"),
-    "says a number that is none": replies_with(b":1 2\r\n"),
-    "has half a line end in a line": replies_with(b"+a\rb\r\n"),
-    "says a reply, and then what is none": replies_with(b"+OK\r\nhello\r\n"),
+    "sends an invalid reply": replies_with(b"hello\r\n"),
+    "sends an invalid partial reply": replies_with(b"$j"),
+    "sends a malformed integer": replies_with(b":1 2\r\n"),
+    "sends a bare CR in a line": replies_with(b"+a\rb\r\n"),
+    "sends a reply, then garbage": replies_with(b"+OK\r\nhello\r\n"),
     "speaks RESP3": replies_with(b"_\r\n"),
-    "says more than it announced": replies_with(b"$2\r\nabc\r\n"),
-    "says what nobody asked for": replies_with(b"+OK\r\n+OK\r\n"),
+    "exceeds the declared bulk length": replies_with(b"$2\r\nabc\r\n"),
+    "sends an unsolicited reply": replies_with(b"+OK\r\n+OK\r\n"),
     "is loading": replies_with(b"-LOADING Redis is loading the dataset in memory\r\n"),
     "is out of memory": replies_with(b"-OOM command not allowed\r\n"),
     "is busy": replies_with(b"-BUSY Redis is busy\r\n"),
-    "has the key already": replies_with(b"-BUSYKEY Target key name already exists.\r\n"),
-    "says arrays in arrays": replies_with(b"*2\r\n*1\r\n:1\r\n*2\r\n$1\r\na\r\n$-1\r\n"),
-    "says no array": replies_with(b"*-1\r\n"),
-    "is well": replies_ok,
+    "replies BUSYKEY": replies_with(b"-BUSYKEY Target key name already exists.\r\n"),
+    "sends nested arrays": replies_with(b"*2\r\n*1\r\n:1\r\n*2\r\n$1\r\na\r\n$-1\r\n"),
+    "sends a null array": replies_with(b"*-1\r\n"),
+    "is healthy": replies_ok,
 }
 STATS_DELAY_S = 0.12 * TIMEOUT_SCALE
 """The maximum age of real nutcracker's stats."""
@@ -75,7 +75,7 @@ def require_nutcracker() -> Iterator[None]:
 
 def timeout_directive(behavior: str) -> str:
     """Return a short timeout only for the silent server; others may be slow on a busy machine."""
-    return f"timeout: {(100 if behavior == 'says nothing' else 5000) * TIMEOUT_SCALE:.0f}"
+    return f"timeout: {(100 if behavior == 'never replies' else 5000) * TIMEOUT_SCALE:.0f}"
 
 
 async def _counters(proxy: Proxy) -> list[object]:
@@ -173,12 +173,12 @@ SPLIT_REQUESTS = [
 ]
 
 
-@pytest.mark.parametrize("name", ["is well", "hangs up", "says nothing", "refuses"])
+@pytest.mark.parametrize("name", ["is healthy", "hangs up", "never replies", "refuses"])
 def test_split_request_replies_are_merged(name: str) -> None:
     """If one fragment fails, the whole request fails. Both proxies send the same fragments."""
     behavior = {
         **FAULTY_SERVER_BEHAVIORS,
-        "is well": _answer_fragments,
+        "is healthy": _answer_fragments,
         "refuses": replies_with(b"-WRONGTYPE no\r\n"),
     }[name]
 

@@ -105,37 +105,37 @@ def test_supported_commands_match_nutcracker(servers: list[int]) -> None:
 
 
 MALFORMED_INPUTS = {
-    "a line": b"PING\r\n",
+    "inline command": b"PING\r\n",
     "an empty line": b"\r\n",
-    "no words": b"*0\r\n",
+    "empty array": b"*0\r\n",
     "a negative count": b"*-1\r\n",
-    "a count in words": b"*one\r\n",
-    "a word too long": b"*2\r\n$3\r\nGET\r\n$1\r\nqq\r\n",
-    "no line end behind a word, and one too many in the end": (
-        b"*2\r\n$3\r\nGET\r\n$1\r\nq--" + request(b"GET", b"q") + b"*3\r\n"
-    ),
-    "a null for a word": b"*2\r\n$3\r\nGET\r\n$-1\r\n",
-    "a status for a word": b"*2\r\n$3\r\nGET\r\n+q\r\n",
-    "no name": b"*1\r\n$0\r\n\r\n",
-    "a line after a request": request(b"PING") + b"PING\r\n",
-    "a refused one among good ones": request(b"PING") + request(b"KEYS", b"*") + request(b"PING"),
+    "non-numeric count": b"*one\r\n",
+    "bulk longer than declared": b"*2\r\n$3\r\nGET\r\n$1\r\nqq\r\n",
+    "misplaced CRLF": (b"*2\r\n$3\r\nGET\r\n$1\r\nq--" + request(b"GET", b"q") + b"*3\r\n"),
+    "null argument": b"*2\r\n$3\r\nGET\r\n$-1\r\n",
+    "simple string argument": b"*2\r\n$3\r\nGET\r\n+q\r\n",
+    "empty command name": b"*1\r\n$0\r\n\r\n",
+    "inline command after a request": request(b"PING") + b"PING\r\n",
+    "unsupported command in a pipeline": request(b"PING")
+    + request(b"KEYS", b"*")
+    + request(b"PING"),
     "EVAL without keys": request(b"EVAL", b"return 1", b"0"),
-    "EVAL with keys in words": request(b"EVAL", b"return 1", b"one", b"k"),
-    "MSET with a key too many": request(b"MSET", b"a", b"1", b"b"),
+    "EVAL with a non-numeric key count": request(b"EVAL", b"return 1", b"one", b"k"),
+    "MSET with a missing value": request(b"MSET", b"a", b"1", b"b"),
     "a key too long": request(b"GET", b"k" * 16336),
     "a key too long among others": request(b"DEL", b"a", b"k" * 20000),
-    "the beginning of a key too long": request(b"GET", b"k" * 16336)[:100],
-    "the beginning of an MSET with a key too many": request(b"MSET", b"a", b"1", b"b")[:-1],
+    "partial request with an oversized key": request(b"GET", b"k" * 16336)[:100],
+    "partial MSET with a missing value": request(b"MSET", b"a", b"1", b"b")[:-1],
     "a password too long": request(b"AUTH", b"p" * 16336),
     "the longest password": request(b"AUTH", b"p" * 16335),
-    "not all of a request": request(b"GET", b"a")[:-1],
+    "incomplete request": request(b"GET", b"a")[:-1],
     "the longest key": request(b"GET", b"k" * 16335),
     "QUIT": request(b"GET", b"not-there") + request(b"QUIT") + request(b"GET", b"not-there"),
-    "a line after QUIT": request(b"GET", b"not-there") + request(b"QUIT") + b"PING\r\n",
-    "a refused one after QUIT": request(b"PING") + request(b"QUIT") + request(b"KEYS", b"*"),
+    "inline command after QUIT": request(b"GET", b"not-there") + request(b"QUIT") + b"PING\r\n",
+    "unsupported command after QUIT": request(b"PING") + request(b"QUIT") + request(b"KEYS", b"*"),
 }
 # The cases that leave the connection open, with the number of reply lines.
-STAYS_OPEN = {"not all of a request": 0, "the longest key": 1, "the longest password": 1}
+STAYS_OPEN = {"incomplete request": 0, "the longest key": 1, "the longest password": 1}
 
 
 @pytest.mark.parametrize("name", MALFORMED_INPUTS)

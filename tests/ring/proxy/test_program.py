@@ -299,7 +299,7 @@ def test_startup_fails_with_an_invalid_file_or_an_address_in_use(
     monkeypatch.chdir(tmp_path)
     file = tmp_path / "nutcracker.yml"
     argv = ["-c", str(file), "-o", "log", "-p", "pid", "-a", HOST]
-    file.write_text(INVALID_CONFIGS["an unknown one"])
+    file.write_text(INVALID_CONFIGS["unknown directive"])
     assert main([*argv, "-s", str(free_port())]) == 1
     assert 'conf: directive "hsh" is unknown (line 9, column 3)' in Path("log").read_text()
     assert not Path("pid").exists()
