@@ -147,7 +147,7 @@ def _make_reshard_timer(ports: list[int], slots: int) -> Callable[[], float]:
             names.append(client.execute_command("CLUSTER MYID").decode())
     directions = cycle([names, names[::-1]])
 
-    def move() -> float:
+    def time_reshard() -> float:
         source, target = next(directions)
         endpoints = ("--cluster-from", source, "--cluster-to", target)
         began = time.perf_counter()
@@ -155,4 +155,4 @@ def _make_reshard_timer(ports: list[int], slots: int) -> Callable[[], float]:
         _run_cluster_cli("reshard", f"{servers.HOST}:{ports[0]}", *endpoints, *amount)
         return time.perf_counter() - began
 
-    return move
+    return time_reshard

@@ -59,7 +59,7 @@ def load_reports(folder: Path) -> list[Report]:
 def render(page: str, reports: Sequence[Report]) -> str:
     """Return the text of a page with every generated block up to date."""
 
-    def block(found: re.Match[str]) -> str:
+    def render_block(found: re.Match[str]) -> str:
         name = found[1]
         if name == "headline":
             text = _headline(reports)
@@ -69,12 +69,16 @@ def render(page: str, reports: Sequence[Report]) -> str:
             text = _benchmarks(reports, BLOCK_GROUPS[name])
         return f"<!-- figures: {name} -->\n\n{text or NOT_MEASURED}\n\n<!-- end -->"
 
-    return BLOCK.sub(block, page)
+    return BLOCK.sub(render_block, page)
 
 
 def _headline(reports: Sequence[Report]) -> str:
     rows = {row["what"]: row for report in reports for row in report.get("rows", ())}
-    lines = [(text, _measured(rows[what])) for what, text in HEADLINES.items() if what in rows]
+    lines = [
+        (text, _measured(rows[row_name]))
+        for row_name, text in HEADLINES.items()
+        if row_name in rows
+    ]
     if rows:
         reached = sum(bool(row["reached"]) for row in rows.values())
         lines.append(("Benchmarks that meet our own target", f"{reached} of {len(rows)}"))

@@ -79,12 +79,14 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     yield Row("page, kill click to redraw", median_of("kill"), 150, "at most", "ms", loop)
     yield Row("page, virtual seconds per second", median_of("speed"), 5, "at least", "s", loop)
 
-    def size(*names: str) -> float:
+    def total_size_mb(*names: str) -> float:
         return sum(manifest["sizes"][manifest["files"][name]] for name in names) / MB
 
     common = ("loader", "script", "wasm")
-    yield Row("page, download for the first lab", size(*common, "memory"), 16, "at most", "MB")
-    small = size(*common, "first-library", "first-redislab")
+    yield Row(
+        "page, download for the first lab", total_size_mb(*common, "memory"), 16, "at most", "MB"
+    )
+    small = total_size_mb(*common, "first-library", "first-redislab")
     yield Row("page, the same on slow connections", small, 9, "at most", "MB")
     extra = [SITE / "_static/alive.js", SITE / "_static/alive.css", SITE / "alive/alive.json"]
     more = sum(file.stat().st_size for file in extra) / 1000

@@ -66,10 +66,13 @@ def proxy_rows(plan: Plan) -> Iterator[Row]:
 def throughput_row(plan: Plan, testbed: Testbed, test: str, pipeline: int, floor: float) -> Row:
     count = plan.requests * (4 if pipeline > 1 else 1)
 
-    def measure(port: int) -> float:
+    def measure_throughput(port: int) -> float:
         return redis_benchmark(port, test, count, pipeline, ("-c", "50", "-r", str(KEYSPACE)))
 
-    pairs = [(measure(testbed.ours), measure(testbed.theirs)) for _ in range(plan.rounds)]
+    pairs = [
+        (measure_throughput(testbed.ours), measure_throughput(testbed.theirs))
+        for _ in range(plan.rounds)
+    ]
     mine, theirs = (median(side) for side in zip(*pairs, strict=True))
     label = f"proxy, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
     return Row(label, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")

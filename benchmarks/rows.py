@@ -134,16 +134,22 @@ def server_rows(plan: Plan, pipeline: int) -> Iterator[Row]:
         for test in plan.tests:
             count = requests // 5 if test.startswith(("lrange", "mset")) else requests
 
-            def ours(test: str = test, count: int = count) -> float:
+            def measure_redislab(test: str = test, count: int = count) -> float:
                 return redis_benchmark(our_port, test, count, pipeline)
 
-            def real(test: str = test, count: int = count) -> float:
+            def measure_redis(test: str = test, count: int = count) -> float:
                 return redis_benchmark(real_port, test, count, pipeline)
 
-            mine, theirs = interleaved_medians(plan, ours, real)
+            our_rate, real_rate = interleaved_medians(plan, measure_redislab, measure_redis)
             label = f"server, {test}" + (f", -P {pipeline}" if pipeline > 1 else "")
             floor = high if test in core else low
-            yield Row(label, mine / theirs, floor, "at least", detail=f"{mine:.0f} / {theirs:.0f}")
+            yield Row(
+                label,
+                our_rate / real_rate,
+                floor,
+                "at least",
+                detail=f"{our_rate:.0f} / {real_rate:.0f}",
+            )
 
 
 def pipelined_rows(plan: Plan) -> Iterator[Row]:
@@ -161,15 +167,23 @@ def fakeredis_rows(plan: Plan) -> Iterator[Row]:
     with servers.ours() as (our_port, _), servers.fake() as (fake_port, _):
         for test in ("set", "get"):
 
-            def ours(test: str = test) -> float:
+            def measure_redislab(test: str = test) -> float:
                 return redis_benchmark(our_port, test, plan.requests)
 
-            def fake(test: str = test) -> float:
+            def measure_fakeredis(test: str = test) -> float:
                 return redis_benchmark(fake_port, test, max(1000, plan.requests // 10))
 
-            mine, theirs = interleaved_medians(plan, ours, fake)
-            detail = f"{mine:.0f} / {theirs:.0f}"
-            yield Row(f"against fakeredis, {test}", mine / theirs, 6.0, "at least", detail=detail)
+            our_rate, fakeredis_rate = interleaved_medians(
+                plan, measure_redislab, measure_fakeredis
+            )
+            detail = f"{our_rate:.0f} / {fakeredis_rate:.0f}"
+            yield Row(
+                f"against fakeredis, {test}",
+                our_rate / fakeredis_rate,
+                6.0,
+                "at least",
+                detail=detail,
+            )
 
 
 def generator_rows(plan: Plan) -> Iterator[Row]:
@@ -179,16 +193,22 @@ def generator_rows(plan: Plan) -> Iterator[Row]:
             for test in ("set", "get", "incr"):
                 count = plan.requests * (10 if pipeline > 1 else 2)
 
-                def ours(test: str = test, count: int = count, size: int = pipeline) -> float:
+                def measure_with_our_benchmark(
+                    test: str = test, count: int = count, size: int = pipeline
+                ) -> float:
                     return our_benchmark(port, test, count, size)
 
-                def real(test: str = test, count: int = count, size: int = pipeline) -> float:
+                def measure_with_redis_benchmark(
+                    test: str = test, count: int = count, size: int = pipeline
+                ) -> float:
                     return redis_benchmark(port, test, count, size)
 
-                mine, theirs = interleaved_medians(plan, ours, real)
-                detail = f"{mine:.0f} / {theirs:.0f}"
+                our_rate, real_rate = interleaved_medians(
+                    plan, measure_with_our_benchmark, measure_with_redis_benchmark
+                )
+                detail = f"{our_rate:.0f} / {real_rate:.0f}"
                 label = f"generator, {test}, -P {pipeline}"
-                yield Row(label, mine / theirs, 0.9, "at least", detail=detail)
+                yield Row(label, our_rate / real_rate, 0.9, "at least", detail=detail)
 
 
 def sim_rows(plan: Plan) -> Iterator[Row]:

@@ -88,25 +88,25 @@ def main() -> int:
 def jobs(source: Path) -> Iterator[Job]:
     """Yield a job for every file that `tests/tcl` runs."""
 
-    def external(unit: str, timeout_s: float) -> tuple[Outcome, Outcome]:
+    def run_against_external_servers(unit: str, timeout_s: float) -> tuple[Outcome, Outcome]:
         with our_server() as ours, real_server() as real, ThreadPoolExecutor(2) as pool:
             run = partial(suite.run_unit, source, unit, timeout_s=timeout_s)
-            mine, theirs = pool.map(run, (ours.port, real.port))
-        return mine, theirs
+            our_outcome, real_outcome = pool.map(run, (ours.port, real.port))
+        return our_outcome, real_outcome
 
-    def both(unit: str, timeout_s: float) -> tuple[Outcome, Outcome]:
+    def run_with_both_programs(unit: str, timeout_s: float) -> tuple[Outcome, Outcome]:
         with ThreadPoolExecutor(2) as pool:
             run = partial(suite.run_unit_with_program, source, unit, timeout_s=timeout_s)
-            mine, theirs = pool.map(run, (OUR_PROGRAM, REAL_PROGRAM))
-        return mine, theirs
+            our_outcome, real_outcome = pool.map(run, (OUR_PROGRAM, REAL_PROGRAM))
+        return our_outcome, real_outcome
 
-    def alone(run: Callable[..., Outcome], *arguments: Any) -> Runner:
+    def redislab_only_runner(run: Callable[..., Outcome], *arguments: Any) -> Runner:
         return lambda timeout_s: (run(source, *arguments, timeout_s), None)
 
     for unit in test_redis_suite.SUITE_UNITS:
-        yield Job("unit", unit, partial(external, unit))
+        yield Job("unit", unit, partial(run_against_external_servers, unit))
     for unit in test_redis_suite.UNITS_THAT_START_SERVERS:
-        yield Job("unit", unit, partial(both, unit))
+        yield Job("unit", unit, partial(run_with_both_programs, unit))
     for folder, units in (
         ("unit", test_cluster_suite.TEST_COUNT_BY_UNIT),
         (
@@ -116,17 +116,19 @@ def jobs(source: Path) -> Iterator[Job]:
         ),
     ):
         for unit in (f"{folder}/{name}" for name in units):
-            yield Job(folder, unit, alone(suite.run_unit_with_program, unit, OUR_PROGRAM))
+            yield Job(
+                folder, unit, redislab_only_runner(suite.run_unit_with_program, unit, OUR_PROGRAM)
+            )
     for unit in sorted(
         test_sentinel_suite.TEST_COUNT_BY_UNIT | test_sentinel_suite.TEST_COUNT_BY_EXTRA_UNIT
     ):
-        run = alone(suite.run_sentinel_units, (unit,), OUR_SENTINEL, REAL_PROGRAM)
+        run = redislab_only_runner(suite.run_sentinel_units, (unit,), OUR_SENTINEL, REAL_PROGRAM)
         yield Job("sentinel", f"sentinel/{unit}", run)
     # The failover loop and the resharding test go last, or they would use up a time limit.
     for group in sorted(
         test_cluster_suite.MIN_PASSES_BY_UNIT_GROUP, key=lambda group: group[0] in {"03", "04"}
     ):
-        run = alone(suite.run_cluster_units, group, OUR_PROGRAM)
+        run = redislab_only_runner(suite.run_cluster_units, group, OUR_PROGRAM)
         yield Job("cluster", f"cluster/{'+'.join(group)}", run, len(group))
 
 

@@ -134,14 +134,14 @@ def _no_old_names(request: pytest.FixtureRequest) -> Iterator[None]:
         return
     used = set()
 
-    def record(old: str, current: str) -> None:
+    def record_old_name_use(old: str, current: str) -> None:
         frames = traceback.StackSummary.extract(traceback.walk_stack(None), lookup_lines=False)
         caller = next(each for each in frames if not _SKIPPED_FRAME_FILES.search(each.filename))
         # Libraries such as traitlets read every attribute of a class.
         if "site-packages" not in caller.filename and not caller.filename.startswith(_STDLIB):
             used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
 
-    compat.listeners.append(record)
+    compat.listeners.append(record_old_name_use)
     yield
-    compat.listeners.remove(record)
+    compat.listeners.remove(record_old_name_use)
     assert not used, "old names were used:\n" + "\n".join(sorted(used))

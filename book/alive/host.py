@@ -199,10 +199,10 @@ def set_up_cells(message: Message) -> None:
     """Prepare a new worker for cells: {"folder", "charts"}, as for `browser.set_up`."""
     from book.alive.browser import set_up
 
-    def report(text: str) -> None:
+    def send_status(text: str) -> None:
         send(type="status", view="cells", text=text)
 
-    set_up(message["folder"], message["charts"], report)
+    set_up(message["folder"], message["charts"], send_status)
 
 
 @request("restart")

@@ -85,7 +85,7 @@ def _build_python(source_dir: Path, build_dir: Path) -> Path:
     pyodide = build_dir / "node_modules" / "pyodide"
     inputs = [(source_dir / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
 
-    def fill(staging: Path) -> None:
+    def build_into(staging: Path) -> None:
         libraries = bundle.installed_files(bundle.library_distributions())
         (build_dir / "source.zip").write_bytes(_zip(libraries))
         library = pyodide / "python_stdlib.zip"
@@ -109,7 +109,7 @@ def _build_python(source_dir: Path, build_dir: Path) -> Path:
         importable = sorted(filter(str.isidentifier, modules))
         (staging / "charts.json").write_text(json.dumps(importable), encoding="utf-8")
 
-    return _build_once(build_dir / f"python-{_digest(*inputs, *_toolchain_inputs())}", fill)
+    return _build_once(build_dir / f"python-{_digest(*inputs, *_toolchain_inputs())}", build_into)
 
 
 def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: Path) -> None:

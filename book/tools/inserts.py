@@ -1,6 +1,6 @@
 """Expand the insert directives in the book's Markdown pages.
 
-A line `<!-- insert: NAME -->` is replaced with one of these:
+A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 
 - `clone`: the commands that clone the repository, from the address in `_config.yml`.
 - `failover`: a recording of a master that is killed and replaced. It is recorded during the build.
@@ -44,14 +44,14 @@ def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path
     LessonError for an unknown insert.
     """
 
-    def insert(found: re.Match[str]) -> str:
+    def expand_insert(found: re.Match[str]) -> str:
         generate = _INSERT_GENERATORS.get(found[1])
         if generate is None:
             known = ", ".join(_INSERT_GENERATORS)
             raise LessonError(f"{page}.md uses unknown insert {found[1]!r}; available: {known}")
         return generate(lessons, folder)
 
-    return _INSERT_DIRECTIVE.sub(insert, text)
+    return _INSERT_DIRECTIVE.sub(expand_insert, text)
 
 
 def first_lab(folder: Path) -> dict[str, object]:

@@ -126,12 +126,12 @@ def _stdin_queue() -> SimpleQueue[str]:
     """Return a queue of the lines of standard input. The process exits at end of input."""
     lines: SimpleQueue[str] = SimpleQueue()
 
-    def read() -> None:
+    def read_stdin_until_eof() -> None:
         for line in sys.stdin:
             lines.put(line)
         os._exit(0)
 
-    threading.Thread(target=read, daemon=True).start()
+    threading.Thread(target=read_stdin_until_eof, daemon=True).start()
     return lines
 
 

@@ -165,17 +165,19 @@ class _Writer:
         signature = inspect.signature(function)
 
         def render(*, linked: bool) -> str:
-            def source(annotation: object) -> object:
+            def annotation_source(annotation: object) -> object:
                 if annotation is signature.empty:
                     return annotation
                 text = public.annotation_text(annotation)
                 return _Source(self._linked(text, function.__module__) if linked else text)
 
             parameters = [
-                each.replace(annotation=source(each.annotation), default=_default(each.default))
+                each.replace(
+                    annotation=annotation_source(each.annotation), default=_default(each.default)
+                )
                 for each in list(signature.parameters.values())[bound:]
             ]
-            result = source(signature.return_annotation) if returns else signature.empty
+            result = annotation_source(signature.return_annotation) if returns else signature.empty
             return f"{name}{signature.replace(parameters=parameters, return_annotation=result)}"
 
         fits = len(render(linked=False).partition(" -> ")[0]) <= _COLUMNS_MAX

@@ -250,14 +250,14 @@ class ClusterBackend(Backend, ClusterLab):
         """Return a snapshot for a view, using peers' reports for nodes that are not polled."""
         now: ClusterSnapshot = super()._brief_snapshot()
 
-        def completed(member: Member) -> Member:
+        def with_peer_reported_view(member: Member) -> Member:
             name = member.node.name
             reports = [each.sights[name] for each in now.members if name in each.sights]
             if member.sights or not reports or not self.members.named(name).problem:
                 return member
             return replace(member, sights={name: max(reports, key=lambda each: each.epoch)})
 
-        return replace(now, members=tuple(map(completed, now.members)))
+        return replace(now, members=tuple(map(with_peer_reported_view, now.members)))
 
     def master_history(self, slot: int) -> list[MasterTerm]:
         """Return the observed history of a slot's masters, accurate to about a second."""

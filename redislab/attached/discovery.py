@@ -503,7 +503,7 @@ def _master_of(node: Node, answers: Mapping[Node, Identity]) -> Node | None:
     if upstream is None or not own.replication_id:
         return None
 
-    def evidence(other: Node) -> tuple[bool, bool, bool]:
+    def upstream_match_rank(other: Node) -> tuple[bool, bool, bool]:
         info = answers[other].info
         return (
             (other.endpoint.host, other.endpoint.port) == upstream and not other.is_given,
@@ -512,7 +512,11 @@ def _master_of(node: Node, answers: Mapping[Node, Identity]) -> Node | None:
         )
 
     same = [n for n, item in answers.items() if item.replication_id == own.replication_id]
-    return max((n for n in same if n is not node and any(evidence(n))), key=evidence, default=None)
+    return max(
+        (n for n in same if n is not node and any(upstream_match_rank(n))),
+        key=upstream_match_rank,
+        default=None,
+    )
 
 
 def _are_related(one: Identity, other: Identity) -> bool:

@@ -197,17 +197,17 @@ class _Command:
             return self._runner(settings)
         line = ProgressLine(workload.title, settings.requests, settings.duration_s)
 
-        def show(window: Window) -> None:
+        def show_progress(window: Window) -> None:
             if self._live:
                 sys.stderr.write(line.update(window))
                 sys.stderr.flush()
 
         try:
             if not processes:
-                return generate(settings, show)
+                return generate(settings, show_progress)
             with Benchmark(settings, processes=processes) as benchmark:
                 for window in benchmark.stream():
-                    show(window)
+                    show_progress(window)
                 return benchmark.result
         finally:
             if self._live:

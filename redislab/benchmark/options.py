@@ -156,10 +156,10 @@ OptionSetter = Callable[[Options, str], None]
 
 
 def _value_setter(name: str, convert: Callable[[str], Any]) -> OptionSetter:
-    def apply(options: Options, text: str) -> None:
+    def set_option(options: Options, text: str) -> None:
         setattr(options, name, convert(text))
 
-    return apply
+    return set_option
 
 
 def _flag_setter(name: str, value: Any = True) -> Callable[[Options], None]:

@@ -178,7 +178,7 @@ class Benchmark:
         has_data = asyncio.Event()
         listening = {worker.output: worker for worker in self._workers}
 
-        def readable(descriptor: int) -> None:
+        def on_readable(descriptor: int) -> None:
             if not listening[descriptor].read():
                 if has_reader:
                     loop.remove_reader(descriptor)
@@ -188,7 +188,7 @@ class Benchmark:
         has_reader = True
         try:
             for descriptor in listening:
-                loop.add_reader(descriptor, readable, descriptor)
+                loop.add_reader(descriptor, on_readable, descriptor)
         except NotImplementedError:  # Windows' default loop has no `add_reader`
             has_reader = False
         try:
@@ -196,7 +196,7 @@ class Benchmark:
                 if not has_reader:
                     await asyncio.sleep(POLL_SECONDS)
                     for descriptor in select.select(list(listening), (), (), 0)[0]:
-                        readable(descriptor)
+                        on_readable(descriptor)
                     if not has_data.is_set():
                         continue
                 await has_data.wait()

@@ -47,7 +47,7 @@ def main() -> int:
 def _refresher(settings: Settings) -> Refresh:
     """Return a function that asks each cluster node in turn for the current masters."""
 
-    def refresh(error: str) -> tuple[Node, ...]:
+    def refresh_slot_map(error: str) -> tuple[Node, ...]:
         sys.stderr.write(
             f"WARNING: Cluster slots configuration changed ({error}), fetching new one...\n"
         )
@@ -56,7 +56,7 @@ def _refresher(settings: Settings) -> Refresh:
                 return fetch_masters(settings, node)
         return ()
 
-    return refresh
+    return refresh_slot_map
 
 
 def _send_window(window: Window) -> None:

@@ -145,9 +145,9 @@ class ClusterChecks:
         self, time: float, before: NodeObservation, after: NodeObservation
     ) -> None:
         ended = self._ended.pop(after.name, self) is None
-        kept = {"vote_epoch": True, "epoch": not ended}
-        kept["config_epoch"] = not ended and before.is_master and after.is_master
-        for field_name, must_be_kept in kept.items():
+        must_not_decrease = {"vote_epoch": True, "epoch": not ended}
+        must_not_decrease["config_epoch"] = not ended and before.is_master and after.is_master
+        for field_name, must_be_kept in must_not_decrease.items():
             earlier, later = getattr(before, field_name), getattr(after, field_name)
             if must_be_kept and later < earlier:
                 self._fail(

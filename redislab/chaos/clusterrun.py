@@ -127,10 +127,13 @@ class ClusterRun(Run):
         keeps that mark across an election, and the winner yields the slot to a claim of any epoch
         (`owner_not_claiming_slot` in `src/cluster.c`), such as that of its old master.
         """
-        gone = self._marked_unclaimed.get(observation.name, 0) & ~observation.slots
-        if gone and observation.is_master:
-            self._given_up |= gone
-            message = f"{observation.name} gives up slot {lowest(gone)}, which it marked unclaimed"
+        released_slots = self._marked_unclaimed.get(observation.name, 0) & ~observation.slots
+        if released_slots and observation.is_master:
+            self._given_up |= released_slots
+            message = (
+                f"{observation.name} gives up slot {lowest(released_slots)},"
+                f" which it marked unclaimed"
+            )
             self.notes.append(Failure(now, message))
         # A replica counts too: it can win and yield the slot between two checks.
         self._marked_unclaimed[observation.name] = cluster.unclaimed & cluster.my_master.slots
@@ -232,7 +235,7 @@ class ClusterRun(Run):
         """Check, after writes have stopped, that every replica has as many keys as its master."""
         lab = self.lab
 
-        def differing() -> list[str]:
+        def key_count_mismatches() -> list[str]:
             sizes = {name: lab.client(name).dbsize() for name in lab.nodes}
             return [
                 f"{replica.name} has {sizes[replica.name]} keys, {master.name} {sizes[master.name]}"
@@ -242,7 +245,7 @@ class ClusterRun(Run):
             ]
 
         ends = lab.now + REPL_TIMEOUT_S
-        while found := differing():
+        while found := key_count_mismatches():
             if lab.now > ends:
                 self._fail("; ".join(found))
                 return

@@ -236,10 +236,10 @@ def _write_artifacts(directory: Path, report: Report, run: Run | None) -> None:
 
 
 def _shrink_if_failing(schedule: Schedule, world: str) -> Schedule:
-    def fails(shorter: Schedule) -> bool:
+    def still_fails(shorter: Schedule) -> bool:
         return not run_schedule(shorter, world).is_good
 
-    return shrink(schedule, fails) if fails(schedule) else schedule
+    return shrink(schedule, still_fails) if still_fails(schedule) else schedule
 
 
 class _Runner:

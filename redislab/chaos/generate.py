@@ -236,8 +236,8 @@ class _IncidentGenerator:
 
     def _fail_over(self, begin: float, end: float) -> None:
         """Request a manual failover on a random node, which works if it is a replica by then."""
-        how = self.random.choice(("", "", "", "force"))
-        options = {"how": how} if how else {}
+        failover_mode = self.random.choice(("", "", "", "force"))
+        options = {"how": failover_mode} if failover_mode else {}
         name = self.random.choice(self.setup.servers)
         self.actions.append(Action(_round_to_ms(begin), "failover", name, options=options))
 
@@ -304,9 +304,9 @@ class _IncidentGenerator:
     def _lagging_handover(self, begin: float, end: float) -> None:
         """Ask for a manual failover while the replica's link to its master is slow."""
         master, replica, *_ = self._shard()
-        asks = min(self.seconds, begin + 1.0)
+        failover_at = min(self.seconds, begin + 1.0)
         self._delay(begin, min(self.seconds, end + 3.0), master, replica, 0.4)
-        self.actions.append(Action(_round_to_ms(asks), "failover", replica))
+        self.actions.append(Action(_round_to_ms(failover_at), "failover", replica))
 
     def _shard(self) -> list[str]:
         """Return the servers of a random shard, starting with a guess at its master."""

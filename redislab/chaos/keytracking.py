@@ -257,12 +257,12 @@ class KeyLossChecker:
         now = record.last
         has_restarted = now.process != last.process
         if now.values.keys() != record.copies.keys():
-            gone = record.copies.keys() - now.values.keys()
+            missing_keys = record.copies.keys() - now.values.keys()
             if has_restarted:
-                removals = _lost_in_restart(gone, record, last)
+                removals = _lost_in_restart(missing_keys, record, last)
             else:
                 cause: Cause = "resync" if is_resync else "dropped"
-                removals = dict.fromkeys(gone, Removal(cause, history=now.place[0]))
+                removals = dict.fromkeys(missing_keys, Removal(cause, history=now.place[0]))
             if wrong := {key for key, each in removals.items() if each.cause == "dropped"}:
                 verb = "restarts without" if has_restarted else "drops"
                 self._fail(time, f"{now.name} {verb} {_describe_keys(wrong)}")
@@ -305,13 +305,13 @@ class KeyLossChecker:
             self._places[place] = (name, record.digest, time)
         elif digest != record.digest and replication_id not in self._diverged:
             self._diverged.add(replication_id)
-            theirs = {
+            other_keys = {
                 key
                 for key, copies in self.copies.items()
                 if any(each.node == other and each.since <= when < each.until for each in copies)
             }
             message = f"{other} and {name} are at offset {offset} of the same history but differ in"
-            self._fail(time, f"{message} {_describe_keys(theirs ^ record.copies.keys())}")
+            self._fail(time, f"{message} {_describe_keys(other_keys ^ record.copies.keys())}")
 
     def _check_value(self, time: float, name: str, key: bytes, value: object) -> None:
         first = self._values.setdefault(key, value)
@@ -323,14 +323,14 @@ class KeyLossChecker:
 
 
 def _lost_in_restart(
-    gone: set[bytes], record: ServerRecord, last: NodeKeys
+    missing_keys: set[bytes], record: ServerRecord, last: NodeKeys
 ) -> dict[bytes, Removal]:
     """Find the cause for each key that a server lacks after a restart."""
     now, copies = record.last, record.copies
     crash = Removal("power failure" if record.has_lost_power else "process crash")
-    newest_kept = max((copies[key].since for key in copies.keys() - gone), default=0.0)
+    newest_kept = max((copies[key].since for key in copies.keys() - missing_keys), default=0.0)
 
-    def removal(key: bytes) -> Removal:
+    def classify_removal(key: bytes) -> Removal:
         copy = copies[key]
         if not last.is_durable:
             return crash
@@ -344,7 +344,7 @@ def _lost_in_restart(
         is_new = record.uptime - copy.uptime <= UNSYNCED_SECONDS
         return crash if was_unsaved and is_new else Removal("dropped")
 
-    return {key: removal(key) for key in gone}
+    return {key: classify_removal(key) for key in missing_keys}
 
 
 def _describe_keys(keys: set[bytes]) -> str:

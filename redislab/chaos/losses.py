@@ -94,9 +94,11 @@ class Evidence:
     def _failover(self, lost: LostWrite, copy: Copy, adopted: str) -> LostWrite | None:
         """Explain the loss by the history that replaced the copy's, if that never had the write."""
         own = dict(self.key_checker.lineage(copy.history))
-        theirs = list(self.key_checker.lineage(adopted))
+        adopted_lineage = list(self.key_checker.lineage(adopted))
         # An old master that was never demoted can win with an ancestor of the copy's history.
-        branch = [each for name, each in theirs if name not in own] or [x for _, x in theirs[:1]]
+        branch = [each for name, each in adopted_lineage if name not in own] or [
+            x for _, x in adopted_lineage[:1]
+        ]
         if copy.position is not None:
             written_in, offset = copy.position
             forks = [each.fork or 0 for each in branch if each.parent == written_in]

@@ -59,12 +59,12 @@ class Probe:
             await client.aclose()
 
     async def _run(self) -> None:
-        for turn in count():
+        for probe_number in count():
             await asyncio.sleep(1 / self._rate)
             servers = self._monitor.servers()
             masters = [name for name, node in servers.items() if not node.replication.is_replica]
             if masters:
-                lap, place = divmod(turn, len(masters))
+                lap, place = divmod(probe_number, len(masters))
                 name = masters[place]
                 with contextlib.suppress(redis.RedisError, OSError):
                     await self._write(name, servers[name], 1 + lap % self._replicas)

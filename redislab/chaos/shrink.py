@@ -25,25 +25,25 @@ def shrink(
         fails: Runs a schedule and returns whether it fails.
         runs_max: The maximum number of runs for removing actions.
     """
-    kept = list(range(len(schedule.actions)))
+    kept_indexes = list(range(len(schedule.actions)))
     parts = 2
     runs = 0
-    while len(kept) > 1 and runs < runs_max:
-        size = -(-len(kept) // parts)
-        pieces = [kept[begin : begin + size] for begin in range(0, len(kept), size)]
+    while len(kept_indexes) > 1 and runs < runs_max:
+        size = -(-len(kept_indexes) // parts)
+        pieces = [kept_indexes[begin : begin + size] for begin in range(0, len(kept_indexes), size)]
         for piece in pieces:
-            rest = [place for place in kept if place not in piece]
+            rest = [place for place in kept_indexes if place not in piece]
             runs += 1
             if fails(schedule.keep(rest)):
-                kept, parts = rest, max(2, parts - 1)
+                kept_indexes, parts = rest, max(2, parts - 1)
                 break
             if runs >= runs_max:
                 break
         else:
             if size == 1:
                 break
-            parts = min(len(kept), 2 * parts)
-    return _trim_tail(schedule.keep(kept), fails)
+            parts = min(len(kept_indexes), 2 * parts)
+    return _trim_tail(schedule.keep(kept_indexes), fails)
 
 
 def _trim_tail(schedule: Schedule, fails: Callable[[Schedule], bool]) -> Schedule:

@@ -142,11 +142,11 @@ class StackRun(Run):
         found = []
         for load in self.loads:
             try:
-                gone = load.lost()
+                lost_requests = load.lost()
             except redis.RedisError as failure:
                 self._fail(f"a shard does not respond after recovery: {failure}")
                 continue
-            for request in gone:
+            for request in lost_requests:
                 lost = self._explain_request(request, terms[request.shard])
                 if lost.reason == "unexplained":
                     self._fail(str(lost))

@@ -1,7 +1,8 @@
 """Load and validate the planning rules, from `rules.toml` or from a reader's own file.
 
-A rule is a dict with `is` (a number or a formula), `unit`, `why` and `lesson`. Assumptions are
-named as in the file ("lag_s"); a figure of one mode is prefixed with the mode ("sentinel.down_s").
+A rule is a dict with `is` (a number or a formula), `unit`, `explanation` and `lesson`. Assumptions
+are named as in the file ("lag_s"); a figure of one mode is prefixed with the mode
+("sentinel.down_s").
 """
 
 from __future__ import annotations
@@ -146,8 +147,8 @@ class Rules:
     def _repr_html_(self) -> str:
         rows = "".join(
             f"<tr><td><code>{escape(name)}</code></td><td><code>{escape(formula)}</code></td>"
-            f"<td>{escape(why)}</td><td>{escape(lesson)}</td></tr>"
-            for name, formula, why, lesson in self._rows()
+            f"<td>{escape(explanation)}</td><td>{escape(lesson)}</td></tr>"
+            for name, formula, explanation, lesson in self._rows()
         )
         head = "".join(f"<th>{name}</th>" for name in ("rule", "is", "why", "lesson"))
         return (

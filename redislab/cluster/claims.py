@@ -58,19 +58,19 @@ def evaluate(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Cl
 def apply_claim(membership: Membership, claimant: Member, epoch: int, claimed: int) -> None:
     """Update slot ownership from a claim, and reconfigure this node if it lost slots."""
     cluster, host = membership.cluster, membership.host
-    myself, ours = cluster.myself, cluster.my_master
+    myself, my_master = cluster.myself, cluster.my_master
     if claimant is myself:
         host.log.warning("Discarding UPDATE message about myself.")
         return
     result = evaluate(cluster, claimant, epoch, claimed)
     cluster.unclaimed = (cluster.unclaimed | result.dropped) & ~(result.kept | result.won)
-    lost = result.lost_by_us if ours is myself else 0
+    lost = result.lost_by_us if my_master is myself else 0
     with_keys = [slot for slot in slots.iter_slots(lost) if host.count_keys(slot)]
     if result.won:
         membership.unassign_slots(result.won)
         slots.assign(cluster, claimant, result.won)
         membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
-    is_left_with_none = bool(result.lost_by_us) and not ours.slots
+    is_left_with_none = bool(result.lost_by_us) and not my_master.slots
     is_whole_shard = claimed == result.lost_by_us
     if is_left_with_none and (host.config.cluster_allow_replica_migration or is_whole_shard):
         # This node or its master was replaced, and the new owner of the slots has the data.

@@ -55,16 +55,16 @@ def _select_gossip_members(membership: Membership) -> list[Member]:
     cluster, random = membership.cluster, membership.host.random.random
     members = list(cluster.members.values())
     known = len(members)
-    fresh, wanted = known - 2, gossip_entry_count(known)
+    fresh, entry_count = known - 2, gossip_entry_count(known)
     found: list[Member] = []
-    for _ in range(wanted * _ATTEMPTS_PER_ENTRY):
+    for _ in range(entry_count * _ATTEMPTS_PER_ENTRY):
         member = members[int(random() * known)]
         if member.flags & _NEVER_SAMPLED_FLAGS or member in found:
             continue
         fresh -= 1
         if not member.flags & _UNCONFIRMED_FLAGS and (member.link is not None or member.slots):
             found.append(member)
-        if not fresh or len(found) == wanted:
+        if not fresh or len(found) == entry_count:
             break
     if cluster.suspects:
         found += [

@@ -135,9 +135,9 @@ class Membership:
 
     def unassign_slots(self, slot_mask: int) -> None:
         """Mark these slots as unassigned, and close their shard channels on this node."""
-        mine = self.cluster.my_master.slots & slot_mask
-        if mine:
-            self.host.close_shard_channels(mine)
+        own_slots = self.cluster.my_master.slots & slot_mask
+        if own_slots:
+            self.host.close_shard_channels(own_slots)
         slots.assign(self.cluster, None, slot_mask)
 
     def make_master(self, member: Member) -> None:

@@ -325,10 +325,10 @@ class ClusterNode(Node):
 
     def close_shard_channels(self, slot_mask: int) -> None:
         """Unsubscribe all clients from the shard channels in these slots."""
-        gone = [
+        channels_to_close = [
             name for name in self.pubsub.shard_channels if slot_mask >> slots.key_slot(name) & 1
         ]
-        for channel in gone:
+        for channel in channels_to_close:
             self.pubsub.close_shard_channel(channel)
 
     def deliver_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:

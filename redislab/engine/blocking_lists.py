@@ -1,8 +1,8 @@
 """Blocking list commands: BLPOP, BRPOP, BLMPOP, BLMOVE, BRPOPLPUSH.
 
 Each first tries its non-blocking counterpart from `lists.py` and, if there is no data, returns a
-`Block`. The server calls the block's `serve` when a list appears at one of the keys. The
-non-blocking command is what gets propagated to replicas and the append-only file. Follows
+`Block`. The server calls the block's `serve_blocked_client` when a list appears at one of the keys.
+The non-blocking command is what gets propagated to replicas and the append-only file. Follows
 `src/t_list.c` and `src/blocked.c` of Redis 7.0.
 """
 
@@ -40,10 +40,10 @@ def blmpop(c: Caller, args: list[bytes]) -> Reply:
     """BLMPOP timeout numkeys key [key ...] LEFT|RIGHT [COUNT count]."""
     keys, left, count = parse_pop_options(args, 2)
 
-    def take(client: Caller, key: bytes, values: ListValue) -> bytes:
+    def pop_and_reply(client: Caller, key: bytes, values: ListValue) -> bytes:
         return pop_with_key(client, key, values, count, left=left)
 
-    return take_or_wait(c, keys, parse_timeout(args[1]), ListValue, take)
+    return take_or_wait(c, keys, parse_timeout(args[1]), ListValue, pop_and_reply)
 
 
 def _take_left(c: Caller, key: bytes, values: ListValue) -> bytes:
@@ -80,7 +80,7 @@ def take_or_wait(
     if c.deny_blocking:
         return NULL_ARRAY[c.resp]
 
-    def serve(client: Caller, key: bytes) -> bytes | None:
+    def serve_blocked_client(client: Caller, key: bytes) -> bytes | None:
         value = client.db.peek(key)
         if type(value) is not kind:
             return None
@@ -93,7 +93,7 @@ def take_or_wait(
             client.engine.dirty = changes
         return reply
 
-    return Block(keys, timeout_s, serve, NULL_ARRAY[c.resp])
+    return Block(keys, timeout_s, serve_blocked_client, NULL_ARRAY[c.resp])
 
 
 @command("blmove")
@@ -124,7 +124,7 @@ def _wait_to_move(
         client.rewrite(*words)
         return reply
 
-    def serve(client: Caller, key: bytes) -> bytes | None:
+    def serve_blocked_client(client: Caller, key: bytes) -> bytes | None:
         values = client.db.peek(key)
         if type(values) is not ListValue:
             return None
@@ -140,7 +140,7 @@ def _wait_to_move(
         return move_from(c, values, propagated)
     if c.deny_blocking:
         return NULL[c.resp]
-    return Block([source], timeout_s, serve, NULL_ARRAY[c.resp])
+    return Block([source], timeout_s, serve_blocked_client, NULL_ARRAY[c.resp])
 
 
 def parse_timeout(text: bytes) -> float:

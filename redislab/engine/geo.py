@@ -385,12 +385,12 @@ def _parse_radius(area: Area, radius: bytes, unit: bytes) -> None:
 
 
 def _parse_box(area: Area, width: bytes, height: bytes, unit: bytes) -> None:
-    across = parse_float(width, "ERR need numeric width")
-    along = parse_float(height, "ERR need numeric height")
-    if across < 0 or along < 0:
+    box_width = parse_float(width, "ERR need numeric width")
+    box_height = parse_float(height, "ERR need numeric height")
+    if box_width < 0 or box_height < 0:
         raise CommandError("ERR height or width cannot be negative")
     area.unit_m = _parse_unit(unit)
-    area.extent = (across, along, None)
+    area.extent = (box_width, box_height, None)
 
 
 def _parse_unit(text: bytes) -> float:

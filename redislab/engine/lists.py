@@ -246,8 +246,8 @@ def ltrim(c: Caller, args: list[bytes]) -> Reply:
         return OK
     before = len(values)
     start, stop = clamp(start, stop, before)
-    kept = max(0, stop - start)
-    if kept <= before // 2:
+    kept_count = max(0, stop - start)
+    if kept_count <= before // 2:
         rest = elements(values, start, stop)
         values.clear()
         values.extend(rest)
@@ -257,7 +257,7 @@ def ltrim(c: Caller, args: list[bytes]) -> Reply:
             values.weight -= element_bytes(values.pop())
         for _ in range(start):
             values.weight -= element_bytes(values.popleft())
-    db.changed(key, b"ltrim", before - kept)
+    db.changed(key, b"ltrim", before - kept_count)
     db.remove_if_empty(key)
     return OK
 
@@ -288,15 +288,15 @@ def _remove(values: ListValue, element: bytes, limit: int) -> int:
         if found:
             values.remove(element)
         return found
-    kept = []
+    remaining_values = []
     left = found
     for value in values:
         if left and value == element:
             left -= 1
         else:
-            kept.append(value)
+            remaining_values.append(value)
     values.clear()
-    values.extend(kept)
+    values.extend(remaining_values)
     return found
 
 

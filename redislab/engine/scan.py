@@ -40,15 +40,15 @@ def scan(c: Caller, args: list[bytes]) -> Reply:
     cursor = _parse_cursor(args[1])
     options = _Options(args, 2, takes_type=True)
     cursor, found = _step(c.engine, db.values, cursor, options.count)
-    kept = []
+    matching_keys = []
     for key in found:
         if key not in db.values or not options.matches(key):
             continue
         if options.type_name is not None and type_name(db.peek_read(key)) != options.type_name:
             continue
         if not db.expire_if_due(key):
-            kept.append(key)
-    return _reply(cursor, kept)
+            matching_keys.append(key)
+    return _reply(cursor, matching_keys)
 
 
 @command("sscan")

@@ -259,12 +259,12 @@ def _by_rank(first: bytes, last: bytes, *, reverse: bool) -> Slicer:
     """Ranks `first` to `last`, counted from the highest member if reversed."""
     start, stop = parse_int(first), parse_int(last)
 
-    def find(members: SortedSetValue) -> Slice:
+    def find_rank_range(members: SortedSetValue) -> Slice:
         size = len(members)
         low, high = clamp(start, stop, size)
         return (size - high, size - low) if reverse else (low, high)
 
-    return find
+    return find_rank_range
 
 
 def _by_score(low: bytes, high: bytes) -> Slicer:
@@ -272,11 +272,11 @@ def _by_score(low: bytes, high: bytes) -> Slicer:
     lower, above = _parse_score(low)
     upper, below = _parse_score(high)
 
-    def find(members: SortedSetValue) -> Slice:
+    def find_score_range(members: SortedSetValue) -> Slice:
         start = _score_index(members, lower, after=above)
         return start, max(start, _score_index(members, upper, after=not below))
 
-    return find
+    return find_score_range
 
 
 def _score_index(members: SortedSetValue, score: float, *, after: bool) -> int:
@@ -338,14 +338,14 @@ def _by_lex(low: bytes, high: bytes, *, reverse: bool) -> Slicer:
             lower.member == upper.member and (lower.exclusive or upper.exclusive)
         )
 
-    def find(members: SortedSetValue) -> Slice:
+    def find_lex_range(members: SortedSetValue) -> Slice:
         if is_empty:
             return 0, 0
         if not members.packed:
             return _bisect_lex(members, lower, upper)
         return _scan_lex([member for _, member in members.order], lower, upper, reverse=reverse)
 
-    return find
+    return find_lex_range
 
 
 def _bisect_lex(members: SortedSetValue, lower: Bound, upper: Bound) -> Slice:

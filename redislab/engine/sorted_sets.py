@@ -217,24 +217,24 @@ def bzpopmax(c: Caller, args: list[bytes]) -> Reply:
 def _take_one(*, lowest: bool) -> PopStep:
     """Return the pop step of BZPOPMIN and BZPOPMAX, which replies with key, member and score."""
 
-    def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
+    def pop_one(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
         ((score, member),) = _take(c.db, key, members, 1, lowest=lowest)
         c.rewrite(b"ZPOPMIN" if lowest else b"ZPOPMAX", key)
         return array([bulk(key), bulk(member), double(score, c.resp)])
 
-    return take
+    return pop_one
 
 
 def _take_many(*, lowest: bool, count: int) -> PopStep:
     """Return the pop step of ZMPOP and BZMPOP, which replies with the key and an array of pairs."""
 
-    def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
+    def pop_many(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
         taken = _take(c.db, key, members, count, lowest=lowest)
         c.rewrite(b"ZPOPMIN" if lowest else b"ZPOPMAX", key, b"%d" % len(taken))
         pairs = [array([bulk(member), double(score, c.resp)]) for score, member in taken]
         return array([bulk(key), array(pairs)])
 
-    return take
+    return pop_many
 
 
 # -- reading -------------------------------------------------------------------------------------

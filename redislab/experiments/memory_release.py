@@ -64,7 +64,7 @@ def measure_memory_release(
     with SingleLab("redis", config={"save": ""}) as lab:
         client = lab.client(socket_timeout=60)
 
-        def step(after: str) -> MemoryStep:
+        def sample_memory(after: str) -> MemoryStep:
             lab.run_for(_RSS_SAMPLE_WAIT_SECONDS)
             info = client.info("memory")
             used, resident = int(info["used_memory"]), int(info["used_memory_rss"])
@@ -72,11 +72,11 @@ def measure_memory_release(
                 after, round(used / 1e6, 1), round(resident / 1e6, 1), round(resident / used, 1)
             )
 
-        steps = [step("no keys")]
+        steps = [sample_memory("no keys")]
         client.eval(_FILL_SCRIPT, 0, keys, "x" * value_bytes)
-        steps.append(step(f"{keys:,} keys"))
+        steps.append(sample_memory(f"{keys:,} keys"))
         client.eval(_DELETE_MOST_SCRIPT, 0, keys)
-        steps.append(step("nine in ten deleted"))
+        steps.append(sample_memory("nine in ten deleted"))
         client.flushall()
-        steps.append(step("all deleted"))
+        steps.append(sample_memory("all deleted"))
     return tuple(steps)

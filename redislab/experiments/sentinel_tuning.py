@@ -159,11 +159,11 @@ def measure_failover(
         )[0].node
     writer = lab.writer(rate=WRITES_PER_SECOND)
 
-    def served() -> list[float]:
+    def write_times_on_new_master() -> list[float]:
         written = (each for each in writer.writes if each.acknowledged and each.node != old)
         return [each.ended for each in written if each.ended is not None]
 
-    first_write = _wait(lab, served, deadline)[0]
+    first_write = _wait(lab, write_times_on_new_master, deadline)[0]
     switched = _wait(lab, lambda: events_of("+switch-master"), deadline)[0]
     promoted = _wait(lab, lambda: events_of("+promoted-slave"), deadline)[0]
     writer.stop()
@@ -409,11 +409,11 @@ def _serves_reads(client: redis.Redis) -> bool:
     return True
 
 
-def _fault_targets(lab: SentinelLab, trouble: TransientFault) -> list[str]:
+def _fault_targets(lab: SentinelLab, fault: TransientFault) -> list[str]:
     """Return the targets of a fault: the master, or the Sentinels whose link to it is cut."""
     links = [each.name for each in lab.sentinels]
     return {"none": [], "stalls": [_MASTER_TARGET], "one link": links[:1], "all links": links}[
-        trouble
+        fault
     ]
 
 
@@ -428,20 +428,20 @@ def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -
 
 
 def _count_alarms(
-    lab: SentinelLab, trouble: TransientFault, began: float, **settings: int
+    lab: SentinelLab, fault: TransientFault, began: float, **settings: int
 ) -> FalseAlarms:
     events = [each for each in lab.log_events() if each.time >= began]
 
-    def count(kind: str, about: str) -> int:
+    def count_events(kind: str, about: str) -> int:
         return sum(each.kind == kind and each.detail.startswith(about) for each in events)
 
     return FalseAlarms(
-        trouble,
+        fault,
         **settings,
         seconds=lab.now - began,
-        s_downs=count("+sdown", "master "),
-        o_downs=count("+odown", "master "),
-        switches=count("+promoted-slave", ""),
+        s_downs=count_events("+sdown", "master "),
+        o_downs=count_events("+odown", "master "),
+        switches=count_events("+promoted-slave", ""),
     )
 
 

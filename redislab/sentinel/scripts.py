@@ -106,11 +106,11 @@ class Scripts:
         job.tries += 1
         job.is_killed = False
 
-        def ended(process_id: int, exit_code: int, signal: int) -> None:
+        def on_exit(process_id: int, exit_code: int, signal: int) -> None:
             self._on_script_exit(job, process_id, exit_code, signal)
 
         try:
-            process_id = self.watch.host.run_script(job.arguments, ended)
+            process_id = self.watch.host.run_script(job.arguments, on_exit)
         except OSError:
             words = f"{job.arguments[0]} {_FORK_FAILED_SIGNAL} 0"
             events.emit(self.watch, events.WARNING, "-script-error", words)

@@ -30,11 +30,11 @@ def use_manual_gc(hz: int) -> Callable[[], None]:
     gc.disable()
     runs = 0
 
-    def run() -> None:
+    def collect_and_freeze_periodically() -> None:
         nonlocal runs
         runs += 1
         if runs % max(hz, 1) == 0:
             gc.collect(_YOUNG_GENERATION)
             gc.freeze()
 
-    return run
+    return collect_and_freeze_periodically

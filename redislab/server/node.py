@@ -267,13 +267,13 @@ class Node:
         """Schedule a callback that is canceled on stop; if it is late, sockets are read first."""
         handle: asyncio.TimerHandle
 
-        def run() -> None:
+        def run_callback() -> None:
             nonlocal handle
             self._handles.pop(handle, None)
             del handle  # avoids a reference cycle
             call()
 
-        handle = call_later(self.loop, seconds, run)
+        handle = call_later(self.loop, seconds, run_callback)
         self._handles[handle] = None
         return handle
 
@@ -313,8 +313,8 @@ class Node:
         if self.engine.on_flushed is not None:
             self.engine.on_flushed()
         other.maxmemory_policy = self.engine.maxmemory_policy  # it may have changed meanwhile
-        for mine, theirs in zip(self.engine.databases, other.databases, strict=True):
-            mine.swap(theirs)
+        for own_db, other_db in zip(self.engine.databases, other.databases, strict=True):
+            own_db.swap(other_db)
         self.events.reattach_databases()
         self.eviction.recheck()
 

@@ -89,12 +89,12 @@ class Outbox:
         held, self._held = self._held, []
         self._blocks += 1
 
-        def done(_: Future[None]) -> None:
+        def deliver_after_barrier(_: Future[None]) -> None:
             if not self._is_stopping():
                 self._deliver(held)
             self.unblock()
 
-        barrier.add_done_callback(done)
+        barrier.add_done_callback(deliver_after_barrier)
 
     def _is_stopping(self) -> bool:
         return self.node.stopping

@@ -47,7 +47,7 @@ def call_later(
     due = loop.time() + seconds
     handle: asyncio.TimerHandle
 
-    def run() -> None:
+    def fire_timer() -> None:
         nonlocal handle
         fired = handle
         del handle  # it refers to this closure, so every timer would leave a reference cycle
@@ -56,7 +56,7 @@ def call_later(
         else:
             after_reading(loop, partial(_unless_cancelled, fired, call))
 
-    handle = (timer or loop.call_later)(seconds, run, **options)
+    handle = (timer or loop.call_later)(seconds, fire_timer, **options)
     return handle
 
 

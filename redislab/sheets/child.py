@@ -150,7 +150,7 @@ def _install_audit_hook(private: list[Path]) -> None:
         full = os.path.realpath(os.fsdecode(path))
         return any(full == each or full.startswith(each + os.sep) for each in folders)
 
-    def hook(event: str, arguments: tuple[Any, ...]) -> None:
+    def audit_hook(event: str, arguments: tuple[Any, ...]) -> None:
         if event in _BLOCKED_EVENTS:
             raise _RefusedError(f"{event} is not allowed while a sheet is graded")
         if event == "open" and arguments[0] is not None:
@@ -163,7 +163,7 @@ def _install_audit_hook(private: list[Path]) -> None:
         elif event in _FILE_CHANGE_EVENTS and not is_in(arguments[0], [here]):
             raise _RefusedError(f"{event} is not allowed while a sheet is graded")
 
-    sys.addaudithook(hook)
+    sys.addaudithook(audit_hook)
 
 
 class _Notebook:
@@ -249,8 +249,10 @@ class _Notebook:
                     return LimitExceededError
                 failure = self._run_statement(cell, index, statement)
                 if failure is not None and first is None:
-                    first, ours = failure, _is_environment_error(failure)
-                    self._wire.send(problem=_describe_failure(failure), cell=cell, ours=ours)
+                    first, is_grader_error = failure, _is_environment_error(failure)
+                    self._wire.send(
+                        problem=_describe_failure(failure), cell=cell, ours=is_grader_error
+                    )
                 # Continue after an error of the grader's environment: the student's Jupyter did not
                 # stop.
                 if isinstance(failure, LimitExceededError) or (
@@ -318,7 +320,7 @@ class _Notebook:
     def _overwritten_globals(self, function: Any, before: dict[str, Any]) -> list[str]:
         """Return the function's globals that were later rebound to a different kind of value."""
 
-        def kind(value: Any) -> str:
+        def type_category(value: Any) -> str:
             if isinstance(value, int | float):
                 return "number"
             return "function" if callable(value) else type(value).__name__
@@ -327,7 +329,8 @@ class _Notebook:
         return [
             name
             for name in self._globals_used(function)
-            if before.get(name) is not None and kind(before[name]) != kind(now.get(name))
+            if before.get(name) is not None
+            and type_category(before[name]) != type_category(now.get(name))
         ]
 
     def _source_of(self, function: Any, cell: int, statement: Statement) -> str:
@@ -373,19 +376,19 @@ def _time_limit(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
         return
     import resource
 
-    def usage() -> tuple[int, float]:
+    def switches_and_cpu_time() -> tuple[int, float]:
         return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw, time.process_time()
 
-    idle, before = 0, usage()
+    idle, before = 0, switches_and_cpu_time()
 
-    def out_of_time(*_: Any) -> None:
+    def raise_cpu_limit(*_: Any) -> None:
         raise LimitExceededError(
             f"{ENDLESS_LOOP_MESSAGE} after more than {seconds:g} seconds of computing"
         )
 
-    def tick(*_: Any) -> None:
+    def check_idle_time(*_: Any) -> None:
         nonlocal idle, before
-        now = usage()
+        now = switches_and_cpu_time()
         # Only a process that blocks gives up the CPU voluntarily.
         idle += now[0] > before[0] and now[1] - before[1] < 0.5
         before = now
@@ -394,8 +397,8 @@ def _time_limit(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
                 f"{ENDLESS_LOOP_MESSAGE} after waiting for {seconds * IDLE_FACTOR:g} seconds"
             )
 
-    signal.signal(signal.SIGVTALRM, out_of_time)
-    signal.signal(signal.SIGALRM, tick)
+    signal.signal(signal.SIGVTALRM, raise_cpu_limit)
+    signal.signal(signal.SIGALRM, check_idle_time)
     signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
     signal.setitimer(signal.ITIMER_PROF, seconds * 1.1 + _GRACE_SECONDS)
     signal.setitimer(signal.ITIMER_REAL, 0 if may_idle else 1, 1)

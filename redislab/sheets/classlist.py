@@ -182,7 +182,7 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
     if not sheets:
         raise ClassListError("it lists no students")
 
-    def preference(title: str) -> int:
+    def worksheet_rank(title: str) -> int:
         try:
             layout = detect_layout(sheets[title], id_column, name_column)
         except ClassListError:
@@ -191,7 +191,7 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
             return 0
         return 1 if layout.headings else 2
 
-    title = min(sheets, key=preference) if len(sheets) > 1 else next(iter(sheets))
+    title = min(sheets, key=worksheet_rank) if len(sheets) > 1 else next(iter(sheets))
     try:
         roster = _from_rows(sheets[title], id_column, name_column)
     except ClassListError as problem:

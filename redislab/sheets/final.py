@@ -153,11 +153,14 @@ def _draw_unreachable_keys(draw: Draw) -> Numbers:
 def _solve_unreachable_keys(numbers: Numbers) -> Solution:
     masters, dead, keys = numbers["masters"], numbers["dead"], numbers["keys"]
     with ClusterLab(masters=masters, replicas=0, seed=numbers["_seed"]) as lab:
-        gone = {each.name for each in lab.masters[:dead]}
+        dead_masters = {each.name for each in lab.masters[:dead]}
         now = lab.snapshot()
     owners = [now.owner(slot) for slot in range(16384)]
     prefix = numbers["prefix"]
-    found = sum(owners[key_slot(f"{prefix}:{n}".encode())] in gone for n in range(0, keys, 5)) * 5
+    found = (
+        sum(owners[key_slot(f"{prefix}:{n}".encode())] in dead_masters for n in range(0, keys, 5))
+        * 5
+    )
     return Solution(
         answer=found,
         why=f"Slots are divided evenly, and so are keys: {dead}/{masters} of them are gone.",

@@ -144,7 +144,7 @@ class _Draft:
         self.note("The new points replace a different grade for", replaced)
         self.note("No new points, so the file repeats the exported grade for", unchanged)
         known = {each.id for each in self.roster.students}
-        unknown = [who for who, earned in self.points.items() if earned is not None]
+        unknown = [student_id for student_id, earned in self.points.items() if earned is not None]
         self.note(
             "Not in the class list, so not in the file", [u for u in unknown if u not in known]
         )

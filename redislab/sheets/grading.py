@@ -174,7 +174,7 @@ def _mark_question(
         answer = None
     if chosen.note:
         notes.append(f"{label}: {chosen.note}")
-    verdict, right, why = Verdict(0.0, _NOT_GRADED_MESSAGE), "", ""
+    verdict, right, explanation = Verdict(0.0, _NOT_GRADED_MESSAGE), "", ""
     try:
         if chosen.value is None:
             words = chosen.note or f"No answer was found: the notebook never sets `{name}`."
@@ -199,7 +199,7 @@ def _mark_question(
             )
         solved = sheet.solved(name)
         right = str(solved.answer) if isinstance(form, Program) else form.show(solved.answer)
-        why = solved.why
+        explanation = solved.why
     # A lab that one answer has brought down must not cost the other answers their points.
     except Exception as failure:
         notes.append(f"{NEEDS_REVIEW}: {label}: the grader failed ({describe_error(failure)}).")
@@ -210,7 +210,7 @@ def _mark_question(
         answer=render_answer(form, answer),
         words=verdict.words,
         right=right,
-        why=why,
+        why=explanation,
     )
 
 
@@ -275,10 +275,10 @@ def _cpu_limit(seconds: float) -> Iterator[None]:
         yield
         return
 
-    def interrupt(*_: Any) -> None:
+    def raise_out_of_time(*_: Any) -> None:
         raise _OutOfTime
 
-    before = signal.signal(signal.SIGVTALRM, interrupt)
+    before = signal.signal(signal.SIGVTALRM, raise_out_of_time)
     signal.setitimer(signal.ITIMER_VIRTUAL, seconds, 1.0)
     try:
         yield

@@ -27,11 +27,11 @@ class Unavailable:
     """A placeholder that accepts any call or attribute, and raises when used as a value.
 
     Args:
-        what: A description of the missing thing, such as "the package seaborn".
+        feature: A description of the missing thing, such as "the package seaborn".
     """
 
-    def __init__(self, what: str) -> None:
-        self._what = what
+    def __init__(self, feature: str) -> None:
+        self._what = feature
 
     def fail(self, *_: Any) -> NoReturn:
         """Raise UnavailableError."""

@@ -214,15 +214,16 @@ class _Matcher:
         several = [group for group in groups if len({u.work.seed for u in group}) > 1]
         for group in filter(None, [checked, *several]):
             matching = sum(each.seeded is not None for each in group)
-            strangers = [
+            ids_with_valid_seed = [
                 work.student
                 for work in (each.work for each in group if each.seeded is None)
                 if work.seed == seed_of(self.key, work.sheet, work.student)
             ]
-            aliases = [each for each in strangers if self.directory.by_alias(each)]
-            if len(aliases) > matching or (strangers and not matching):
+            aliases = [each for each in ids_with_valid_seed if self.directory.by_alias(each)]
+            if len(aliases) > matching or (ids_with_valid_seed and not matching):
                 return (
-                    f"the sheets were made for IDs such as {(aliases or strangers)[0]!r}, but the"
+                    f"the sheets were made for IDs such as "
+                    f"{(aliases or ids_with_valid_seed)[0]!r}, but the"
                     f" class list has IDs such as {self.students[0].id!r}. Use the class list and"
                     " the --id-column that you made the sheets with. Nothing was graded."
                 )

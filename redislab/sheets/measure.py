@@ -124,18 +124,18 @@ def _solve_memory_usage(numbers: Numbers) -> Solution:
     with SingleLab() as lab:
         client = lab.client()
 
-        def used() -> int:
+        def used_memory() -> int:
             return int(client.info("memory")["used_memory"])
 
-        def fill(begin: int, end: int) -> None:
+        def write_keys(begin: int, end: int) -> None:
             value = "x" * numbers["value_bytes"]
             client.mset({f"{numbers['prefix']}:{n:06d}": value for n in range(begin, end)})
 
-        empty = used()
-        fill(0, numbers["first"])
-        begun = used()
-        fill(numbers["first"], numbers["more"])
-        full = used()
+        empty = used_memory()
+        write_keys(0, numbers["first"])
+        begun = used_memory()
+        write_keys(numbers["first"], numbers["more"])
+        full = used_memory()
     bytes_per_key = (begun - empty) / numbers["first"]
     return Solution(
         answer=round(full / 1000),

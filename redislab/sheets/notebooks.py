@@ -127,11 +127,11 @@ def fill_in_values(notebook: Notebook, sheet: Sheet) -> Notebook:
 
 
 def _with_values(text: str, sheet: Sheet, question: str) -> str:
-    def value(found: re.Match[str]) -> str:
+    def substitute_value(found: re.Match[str]) -> str:
         replacement = sheet.text(question, found["name"])
         return f"{found['begin']}{found['before']}{replacement}{found['after']}{found['end']}"
 
-    return _VALUE_PLACEHOLDER.sub(value, text)
+    return _VALUE_PLACEHOLDER.sub(substitute_value, text)
 
 
 def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = None) -> Notebook:

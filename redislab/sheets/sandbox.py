@@ -258,7 +258,7 @@ class Sandbox:
         process, finished = self._process, threading.Event()
         assert process is not None, "it was started"
 
-        def watch() -> None:
+        def kill_if_stalled() -> None:
             seen = self._progress
             while not finished.wait(self._limits.seconds):
                 if seen == self._progress:
@@ -266,7 +266,7 @@ class Sandbox:
                     process.kill()
                 seen = self._progress
 
-        threading.Thread(target=watch, daemon=True).start()
+        threading.Thread(target=kill_if_stalled, daemon=True).start()
         try:
             yield
         finally:

@@ -304,19 +304,22 @@ def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
     """
     pending, seen = [function], {id(function)}
 
-    def swapped(value: Any) -> Any:
+    def replacement_for(value: Any) -> Any:
         if type(value) is BuiltinFunctionType and value.__self__ is time:
             return getattr(time, value.__name__)
-        if type(value) is staticmethod and (inner := swapped(value.__func__)) is not value.__func__:
+        if (
+            type(value) is staticmethod
+            and (inner := replacement_for(value.__func__)) is not value.__func__
+        ):
             return staticmethod(inner)
         if id(value) not in seen and len(seen) < _VISITED_OBJECTS_MAX:
             seen.add(id(value))
             pending.append(value)
         return value
 
-    def swap_in(items: Any, store: Callable[[Any, Any], None]) -> None:
+    def replace_values(items: Any, store: Callable[[Any, Any], None]) -> None:
         for key, value in list(items):
-            if (new := swapped(value)) is not value:
+            if (new := replacement_for(value)) is not value:
                 store(key, new)
 
     for obj in pending:  # grows during the loop
@@ -324,25 +327,32 @@ def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
         if kind is FunctionType:
             for cell in obj.__closure__ or ():
                 with suppress(ValueError):  # an empty cell
-                    cell.cell_contents = swapped(cell.cell_contents)
+                    cell.cell_contents = replacement_for(cell.cell_contents)
             if _is_student_code(obj.__globals__, namespace):
-                obj.__defaults__ = obj.__defaults__ and tuple(map(swapped, obj.__defaults__))
-                swapped(obj.__kwdefaults__)
+                obj.__defaults__ = obj.__defaults__ and tuple(
+                    map(replacement_for, obj.__defaults__)
+                )
+                replacement_for(obj.__kwdefaults__)
                 for name in names_used(obj.__code__):
-                    swapped(obj.__globals__.get(name))
+                    replacement_for(obj.__globals__.get(name))
         elif kind is partial:
-            swapped(obj.keywords)
-            state = swapped(obj.func), tuple(map(swapped, obj.args)), obj.keywords, None
+            replacement_for(obj.keywords)
+            state = (
+                replacement_for(obj.func),
+                tuple(map(replacement_for, obj.args)),
+                obj.keywords,
+                None,
+            )
             obj.__setstate__(state)
         elif kind in {MethodType, classmethod}:
-            swapped(obj.__func__)
-            swapped(getattr(obj, "__self__", None))
+            replacement_for(obj.__func__)
+            replacement_for(getattr(obj, "__self__", None))
         elif kind in {dict, list}:
-            swap_in(obj.items() if kind is dict else enumerate(obj), obj.__setitem__)
+            replace_values(obj.items() if kind is dict else enumerate(obj), obj.__setitem__)
         elif isinstance(obj, type):
             if obj.__module__ == "__main__":
-                swap_in(vars(obj).items(), partial(setattr, obj))
-                swapped(list(obj.__bases__))
+                replace_values(vars(obj).items(), partial(setattr, obj))
+                replacement_for(list(obj.__bases__))
         elif kind is SimpleNamespace or kind.__module__ == "__main__":
-            swapped(kind)
-            swapped(getattr(obj, "__dict__", None))
+            replacement_for(kind)
+            replacement_for(getattr(obj, "__dict__", None))

@@ -117,8 +117,8 @@ def _parse_json(text: str) -> dict[str, Any]:
         notebook = json.loads(text, strict=False)
     except (ValueError, RecursionError) as failure:
         is_cut = not text.rstrip().endswith("}")
-        why = "it is truncated, perhaps by a failed upload" if is_cut else str(failure)
-        raise UnreadableError(f"it is a damaged notebook: {why}") from failure
+        reason = "it is truncated, perhaps by a failed upload" if is_cut else str(failure)
+        raise UnreadableError(f"it is a damaged notebook: {reason}") from failure
     if not isinstance(notebook, dict):
         raise UnreadableError("it is not a notebook")
     return notebook

@@ -121,10 +121,10 @@ def _struct_formatter(name: str, required: int) -> _Dispatcher:
     """Wrap a function whose last argument defaults to the current local time."""
     real, localtime = getattr(time, name), time.localtime
 
-    def virtual(clock: Clock, *args: Any) -> Any:
+    def call_with_virtual_time(clock: Clock, *args: Any) -> Any:
         return real(*args, localtime(clock.time())) if len(args) == required else real(*args)
 
-    return _Dispatcher(name, virtual)
+    return _Dispatcher(name, call_with_virtual_time)
 
 
 _DISPATCHERS = (

@@ -83,11 +83,11 @@ def timed(action: str, now: Callable[[], float], total: float | None = None) -> 
     """Return a `Progress` that counts seconds of a lab's clock, out of `total` if that is known."""
     began = now()
 
-    def describe() -> str:
+    def describe_progress() -> str:
         goal = "" if total is None else f" of {total:,.0f}"
         return f"{action}, {now() - began:,.0f}{goal} s of lab time"
 
-    return Progress(describe)
+    return Progress(describe_progress)
 
 
 class _TerminalLine:

@@ -73,12 +73,12 @@ class ScriptRegistry:
         self._last_pid += 1
         process = ScriptProcess(self._last_pid)
 
-        def run() -> None:
+        def run_program() -> None:
             if process.code is None:
                 code = self.run(path, arguments)
                 process.code = code if process.code is None else process.code
 
-        self._schedule(0.0, run)
+        self._schedule(0.0, run_program)
         return process
 
     def run(self, path: str, arguments: Sequence[str]) -> int:
@@ -128,12 +128,12 @@ class ScriptServer:
         loop = asyncio.get_running_loop()
         done: asyncio.Future[int] = loop.create_future()
 
-        def run() -> None:
+        def run_and_report_exit_code() -> None:
             code = self._provided.run(arguments[0], arguments)
             with suppress(RuntimeError):  # the world was closed meanwhile
                 loop.call_soon_threadsafe(done.set_result, code)
 
-        self._schedule(0.0, run)
+        self._schedule(0.0, run_and_report_exit_code)
         with suppress(OSError):  # a Sentinel kills a script that takes too long
             writer.write(str(await done).encode())
             await writer.drain()

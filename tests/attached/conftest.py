@@ -103,11 +103,11 @@ def watched(start_shared, replicated):
         lines += [f"sentinel auth-pass {name} {PASSWORD}"]
     sentinels = [start_shared(*lines, sentinel=True, password=SENTINEL_PASSWORD) for _ in range(2)]
 
-    def knows_all(sentinel):
+    def knows_all_peers(sentinel):
         rows = sentinel.admin.sentinel_slaves("shop") + sentinel.admin.sentinel_sentinels("shop")
         return len(rows) == 2 and all(row["runid"] for row in rows)
 
-    until(lambda: all(map(knows_all, sentinels)), "the Sentinels do not find each other")
+    until(lambda: all(map(knows_all_peers, sentinels)), "the Sentinels do not find each other")
     options = {"service": "shop", "sentinel_password": SENTINEL_PASSWORD}
     return SimpleNamespace(
         servers=replicated.servers, sentinels=sentinels, entry=sentinels[0], options=options
@@ -122,7 +122,7 @@ def cluster(start_shared):
         node.send("CLUSTER", "SET-CONFIG-EPOCH", index + 1)
         node.send("CLUSTER", "ADDSLOTSRANGE", 8192 * index, 8192 * index + 8191)
     nodes[0].send("CLUSTER", "MEET", "127.0.0.1", nodes[1].port)
-    until(lambda: all("state:ok" in it.send("CLUSTER", "INFO") for it in nodes), "no cluster")
+    until(lambda: all("state:ok" in node.send("CLUSTER", "INFO") for node in nodes), "no cluster")
     return SimpleNamespace(servers=nodes, entry=nodes[0], options={})
 
 
@@ -138,11 +138,11 @@ def configure():
     """Change a setting of a shared server for one test."""
     with ExitStack() as stack:
 
-        def change(server, name, value):
+        def set_config(server, name, value):
             stack.callback(server.admin.config_set, name, server.admin.config_get(name)[name])
             server.admin.config_set(name, value)
 
-        yield change
+        yield set_config
 
 
 @pytest.fixture
@@ -150,8 +150,8 @@ def add_user():
     """Add the user "eye" with the given ACL rules to a shared server, for one test."""
     with ExitStack() as stack:
 
-        def add(server, *rights):
+        def add_acl_user(server, *rights):
             stack.callback(server.send, "ACL", "DELUSER", "eye")
             server.send("ACL", "SETUSER", "eye", "on", f">{PASSWORD}", *rights)
 
-        yield add
+        yield add_acl_user

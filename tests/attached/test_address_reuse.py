@@ -60,7 +60,7 @@ def write_functions(lab, name):
 def test_every_new_connection_verifies_a_given_address(
     deployment, start, start_forwarder, add_user
 ):
-    stranger = start(f"user eye on >{PASSWORD} ~* +@all")
+    unrelated_server = start(f"user eye on >{PASSWORD} ~* +@all")
     master = deployment.servers[0]
     add_user(master, "~*", "+set")  # and no INFO
     tunnel = start_forwarder(master.port)
@@ -73,13 +73,13 @@ def test_every_new_connection_verifies_a_given_address(
             before = master.calls().get("set", 0)
             write()
             assert master.calls()["set"] > before, label
-        tunnel.point_at(stranger.port)
+        tunnel.point_at(unrelated_server.port)
         for label, write in writes.items():
             node.problem = ""  # each function must detect it independently
             with suppress(*REFUSAL_ERRORS):
                 write()
             assert "unrelated server" in node.problem, label
-        assert "set" not in stranger.calls()
+        assert "set" not in unrelated_server.calls()
 
 
 @pytest.mark.usefixtures("no_watcher")
@@ -105,19 +105,19 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
 
 
 def test_load_ends_when_another_server_takes_over_its_address(start, start_forwarder):
-    master, stranger = start(), start()
+    master, unrelated_server = start(), start()
     tunnel = start_forwarder(master.port)
 
-    def switch():
+    def redirect_tunnel_during_load():
         until(lambda: master.calls().get("set"), "the load does not start")
-        tunnel.point_at(stranger.port)
+        tunnel.point_at(unrelated_server.port)
 
     with attach(url(tunnel.port), drills=True) as lab, ThreadPoolExecutor() as pool:
-        switched = pool.submit(switch)
+        switched = pool.submit(redirect_tunnel_during_load)
         with pytest.raises(ConnectError):
             lab.measure("SET", duration_s=60, rate=100)
         switched.result()
-    assert "set" not in stranger.calls()
+    assert "set" not in unrelated_server.calls()
 
 
 def test_load_with_reconnect_needs_drills(start):
@@ -126,12 +126,12 @@ def test_load_with_reconnect_needs_drills(start):
 
 
 def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start, start_forwarder):
-    master, stranger = start(), start()
+    master, unrelated_server = start(), start()
     wait_until_replicas_linked(start(f"replicaof 127.0.0.1 {master.port}"))
     wait_until_replicas_online(master, 1)
     tunnel = start_forwarder(master.port)
     with attach(url(tunnel.port)) as lab:
-        tunnel.point_at(stranger.port)
+        tunnel.point_at(unrelated_server.port)
         ports = lambda: {each.port for each in lab.nodes.values()}  # noqa: E731
         until(lambda: lab.snapshot() and master.port in ports(), "the master is not found again")
         until(lambda: "unrelated" in str(lab.unreachable), "the stranger is not reported")
@@ -143,13 +143,13 @@ def test_watcher_reports_an_unrelated_server_and_recovers_afterward(
 ):
     monkeypatch.setattr(watcher, "POLL_SECONDS", 0.05)
     monkeypatch.setattr("redislab.attached.discovery.RETRY_SECONDS", 0.05)
-    stranger = start(f"cluster-enabled {'yes' if deployment.kind == 'cluster' else 'no'}")
+    unrelated_server = start(f"cluster-enabled {'yes' if deployment.kind == 'cluster' else 'no'}")
     master = deployment.servers[0]
     tunnel = start_forwarder(master.port)
     others = [each.url for each in deployment.everyone if each is not master]
     with attach(url(tunnel.port), *others, **deployment.options, follow=False) as lab:
         names = list(lab.nodes)
-        tunnel.point_at(stranger.port)
+        tunnel.point_at(unrelated_server.port)
         lab.snapshot()
         until(lambda: "unrelated" in str(lab.unreachable), "the stranger is not reported")
         assert list(lab.nodes) == names
@@ -161,14 +161,14 @@ def test_watcher_reports_an_unrelated_server_and_recovers_afterward(
 @pytest.mark.usefixtures("no_watcher")
 def test_older_server_on_the_same_port_is_not_mistaken_for_a_restart(start):
     """Containers all listen on one port. Here, the two servers use it in turn."""
-    stranger = start()
-    port = stranger.port
-    stranger.admin.config_set("port", free_port())
+    unrelated_server = start()
+    port = unrelated_server.port
+    unrelated_server.admin.config_set("port", free_port())
     master = start(port=port)
-    until(lambda: stranger.admin.info()["uptime_in_seconds"] > 1, "no time passes")
+    until(lambda: unrelated_server.admin.info()["uptime_in_seconds"] > 1, "no time passes")
     with attach(master.url) as lab:
         master.close()
-        stranger.admin.config_set("port", port)
+        unrelated_server.admin.config_set("port", port)
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
             lab.client(**NO_RETRY).set("a", 1)
 

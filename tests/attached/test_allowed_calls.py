@@ -29,7 +29,7 @@ HARMLESS_COMMANDS = {
     *("cluster|nodes", "cluster|info", "cluster|slots", "cluster|myid"),
 }
 SENTINEL_READ_ACL = "+ping +info +psubscribe &* " + " ".join(
-    f"+sentinel|{it}" for it in ("masters", "master", "slaves", "sentinels", "myid")
+    f"+sentinel|{subcommand}" for subcommand in ("masters", "master", "slaves", "sentinels", "myid")
 )
 DRILL_ARGUMENTS = {
     "pause_writes": [()],
@@ -135,7 +135,7 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
         add_user(sentinel, *SENTINEL_READ_ACL.split())
         sentinel.send("ACL", "LOG", "RESET")
     login = {"sentinel_username": "eye", "sentinel_password": PASSWORD}
-    masters = [it for it in deployment.servers if it.admin.info()["role"] == "master"]
+    masters = [server for server in deployment.servers if server.admin.info()["role"] == "master"]
     keys = [set(each.admin.keys()) for each in masters]
     with attach(deployment.entry.url, **deployment.options | login) as lab:
         calls = harmless_calls(lab)
@@ -239,15 +239,17 @@ def test_documented_permissions_suffice(deployment, add_user):
     table = documented_permissions()
     assert table["watch", "Sentinels"] == SENTINEL_PERMISSIONS.split()
 
-    def grant(purpose):
+    def grant_acl_rules(purpose):
         for server in deployment.everyone:
             places = ["servers"] if server in deployment.servers else ["Sentinels"]
             places += ["cluster nodes, too"] * (deployment.kind == "cluster")
-            add_user(server, *(it for where in places for it in table.get((purpose, where), ())))
+            add_user(
+                server, *(rule for where in places for rule in table.get((purpose, where), ()))
+            )
 
     for server in deployment.everyone:
         server.send("ACL", "LOG", "RESET")
-    grant("watch")
+    grant_acl_rules("watch")
     options = deployment.options | {"sentinel_password": None}
     with attach(deployment.entry.url, username="eye", **options, drills=True) as lab:
         assert (len(lab.nodes), lab.unreachable) == (len(deployment.everyone), {})
@@ -256,14 +258,14 @@ def test_documented_permissions_suffice(deployment, add_user):
         if deployment.kind == "watched":
             assert lab.snapshot().settled
             until(lambda: "psub=2" in deployment.entry.send("CLIENT", "LIST"), "not listening")
-        grant("write")
+        grant_acl_rules("write")
         writer = write_some(lab)
         assert (writer.failed, writer.missing()) == ([], [])
         assert lab.measure("GET", **SHORT_RUN_OPTIONS).errors == {}
         keys = [f"{lab.keys_prefix}{number}" for number in range(4)]
         assert all(lab.client().set(key, 1, ex=60) for key in keys)
         assert lab.run(read_keys(lab.async_client(), keys)) == [b"1"] * 4
-        grant("drills")
+        grant_acl_rules("drills")
         lab.pause_writes(0.001)
         lab.resume_writes()
         if deployment.kind in {"watched", "cluster"}:

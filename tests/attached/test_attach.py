@@ -139,14 +139,14 @@ def test_unrelated_servers_are_not_combined():
     with SingleLab(world="live") as one, SingleLab(world="live") as other:
         with pytest.raises(LookupError, match="is unrelated to the other servers"):
             attach(url(one.node), url(other.node))
-        gone = other.node
+        closed_node = other.node
         other.close()
         with socket.socket() as held:  # so that nothing else listens there
             held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            held.bind((gone.host, gone.port))
-            with pytest.raises(ConnectionError, match=f"{gone.port} does not answer"):
-                attach(url(gone))
-            with attach(url(gone), url(one.node)) as lab:
+            held.bind((closed_node.host, closed_node.port))
+            with pytest.raises(ConnectionError, match=f"{closed_node.port} does not answer"):
+                attach(url(closed_node))
+            with attach(url(closed_node), url(one.node)) as lab:
                 assert lab.node.port == one.node.port
 
 
@@ -211,11 +211,11 @@ def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world)
             names = {each.port: name for name, each in lab.nodes.items()}
             dead = names[master.port]
 
-            def written():
+            def count_acknowledged_writes():
                 return sum(write.node == dead for write in writer.acknowledged)
 
-            alone = written()
-            lab.wait_until(lambda _: written() > alone + 3, timeout=60)
+            alone = count_acknowledged_writes()
+            lab.wait_until(lambda _: count_acknowledged_writes() > alone + 3, timeout=60)
             own_lab.kill(master)
             lab.wait_until(lambda _: "fail" in event_kinds(lab, dead), timeout=60)
             lab.wait_until(lambda _: "promoted" in str(lab.events), timeout=60)

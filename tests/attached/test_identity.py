@@ -113,7 +113,10 @@ def test_replica_chain_is_discovered_from_its_end(start):
         wait_until_replicas_online(servers[-2], 1)
     with attach(servers[-1].url) as lab:
         port_of = {name: each.port for name, each in lab.nodes.items()}
-        links = {port_of[it.name]: port_of[it.master] for it in lab.snapshot().followers}
+        links = {
+            port_of[follower.name]: port_of[follower.master]
+            for follower in lab.snapshot().followers
+        }
         assert links == {servers[2].port: servers[1].port, servers[1].port: servers[0].port}
 
 
@@ -151,8 +154,14 @@ def test_each_server_counts_once_under_several_names(deployment):
         assert lab.unreachable == {}
         assert_writes_work(lab)
         needs = lab.needs(0.01)
-        masters = [it for it in deployment.servers if it.admin.info()["role"] == "master"]
-        keys = sum(it["keys"] for each in masters for it in each.admin.info("keyspace").values())
+        masters = [
+            db_stats for db_stats in deployment.servers if db_stats.admin.info()["role"] == "master"
+        ]
+        keys = sum(
+            db_stats["keys"]
+            for each in masters
+            for db_stats in each.admin.info("keyspace").values()
+        )
         assert needs["data_gb"] * 1e9 / needs["value_bytes"] == pytest.approx(keys, rel=0.05)
         if deployment.kind == "replicated":
             assert lab.snapshot().follower("redis-2").master == "redis-1"
@@ -216,12 +225,12 @@ def test_events_of_other_masters_are_left_out(watched):
         attach(url(sentinel.port), sentinel_password=SENTINEL_PASSWORD)
     with attach(sentinel.url, **watched.options) as lab:
 
-        def publish():
+        def trigger_sentinel_events():
             for name in ("shop2", "shop"):
                 sentinel.send("SENTINEL", "SET", name, "parallel-syncs", 1)
             return lab.log_events()
 
-        until(lambda: len(publish()) > 1, "no event arrives")
+        until(lambda: len(trigger_sentinel_events()) > 1, "no event arrives")
         assert {event.detail.split()[1] for event in lab.log_events()} == {"shop"}
 
 
@@ -230,7 +239,10 @@ def test_events_of_other_masters_are_left_out(watched):
 
 def set_announced_address(cluster, configure, node, name, value):
     configure(node, name, value)
-    until(lambda: all(str(value) in it.send("CLUSTER", "NODES") for it in cluster.servers), name)
+    until(
+        lambda: all(str(value) in server.send("CLUSTER", "NODES") for server in cluster.servers),
+        name,
+    )
 
 
 @pytest.mark.parametrize(
@@ -241,7 +253,9 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
     for node in cluster.servers:
         configure(node, "cluster-preferred-endpoint-type", endpoint)
         configure(node, "cluster-announce-hostname", host)
-    until(lambda: all(it.send("CLUSTER", "NODES").count(host) == 2 for it in cluster.servers), host)
+    until(
+        lambda: all(key.send("CLUSTER", "NODES").count(host) == 2 for key in cluster.servers), host
+    )
     with attach(cluster.entry.url) as lab:
         assert len(lab.nodes) == 2
         assert {write.node for write in assert_writes_work(lab).acknowledged} == set(lab.nodes)
@@ -254,12 +268,12 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
         async def read_at_one_node():
             async with lab.async_client() as other:
                 return [
-                    await other.execute_command("GET", it, target_nodes=other.get_nodes()[0])
-                    for it in keys
+                    await other.execute_command("GET", key, target_nodes=other.get_nodes()[0])
+                    for key in keys
                 ]
 
         node = client.get_nodes()[0]  # which redirects one of the keys
-        assert [client.execute_command("GET", it, target_nodes=node) for it in keys] == [b"1"] * 2
+        assert [client.execute_command("GET", key, target_nodes=node) for key in keys] == [b"1"] * 2
         assert lab.run(read_at_one_node()) == [b"1"] * 2
 
 
@@ -295,7 +309,7 @@ def test_a_cluster_refuses_a_database_whichever_node_is_given(cluster, add_user,
 
 @pytest.mark.parametrize("sections", [["server", "memory", "keyspace"], ["memory", "keyspace"]])
 def test_server_whose_info_lacks_the_replication_section(start, start_forwarder, sections):
-    words = "".join(f"${len(it)}\r\n{it}\r\n" for it in ["INFO", *sections])
+    words = "".join(f"${len(word)}\r\n{word}\r\n" for word in ["INFO", *sections])
     reduced = f"*{len(sections) + 1}\r\n{words}".encode()
     proxy = start_forwarder(start().port, lambda data: reduced if b"\nINFO\r" in data else data)
     with attach(url(proxy.port, host="localhost")) as lab:

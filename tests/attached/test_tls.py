@@ -49,7 +49,7 @@ def certificates(tmp_path_factory):
         trust=directory / "trust.crt",
     )
     found.trust.write_text(
-        "".join((directory / f"{it}.crt").read_text() for it in ("right", "misnamed"))
+        "".join((directory / f"{name}.crt").read_text() for name in ("right", "misnamed"))
     )
     return found
 
@@ -84,7 +84,7 @@ def connection_outcomes(lab):
         async with lab.async_client() as client:
             return await client.ping()
 
-    def load():
+    def run_load_generator():
         """Run the generator directly, since `measure` would fail at its own server check."""
         world = lab._world
         options = world.connector.load_settings(world.access, world.members.nodes[0])
@@ -99,7 +99,7 @@ def connection_outcomes(lab):
         "cli": lambda: lab.cli("PING"),
         "exchange": lambda: lab.exchange(b"PING\r\n"),
         "measure": lambda: lab.measure("PING", duration_s=0.02),
-        "load": load,
+        "load": run_load_generator,
     }.items():
         try:
             found[name] = repr(call())
@@ -140,7 +140,9 @@ def test_relative_paths_survive_a_change_of_directory(
 ):
     _, address, options = tls_server
     monkeypatch.chdir(certificates.trust.parent)
-    paths = {it: os.path.relpath(options[it]) for it in options.keys() - {"ssl_password"}}
+    paths = {
+        option: os.path.relpath(options[option]) for option in options.keys() - {"ssl_password"}
+    }
     with attach(address, **options | paths) as lab:
         monkeypatch.chdir(tmp_path)
         assert lab.measure("PING", duration_s=0.02).errors == {}

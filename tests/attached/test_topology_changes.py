@@ -16,7 +16,9 @@ def test_a_failover_and_a_restart_behind_tunnels(start, start_forwarder):
     lines = [f"monitor a 127.0.0.1 {master.port} 1", f"auth-pass a {PASSWORD}"]
     sentinel = start(*(f"sentinel {line}" for line in lines), sentinel=True, password=None)
     sentinel.send("SENTINEL", "DEBUG", "INFO-PERIOD", 200, "PUBLISH-PERIOD", 100)
-    until(lambda: [it for it in sentinel.admin.sentinel_slaves("a") if it["runid"]], "no replica")
+    until(
+        lambda: [row for row in sentinel.admin.sentinel_slaves("a") if row["runid"]], "no replica"
+    )
     tunnels = [start_forwarder(each.port).port for each in (master, replica, sentinel)]
     with attach(*map(url, tunnels), follow=False, drills=True) as lab:
         writer = lab.writer(rate=50)

@@ -39,4 +39,6 @@ def test_a_healthy_cluster_is_drawn_without_alarm(cluster, show):  # noqa: F811
         page = show(lab.view().html)
     text = page.execute_script("return document.querySelector('.rl-stage').textContent")
     assert "not followed" in text
-    assert not [it for it in ("no answer", "nobody", "unknown", "out of date") if it in text]
+    assert not [
+        phrase for phrase in ("no answer", "nobody", "unknown", "out of date") if phrase in text
+    ]

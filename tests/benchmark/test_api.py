@@ -72,11 +72,11 @@ def test_stop_ends_the_stream_with_a_result(port: int) -> None:
 
 
 def test_async_iteration(port: int) -> None:
-    async def watch() -> list[benchmark.Window]:
+    async def collect_windows() -> list[benchmark.Window]:
         running = benchmark.Benchmark("GET", port=port, duration_s=0.3, window_s=0.1)
         return [window async for window in running]
 
-    windows = asyncio.run(watch())
+    windows = asyncio.run(collect_windows())
     assert sum(window.requests for window in windows) > 0
 
 
@@ -138,7 +138,7 @@ class _DisconnectingServer(asyncio.Protocol):
 
 
 def test_eof_is_not_counted_as_a_reply() -> None:
-    async def main() -> benchmark.Result:
+    async def run_against_disconnecting_server() -> benchmark.Result:
         loop = asyncio.get_running_loop()
         server = await loop.create_server(_DisconnectingServer, "127.0.0.1", 0)
         number = server.sockets[0].getsockname()[1]
@@ -149,7 +149,7 @@ def test_eof_is_not_counted_as_a_reply() -> None:
         await server.wait_closed()
         return result
 
-    result = asyncio.run(main())
+    result = asyncio.run(run_against_disconnecting_server())
     assert (result.requests, list(result.errors)) == (0, ["connection lost"])
 
 
@@ -171,7 +171,7 @@ class _StallingServer(asyncio.Protocol):
 
 
 def test_only_the_open_loop_sees_the_whole_stall(port: int) -> None:
-    async def both() -> tuple[benchmark.Result, benchmark.Result]:
+    async def run_closed_and_open_loop() -> tuple[benchmark.Result, benchmark.Result]:
         loop = asyncio.get_running_loop()
         server = await loop.create_server(_StallingServer, "127.0.0.1", 0)
         number = server.sockets[0].getsockname()[1]
@@ -185,7 +185,7 @@ def test_only_the_open_loop_sees_the_whole_stall(port: int) -> None:
         await server.wait_closed()
         return closed, opened
 
-    closed, opened = asyncio.run(both())
+    closed, opened = asyncio.run(run_closed_and_open_loop())
     # In the closed loop only one request waited; in the open loop, half of them did.
     assert closed.p99_ms < 500 < opened.p99_ms
     assert 40 < 100 * opened.histogram.count_below(50_000) / opened.histogram.total < 60

@@ -73,15 +73,15 @@ def test_parameters_cell_forces_the_sim_world(page):
 
 
 def test_completion_suggests_attributes_and_keyword_arguments(page):
-    def names(before):
+    def completions(before):
         start, found = complete(page.cells.names, before)
         return start, [entry["label"] for entry in found]
 
-    assert names("lab.ki") == (4, ["kill", "kind"])
+    assert completions("lab.ki") == (4, ["kill", "kind"])
     page.run("node = lab.find()")
-    assert "name" in names("node.na")[1]
-    assert names("lab.kill(no")[1][0] == "node="
-    assert names("nothing.here") == (8, [])
+    assert "name" in completions("node.na")[1]
+    assert completions("lab.kill(no")[1][0] == "node="
+    assert completions("nothing.here") == (8, [])
 
 
 def test_exercise_requires_only_the_cells_it_depends_on():

@@ -53,9 +53,9 @@ def executed_project(tmp_path_factory):
 
 def rerun_reason(root):
     """Return why the lesson must run again, or "" if its cached run is valid."""
-    run, why = cached_run(root, read_lesson(root, "lesson"), "sim")
-    assert (run is None) == bool(why)
-    return why
+    run, reason = cached_run(root, read_lesson(root, "lesson"), "sim")
+    assert (run is None) == bool(reason)
+    return reason
 
 
 @pytest.mark.notebook

@@ -84,13 +84,13 @@ def install(tmp_path):
         "BUILT": str(built),
     }
 
-    def run(*extras):
+    def run_installer(*extras):
         command = [tmp_path / "venv/bin/python", "-m", "book.tools.install", *extras]
         return subprocess.run(
             command, cwd=project, env=variables, capture_output=True, text=True, check=False
         )
 
-    return run
+    return run_installer
 
 
 @pytest.mark.slow

@@ -95,7 +95,7 @@ def test_prediction_cells_hide_their_code(lesson):
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
     code = [cell.source for cell in cells_of_kind(lesson, "code")]
-    asked = {
+    prediction_cells = {
         name: index
         for index, source in enumerate(code)
         for name in re.findall(r"(?m)^(\w+) = predict\(", source)
@@ -105,9 +105,9 @@ def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
         for index, source in enumerate(code)
         for name in re.findall(r"(?m)^check\(\s*(\w+)", source)
     }
-    assert len(asked) >= 3
-    assert set(asked) == set(checked)
-    assert all(checked[name] > asked[name] for name in asked)
+    assert len(prediction_cells) >= 3
+    assert set(prediction_cells) == set(checked)
+    assert all(checked[name] > prediction_cells[name] for name in prediction_cells)
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)

@@ -16,13 +16,13 @@ LINKS = ROOT / "tests" / "book" / "links.txt"
 def build_redirects(tmp_path):
     """Return a function that writes a moved.yml into a small book and builds its redirects."""
 
-    def moved(lines):
+    def build_redirects(lines):
         (tmp_path / "book").mkdir(exist_ok=True)
         (tmp_path / "_toc.yml").write_text("root: book/new\n", encoding="utf-8")
         (tmp_path / "book" / "moved.yml").write_text(lines, encoding="utf-8")
         return redirect_pages(tmp_path)
 
-    return moved
+    return build_redirects
 
 
 def test_redirect_uses_a_url_relative_to_the_old_page(build_redirects):

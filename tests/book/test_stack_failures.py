@@ -53,12 +53,12 @@ def expect_healthy(stack, proxy, *arguments):
 
 
 def expect_unhealthy(stack, proxy, reason, *arguments):
-    def fails_for_that_reason():
+    def fails_with_expected_reason():
         result = stack.run(proxy, "check-proxy.sh", *arguments)
         assert result.status == 1, result
         return reason in result.output
 
-    until(fails_for_that_reason, f"the check never reported: {reason}")
+    until(fails_with_expected_reason, f"the check never reported: {reason}")
 
 
 def check_notification_succeeds(stack, *arguments):
@@ -364,7 +364,7 @@ def command_lines(session):
     [((11,), "PING"), ((21,), "ROLE"), (SENTINEL_HOSTS, "GET-MASTER-ADDR-BY-NAME")],
 )
 def test_no_password_is_visible_in_ps(stack, hung, command):
-    def catch_redis_cli():
+    def capture_command_lines():
         check = stack.spawn(11, "check-proxy.sh")
         while check.poll() is None:
             lines = command_lines(check.pid)
@@ -373,5 +373,5 @@ def test_no_password_is_visible_in_ps(stack, hung, command):
         return None
 
     stack.hang(*hung)  # so that redis-cli stays long enough to be seen
-    lines = until(catch_redis_cli, f"no redis-cli sent {command}")
+    lines = until(capture_command_lines, f"no redis-cli sent {command}")
     assert [line for line in lines if PASSWORD in line] == []  # all placeholders begin with it

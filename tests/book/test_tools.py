@@ -44,11 +44,11 @@ def project(tmp_path):
     (tmp_path / "redislab").mkdir()
     (tmp_path / "redislab" / "node.py").write_text("VERSION = 1\n", encoding="utf-8")
 
-    def write(content):
+    def write_lesson(content):
         nbformat.write(content, tmp_path / "lesson.ipynb")
         return read_lesson(tmp_path, "lesson")
 
-    return tmp_path, write
+    return tmp_path, write_lesson
 
 
 def notebook_with_outputs(*data):
@@ -143,15 +143,15 @@ def test_cached_full_run_satisfies_a_brief_request_but_not_vice_versa(project):
     folder, write = project
     lesson = write(notebook_with_parameters(seconds=2.0, requests=10))
 
-    def printed():
+    def last_cell_output():
         text = executed_path(folder, "lesson", "sim").read_text(encoding="utf-8")
         return json.loads(text)["cells"][-1]["outputs"][0]["text"][0].strip()
 
     brief = execute(folder, lesson, "sim", brief=True)
-    assert (brief.error, printed()) == (None, "0.6 3")
+    assert (brief.error, last_cell_output()) == (None, "0.6 3")
     assert execute(folder, lesson, "sim", brief=True) == brief
     full = execute(folder, lesson, "sim")
-    assert (full.error, printed()) == (None, "2.0 10")
+    assert (full.error, last_cell_output()) == (None, "2.0 10")
     assert execute(folder, lesson, "sim", brief=True) == full
 
 
@@ -243,10 +243,12 @@ def test_widget_is_replaced_by_its_recording():
 
 def test_cells_that_would_reveal_a_prediction_are_tagged():
     question = predict("Which?", ["this", "that"])
-    asks = {"text/html": question.html}
+    question_output = {"text/html": question.html}
     answers = {"text/html": check(question, "that")._repr_mimebundle_()["text/html"]}
     book = notebook("ask()", "run()", "silent()", "check()", "later()")
-    for cell, data in zip(book.cells[2:], (asks, None, None, answers, None), strict=True):
+    for cell, data in zip(
+        book.cells[2:], (question_output, None, None, answers, None), strict=True
+    ):
         if data is not None:
             cell.outputs = [new_output("display_data", data=data)]
     for at in (3, 6):

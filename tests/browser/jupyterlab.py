@@ -60,8 +60,15 @@ class JupyterLab:
             "JUPYTERLAB_SETTINGS_DIR": "settings",
             "JUPYTERLAB_WORKSPACES_DIR": "workspaces",
         }
-        ours = {name: str(self.folder / subfolder) for name, subfolder in folders.items()}
-        return {**os.environ, **ours, MARKER_ENV_VAR: self.mark, "TMPDIR": str(self.folder)}
+        folder_variables = {
+            name: str(self.folder / subfolder) for name, subfolder in folders.items()
+        }
+        return {
+            **os.environ,
+            **folder_variables,
+            MARKER_ENV_VAR: self.mark,
+            "TMPDIR": str(self.folder),
+        }
 
     def wait_until_it_listens(self):
         deadline = time.monotonic() + 60 * TIMEOUT_SCALE
@@ -233,5 +240,7 @@ class JupyterLabDriver:
             if entry["level"] == "SEVERE"
         ]
         names = self.run("return performance.getEntriesByType('resource').map((one) => one.name)")
-        ours = (self.lab.origin, "data:", "blob:")
-        return found + [f"external request: {name}" for name in names if not name.startswith(ours)]
+        local_prefixes = (self.lab.origin, "data:", "blob:")
+        return found + [
+            f"external request: {name}" for name in names if not name.startswith(local_prefixes)
+        ]

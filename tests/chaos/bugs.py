@@ -58,10 +58,10 @@ def bug(finding, incident, **seeds):
 def partial_resync_after_divergence(monkeypatch):
     refusal = History.psync_refusal_reason
 
-    def lenient(self, asked_id, asked, replica):
+    def accept_any_offset_of_second_id(self, asked_id, asked, replica):
         return None if asked_id == self.second_id else refusal(self, asked_id, asked, replica)
 
-    monkeypatch.setattr(History, "psync_refusal_reason", lenient)
+    monkeypatch.setattr(History, "psync_refusal_reason", accept_any_offset_of_second_id)
 
 
 @bug(r"are at offset \d+ of the same history but differ", "lagging_failover", sentinel=131)
@@ -75,11 +75,11 @@ def partial_resync_skips_the_backlog(monkeypatch):
 def replica_drops_part_of_the_stream(monkeypatch):
     run = Applier._run
 
-    def lossy(self, args):
+    def drop_some_sets(self, args):
         if not (args[0].lower() == b"set" and args[1].endswith(b"7")):
             run(self, args)
 
-    monkeypatch.setattr(Applier, "_run", lossy)
+    monkeypatch.setattr(Applier, "_run", drop_some_sets)
 
 
 @bug(r"answers WAIT with \d, but \d replicas have", "lone_master", sentinel=52)
@@ -89,10 +89,10 @@ def wait_counts_replicas_that_have_not_acknowledged(monkeypatch):
 
 @bug(r"restarts without", "power_off", sentinel=1)
 def append_only_file_is_never_synced(monkeypatch):
-    async def nothing(self, _file):
+    async def skip_fsync(self, _file):
         self._syncing = None
 
-    monkeypatch.setattr(AppendOnlyFile, "_sync_in_background", nothing)
+    monkeypatch.setattr(AppendOnlyFile, "_sync_in_background", skip_fsync)
 
 
 # -- Sentinel --------------------------------------------------------------------------------------
@@ -124,10 +124,10 @@ def sentinel_promotes_the_replica_with_less_data(monkeypatch):
 def migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch):
     transfer = migrate._transfer
 
-    async def careless(node, migration, keys, restores):
+    async def report_all_keys_as_moved(node, migration, keys, restores):
         return (await transfer(node, migration, keys, restores))._replace(moved=tuple(keys))
 
-    monkeypatch.setattr(migrate, "_transfer", careless)
+    monkeypatch.setattr(migrate, "_transfer", report_all_keys_as_moved)
 
 
 @bug(
@@ -148,35 +148,35 @@ def stale_config_epoch_wins(monkeypatch):
 def master_votes_twice_in_an_epoch(monkeypatch):
     refusal = cluster_votes.denial_reason
 
-    def forgetful(*args, **kwargs):
-        why = refusal(*args, **kwargs)
-        return None if why and why.startswith("already voted") else why
+    def allow_second_vote(*args, **kwargs):
+        reason = refusal(*args, **kwargs)
+        return None if reason and reason.startswith("already voted") else reason
 
-    monkeypatch.setattr(cluster_votes, "denial_reason", forgetful)
+    monkeypatch.setattr(cluster_votes, "denial_reason", allow_second_vote)
 
 
 @bug(r"wins epoch \d+ with \d of \d votes", "rival_replicas", cluster=442)
 def replica_wins_without_a_majority(monkeypatch):
     original = election.handle_replica_failover
 
-    def hasty(membership):
+    def fail_over_with_majority_of_one(membership):
         with monkeypatch.context() as patch:
             patch.setattr(Cluster, "majority", 1)
             original(membership)
 
-    monkeypatch.setattr(election, "handle_replica_failover", hasty)
+    monkeypatch.setattr(election, "handle_replica_failover", fail_over_with_majority_of_one)
 
 
 @bug(r"accepts \S+ after \S+ s in a minority", "lone_master", cluster=1046)
 def minority_master_keeps_accepting_writes(monkeypatch):
     judge = state.update_state
 
-    def confident(membership):
+    def update_state_with_majority_of_one(membership):
         with monkeypatch.context() as patch:
             patch.setattr(Cluster, "majority", 1)
             judge(membership)
 
-    monkeypatch.setattr(state, "update_state", confident)
+    monkeypatch.setattr(state, "update_state", update_state_with_majority_of_one)
 
 
 @bug(r"starts an election after \d+ ms, although \d replicas", "lagging_failover", cluster=478)

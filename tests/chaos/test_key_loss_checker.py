@@ -137,13 +137,13 @@ def test_later_failover_does_not_excuse_a_key_that_the_master_dropped(kind, setu
     with closing(kind(Schedule(7, 10.0, setup, actions))) as run:
         planted = []
 
-        def plant(action):
+        def delete_key_on_heal(action):
             if action.do == "heal":
                 client = run.lab.client("redis-1", decode_responses=True)
                 planted.append(min(client.keys()))
                 client.delete(*planted)
 
-        report = run.run(plant)
+        report = run.run(delete_key_on_heal)
     assert report.failovers == 1
     assert report.failures[0].what == f"redis-1 drops {planted[0]}"
     assert [each.key for each in report.lost if each.reason == "unexplained"] == planted

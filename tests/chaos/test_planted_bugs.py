@@ -27,18 +27,18 @@ def catches(bug, seed):
     ) as run:
         run_for = run.lab.run_for
 
-        def found():
+        def is_bug_found():
             return any(re.search(bug.finding, each.what) for each in run.failures)
 
         def run_unless_found(seconds):
-            if found():
+            if is_bug_found():
                 raise CaughtError
             run_for(seconds)
 
         run.lab.run_for = run_unless_found
         with suppress(CaughtError):
             run.run()
-        return found()
+        return is_bug_found()
 
 
 def candidates(bug):

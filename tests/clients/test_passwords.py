@@ -122,7 +122,7 @@ def test_rotation_with_two_passwords_rejects_no_client(world):
             for node in lab.servers:
                 lab.cli(command, node, password=password)
 
-        def break_all(password):
+        def kill_connections_and_count_denials(password):
             """Kill all connections to the servers, and return the number of ACL denials so far."""
             for kind in ("replica", "normal", "pubsub"):
                 on_every_server(f"CLIENT KILL TYPE {kind}", password)
@@ -131,13 +131,13 @@ def test_rotation_with_two_passwords_rejects_no_client(world):
             return sum(each["count"] for client in clients for each in client.acl_log())
 
         on_every_server("ACL SETUSER default >new", "old")
-        assert break_all("old") == 0
+        assert kill_connections_and_count_denials("old") == 0
         on_every_server("CONFIG SET masterauth new", "old")
         for sentinel in lab.sentinels:
             lab.cli("SENTINEL SET mymaster auth-pass new", sentinel)
-        assert break_all("old") == 0
+        assert kill_connections_and_count_denials("old") == 0
         on_every_server("CONFIG SET requirepass new", "old")
-        assert break_all("new") == 0
+        assert kill_connections_and_count_denials("new") == 0
         for node in lab.servers:
             with pytest.raises(redis.AuthenticationError):
                 lab.client(node, password="old").ping()

@@ -398,10 +398,10 @@ def test_latency(servers: tuple[Address, Address]) -> None:
 
 
 def test_latency_in_a_pipe(servers: tuple[Address, Address]) -> None:
-    def numbers(text: str) -> str:
+    def mask_numbers(text: str) -> str:
         return re.sub(r"\d+\.?\d*", "N", text)
 
-    compare_piped_output(servers, "--raw", "--latency", "-i", "1", normalize=numbers)
+    compare_piped_output(servers, "--raw", "--latency", "-i", "1", normalize=mask_numbers)
 
 
 def test_connection_refused_exits_with_1() -> None:

@@ -63,7 +63,7 @@ def test_pubsub_messages(server: Address, protocol: int) -> None:
 
 @for_each_protocol
 def test_asyncio_client(server: Address, protocol: int) -> None:
-    async def talk() -> list[object]:
+    async def run_commands() -> list[object]:
         async with redis.asyncio.Redis(port=server.port, protocol=protocol) as client:
             await client.delete("queue")
             waiting = asyncio.create_task(client.blpop(["queue"], timeout=5))
@@ -71,7 +71,7 @@ def test_asyncio_client(server: Address, protocol: int) -> None:
             await client.rpush("queue", "job")
             return [await waiting, await client.echo("x")]
 
-    popped, echoed = asyncio.run(talk())
+    popped, echoed = asyncio.run(run_commands())
     assert list(popped) == [b"queue", b"job"]
     assert echoed == b"x"
 

@@ -124,14 +124,14 @@ def test_replica_whose_master_dies_during_the_load_is_elected_with_all_data(worl
     with ClusterLab(world=world, node_timeout_ms=1000, config=config) as lab:
         master = lab.client("redis-1")
 
-        def loads():
+        def count_rdb_loads():
             return lab.log("redis-4").count("Loading DB in memory")
 
-        before = loads()
+        before = count_rdb_loads()
         transaction = master.pipeline()  # so that the keys arrive only through a full sync
         transaction.execute_command("DEBUG", "CHANGE-REPL-ID")
         transaction.client_kill_filter(_type="replica").mset(keys).execute()
-        while loads() == before:
+        while count_rdb_loads() == before:
             lab.run_for(0.02)
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.owner(MIGRATED_SLOT) == "redis-4", 90)

@@ -60,14 +60,14 @@ def test_suspended_master_is_replaced():
 
 
 def test_peer_disconnect_during_suspension_does_not_prevent_resuming(monkeypatch):
-    def refuse(_transport):
+    def raise_handler_closed(_transport):
         raise RuntimeError("the handler is closed")  # as uvloop does before it reports the close
 
     with SimCluster() as lab:
         node = lab.node("cache-1")
         link = next(iter(node.membership.links.all))
         node.suspend()
-        monkeypatch.setattr(type(link.transport), "resume_reading", refuse)
+        monkeypatch.setattr(type(link.transport), "resume_reading", raise_handler_closed)
         node.resume()
         monkeypatch.undo()
         lab.run_for(3)

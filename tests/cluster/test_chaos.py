@@ -37,18 +37,20 @@ def test_cluster_schedule_has_reshards_and_round_trips_through_json():
 def test_double_vote_and_two_winners_in_one_epoch_are_detected():
     checks = ClusterChecks()
 
-    def log(name, text):
+    def failures_after_log_line(name, text):
         checks.on_log_line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
         return [failure.what for failure in checks.failures]
 
-    assert log("one", f"Failover auth granted to {NODE_ID_A} for epoch 7") == []
-    assert log("two", f"Failover auth granted to {NODE_ID_B} for epoch 7") == []
-    assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 8") == []
-    assert log("one", f"Failover auth granted to {NODE_ID_B} for epoch 7") == [
+    assert failures_after_log_line("one", f"Failover auth granted to {NODE_ID_A} for epoch 7") == []
+    assert failures_after_log_line("two", f"Failover auth granted to {NODE_ID_B} for epoch 7") == []
+    assert failures_after_log_line("one", f"Failover auth granted to {NODE_ID_B} for epoch 8") == []
+    assert failures_after_log_line("one", f"Failover auth granted to {NODE_ID_B} for epoch 7") == [
         f"one votes for {NODE_ID_B} in epoch 7 after voting for {NODE_ID_A}"
     ]
-    assert len(log("one", "configEpoch set to 7 after successful failover")) == 1
-    assert log("two", "configEpoch set to 7 after successful failover")[1:] == [
+    assert (
+        len(failures_after_log_line("one", "configEpoch set to 7 after successful failover")) == 1
+    )
+    assert failures_after_log_line("two", "configEpoch set to 7 after successful failover")[1:] == [
         "two is elected in epoch 7, which one already won"
     ]
 
@@ -134,13 +136,13 @@ def test_epoch_taken_without_a_vote_may_be_shared(before, logged):
 def test_replica_winning_without_a_new_epoch_fails_the_schedule(monkeypatch):
     win = election._win
 
-    def with_the_epoch_of_its_master(membership, *more):
+    def win_with_masters_epoch(membership, *more):
         cluster = membership.cluster
         cluster.election.epoch = cluster.myself.master.config_epoch
         cluster.myself.config_epoch = 0
         win(membership, *more)
 
-    monkeypatch.setattr(election, "_win", with_the_epoch_of_its_master)
+    monkeypatch.setattr(election, "_win", win_with_masters_epoch)
     actions = (Action(1.0, "failover", "redis-4"),)
     report = run_schedule(Schedule(7, 2.0, ClusterSetup(), actions))
     assert report.failures[0].what == "redis-1 and redis-4 both serve slot 0 in epoch 1"
@@ -202,11 +204,11 @@ def test_stale_claim_explains_a_loss_only_in_a_moved_slot(were_moved):
     schedule = Schedule(1, 9.0, ClusterSetup(node_timeout_ms=1000, write_rate=10.0), actions)
     with closing(ClusterRun(schedule)) as run:
 
-        def mark(action):
+        def mark_slots_unclaimed_on_kill(action):
             if action.do == "kill":  # as late pings would
                 run.lab.backend.running("redis-4").cluster.unclaimed = sum(1 << n for n in SLOTS)
 
-        report = run.run(mark)
+        report = run.run(mark_slots_unclaimed_on_kill)
     assert report.is_good == were_moved, report.failures
     assert {each.reason for each in report.lost} == {"stale claim" if were_moved else "unexplained"}
 
@@ -250,7 +252,7 @@ def test_key_stranded_by_failovers_mid_migration_is_attributed_to_the_moved_slot
     with closing(ClusterRun(Schedule(7, 5.0, ClusterSetup(write_rate=10.0), actions))) as run:
         lab, moved = run.lab, []
 
-        def leave_a_move_open(action):
+        def leave_migration_open(action):
             if action.do == "heal":
                 target = lab.nodes["redis-2"]
                 lab.cluster_command(target, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-1"))
@@ -258,6 +260,6 @@ def test_key_stranded_by_failovers_mid_migration_is_attributed_to_the_moved_slot
                 moved.extend(lab.cluster_command("redis-1", "GETKEYSINSLOT", slot, 1))
                 lab.client("redis-1").migrate(target.host, target.port, moved, 0, 1000)
 
-        report = run.run(leave_a_move_open)
+        report = run.run(leave_migration_open)
     assert report.is_good, report.failures
     assert [(each.key, each.reason) for each in report.lost] == [(moved[0], "moved slot")]

@@ -234,10 +234,10 @@ def test_nodes_file_round_trips():
     b.replicas.append(replica)
     cluster.migrating[7], cluster.importing[12182], cluster.last_vote_epoch = b, c, 2
     text = nodesfile.write(cluster)
-    again = nodesfile.read(text, now=5)
-    assert nodesfile.write(again) == text
-    assert again.members["d" * 40].master is again.members["b" * 40]
-    assert again.migrating[7] is again.members["b" * 40]
+    reloaded = nodesfile.read(text, now=5)
+    assert nodesfile.write(reloaded) == text
+    assert reloaded.members["d" * 40].master is reloaded.members["b" * 40]
+    assert reloaded.migrating[7] is reloaded.members["b" * 40]
 
 
 @pytest.mark.parametrize(

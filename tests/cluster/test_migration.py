@@ -28,7 +28,7 @@ def test_setslot_transitions_match_the_table(world):
             SlotState.IMPORTING: [SetSlot.NODE_OTHER, SetSlot.IMPORTING],
         }
 
-        def after(slot, forms):
+        def slot_state_after(slot, forms):
             for form in forms:
                 lab.cluster_command("redis-1", "SETSLOT", slot, *words[form])
             now = lab.topology()
@@ -38,9 +38,9 @@ def test_setslot_transitions_match_the_table(world):
             return SlotState.IMPORTING if is_open else SlotState.ELSEWHERE
 
         for slot, (state, form) in enumerate(product(SlotState, SetSlot)):
-            assert after(slot, setup_forms[state]) is state
+            assert slot_state_after(slot, setup_forms[state]) is state
             if form in TRANSITIONS[state]:
-                assert after(slot, [form]) is TRANSITIONS[state][form], (state, form)
+                assert slot_state_after(slot, [form]) is TRANSITIONS[state][form], (state, form)
             else:
                 with pytest.raises(redis.ResponseError, match=f"the owner of hash slot {slot}"):
-                    after(slot, [form])
+                    slot_state_after(slot, [form])

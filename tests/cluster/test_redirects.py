@@ -254,7 +254,7 @@ def test_same_replies(scene, nodes):
 
 
 def test_readonly_client_flag(nodes):
-    def flags(node):
+    def client_flags(node):
         with Wire(node.address) as wire:
             for call in (
                 "READONLY",
@@ -267,7 +267,7 @@ def test_readonly_client_flag(nodes):
                 call_line(wire, call)
                 yield re.search(r"flags=(\w+)", call_line(wire, "CLIENT INFO"))[1]
 
-    real, ours = (list(flags(node)) for node in nodes)
+    real, ours = (list(client_flags(node)) for node in nodes)
     assert ours == real == ["r", "N", "e", "re", "e", "e"]
 
 

@@ -253,14 +253,14 @@ def test_renamed_commands_are_available_only_under_their_new_names(tmp_path: Pat
 def await_listener(port: int) -> None:
     """Wait until the port accepts connections; our server rebinds just after its reply."""
 
-    def listens() -> bool:
+    def is_listening() -> bool:
         try:
             socket.create_connection(("127.0.0.1", port)).close()
         except ConnectionRefusedError:
             return False
         return True
 
-    until(listens)
+    until(is_listening)
 
 
 def test_config_set_port_moves_the_server(tmp_path: Path) -> None:

@@ -43,21 +43,21 @@ def our_start(folder: Path, argv: list[str]) -> StartupExit | None:
 
 def compare_start(folder: Path, files: dict[str, str], argv: list[str]) -> None:
     """Compare startup with a configuration that is invalid, or valid but listens nowhere."""
-    theirs, mine = folder / "theirs", folder / "mine"
-    for directory in (theirs, mine):
+    real_folder, our_folder = folder / "theirs", folder / "mine"
+    for directory in (real_folder, our_folder):
         directory.mkdir(exist_ok=True)
         for name, content in files.items():
             (directory / name).write_bytes(to_bytes(content))
-    code, stderr, log = real_start(theirs, argv)
-    error = our_start(mine, argv)
+    code, stderr, log = real_start(real_folder, argv)
+    error = our_start(our_folder, argv)
     if error is None:
         assert not stderr
         assert "Configured to not listen anywhere, exiting." in log
         return
-    assert error.stderr.replace(str(mine), str(theirs)) == stderr
+    assert error.stderr.replace(str(our_folder), str(real_folder)) == stderr
     assert error.code == code
     for line in error.log.splitlines():
-        assert line.replace(str(mine), str(theirs)) in log
+        assert line.replace(str(our_folder), str(real_folder)) in log
 
 
 BAD_LINES = [
@@ -259,11 +259,11 @@ def test_valid_file_gives_the_same_settings_as_redis(tmp_path: Path) -> None:
     (tmp_path / "last.conf").write_text("lfu-log-factor 13\nmaxclients 123\n")
     argv = ["--dir", str(tmp_path), "--save", "1 2", "--loglevel", "verbose"]
     file = str(tmp_path / "redis.conf")
-    mine = Config.from_args([file, *argv], directory=str(tmp_path))
+    our_config = Config.from_args([file, *argv], directory=str(tmp_path))
     with server_from_file([real_program()], Path(file), *argv) as address, Wire(address) as wire:
         wire.call(b"AUTH", b'with A and "quotes"\t')
         expected = config_dict(wire.call(b"CONFIG", b"GET", b"*"))
-    got = mine.matching([b"*"])
+    got = our_config.matching([b"*"])
     different = {
         name: (expected[name], got[name])
         for name in expected

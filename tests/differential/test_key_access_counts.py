@@ -90,7 +90,7 @@ def test_listed_calls_touch_keys_as_often_as_in_redis(family: str, servers) -> N
     ],
 )
 def test_serving_blocked_clients_touches_keys_as_in_redis(wait: str, write: str, servers) -> None:
-    def after_serving(address: Address) -> dict[bytes, int]:
+    def counters_after_serving_waiters(address: Address) -> dict[bytes, int]:
         with Wire(address) as writer, Wire(address) as first, Wire(address) as second:
             writer.call(b"FLUSHALL")
             for waiter in (first, second):
@@ -102,5 +102,5 @@ def test_serving_blocked_clients_touches_keys_as_in_redis(wait: str, write: str,
             second.read()
             return lfu_counters(writer)
 
-    real, ours = map(after_serving, servers)
+    real, ours = map(counters_after_serving_waiters, servers)
     assert ours == real

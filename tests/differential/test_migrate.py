@@ -55,12 +55,12 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
     """Run a series of MIGRATE calls, and return the replies and the resulting key states."""
     results: list[object] = []
 
-    def call(wire: Wire, *words: bytes) -> None:
+    def call_and_record(wire: Wire, *words: bytes) -> None:
         reply = wire.call(*words)
         results.append((words[0], reply))
 
-    def move(*words: bytes, to: Address = target) -> None:
-        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % to.port, *words)
+    def migrate(*words: bytes, to: Address = target) -> None:
+        call_and_record(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % to.port, *words)
 
     with Wire(source) as source_wire, Wire(target) as target_wire, Wire(other) as locked:
         locked.call(b"AUTH", b"pw")
@@ -71,34 +71,38 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         source_wire.call(b"PEXPIRE", b"number", b"1000000")
         source_wire.call(b"XGROUP", b"CREATE", b"stream", b"g", b"0")
         source_wire.call(b"XREADGROUP", b"GROUP", b"g", b"c", b"STREAMS", b"stream", b">")
-        move(b"absent", b"0", b"1000")
-        move(b"string", b"3", b"1000")
-        move(b"", b"0", b"1000", b"COPY", b"KEYS", b"list", b"absent", b"set")
-        move(b"list", b"0", b"1000")
-        move(b"list", b"0", b"1000", b"REPLACE")
-        move(b"", b"0", b"1000", b"KEYS", b"set", b"hash")
-        move(b"", b"0", b"1000", b"REPLACE", b"KEYS", *SETUP_COMMANDS_BY_KEY)
-        move(b"words", b"99", b"1000")
+        migrate(b"absent", b"0", b"1000")
+        migrate(b"string", b"3", b"1000")
+        migrate(b"", b"0", b"1000", b"COPY", b"KEYS", b"list", b"absent", b"set")
+        migrate(b"list", b"0", b"1000")
+        migrate(b"list", b"0", b"1000", b"REPLACE")
+        migrate(b"", b"0", b"1000", b"KEYS", b"set", b"hash")
+        migrate(b"", b"0", b"1000", b"REPLACE", b"KEYS", *SETUP_COMMANDS_BY_KEY)
+        migrate(b"words", b"99", b"1000")
         target_wire.call(b"SELECT", b"0")
         for key in SETUP_COMMANDS_BY_KEY:
-            call(target_wire, b"TYPE", key)
-            call(source_wire, b"EXISTS", key)
-            call(target_wire, b"OBJECT", b"ENCODING", key)
-        call(target_wire, b"DEBUG", b"DIGEST")
-        call(target_wire, b"XPENDING", b"stream", b"g")
+            call_and_record(target_wire, b"TYPE", key)
+            call_and_record(source_wire, b"EXISTS", key)
+            call_and_record(target_wire, b"OBJECT", b"ENCODING", key)
+        call_and_record(target_wire, b"DEBUG", b"DIGEST")
+        call_and_record(target_wire, b"XPENDING", b"stream", b"g")
         results.append(0 < int(target_wire.call(b"PTTL", b"number").text) <= 1000000)
         source_wire.call(b"SET", b"k", b"v")
-        move(b"k", b"0", b"1000", to=other)
-        move(b"k", b"0", b"1000", b"AUTH", b"wrong", to=other)
-        move(b"k", b"0", b"1000", b"AUTH", b"pw", to=other)
-        call(locked, b"GET", b"k")
+        migrate(b"k", b"0", b"1000", to=other)
+        migrate(b"k", b"0", b"1000", b"AUTH", b"wrong", to=other)
+        migrate(b"k", b"0", b"1000", b"AUTH", b"pw", to=other)
+        call_and_record(locked, b"GET", b"k")
         source_wire.call(b"SET", b"k", b"w")
-        move(b"k", b"0", b"1000", b"REPLACE", b"AUTH2", b"default", b"pw", to=other)
-        call(locked, b"GET", b"k")
-        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"words", b"0", b"500")
+        migrate(b"k", b"0", b"1000", b"REPLACE", b"AUTH2", b"default", b"pw", to=other)
+        call_and_record(locked, b"GET", b"k")
+        call_and_record(
+            source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"words", b"0", b"500"
+        )
         source_wire.call(b"SET", b"k", b"w")
-        call(source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"k", b"0", b"500")
-        call(source_wire, b"GET", b"k")
+        call_and_record(
+            source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"k", b"0", b"500"
+        )
+        call_and_record(source_wire, b"GET", b"k")
         for wrong in (
             (b"k", b"0", b"1000", b"NONSENSE"),
             (b"k", b"0", b"1000", b"KEYS", b"k"),
@@ -107,7 +111,7 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
             (b"k", b"0", b"1000", b"AUTH"),
             (b"k", b"0"),
         ):
-            move(*wrong)
+            migrate(*wrong)
     return results
 
 
@@ -144,29 +148,29 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
     port = b"%d" % target.port
     with Wire(source) as source_wire, Wire(target) as target_wire:
 
-        def move(key: bytes, database: bytes, *more: bytes, to: bytes = port) -> None:
+        def set_and_migrate(key: bytes, database: bytes, *more: bytes, to: bytes = port) -> None:
             source_wire.call(b"SET", key, b"v")
             results.append(
                 source_wire.call(b"MIGRATE", b"127.0.0.1", to, key, database, b"1000", *more)
             )
 
-        def connections() -> None:
+        def record_connection_count() -> None:
             stats = (target_wire.call(b"INFO", b"stats").text or b"").split()
             results.append(next(line for line in stats if line.startswith(b"total_connections")))
 
-        connections()
+        record_connection_count()
         for database in (b"0", b"0", b"1", b"1", b"0"):
-            move(b"k", database, b"REPLACE")
-        connections()
+            set_and_migrate(b"k", database, b"REPLACE")
+        record_connection_count()
         target_wire.call(b"CLIENT", b"KILL", b"TYPE", b"normal", b"SKIPME", b"yes")
-        move(b"k", b"0", b"REPLACE")  # finds the connection broken and reconnects
-        connections()
-        move(b"k", b"99", b"REPLACE")
-        move(b"k", b"0", b"REPLACE", b"AUTH", b"x")
-        move(b"k", b"0", b"REPLACE")
+        set_and_migrate(b"k", b"0", b"REPLACE")  # finds the connection broken and reconnects
+        record_connection_count()
+        set_and_migrate(b"k", b"99", b"REPLACE")
+        set_and_migrate(b"k", b"0", b"REPLACE", b"AUTH", b"x")
+        set_and_migrate(b"k", b"0", b"REPLACE")
         for wrong in (b"abc", b"0", b"-1"):
-            move(b"k", b"0", to=wrong)
-        connections()
+            set_and_migrate(b"k", b"0", to=wrong)
+        record_connection_count()
         source_wire.call(b"SET", b"l", b"w")
         words = (b"MIGRATE", b"127.0.0.1", port)
         for call in (
@@ -187,7 +191,7 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
             reply = source_wire.call(*call)
             results.append(reply)
         results.append(target_wire.call(b"MGET", b"k", b"l", b"z"))
-        connections()
+        record_connection_count()
     return results
 
 

@@ -105,12 +105,15 @@ def test_dump_payloads_match_real_redis(compressed, fill_size):
             encoding = real("OBJECT", "ENCODING", key)
             if encoding == b"hashtable" or (encoding == b"stream" and real("XINFO", "GROUPS", key)):
                 continue
-            theirs, mine = real("DUMP", key), ours("DUMP", key)
-            assert isinstance(theirs, bytes)
-            assert isinstance(mine, bytes)
+            real_dump, our_dump = real("DUMP", key), ours("DUMP", key)
+            assert isinstance(real_dump, bytes)
+            assert isinstance(our_dump, bytes)
             compared.add(encoding)
-            if not (mine == theirs or (compressed and abs(len(mine) / len(theirs) - 1) < 0.02)):
-                different.append((key, encoding, theirs[:80], mine[:80]))
+            if not (
+                our_dump == real_dump
+                or (compressed and abs(len(our_dump) / len(real_dump) - 1) < 0.02)
+            ):
+                different.append((key, encoding, real_dump[:80], our_dump[:80]))
     assert different == []
     assert compared >= {b"raw", b"embstr", b"int", b"quicklist", b"listpack", b"skiplist"}
 
@@ -201,24 +204,24 @@ def test_corrupt_payloads_are_rejected_by_both_servers(real_client, our_client):
         if declares_huge_length(body):
             continue
         words = (b"RESTORE", b"damaged", b"0", add_footer(bytes(body)), b"REPLACE")
-        theirs, mine = real_client.call(*words), our_client.call(*words)
+        real_reply, our_reply = real_client.call(*words), our_client.call(*words)
         if (
             body and body[0] >= Type.SET_LISTPACK
         ):  # corrupted into a type of a later version, which we support
-            assert theirs.text == b"ERR Bad data format", bytes(body)
-        elif mine.text == b"OK":
-            assert theirs.text == b"OK", bytes(body)
+            assert real_reply.text == b"ERR Bad data format", bytes(body)
+        elif our_reply.text == b"OK":
+            assert real_reply.text == b"OK", bytes(body)
             assert digest_of(real_client, b"damaged") == digest_of(our_client, b"damaged"), bytes(
                 body
             )
             outcomes["both take"] += 1
-        elif theirs.text == b"OK":
-            assert mine.text == b"ERR Bad data format"
+        elif real_reply.text == b"OK":
+            assert our_reply.text == b"ERR Bad data format"
             known = real_client("TYPE", b"damaged") in {b"stream", b"zset"} or b"\xc3" in body
             assert known, bytes(body)
             outcomes["only Redis takes"] += 1
         else:
-            assert mine.text == theirs.text == b"ERR Bad data format", bytes(body)
+            assert our_reply.text == real_reply.text == b"ERR Bad data format", bytes(body)
             outcomes["both refuse"] += 1
     assert outcomes["both refuse"] > 1000
     assert outcomes["both take"] > 200

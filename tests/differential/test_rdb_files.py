@@ -105,12 +105,12 @@ def test_real_redis_loads_our_files(name, files, tmp_path):
         CommandClient(real_address) as client,
     ):
         assert client("DEBUG", "DIGEST") == digest
-        again = streams_of(client), expiries_of(client)
+        loaded_state = streams_of(client), expiries_of(client)
     with (
         real_server_with_rdb(tmp_path, data) as real_address,
         CommandClient(real_address) as client,
     ):
-        assert again == (streams_of(client), expiries_of(client))
+        assert loaded_state == (streams_of(client), expiries_of(client))
         assert client("DEBUG", "DIGEST") == digest
 
 

@@ -60,11 +60,13 @@ def test_rounds_as_the_processor_does() -> None:
     for _ in range(2000):
         left = f"{random.uniform(-1e6, 1e6):.{random.randint(0, 18)}f}"
         right = f"{random.randint(-99, 99)}.{random.randint(0, 10**12)}e{random.randint(-30, 30)}"
-        ours = [longdouble.parse(text.encode()) for text in (left, right)]
-        assert ours[0] is not None
-        assert ours[1] is not None
-        theirs = [numpy.longdouble(text) for text in (left, right)]
-        assert longdouble.add(ours[0], ours[1]) == exact(theirs[0] + theirs[1])
+        our_values = [longdouble.parse(text.encode()) for text in (left, right)]
+        assert our_values[0] is not None
+        assert our_values[1] is not None
+        numpy_values = [numpy.longdouble(text) for text in (left, right)]
+        assert longdouble.add(our_values[0], our_values[1]) == exact(
+            numpy_values[0] + numpy_values[1]
+        )
 
 
 def exact(number: object) -> Fraction:

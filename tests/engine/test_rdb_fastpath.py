@@ -121,7 +121,7 @@ def test_a_sorted_set_is_put_in_order_before_it_is_changed():
     words = (b"b", b"2", b"a", b"1", b"c", b"1.5")
     data = blob(build_listpack(Random(1), list(words)))
 
-    def loaded() -> SortedSetValue:
+    def load_sorted_set() -> SortedSetValue:
         value = parsers(EncodingLimits())[Type.ZSET_LISTPACK](data, 0)[0]
         assert isinstance(value, SortedSetValue)
         return value
@@ -134,12 +134,12 @@ def test_a_sorted_set_is_put_in_order_before_it_is_changed():
         (lambda value: value.discard(b"none"), pairs),
         (lambda value: value.copy(), pairs),
     ):
-        value = loaded()
+        value = load_sorted_set()
         change(value)
         assert value.order == SortedList(after)
         assert dict(map(reversed, after)) == value.scores
     with pytest.raises(AttributeError):
-        _ = loaded().ordre  # type: ignore[attr-defined]
+        _ = load_sorted_set().ordre  # type: ignore[attr-defined]
 
 
 def new_engine() -> Engine:
@@ -175,12 +175,12 @@ def test_expired_keys_are_skipped_and_reported(piece):
 
 def test_duplicate_key_is_reported_at_its_offset():
     first = [key_of(Type.STRING, string(b"%d" % n), b"key%d" % n) for n in range(50)]
-    for again in (0, 49):
-        data = file_of(*first, key_of(Type.STRING, b"\1x", b"key%d" % again), first[0])
+    for duplicate_index in (0, 49):
+        data = file_of(*first, key_of(Type.STRING, b"\1x", b"key%d" % duplicate_index), first[0])
         for piece in (1 << 16, 100):
             loader = RdbLoader(new_engine(), keep_expired=True)
             with pytest.raises(RdbError) as caught:
                 feed_in_chunks(loader, data, piece)
-            assert caught.value.reason == f"RDB has duplicated key 'key{again}' in DB 0"
+            assert caught.value.reason == f"RDB has duplicated key 'key{duplicate_index}' in DB 0"
             assert caught.value.offset == data.index(b"\1x") + 2
             assert len(loader.engine.databases[0].values) == 50

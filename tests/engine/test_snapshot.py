@@ -350,16 +350,16 @@ def test_file_without_data_has_libraries_and_aux_fields():
 
 
 def test_many_small_snapshots_do_not_prevent_garbage_collection():
-    class Cycle:
+    class ReferenceCycle:
         def __init__(self) -> None:
             self.own = self
             self.company = [[] for _ in range(100)]
 
     engine = TestCaller().engine
-    references: list[weakref.ref[Cycle]] = []
+    references: list[weakref.ref[ReferenceCycle]] = []
     for _ in range(2_000):
         snapshot = Snapshot(engine)
-        references.append(weakref.ref(Cycle()))
+        references.append(weakref.ref(ReferenceCycle()))
         snapshot.close()
     alive = sum(each() is not None for each in references)
     assert alive < len(references) / 2

@@ -88,10 +88,11 @@ def test_lcs_runs_go_from_the_end_to_the_start() -> None:
 
 
 @pytest.mark.parametrize(
-    ("asked", "got"), [(1, 8), (9, 16), (17, 32), (128, 128), (129, 160), (257, 320), (5009, 5120)]
+    ("requested", "expected"),
+    [(1, 8), (9, 16), (17, 32), (128, 128), (129, 160), (257, 320), (5009, 5120)],
 )
-def test_size_classes(asked: int, got: int) -> None:
-    assert allocated(asked) == got
+def test_size_classes(requested: int, expected: int) -> None:
+    assert allocated(requested) == expected
 
 
 @pytest.mark.parametrize(

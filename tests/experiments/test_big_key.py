@@ -37,14 +37,14 @@ def test_sim_world_is_rejected():
 def test_first_server_is_closed_if_the_second_fails_to_start(monkeypatch):
     labs = []
 
-    class OnlyOne(SingleLab):
+    class LabThatStartsOnce(SingleLab):
         def __init__(self, world, **options):
             if labs:
                 raise OSError("no port is left")
             super().__init__(world, **options)
             labs.append(self)
 
-    monkeypatch.setattr("redislab.experiments.big_key.SingleLab", OnlyOne)
+    monkeypatch.setattr("redislab.experiments.big_key.SingleLab", LabThatStartsOnce)
     with pytest.raises(OSError, match="no port is left"):
         ServerPair("live")
     assert labs[0].closed

@@ -33,18 +33,18 @@ def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
 
 
 def test_each_persistence_mode_loses_the_expected_writes():
-    def lost(name, fault):
+    def lost_writes(name, fault):
         return measure_crash_loss(
             PERSISTENCE_MODES[name], fault, 17.3, seed=1, unsynced_fraction=0.0
         ).lost
 
-    assert lost("nothing", "kill -9") > 300
-    assert 100 < lost("RDB", "kill -9") < 200
-    assert lost("AOF, no", "kill -9") == 0
-    assert lost("AOF, no", "power failure") > 300
-    assert lost("AOF, everysec", "kill -9") == 0
-    assert 0 < lost("AOF, everysec", "power failure") <= 24
-    assert lost("AOF, always", "power failure") == 0
+    assert lost_writes("nothing", "kill -9") > 300
+    assert 100 < lost_writes("RDB", "kill -9") < 200
+    assert lost_writes("AOF, no", "kill -9") == 0
+    assert lost_writes("AOF, no", "power failure") > 300
+    assert lost_writes("AOF, everysec", "kill -9") == 0
+    assert 0 < lost_writes("AOF, everysec", "power failure") <= 24
+    assert lost_writes("AOF, always", "power failure") == 0
 
 
 @pytest.mark.parametrize("world", REAL_WORLDS)

@@ -20,12 +20,12 @@ def test_saved_results_round_trip_and_describe_their_method(tmp_path):
     assert [move.way for move in comparison.moves] == [SLOT_BY_SLOT_METHOD, ATOMIC_METHOD]
     for word in (comparison.server, comparison.date, comparison.machine, "1,000 slots"):
         assert word in comparison.method
-    again = tmp_path / "again.json"
-    again.write_text(comparison.to_json())
-    assert MigrationComparison.read(again) == comparison
-    again.write_text('{"server": "Valkey"}')
+    saved_file = tmp_path / "again.json"
+    saved_file.write_text(comparison.to_json())
+    assert MigrationComparison.read(saved_file) == comparison
+    saved_file.write_text('{"server": "Valkey"}')
     with pytest.raises(ValueError, match=r"again\.json has no figures"):
-        MigrationComparison.read(again)
+        MigrationComparison.read(saved_file)
 
 
 @pytest.mark.redis

@@ -45,14 +45,14 @@ def test_pubsub_reaches_a_subscriber(lab, protocol):
 
 
 def test_an_asyncio_client_runs_on_the_labs_loop(lab):
-    async def work():
+    async def increment_concurrently():
         client = lab.async_client()
         await client.set("a", 1)
         values = await asyncio.gather(*(client.incr("a") for _ in range(5)))
         await client.aclose()
         return sorted(values)
 
-    assert lab.run(work(), timeout=10) == [2, 3, 4, 5, 6]
+    assert lab.run(increment_concurrently(), timeout=10) == [2, 3, 4, 5, 6]
 
 
 def test_cli_output_matches_redis_cli(lab):
@@ -100,14 +100,14 @@ def test_run_until_reaches_the_exact_time():
 def test_scheduled_call_may_block(lab):
     seen = []
 
-    def work():
+    def use_lab_in_callback():
         lab.after(0.05, seen.append, "later still")
         short_timeout_client(lab).set("greeting", "hello")
         lab.run_for(0.1)
         seen.append((lab.cli("GET greeting"), lab.snapshot().node.keys))
 
     began = lab.now
-    lab.after(0.1, work)
+    lab.after(0.1, use_lab_in_callback)
     assert short_timeout_client(lab).blpop("nothing", timeout=0.5) is None
     assert seen == ["later still", ('"hello"', 1)]
     lab.run_for(max(0.0, began + 0.6 - lab.now))
@@ -226,8 +226,8 @@ def test_invalid_arguments_are_rejected_with_clear_messages(lab):
         ),
         "config must be a mapping": lambda: SingleLab(lab.world, config="maxmemory 10mb"),
     }
-    for said, call in refusals.items():
-        with pytest.raises((TypeError, ValueError), match=said):
+    for error_pattern, call in refusals.items():
+        with pytest.raises((TypeError, ValueError), match=error_pattern):
             call()
     assert [event.kind for event in lab.events] == ["start"]
 

@@ -54,15 +54,15 @@ def test_dataset_round_trips_between_servers(
     if writer == reader == "real":
         pytest.skip("would only test Redis itself")
     digest, seen = write(writer, tmp_path, form)
-    with server(reader, tmp_path, *PERSISTENCE_OPTIONS[form]) as again:
-        again.start()
-        found_digest, found = digest_and_description(again)
+    with server(reader, tmp_path, *PERSISTENCE_OPTIONS[form]) as restarted:
+        restarted.start()
+        found_digest, found = digest_and_description(restarted)
         assert found == seen
         assert found_digest == digest
         # The reader continues with the same files, and the writer must load its changes too.
-        again.call("SET", "more", "data")
-        digest = again.debug_digest()
-        assert again.stop() == 0
+        restarted.call("SET", "more", "data")
+        digest = restarted.debug_digest()
+        assert restarted.stop() == 0
     with server(writer, tmp_path, *PERSISTENCE_OPTIONS[form]) as once_more:
         once_more.start()
         assert once_more.debug_digest() == digest
@@ -100,18 +100,18 @@ def test_legacy_single_file_aof_is_upgraded(
     (tmp_path / "appendonly.aof").write_bytes(b"".join(part.read_bytes() for part in parts))
     for path in directory.iterdir():
         path.unlink()
-    with server(reader, tmp_path, *options) as again:
-        again.start()
-        assert again.debug_digest() == digest
-        assert "Successfully migrated an old-style AOF file" in again.log()
+    with server(reader, tmp_path, *options) as restarted:
+        restarted.start()
+        assert restarted.debug_digest() == digest
+        assert "Successfully migrated an old-style AOF file" in restarted.log()
         assert {path.name for path in directory.iterdir()} == {
             "appendonly.aof",
             "appendonly.aof.1.incr.aof",
             "appendonly.aof.manifest",
         }
-        again.call("BGREWRITEAOF")
-        again.wait_for("aof_rewrite_in_progress", "0")
-        assert again.info("aof_last_bgrewrite_status") == "ok"
+        restarted.call("BGREWRITEAOF")
+        restarted.wait_for("aof_rewrite_in_progress", "0")
+        assert restarted.info("aof_last_bgrewrite_status") == "ok"
 
 
 @pytest.mark.parametrize("kind", SERVER_KINDS)
@@ -122,8 +122,8 @@ def test_expired_keys_are_not_loaded(kind: ServerKind, tmp_path: Path) -> None:
         writer.call("SET", "short", "lived", "PX", "1")
         writer.call("SET", "long", "lived", "PX", "1000000")
         assert writer.stop() == 0
-    with server(kind, tmp_path, *RDB_OPTIONS) as again:
-        again.start()
-        assert again.info("rdb_last_load_keys_expired") == "1"
-        assert again.info("rdb_last_load_keys_loaded") == "1"
-        assert again.text("DBSIZE") == "1"
+    with server(kind, tmp_path, *RDB_OPTIONS) as restarted:
+        restarted.start()
+        assert restarted.info("rdb_last_load_keys_expired") == "1"
+        assert restarted.info("rdb_last_load_keys_loaded") == "1"
+        assert restarted.text("DBSIZE") == "1"

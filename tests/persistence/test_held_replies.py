@@ -36,7 +36,7 @@ def test_reply_waits_for_fsync_with_appendfsync_always() -> None:
 
 
 def test_reader_of_an_unsynced_write_waits_for_the_fsync() -> None:
-    async def measure(lab: SingleLab) -> dict[str, float]:
+    async def measure_reply_times(lab: SingleLab) -> dict[str, float]:
         writer, reader, other = (lab.async_client() for _ in range(3))
         await asyncio.gather(writer.ping(), reader.ping(), other.ping())
         lab.disk().inject("sync", INCR_AOF_GLOB, seconds=1.0)
@@ -48,26 +48,26 @@ def test_reader_of_an_unsynced_write_waits_for_the_fsync() -> None:
             took[name] = lab.now - began
             return reply
 
-        async def later() -> None:
+        async def delayed_get() -> None:
             await asyncio.sleep(0.3)
             assert await timed("get", reader.get("a")) == b"1"
 
-        async def even_later() -> None:
+        async def delayed_incr() -> None:
             await asyncio.sleep(0.5)
             assert await timed("incr", other.incr("a")) == 2
 
-        await asyncio.gather(timed("set", writer.set("a", 1)), later(), even_later())
+        await asyncio.gather(timed("set", writer.set("a", 1)), delayed_get(), delayed_incr())
         return took
 
     with SingleLab("sim", config=FSYNC_ALWAYS_CONFIG) as lab:
-        took = lab.run(measure(lab))
+        took = lab.run(measure_reply_times(lab))
     assert 1.0 <= took["set"] < 1.1
     assert 1.0 <= took["get"] < 1.1
     assert took["incr"] > took["set"]  # it waited for the next fsync
 
 
 def test_many_clients_share_an_fsync() -> None:
-    async def load(lab: SingleLab) -> None:
+    async def write_from_many_clients(lab: SingleLab) -> None:
         clients = [lab.async_client() for _ in range(40)]
         await asyncio.gather(*(client.ping() for client in clients))
         lab.disk().inject("sync", INCR_AOF_GLOB, seconds=0.0, times=None)
@@ -75,7 +75,7 @@ def test_many_clients_share_an_fsync() -> None:
             await asyncio.gather(*(client.incr("n") for client in clients))
 
     with SingleLab("sim", config=FSYNC_ALWAYS_CONFIG) as lab:
-        lab.run(load(lab))
+        lab.run(write_from_many_clients(lab))
         assert lab.client().get("n") == b"200"
         assert 5 <= syncs(lab) <= 40
         lab.power_off(unsynced_fraction=0.0)

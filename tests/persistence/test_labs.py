@@ -110,7 +110,7 @@ def test_power_failure_loses_unsynced_writes() -> None:
 
 
 def test_simulated_crash_recovery_is_deterministic() -> None:
-    def history() -> str:
+    def run_and_get_history() -> str:
         with SingleLab("sim", seed=5, config={"save": "1 3", "appendonly": "yes"}) as lab:
             client = lab.client()
             for number in range(60):
@@ -120,7 +120,7 @@ def test_simulated_crash_recovery_is_deterministic() -> None:
             lab.restart()
             return lab.journal.to_json() + lab.log() + repr(lab.files())
 
-    assert history() == history()
+    assert run_and_get_history() == run_and_get_history()
 
 
 def test_stopping_during_a_rewrite_leaves_nothing_running() -> None:

@@ -53,8 +53,8 @@ def test_rdb_files_of_other_versions_are_loaded(name: str) -> None:
     # Saving the data again produces the Redis 7.0 format.
     written = b"".join(rdb_chunks(caller.engine, {}))
     assert written.startswith(b"REDIS0010")
-    again, _ = load_rdb(written)
-    assert [(words, call(again, words)) for words, _ in EXPECTED_READS] == list(EXPECTED_READS)
+    reloaded, _ = load_rdb(written)
+    assert [(words, call(reloaded, words)) for words, _ in EXPECTED_READS] == list(EXPECTED_READS)
 
 
 # DUMP payloads of the set {a, b, c}, from Redis 8.2.3 and Valkey 9.1.2.

@@ -66,11 +66,11 @@ def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tm
                 errors[line] = (reply.text or b"").split()[0].decode()
         assert errors == EXPECTED_ERRORS
 
-        def serves():
+        def answers_ping():
             with contextlib.suppress(OSError):
                 return server.call("PING").text == b"PONG"
 
-        until(serves, server.log, seconds=60)
+        until(answers_ping, server.log, seconds=60)
         assert (server.text("GET", "x"), server.text("GET", "before")) == ("y", "2")
         assert server.text("EVAL", "return 7", "0") == "7"
         assert "Slow script detected: still in execution after " in server.log()

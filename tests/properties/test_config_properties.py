@@ -106,8 +106,8 @@ def test_every_directive_accepts_or_rejects_every_awkward_word(folder):
 @given(st.binary(min_size=1) | st.text(min_size=1).map(str.encode))
 def test_any_password_survives_a_rewrite(folder, password):
     config = Config.from_text(f"requirepass {quote(password)}".encode(), directory=folder)
-    again = Config.from_text(rewritten(config, [], b""), directory=folder)
-    assert again.show("requirepass") == password
+    reloaded = Config.from_text(rewritten(config, [], b""), directory=folder)
+    assert reloaded.show("requirepass") == password
 
 
 @settings(max_examples=max(200, settings.default.max_examples))
@@ -120,10 +120,10 @@ def test_any_sentinel_conf_is_refused_or_survives_a_rewrite(folder, text):
         return
     state = config.initial_state(0)
     state.my_id = state.my_id or "c" * 40  # a Sentinel draws one before it writes its file
-    again = SentinelConfig.from_text(
+    reloaded = SentinelConfig.from_text(
         configrewrite.rewritten(config, [], state, b""), directory=folder
     )
-    assert list(configrewrite.lines(again.initial_state(0))) == list(configrewrite.lines(state))
+    assert list(configrewrite.lines(reloaded.initial_state(0))) == list(configrewrite.lines(state))
 
 
 pool_settings = st.fixed_dictionaries(

@@ -149,13 +149,13 @@ class ServerGroup:
     def until_acknowledged(self, name: str) -> None:
         """Wait until all replicas of a server are online and have acknowledged its offset."""
 
-        def holds() -> bool:
+        def replicas_caught_up() -> bool:
             text = (self.query(name, "INFO replication").text or b"").decode()
             end = re.search(r"(?m)^master_repl_offset:(\d+)", text)
             replicas = re.findall(r"(?m)^slave\d+:.*,state=(\w+),offset=(\d+),", text)
             return end is not None and all(each == ("online", end[1]) for each in replicas)
 
-        self.until(holds, f"a replica of {name} does not acknowledge")
+        self.until(replicas_caught_up, f"a replica of {name} does not acknowledge")
 
     # -- notes -----------------------------------------------------------------------------------
 
@@ -216,12 +216,12 @@ def server_group(kind: str) -> Iterator[ServerGroup]:
 def compare_both(scenario: Callable[[ServerGroup], None]) -> None:
     """Run a scenario concurrently on real Redis and on redislab, and compare the notes."""
 
-    def play(kind: str) -> list[str]:
+    def run_scenario(kind: str) -> list[str]:
         with server_group(kind) as group:
             scenario(group)
             return [line for note in group.notes for line in note.splitlines()]
 
     with ThreadPoolExecutor(2) as pool:
-        real, ours = pool.map(play, ("real", "ours"))
+        real, ours = pool.map(run_scenario, ("real", "ours"))
     differences = list(difflib.unified_diff(real, ours, "real", "ours", lineterm="", n=2))
     assert not differences, "\n".join(differences)

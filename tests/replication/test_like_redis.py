@@ -58,7 +58,7 @@ def test_role_change_log_lines() -> None:
         group.call("b", "PING")  # after a reply, the startup lines are in the log
         group.skip_log("a", "b")
 
-        def after(line: str, name: str = "b", *, links: bool = True) -> None:
+        def call_and_note_logs(line: str, name: str = "b", *, links: bool = True) -> None:
             group.call(name, line)
             time.sleep(0.2)
             if links:
@@ -67,16 +67,16 @@ def test_role_change_log_lines() -> None:
             time.sleep(0.2)
             group.note_log("a", "b")
 
-        after(f"REPLICAOF {HOST} @a")
-        after(f"REPLICAOF {HOST} @a")
-        after(f"REPLICAOF {HOST.upper()} @a")
-        after("CLIENT KILL TYPE master")
-        after("CLIENT KILL TYPE replica", "a")
-        after("REPLICAOF NO ONE", links=False)
-        after("REPLICAOF no one", links=False)
-        after(f"REPLICAOF {HOST} @a")
-        after(f"REPLICAOF {HOST} 1", links=False)
-        after("REPLICAOF NO ONE", links=False)
+        call_and_note_logs(f"REPLICAOF {HOST} @a")
+        call_and_note_logs(f"REPLICAOF {HOST} @a")
+        call_and_note_logs(f"REPLICAOF {HOST.upper()} @a")
+        call_and_note_logs("CLIENT KILL TYPE master")
+        call_and_note_logs("CLIENT KILL TYPE replica", "a")
+        call_and_note_logs("REPLICAOF NO ONE", links=False)
+        call_and_note_logs("REPLICAOF no one", links=False)
+        call_and_note_logs(f"REPLICAOF {HOST} @a")
+        call_and_note_logs(f"REPLICAOF {HOST} 1", links=False)
+        call_and_note_logs("REPLICAOF NO ONE", links=False)
         group.call("a", f"REPLICAOF {HOST} @b")
         group.until_linked("a")
         time.sleep(0.2)

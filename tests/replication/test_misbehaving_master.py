@@ -319,7 +319,7 @@ def test_incomplete_transaction_is_not_applied() -> None:
         await connection.expect(b"REPLCONF")
         connection.close()
 
-    async def resumes(connection: ReplicaConnection) -> None:
+    async def expect_partial_resync(connection: ReplicaConnection) -> None:
         _, _, offset = await connection.expect(b"PSYNC")
         assert int(offset) == 101 + len(bulks((b"SET", b"a", b"1")))
         connection.write(b"+CONTINUE\r\n")
@@ -328,7 +328,7 @@ def test_incomplete_transaction_is_not_applied() -> None:
         while True:
             await connection.expect(b"REPLCONF")
 
-    with FakeMasterLab(script, resumes) as lab:
+    with FakeMasterLab(script, expect_partial_resync) as lab:
         lab.run_for(5)
         assert lab.is_linked
         # A transaction with an unknown command is not applied either.
@@ -336,20 +336,20 @@ def test_incomplete_transaction_is_not_applied() -> None:
 
 
 def test_silent_master_times_out() -> None:
-    async def silent(connection: ReplicaConnection) -> None:
+    async def never_reply(connection: ReplicaConnection) -> None:
         await connection.wait_closed()
 
-    with FakeMasterLab(silent) as lab:
+    with FakeMasterLab(never_reply) as lab:
         lab.run_for(30)
         assert "Timeout connecting to the MASTER..." in lab.log(REPLICA_NAME)
         assert len(lab.master_connections) >= 2
 
-    async def falls_silent(connection: ReplicaConnection) -> None:
+    async def sync_then_go_silent(connection: ReplicaConnection) -> None:
         await connection.expect(b"PSYNC")
         connection.send_full_sync(VALID_RDB)
         await connection.wait_closed()
 
-    with FakeMasterLab(falls_silent) as lab:
+    with FakeMasterLab(sync_then_go_silent) as lab:
         lab.run_for(15)
         assert "MASTER timeout: no data nor PING received..." in lab.log(REPLICA_NAME)
         assert lab.replica.get("theirs") == b"new"

@@ -28,23 +28,23 @@ def test_replica_finishes_loading_after_its_master_dies(world):
     with ReplicationLab(world, replicas=1, config=SERVER_CONFIG) as lab:
         master, (replica,) = lab.master, lab.replicas
 
-        def loads():
+        def count_rdb_loads():
             return lab.log(replica).count("Loading DB in memory")
 
-        def since_the_load():
+        def log_since_last_load():
             return lab.log(replica).rpartition("Loading DB in memory")[2]
 
         lab.promote(replica)
         lab.client(master).mset(DATASET)
         lab.client(replica).config_set("key-load-delay", 6000)  # microseconds
-        before = loads()
+        before = count_rdb_loads()
         lab.follow(replica, master)
-        while loads() == before:
+        while count_rdb_loads() == before:
             lab.run_for(0.02)
         lab.kill(master)
         lab.wait_until(lambda _: has_key_count(lab, replica, len(DATASET)), 30)
-        lab.wait_until(lambda _: "Connection with master lost" in since_the_load(), 30)
-        assert "I/O error" not in since_the_load()
+        lab.wait_until(lambda _: "Connection with master lost" in log_since_last_load(), 30)
+        assert "I/O error" not in log_since_last_load()
         assert lab.client(replica).get("key:499") == b"x" * 30
 
 

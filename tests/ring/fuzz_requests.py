@@ -93,10 +93,10 @@ class Finding:
 def _abbreviate(data: bytes) -> str:
     """Return the repr of bytes, with long runs abbreviated to a character and a count."""
 
-    def short(run: re.Match[str]) -> str:
+    def abbreviate_run(run: re.Match[str]) -> str:
         return f"{run[1]}<{len(run[0]) // len(run[1])}>"
 
-    return re.sub(r"(.|\\r\\n)\1{40,}", short, repr(data))
+    return re.sub(r"(.|\\r\\n)\1{40,}", abbreviate_run, repr(data))
 
 
 # -- known differences -----------------------------------------------------------------------------
@@ -225,7 +225,7 @@ class Client(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self.is_closed = True
 
-    async def ask(self, data: bytes, lines: int) -> None:
+    async def send_and_await_replies(self, data: bytes, lines: int) -> None:
         """Send requests and wait for `lines` single-line replies.
 
         Raises:
@@ -293,8 +293,8 @@ class ProxyDriver:
         # A large input takes several rounds.
         while len(client.received) > before or client.transport.get_write_buffer_size():
             before = len(client.received)
-            await self._watcher.ask(self._probe_requests, SERVER_COUNT)
-            await self._watcher.ask(request(b"PING"), 1)
+            await self._watcher.send_and_await_replies(self._probe_requests, SERVER_COUNT)
+            await self._watcher.send_and_await_replies(request(b"PING"), 1)
 
 
 class ProxyComparator:
@@ -338,7 +338,7 @@ async def run_comparator() -> AsyncIterator[ProxyComparator]:
             drivers[name] = []
             for proxy in proxies:
                 watcher = await _connect(proxy)
-                await watcher.ask(request(b"AUTH", b"secret"), 1)
+                await watcher.send_and_await_replies(request(b"AUTH", b"secret"), 1)
                 drivers[name].append(ProxyDriver(proxy, watcher, keys))
         yield ProxyComparator(drivers)
 
@@ -358,10 +358,10 @@ def _one_key_per_server(ours: Proxy) -> list[bytes]:
 def _echo_behavior(number: int) -> Behavior:
     """Return a server behavior whose replies contain the server's number and the request."""
 
-    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+    def send_fake_reply(connection: FakeConnection, words: list[bytes]) -> None:
         connection.send(_fake_server_reply(number, words))
 
-    return behavior
+    return send_fake_reply
 
 
 def _fake_server_reply(number: int, words: list[bytes]) -> bytes:
@@ -407,9 +407,9 @@ async def shrink(comparator: ProxyComparator, found: Finding) -> Finding:
         has_shrunk = False
         for client_input in shrink_candidates(found.input):
             tries += 1
-            again = await comparator.compare(client_input)
-            if again is not None:
-                found, has_shrunk = again, True
+            retry_result = await comparator.compare(client_input)
+            if retry_result is not None:
+                found, has_shrunk = retry_result, True
                 break
     return found
 

@@ -130,8 +130,10 @@ def compare_owners(
     placement = Placement(
         servers, hash=pool.hash, distribution=pool.distribution, hash_tag=pool.hash_tag
     )
-    gone = [servers[number] for number in dead]
-    placement.rebuild([at for at, server in enumerate(placement.servers) if server not in gone])
+    dead_servers = [servers[number] for number in dead]
+    placement.rebuild(
+        [at for at, server in enumerate(placement.servers) if server not in dead_servers]
+    )
     in_bulk = placement.indexes_of(queried_keys)
     return [
         Difference(key, pool.hash, pool.distribution, ours, servers[number])

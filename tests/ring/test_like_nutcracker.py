@@ -48,7 +48,7 @@ def test_random_distribution_ignores_weights_like_nutcracker():
     placement = Placement(servers, distribution="random", random=Random(5))
     ours = [servers.index(placement.owner(b"key")) for _ in range(5000)]
 
-    async def ask():
+    async def query_nutcracker():
         backends = Backends()
         await backends.listen(servers)
         try:
@@ -57,7 +57,7 @@ def test_random_distribution_ignores_weights_like_nutcracker():
         finally:
             backends.close()
 
-    for numbers in (ours, asyncio.run(ask())):
+    for numbers in (ours, asyncio.run(query_nutcracker())):
         # The expected count is 1000 each, with a standard deviation of 28.
         assert all(850 < numbers.count(number) < 1150 for number in range(5))
 
@@ -66,9 +66,9 @@ def test_random_distribution_ignores_weights_like_nutcracker():
 def test_placement_after_ejection_matches_nutcracker(distribution):
     servers = free_servers(6, weights=(3, 1, 2))
     placement = Placement(servers, distribution=distribution)
-    gone = placement.servers[2]
+    ejected_server = placement.servers[2]
     queried_keys = sample_keys("ejection")
-    lost = next(key for key in queried_keys if placement.owner(key) == gone)
+    lost = next(key for key in queried_keys if placement.owner(key) == ejected_server)
     pool = Pool(
         servers,
         "fnv1a_64",
@@ -76,20 +76,22 @@ def test_placement_after_ejection_matches_nutcracker(distribution):
         directives="auto_eject_hosts: true\nserver_failure_limit: 1\nserver_retry_timeout: 600000",
     )
 
-    async def eject():
+    async def eject_and_query_owners():
         backends = Backends()
         await backends.listen(servers)
         try:
             async with run_nutcracker([pool]) as (socket,):
-                backends.stop(gone)
+                backends.stop(ejected_server)
                 with pytest.raises((asyncio.IncompleteReadError, AssertionError)):
                     await query_owners(socket, [lost])
                 return await query_owners(socket, queried_keys)
         finally:
             backends.close()
 
-    numbers = asyncio.run(eject())
-    placement.rebuild([index for index, server in enumerate(placement.servers) if server != gone])
+    numbers = asyncio.run(eject_and_query_owners())
+    placement.rebuild(
+        [index for index, server in enumerate(placement.servers) if server != ejected_server]
+    )
     assert [placement.owner(key) for key in queried_keys] == [servers[number] for number in numbers]
 
 

@@ -176,9 +176,9 @@ def test_random_distribution_ignores_weights_and_ejected_servers():
     assert sorted(counts) == [0, 1, 3]
     assert all(850 < count < 1150 for count in counts.values())
     assert set(placement.indexes_of([b"key"] * 50)) == {0, 1, 3}
-    again = Placement(servers, distribution="random", random=Random(7))
+    same_seed = Placement(servers, distribution="random", random=Random(7))
     placement = Placement(servers, distribution="random", random=Random(7))
-    assert list(again.indexes_of(KEYS)) == list(placement.indexes_of(KEYS))
+    assert list(same_seed.indexes_of(KEYS)) == list(placement.indexes_of(KEYS))
 
 
 def test_placement_repr_shows_live_server_count():
@@ -220,11 +220,11 @@ def test_invalid_pool_settings_are_rejected(settings, message):
 def test_key_cache_memoizes_within_its_limits():
     calls = []
 
-    def find(key):
+    def recording_lookup(key):
         calls.append(key)
         return len(key)
 
-    cache = KeyCache(find)
+    cache = KeyCache(recording_lookup)
     assert [cache[b"ab"], cache[b"ab"]] == [2, 2]
     assert calls == [b"ab"]
     for number in range(CACHED_KEYS_MAX * 2):
@@ -238,11 +238,11 @@ def test_key_cache_memoizes_within_its_limits():
 def test_key_list_cache_keeps_recent_lists_but_not_long_ones():
     calls = []
 
-    def find(name, keys):
+    def recording_lookup(name, keys):
         calls.append(name + "".join(keys[:3]))
         return [len(key) for key in keys]
 
-    cache = KeyListCache(find)
+    cache = KeyListCache(recording_lookup)
     assert cache("x", ["a", "bc"]) == cache("x", ["a", "bc"]) == [1, 2]
     assert cache("y", ["a", "bc"]) == [1, 2]
     assert cache("x", ["a", "bcd"]) == [1, 3]

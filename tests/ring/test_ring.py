@@ -233,10 +233,10 @@ def test_sharding_invariants_hold_for_random_nodes_hashes_and_keys(kind, monkeyp
         # The result does not depend on key order, on single or bulk lookup, or on numpy.
         assert sharding.owners(keys) == owners
         assert [sharding.owner(key) for key in reversed(keys)] == owners[::-1]
-        again = eval(repr(sharding)) if len(sharding.nodes) <= 8 else sharding
+        from_repr = eval(repr(sharding)) if len(sharding.nodes) <= 8 else sharding
         with monkeypatch.context() as without:
             drop_numpy(without)
-            assert again.owners(keys) == owners
+            assert from_repr.owners(keys) == owners
             assert sharding.counts(keys) == {node: owners.count(node) for node in sharding.nodes}
         larger = sharding.add("new", 1 if kind is Jump else 2)
         forward = sharding.moved(larger, keys)
@@ -279,10 +279,10 @@ def test_ring_invariants_hold_for_random_rings():
     ],
 )
 def test_repr_round_trips_through_eval(sharding):
-    again = eval(repr(sharding))
-    assert again.owners(KEYS[:200]) == sharding.owners(KEYS[:200])
-    assert again.weights == sharding.weights
-    assert repr(again) == repr(sharding)
+    from_repr = eval(repr(sharding))
+    assert from_repr.owners(KEYS[:200]) == sharding.owners(KEYS[:200])
+    assert from_repr.weights == sharding.weights
+    assert repr(from_repr) == repr(sharding)
 
 
 def test_repr_abbreviates_many_nodes():

@@ -45,13 +45,13 @@ class _Session(asyncio.Protocol):
 def world_with(fake_servers, seed=1):
     """Return a simulation in which the named nodes are fake servers: {name: FakeServer}."""
 
-    def make(file, environment):
+    def make_node(file, environment):
         if environment.name in fake_servers:
             return fake_servers[environment.name]
         is_sentinel = file.endswith("sentinel.conf")
         return (sentinel_node if is_sentinel else redis_node)(file, environment)
 
-    return SimWorld(seed=seed, make_node=make)
+    return SimWorld(seed=seed, make_node=make_node)
 
 
 def healthy_master_reply(words):

@@ -101,11 +101,11 @@ def test_shrink_removes_actions_not_needed_for_the_failure():
     needed = random.Random(1).sample([each for each in schedule.actions if each.at < 299], 3)
     attempts = []
 
-    def fails(shorter):
+    def still_fails(shorter):
         attempts.append(shorter)
         return set(needed) <= set(shorter.actions)
 
-    short = shrink(schedule, fails)
+    short = shrink(schedule, still_fails)
     assert sorted(needed, key=lambda action: action.at) == list(short.actions)
     assert short.seconds == pytest.approx(max(action.at for action in needed) + 1)
     assert len(attempts) < len(schedule.actions) / 2
@@ -162,21 +162,23 @@ def test_run_waits_for_a_replica_still_linked_to_a_restarted_master():
     assert report.is_good, report.failures
 
 
-@pytest.mark.parametrize("what", ["epoch", "config_epoch", "leader_epoch"])
-def test_epoch_regression_is_detected(what):
+@pytest.mark.parametrize("epoch_field", ["epoch", "config_epoch", "leader_epoch"])
+def test_epoch_regression_is_detected(epoch_field):
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
-    checks.check_states(1.0, [sight])
-    checks.check_states(2.0, [replace(sight, leader=RUN_ID_B)])
+    observation = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
+    checks.check_states(1.0, [observation])
+    checks.check_states(2.0, [replace(observation, leader=RUN_ID_B)])
     assert not checks.failures
-    checks.check_states(3.0, [replace(sight, **{what: 4})])
-    assert f"at 3.000 s: the {what} of one goes back from 5 to 4" in map(str, checks.failures)
+    checks.check_states(3.0, [replace(observation, **{epoch_field: 4})])
+    assert f"at 3.000 s: the {epoch_field} of one goes back from 5 to 4" in map(
+        str, checks.failures
+    )
 
 
 def test_unobservable_vote_is_not_an_epoch_regression():
     """A real Sentinel can switch to another master between two queries."""
     checks = SentinelChecks()
-    sight = SentinelObservation("one", -1, 5, 5, RUN_ID_A, "127.0.0.1:6379")
+    observation = SentinelObservation("one", -1, 5, 5, RUN_ID_A, "127.0.0.1:6379")
     for epoch, leader in (
         (-1, ""),
         (5, RUN_ID_A),
@@ -185,10 +187,10 @@ def test_unobservable_vote_is_not_an_epoch_regression():
         (5, RUN_ID_A),
         (6, RUN_ID_B),
     ):
-        checks.check_states(1.0, [replace(sight, leader=leader, leader_epoch=epoch)])
+        checks.check_states(1.0, [replace(observation, leader=leader, leader_epoch=epoch)])
     assert not checks.failures
-    checks.check_states(2.0, [replace(sight, leader="", leader_epoch=-1)])
-    checks.check_states(3.0, [sight])
+    checks.check_states(2.0, [replace(observation, leader="", leader_epoch=-1)])
+    checks.check_states(3.0, [observation])
     assert [str(each) for each in checks.failures] == [
         "at 3.000 s: the leader_epoch of one goes back from 6 to 5"
     ]
@@ -196,10 +198,10 @@ def test_unobservable_vote_is_not_an_epoch_regression():
 
 def test_two_masters_in_an_epoch_are_detected():
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
-    checks.check_states(1.0, [sight, replace(sight, name="two")])
+    observation = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
+    checks.check_states(1.0, [observation, replace(observation, name="two")])
     assert not checks.failures
-    checks.check_states(2.0, [replace(sight, name="two", master="127.0.0.1:6380")])
+    checks.check_states(2.0, [replace(observation, name="two", master="127.0.0.1:6380")])
     assert [failure.what for failure in checks.failures] == [
         "two reports master 127.0.0.1:6380 in epoch 5, but one reported 127.0.0.1:6379"
     ]
@@ -245,13 +247,13 @@ def test_leader_adopts_a_later_epoch_of_the_old_master_and_continues(world):
 
 def test_regression_of_an_unsaved_epoch_is_only_a_note():
     checks = SentinelChecks()
-    sight = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
-    checks.check_states(1.0, [sight])
+    observation = SentinelObservation("one", 5, 5, 5, RUN_ID_A, "127.0.0.1:6379")
+    checks.check_states(1.0, [observation])
     checks.on_exit("one")
-    checks.check_states(2.0, [replace(sight, config_epoch=4)])
+    checks.check_states(2.0, [replace(observation, config_epoch=4)])
     assert not checks.failures
     assert "not saved to disk" in checks.notes[0].what
-    checks.check_states(3.0, [replace(sight, config_epoch=3)])
+    checks.check_states(3.0, [replace(observation, config_epoch=3)])
     assert len(checks.failures) == 1
 
 
@@ -378,26 +380,26 @@ def test_injected_sentinel_bug_is_detected(monkeypatch, bug, replicas, actions, 
 
 @pytest.mark.turns(2)
 def test_same_seed_reproduces_the_history():
-    def history():
+    def run_and_get_history():
         run = SentinelRun(generate_schedule(13, 60.0), keep_journal=True)
         report = run.run()
         journal = run.lab.journal.to_json()
         run.close()
         return replace(report, wall_s=0.0), journal
 
-    assert history() == history()
+    assert run_and_get_history() == run_and_get_history()
 
 
 def test_leader_killed_after_promotion_remembers_the_new_master():
     with SentinelLab(seed=7, down_after_ms=1000, failover_timeout_ms=6000) as lab:
         ended = []
 
-        def end(name, line):
+        def kill_leader_on_promotion(name, line):
             if "+promoted-slave" in line.text:
                 ended.append(name)
                 lab.backend.loop.schedule(lab.now, lambda _: lab.kill(name), None)
 
-        lab.backend.log_watchers.append(end)
+        lab.backend.log_watchers.append(kill_leader_on_promotion)
         lab.kill("redis-1")
         lab.wait_until(lambda _: ended, timeout=10)
         assert lab.backend.state(ended[0]) == "killed"

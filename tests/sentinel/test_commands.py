@@ -52,9 +52,9 @@ def test_enough_distinct_calls() -> None:
 def test_command_docs_match_redis_in_structure_but_not_in_wording(
     real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
-    with Wire(real_sentinel_address, 3) as theirs, Wire(our_sentinel_address, 3) as mine:
+    with Wire(real_sentinel_address, 3) as real_wire, Wire(our_sentinel_address, 3) as our_wire:
         for name in SENTINEL_COMMANDS:
-            expected, got = (wire.call(b"COMMAND", b"DOCS", name) for wire in (theirs, mine))
+            expected, got = (wire.call(b"COMMAND", b"DOCS", name) for wire in (real_wire, our_wire))
             assert comparable(got) == comparable(expected), name
             summaries = {
                 reply_text(reply_fields(reply_fields(docs)[name.decode()])["summary"]).lower()
@@ -75,18 +75,20 @@ def syntax_lines(reply: Reply) -> list[bytes]:
 def test_help_lists_the_same_subcommands_as_redis(
     real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
-    with Wire(real_sentinel_address) as theirs, Wire(our_sentinel_address) as mine:
-        expected, got = (syntax_lines(wire.call(b"SENTINEL", b"HELP")) for wire in (theirs, mine))
+    with Wire(real_sentinel_address) as real_wire, Wire(our_sentinel_address) as our_wire:
+        expected, got = (
+            syntax_lines(wire.call(b"SENTINEL", b"HELP")) for wire in (real_wire, our_wire)
+        )
     assert got == expected
     assert len(got) > 20
 
 
-@pytest.mark.parametrize("asked", ["", "all", "everything", "default", "server sentinel", "cpu"])
+@pytest.mark.parametrize("sections", ["", "all", "everything", "default", "server sentinel", "cpu"])
 def test_info_has_the_sections_and_fields_of_redis(
-    asked: str, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
+    sections: str, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
-    with Wire(real_sentinel_address, 3) as theirs, Wire(our_sentinel_address, 3) as mine:
-        replies = [wire.call(b"INFO", *asked.encode().split()) for wire in (theirs, mine)]
+    with Wire(real_sentinel_address, 3) as real_wire, Wire(our_sentinel_address, 3) as our_wire:
+        replies = [wire.call(b"INFO", *sections.encode().split()) for wire in (real_wire, our_wire)]
     expected, got = (
         re.sub(rb":.*|errorstat_.*", b"", reply.text or b"").split() for reply in replies
     )

@@ -151,16 +151,16 @@ def parse_with_redislab(folder: Path, argv: list[str]) -> StartupExit | Sentinel
 
 def compare(folder: Path, text: str, options: list[str]) -> None:
     """Assert that redis-sentinel and redislab handle a configuration the same way."""
-    theirs, mine = folder / "theirs", folder / "mine"
-    for directory in (theirs, mine):
+    real_folder, our_folder = folder / "theirs", folder / "mine"
+    for directory in (real_folder, our_folder):
         directory.mkdir()
         (directory / CONFIG_FILE_NAME).write_bytes(to_bytes(text))
         (directory / "other.conf").write_text(INCLUDED_FILE)
         script = directory / "script.sh"
         script.write_text("#!/bin/sh\n")
         script.chmod(0o755)
-    code, stderr, log = start_real_sentinel(theirs, [CONFIG_FILE_NAME, *options])
-    end = parse_with_redislab(mine, [CONFIG_FILE_NAME, *options])
+    code, stderr, log = start_real_sentinel(real_folder, [CONFIG_FILE_NAME, *options])
+    end = parse_with_redislab(our_folder, [CONFIG_FILE_NAME, *options])
     assert code == 1
     if isinstance(end, SentinelConfig):
         assert not stderr
@@ -168,10 +168,10 @@ def compare(folder: Path, text: str, options: list[str]) -> None:
         notes = end.notes
     else:
         assert end.code == 1
-        assert end.stderr.replace(str(mine), str(theirs)) == stderr
+        assert end.stderr.replace(str(our_folder), str(real_folder)) == stderr
         notes = end.log.splitlines()
     for line in notes:
-        assert line.replace(str(mine), str(theirs)) in log
+        assert line.replace(str(our_folder), str(real_folder)) in log
     if "resolve-hostnames yes" not in text:  # otherwise redislab resolves names on connect
         assert log.count("Failed to resolve") == len([n for n in notes if "to resolve" in n])
 

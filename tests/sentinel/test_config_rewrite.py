@@ -152,7 +152,7 @@ def run_with_both(
 def test_rewritten_file_matches_redis_after_every_command(case: str, tmp_path: Path) -> None:
     text, calls = REWRITE_CASES[case]
 
-    def work(address: Sentinel) -> list[bytes]:
+    def run_calls_and_read_configs(address: Sentinel) -> list[bytes]:
         files = [read_after_startup(address.file)]
         with Wire(address) as wire:
             for call in calls:
@@ -161,9 +161,9 @@ def test_rewritten_file_matches_redis_after_every_command(case: str, tmp_path: P
                 files.append(address.file.read_bytes())
         return files
 
-    expected, got = run_with_both(tmp_path, text, work)
-    for call, theirs, mine in zip(["the start", *calls], expected, got, strict=True):
-        assert normalize(mine) == normalize(theirs), call
+    expected, got = run_with_both(tmp_path, text, run_calls_and_read_configs)
+    for call, real_file, our_file in zip(["the start", *calls], expected, got, strict=True):
+        assert normalize(our_file) == normalize(real_file), call
 
 
 def read_after_startup(file: Path) -> bytes:
@@ -185,17 +185,17 @@ def test_file_after_a_failover_matches_redis_and_can_be_reloaded(tmp_path: Path)
     ports = [free_port() for _ in range(3)]
     text = f"sentinel monitor m {HOST} {ports[0]} 1\nsentinel down-after-milliseconds m 3000\n"
 
-    def work(address: Sentinel) -> list[bytes]:
+    def fail_over_and_read_config(address: Sentinel) -> list[bytes]:
         with Wire(address) as wire:
             wire.call(b"SENTINEL", b"DEBUG", b"INFO-PERIOD", b"200")
             until(lambda: len(query_instances(wire, b"REPLICAS", b"m")) == 2)
             until(lambda: not wire.call(b"SENTINEL", b"FAILOVER", b"m").is_error)
 
-            def is_over() -> bool:
+            def failover_finished() -> bool:
                 (master,) = query_instances(wire, b"MASTERS")
                 return master[b"port"] == b"%d" % ports[1] and b"failover-state" not in master
 
-            until(is_over)
+            until(failover_finished)
             until(lambda: len(query_instances(wire, b"REPLICAS", b"m")) == 2)
             return [address.file.read_bytes()]
 
@@ -212,11 +212,14 @@ def test_file_after_a_failover_matches_redis_and_can_be_reloaded(tmp_path: Path)
             ),
             sentinel(watcher, file=file) as address,
         ):
-            found += [re.sub(rb"(?m)^port .*", b"port", each) for each in work(address)]
+            found += [
+                re.sub(rb"(?m)^port .*", b"port", each)
+                for each in fail_over_and_read_config(address)
+            ]
         if watcher is not OUR_SENTINEL:
             continue
-        for again in (OUR_SENTINEL, real_sentinel()):
-            with sentinel(again, file=file) as address, Wire(address) as wire:
+        for restart_program in (OUR_SENTINEL, real_sentinel()):
+            with sentinel(restart_program, file=file) as address, Wire(address) as wire:
                 assert wire.call(b"SENTINEL", b"MYID").text in file.read_bytes()
                 (master,) = query_instances(wire, b"MASTERS")
                 assert (master[b"port"], master[b"config-epoch"]) == (b"%d" % ports[1], b"1")

@@ -149,7 +149,7 @@ def test_pubsub_is_stale_when_hellos_do_not_come_back():
 
 
 @pytest.mark.parametrize(
-    ("voted", "current", "asked", "expected"),
+    ("voted", "current", "requested_epoch", "expected"),
     [
         (0, 0, 1, True),
         (1, 1, 1, False),  # already voted in this epoch
@@ -159,9 +159,9 @@ def test_pubsub_is_stale_when_hellos_do_not_come_back():
         (0, 1, 1, True),
     ],
 )
-def test_one_vote_per_epoch(voted, current, asked, expected):
+def test_one_vote_per_epoch(voted, current, requested_epoch, expected):
     master = FakeHost().master(leader_epoch=voted)
-    assert votes.may_vote(master, current, asked) is expected
+    assert votes.may_vote(master, current, requested_epoch) is expected
 
 
 def test_first_candidate_gets_the_vote():
@@ -227,15 +227,15 @@ def test_votes_of_another_epoch_do_not_count():
 def test_is_master_down_by_addr_reply():
     host = FakeHost()
     master = host.master()
-    ask = votes.answer_is_master_down
-    assert ask(host.watch, MASTER_ADDRESS, 0, "*") == (False, "*", 0)
+    is_master_down = votes.answer_is_master_down
+    assert is_master_down(host.watch, MASTER_ADDRESS, 0, "*") == (False, "*", 0)
     master.s_down = True
-    assert ask(host.watch, MASTER_ADDRESS, 0, "*") == (True, "*", 0)
-    assert ask(host.watch, Address("10.0.0.1", 1), 5, RUN_ID_A) == (False, "*", 0)
-    assert ask(host.watch, MASTER_ADDRESS, 5, RUN_ID_A) == (True, RUN_ID_A, 5)
-    assert ask(host.watch, MASTER_ADDRESS, 5, RUN_ID_B) == (True, RUN_ID_A, 5)
+    assert is_master_down(host.watch, MASTER_ADDRESS, 0, "*") == (True, "*", 0)
+    assert is_master_down(host.watch, Address("10.0.0.1", 1), 5, RUN_ID_A) == (False, "*", 0)
+    assert is_master_down(host.watch, MASTER_ADDRESS, 5, RUN_ID_A) == (True, RUN_ID_A, 5)
+    assert is_master_down(host.watch, MASTER_ADDRESS, 5, RUN_ID_B) == (True, RUN_ID_A, 5)
     host.state.tilt = True
-    assert ask(host.watch, MASTER_ADDRESS, 6, RUN_ID_B) == (False, RUN_ID_B, 6)
+    assert is_master_down(host.watch, MASTER_ADDRESS, 6, RUN_ID_B) == (False, RUN_ID_B, 6)
 
 
 @pytest.mark.parametrize(

@@ -377,15 +377,15 @@ def test_several_masters_have_one_link_to_each_sentinel():
 
 
 def test_histories_are_the_same_for_the_same_seed():
-    def history(seed):
+    def failover_history(seed):
         with Deployment(seed=seed, down_after_milliseconds=3000) as deployment:
             deployment.world.run_for(12)
             deployment.world.kill(MASTER_NODE_NAME)
             deployment.world.run_for(20)
             return [deployment.log(each) for each in deployment.sentinels]
 
-    assert history(3) == history(3)
-    assert history(3) != history(4)
+    assert failover_history(3) == failover_history(3)
+    assert failover_history(3) != failover_history(4)
 
 
 def test_invalid_transitions_raise():

@@ -225,8 +225,8 @@ def test_echo_of_our_own_hello_is_silently_ignored():
     own = hello_text(host="10.0.2.1", port=26379, run_id=OWN_ID).encode()
     hello.on_pubsub_message(fake_host.watch, [b"message", b"__sentinel__:hello", own])
     assert (fake_host.published, fake_host.lines) == ([], [])
-    theirs = hello_text(run_id=OWN_ID).encode()
-    hello.on_pubsub_message(fake_host.watch, [b"message", b"__sentinel__:hello", theirs])
+    own_id_hello = hello_text(run_id=OWN_ID).encode()
+    hello.on_pubsub_message(fake_host.watch, [b"message", b"__sentinel__:hello", own_id_hello])
     assert (fake_host.published, len(fake_host.lines)) == ([], 1)
 
 

@@ -30,9 +30,9 @@ class EventListener:
         self.pubsub = deployment.world.client(self.sentinel.name).pubsub()
         self.pubsub.psubscribe("*")
 
-    def until(self, *wanted):
+    def until(self, *prefixes):
         """Collect events until new ones with all these prefixes have arrived."""
-        missing = list(wanted)
+        missing = list(prefixes)
         for _ in range(300):
             message = self.pubsub.get_message(timeout=0.1)
             if message is None or message["type"] != "pmessage":

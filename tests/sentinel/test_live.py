@@ -108,15 +108,15 @@ def masked_fields(reply: Reply) -> object:
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("call", ["MASTERS", "REPLICAS m", "SLAVES m", "SENTINELS m"])
 def test_instance_reports_match(quorum: Quorum, call: str, protocol: int) -> None:
-    with Wire(quorum.real, protocol) as theirs, Wire(quorum.ours, protocol) as mine:
+    with Wire(quorum.real, protocol) as real_wire, Wire(quorum.ours, protocol) as our_wire:
         expected, got = (
             sorted((masked_fields(each) for each in call_sentinel(wire, call)), key=repr)
-            for wire in (theirs, mine)
+            for wire in (real_wire, our_wire)
         )
         assert got == expected
         assert len(got) > 0
         if call == "MASTERS":
-            one = mine.call(b"SENTINEL", b"MASTER", b"m")
+            one = our_wire.call(b"SENTINEL", b"MASTER", b"m")
             assert masked_fields(one) == got[0]
 
 
@@ -132,8 +132,8 @@ def test_instance_reports_match(quorum: Quorum, call: str, protocol: int) -> Non
 )
 def test_other_replies_match(quorum: Quorum, call: str) -> None:
     for protocol in (2, 3):
-        with Wire(quorum.real, protocol) as theirs, Wire(quorum.ours, protocol) as mine:
-            expected, got = (wire.call(*call.encode().split()) for wire in (theirs, mine))
+        with Wire(quorum.real, protocol) as real_wire, Wire(quorum.ours, protocol) as our_wire:
+            expected, got = (wire.call(*call.encode().split()) for wire in (real_wire, our_wire))
             assert got == expected
 
 
@@ -154,10 +154,10 @@ def test_info_cache_matches(quorum: Quorum, protocol: int) -> None:
 
 
 def test_ckquorum_matches_for_each_quorum(quorum: Quorum) -> None:
-    with Wire(quorum.real) as theirs, Wire(quorum.ours) as mine:
+    with Wire(quorum.real) as real_wire, Wire(quorum.ours) as our_wire:
         for value in (b"3", b"1", b"2"):
             replies = []
-            for wire in (theirs, mine):
+            for wire in (real_wire, our_wire):
                 wire.call(b"SENTINEL", b"SET", b"m", b"quorum", value)
                 replies.append(wire.call(b"SENTINEL", b"CKQUORUM", b"m"))
             assert replies[0] == replies[1]

@@ -145,10 +145,10 @@ def test_script_is_dropped_if_the_host_cannot_run_programs():
 def test_script_is_retried_if_the_process_cannot_be_created():
     host = FakeHost()
 
-    def refuse(_arguments, _ended):
+    def fail_to_spawn(_arguments, _ended):
         raise OSError("no more processes")
 
-    host.run_script = refuse
+    host.run_script = fail_to_spawn
     host.watch.scripts.schedule("/s")
     run_pending_scripts(host)
     assert host.published == [("-script-error", "/s 99 0")]

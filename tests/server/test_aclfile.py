@@ -101,13 +101,13 @@ def test_invalid_acl_file_aborts_startup(acl_file: Path) -> None:
         (line,) = [each for each in done.stdout.splitlines() if "ACL" in each]
         return done.returncode, line.split(" # ")[1]
 
-    ours = [sys.executable, "-m", "redislab", "server"]
+    our_program = [sys.executable, "-m", "redislab", "server"]
     for content in (None, "user a on\nuser a on\n", ACL_FILE_TEXT):
         if content is None:
             acl_file.unlink()
         else:
             acl_file.write_text(content)
         options = ("--user", "x on") if content == ACL_FILE_TEXT else ()
-        assert exit_code_and_error(ours, *options) == exit_code_and_error(
+        assert exit_code_and_error(our_program, *options) == exit_code_and_error(
             ["redis-server"], *options
         )

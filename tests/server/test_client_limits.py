@@ -151,6 +151,6 @@ def test_slowlog_records_queued_commands_but_not_exec(server: Address) -> None:
         wire.call(b"CONFIG", b"SET", b"slowlog-log-slower-than", b"0")
         for words in ((b"MULTI",), (b"SET", b"a", b"1"), (b"GET", b"a"), (b"EXEC",)):
             wire.call(*words)
-        noted = [entry.items or () for entry in wire.call(b"SLOWLOG", b"GET").items or ()]
-        shown = [tuple(word.text for word in entry[3].items or ()) for entry in noted]
+        slowlog_entries = [entry.items or () for entry in wire.call(b"SLOWLOG", b"GET").items or ()]
+        shown = [tuple(word.text for word in entry[3].items or ()) for entry in slowlog_entries]
         assert shown[:3] == [(b"GET", b"a"), (b"SET", b"a", b"1"), (b"MULTI",)]

@@ -270,11 +270,11 @@ def test_failing_callback_rolls_back_all_changes():
     config = Config()
     seen: list[int] = []
 
-    def refuse() -> None:
+    def reject_port() -> None:
         raise ConfigValueError("Unable to listen on this port. Check server logs.")
 
     config.on_change("hz", lambda: seen.append(config.hz))
-    config.on_change("port", refuse)
+    config.on_change("port", reject_port)
     with pytest.raises(ConfigValueError, match=r"argument 'port'\) - Unable to listen"):
         config_set(config, "hz", "20", "port", "7000", "timeout", "5")
     assert (config.hz, config.port, config.timeout) == (10, 6379, 0)
@@ -337,9 +337,9 @@ def test_a_rewritten_file_reads_back_as_the_same_settings(tmp_path):
     config_set(config, "latency-tracking-info-percentiles", "50 99.5", "save", "1 2 3 4")
     config_set(config, "masterauth", "é\x01", "maxmemory-clients", "7%", "bind", "127.0.0.1")
     rewrite_file(config, [DEFAULT_USER], FileSystem())
-    again = Config.from_args([str(path)], directory=str(tmp_path))
+    reloaded = Config.from_args([str(path)], directory=str(tmp_path))
     for directive in ALL_DIRECTIVES:
-        assert again.value(directive.name) == config.value(directive.name), directive.name
+        assert reloaded.value(directive.name) == config.value(directive.name), directive.name
     rewrite_file(config, [DEFAULT_USER], FileSystem())
     assert path.read_bytes().count(SIGNATURE) == 1
     assert [entry.name for entry in tmp_path.iterdir()] == ["redis.conf"]

@@ -47,13 +47,13 @@ def test_default_user_line_overrides_requirepass(text: str, argv: list[str]) -> 
     node = make_node(text, *argv)
     assert accepted(node) == [b"other"]
     assert node.config.show("requirepass") == b"pw"
-    again = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
-    assert accepted(again) == [b"other"]
-    assert again.user_lines() == node.user_lines()
+    restarted = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
+    assert accepted(restarted) == [b"other"]
+    assert restarted.user_lines() == node.user_lines()
     node.config.change([("requirepass", b"third")])
     assert accepted(node) == [b"third"]
-    again = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
-    assert accepted(again) == [b"third"]
+    restarted = make_node(rewritten(node.config, node.user_lines(), text.encode()).decode())
+    assert accepted(restarted) == [b"third"]
 
 
 @pytest.mark.parametrize(

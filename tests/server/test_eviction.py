@@ -176,13 +176,13 @@ def test_policy_evicts_only_eligible_keys_from_every_database(policy: str) -> No
 
 @pytest.mark.parametrize("policy", [each for each in EVICTION_POLICIES if each != "noeviction"])
 def test_eviction_is_deterministic_for_a_seed(policy: str) -> None:
-    def history() -> str:
+    def eviction_history() -> str:
         with SingleLab(world="sim", seed=11) as lab:
             lab.cli(f"CONFIG SET maxmemory-policy {policy} maxmemory 1000000")
             lab.cli(f'EVAL "{WRITE_MANY_KEYS_LUA}" 0')
             lab.cli("SET one more EX 5")
             return lab.cli("KEYS *") + lab.cli("INFO stats")
 
-    first = history()
+    first = eviction_history()
     assert "evicted_keys:0\r" not in first
-    assert first == history()
+    assert first == eviction_history()

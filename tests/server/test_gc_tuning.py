@@ -52,12 +52,12 @@ def test_manual_gc_runs_once_per_second():
         run = gc_tuning.use_manual_gc(hz=3)
         assert not gc.isenabled()
         frozen = gc.get_freeze_count()
-        kept = [[] for _ in range(1000)]
+        live_objects = [[] for _ in range(1000)]
         run()
         run()
         assert gc.get_freeze_count() <= frozen
         run()
-        assert gc.get_freeze_count() >= frozen + len(kept)
+        assert gc.get_freeze_count() >= frozen + len(live_objects)
     finally:
         if not was_frozen:
             gc.unfreeze()

@@ -161,13 +161,13 @@ def test_small_request_with_large_allocation_makes_the_next_one_oom(client):
 def test_data_uses_about_as_much_memory_as_in_redis(ours, real, call):
     script = f"for i = 1, ARGV[1] do local text = ('x'):rep(i % 300) redis.call({call}) end"
 
-    def growth(client):
+    def dataset_memory(client):
         reset_server(client).eval(script, 0, 7000)
         full = used_memory(client)
         client.flushall()
         return full - used_memory(client)
 
-    assert growth(ours) == pytest.approx(growth(real), rel=0.12)
+    assert dataset_memory(ours) == pytest.approx(dataset_memory(real), rel=0.12)
 
 
 @pytest.mark.parametrize(

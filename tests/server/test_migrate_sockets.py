@@ -48,15 +48,17 @@ def test_write_waits_for_a_migration_that_outlasts_the_timeout():
         lab.delay(source, target, 0.1)  # a window of 256 kB for each round trip
         mover, writer = (lab.async_client(source, socket_timeout=None) for _ in range(2))
 
-        async def write() -> None:
+        async def overwrite_key() -> None:
             await asyncio.sleep(0.1)
             await writer.set("k", "new")
 
-        async def both() -> None:
-            await asyncio.gather(mover.migrate(target.host, target.port, "k", 0, 500), write())
+        async def migrate_while_writing() -> None:
+            await asyncio.gather(
+                mover.migrate(target.host, target.port, "k", 0, 500), overwrite_key()
+            )
 
         began = lab.now
-        lab.run(both())
+        lab.run(migrate_while_writing())
         assert lab.now - began > 3
         assert lab.client(target).get("k") == large
         assert lab.client(source).get("k") == b"new"

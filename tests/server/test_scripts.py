@@ -50,11 +50,11 @@ def error_text(reply: Reply) -> bytes:
 
 
 def wait_until_busy(wire: Wire) -> Reply:
-    def refused() -> Reply | None:
+    def ping_error() -> Reply | None:
         reply = wire.call(b"PING")
         return reply if reply.is_error else None
 
-    return until(refused, "the server never replied BUSY")
+    return until(ping_error, "the server never replied BUSY")
 
 
 def wait_until_idle(wire: Wire) -> None:
@@ -171,10 +171,12 @@ def test_slow_script_replies_and_is_recorded_in_slowlog(server: Address) -> None
         assert [runner.read().text for _ in range(3)] == [b"before", b"done", None]
         took = time.monotonic() - started
         assert [item.text for item in waiting.read().items or ()] == [b"q", b"x"]
-        noted = [entry.items or () for entry in other.call(b"SLOWLOG", b"GET").items or ()]
-        words = [[word.text for word in entry[3].items or ()] for entry in noted]
+        slowlog_entries = [
+            entry.items or () for entry in other.call(b"SLOWLOG", b"GET").items or ()
+        ]
+        words = [[word.text for word in entry[3].items or ()] for entry in slowlog_entries]
         assert words.count([b"EVAL", script, b"0"]) == 1
-        slow = noted[words.index([b"EVAL", script, b"0"])]
+        slow = slowlog_entries[words.index([b"EVAL", script, b"0"])]
         microseconds = int(slow[2].text or 0)
         assert 0.02 < microseconds / 1e6 <= took
         stats = other.call(b"INFO", b"commandstats").text or b""

@@ -205,12 +205,12 @@ def test_a_cell_that_waits_forever_is_stopped():
 def test_a_failure_of_the_grader_is_flagged(monkeypatch, failure):
     judge = Sheet.judge
 
-    def broken(sheet, name, answer):
+    def faulty_judge(sheet, name, answer):
         while name == "heir":
             assert failure == "computes"
         return judge(sheet, name, answer)
 
-    monkeypatch.setattr(Sheet, "judge", broken)
+    monkeypatch.setattr(Sheet, "judge", faulty_judge)
     monkeypatch.setattr(grading, "JUDGE_SECONDS", 0.2)
     grade, marks = grade_of(
         "heir = 1", correct_waiting_cell(), "import absent\nbacklog = absent.f() + 1"

@@ -57,7 +57,7 @@ def test_class_list_separator_is_detected(tmp_path):
 
 
 def test_seed_depends_on_student_sheet_and_key():
-    seeds = {seed_of(key, sheet, who) for key in "ab" for sheet in "12" for who in "78"}
+    seeds = {seed_of(key, sheet, student) for key in "ab" for sheet in "12" for student in "78"}
     assert len(seeds) == 8
     assert normalize_id(" 00\uff14\uff12 ") == normalize_id("42")
     assert normalize_id("Ann.Lee") == normalize_id("ann.lee ")

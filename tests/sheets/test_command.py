@@ -61,10 +61,10 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
 def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
     for key, out in (("one", "a"), ("one", "b"), ("two", "c")):
         run_sheets_command(capsys, "make", "1", "--student", "0042", "--key", key, "--out", out)
-    first, again, other = (
+    first, same_key, other = (
         (folder / out / "sheet-1-0042.ipynb").read_bytes() for out in ("a", "b", "c")
     )
-    assert first == again != other
+    assert first == same_key != other
     output = run_sheets_command(capsys, "answers", "1", "--student", "42", "--key", "one")[1]
     assert (
         f"{Sheet('1', seed=read(folder / 'a/sheet-1-0042.ipynb').seed).numbers('request')['key']}"

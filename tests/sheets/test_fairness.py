@@ -51,12 +51,12 @@ def test_no_constant_earns_points_for_most_students(name, question):
 
 @for_each_question(lambda question: isinstance(question.form, Program))
 def test_a_function_that_does_nothing_earns_nothing(name, question):
-    def consume(*arguments):
+    def exhaust_iterators(*arguments):
         for each in arguments:
             if hasattr(each, "__next__"):
                 list(each)
 
-    for program in (lambda *_: None, consume):
+    for program in (lambda *_: None, exhaust_iterators):
         assert cached_sheet(name, 0).judge(question.name, program).share == 0
 
 

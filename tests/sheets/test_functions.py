@@ -168,15 +168,15 @@ def test_host_rejects_client_method_names_as_requests():
 
 
 def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
-    def broken():
+    def buggy_lab_call():
         raise RuntimeError("a bug in the trial")
 
-    def careful(ask):
+    def program_catching_failure(ask):
         with pytest.raises(BaseException, match="the lab failed"):
             ask()
 
     with pytest.raises(GraderError, match="a bug in the trial"):
-        run_program(careful, broken, sleep=lambda _: None)
+        run_program(program_catching_failure, buggy_lab_call, sleep=lambda _: None)
 
 
 def test_trial_warnings_logs_and_prints_stay_off_stderr(capsys):

@@ -39,9 +39,15 @@ def test_held_grade_is_not_exported_as_zero_and_remarks_stay_private():
 
 
 def test_results_per_question_count_only_graded_notebooks():
-    def grade(points, answer, **more):
+    def make_grade(points, answer, **more):
         return Grade(Student("1"), "1", 4, (Mark("cache", points, 4, answer),), **more)
 
-    grades = [grade(4, "x"), grade(1, "x"), grade(0, "x"), grade(0, ""), grade(4, "x", held=True)]
+    grades = [
+        make_grade(4, "x"),
+        make_grade(1, "x"),
+        make_grade(0, "x"),
+        make_grade(0, ""),
+        make_grade(4, "x", held=True),
+    ]
     results = by_question([*grades, Grade(Student("2"), "1", 4)])
     assert question_table(results, separator=";").splitlines()[1:] == ["1;1;cache;1,25;4;1;1;1;1"]

@@ -74,7 +74,7 @@ def test_overrides_decide_grades(tmp_path, rows, expected):
     ],
 )
 def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
-    def load():
+    def load_and_check_overrides():
         overrides = overrides_of(tmp_path, "41,5,1,1,,Fine", ",,,,,", row)
         batch = match_submissions(
             write_files(tmp_path / "in", SUBMITTED_FILES), COURSE_KEY, ROSTER, overrides=overrides
@@ -82,7 +82,7 @@ def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
         overrides.check(batch, has_class_list=True)
 
     with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
-        load()
+        load_and_check_overrides()
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])

@@ -90,13 +90,13 @@ def python(request):
         pytest.skip(str(problem))
     variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(ROOT)])}
 
-    def run(code):
+    def run_python(code):
         command = [sys.executable, "-W", "error", "-c", code]
         return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
 
-    version = run("import redis; print(redis.__version__)").stdout.strip()
+    version = run_python("import redis; print(redis.__version__)").stdout.strip()
     assert (folder / f"redis-{version}.dist-info").exists()
-    return run
+    return run_python
 
 
 def test_every_example_of_the_readme_runs(python):

@@ -115,7 +115,7 @@ def test_simulation_commands_run_in_the_cell_thread(lab, make, label):
     """JupyterLab delivers widget messages in a separate thread while a cell runs."""
     thread_ids = []
 
-    async def notebook(simulation):
+    async def use_view_in_notebook(simulation):
         view = make(simulation)
         found = every_widget(view.widget)
         if label is None:
@@ -133,6 +133,6 @@ def test_simulation_commands_run_in_the_cell_thread(lab, make, label):
         view.close()
 
     with lab(world="sim") as simulation:
-        asyncio.run(notebook(simulation))
+        asyncio.run(use_view_in_notebook(simulation))
     assert thread_ids
     assert set(thread_ids) == {threading.get_ident()}

@@ -196,13 +196,13 @@ def test_client_traffic_is_replayed_byte_for_byte(make):
         lab.restart(first)
         lab.client(first).set("back", "é")
         text = lab.scenario().to_json()
-        again = Scenario.from_json(text).play()
+        replayed = Scenario.from_json(text).play()
         assert len(text) < 8000
         assert json.loads(text)["version"] == 2
-        assert network_traffic(again) == network_traffic(lab)
+        assert network_traffic(replayed) == network_traffic(lab)
         assert len(network_traffic(lab)) > 20
-        assert again.scenario().to_json() == text
-        again.close()
+        assert replayed.scenario().to_json() == text
+        replayed.close()
 
 
 def test_run_with_too_many_commands_is_not_recorded(monkeypatch):

@@ -51,9 +51,9 @@ def test_every_script_of_the_labs_is_ours_or_a_credited_npm_package(rows, labs):
     locked = {path.removeprefix("node_modules/"): entry for path, entry in lock["packages"].items()}
     stems = {name.replace("@", "").replace("/", "-"): name for name in locked if name}
     stems["loader"] = "pyodide"
-    ours = {path.stem for path in (ROOT / "book" / "alive").rglob("*js")}
+    own_scripts = {path.stem for path in (ROOT / "book" / "alive").rglob("*js")}
     scripts = {name.partition(".")[0] for name in labs["sizes"] if name.endswith(".js")}
-    shipped = {stems[stem] for stem in scripts - ours}
+    shipped = {stems[stem] for stem in scripts - own_scripts}
     assert shipped == set(rows) & set(locked)
     for name in shipped:
         assert rows[name][:2] == (locked[name]["version"], locked[name]["license"])
@@ -78,10 +78,14 @@ def test_every_asset_of_the_pages_is_ours_or_credited(site, rows):
         entry["name"]: entry["files"] for entry in CREDITS_CONFIG["bundled"]
     }
     assert set(owners) <= set(rows)
-    ours = {f"_static/{path.name}" for path in (ROOT / "book" / "static").iterdir()}
-    ours |= {f"_static/redislab/{path.name}" for path in (ROOT / "redislab/views/static").iterdir()}
+    own_files = {f"_static/{path.name}" for path in (ROOT / "book" / "static").iterdir()}
+    own_files |= {
+        f"_static/redislab/{path.name}" for path in (ROOT / "redislab/views/static").iterdir()
+    }
     paths = [path for folder in ("_static", "assets") for path in (site / folder).rglob("*")]
-    third_party = {path.relative_to(site).as_posix() for path in paths if path.is_file()} - ours
+    third_party = {
+        path.relative_to(site).as_posix() for path in paths if path.is_file()
+    } - own_files
     claimed = set()
     for owner, patterns in owners.items():
         for pattern in patterns:

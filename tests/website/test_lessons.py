@@ -165,7 +165,7 @@ def test_the_site_has_every_lesson_of_the_table_of_contents(site):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
 def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesson, tmp_path):
-    page, complaints = open_lesson(lesson.name)
+    page, errors = open_lesson(lesson.name)
     before = page.cells()
     last = max(index for index, cell in enumerate(before) if not cell["answer"])
     page.run(OBSERVE_SCRIPT, last)
@@ -194,4 +194,4 @@ def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesso
         if in_page != in_jupyter:
             differences.append(f"{cell['code']}\npage:    {in_page}\nJupyter: {in_jupyter}")
     assert not differences, "\n\n".join(differences)
-    assert complaints() == []
+    assert errors() == []

@@ -108,8 +108,10 @@ def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_bro
     nginx.start()
     visitor.go(OTHER_PAGE)
     version = nginx.manifest()["version"]
-    kept = "(await caches.keys()).filter((name) => name.startsWith('redislab-kept')).join()"
-    visitor.wait(f"return (async () => /^[^,]*{version}$/.test({kept}))()")
+    cache_names_js = (
+        "(await caches.keys()).filter((name) => name.startsWith('redislab-kept')).join()"
+    )
+    visitor.wait(f"return (async () => /^[^,]*{version}$/.test({cache_names_js}))()")
     assert nginx.downloads().count(f"alive/{labs['files']['memory']}") == 1
 
     disconnect(visitor, nginx)

@@ -87,7 +87,7 @@ def encode_and_patch(message, at, data):
 
 
 @pytest.mark.parametrize(
-    ("data", "why"),
+    ("data", "error_pattern"),
     [
         (encode_and_patch(SAMPLE_MESSAGES[0], 14, b"\0\x09"), "gossip count 9"),
         (encode_and_patch(SAMPLE_MESSAGES[0], 14, b"\0\x01"), "expected length"),
@@ -107,14 +107,14 @@ def encode_and_patch(message, at, data):
         ),
     ],
 )
-def test_corrupt_message_is_rejected(data, why):
+def test_corrupt_message_is_rejected(data, error_pattern):
     length = len(data).to_bytes(4, "big")
-    with pytest.raises(InvalidMessageError, match=why.replace("(", r"\(")):
+    with pytest.raises(InvalidMessageError, match=error_pattern.replace("(", r"\(")):
         decode(data[:4] + length + data[8:])
 
 
 @pytest.mark.parametrize(
-    ("at", "data", "why"),
+    ("at", "data", "error_pattern"),
     [
         (8, b"\0\x02", "of version 2"),
         (40, b"A", "names a node b'Aaa"),
@@ -124,8 +124,8 @@ def test_corrupt_message_is_rejected(data, why):
         (HEADER_BYTES + 48, b"\n", "names a host"),
     ],
 )
-def test_invalid_version_name_or_host_is_rejected(at, data, why):
-    with pytest.raises(InvalidMessageError, match=why):
+def test_invalid_version_name_or_host_is_rejected(at, data, error_pattern):
+    with pytest.raises(InvalidMessageError, match=error_pattern):
         decode(encode_and_patch(SAMPLE_MESSAGES[0], at, data))
 
 

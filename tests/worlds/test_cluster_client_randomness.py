@@ -22,7 +22,7 @@ def test_blocking_client_does_not_use_global_random():
 
 
 def test_asyncio_client_does_not_use_global_random():
-    async def use(client):
+    async def use_random_nodes(client):
         await client.initialize()
         assert len({client.get_random_node().name for _ in range(20)}) > 1
         await client.nodes_manager.initialize()
@@ -31,5 +31,5 @@ def test_asyncio_client_does_not_use_global_random():
 
     with ClusterLab(seed=3, replicas=2) as lab:
         before = random.getstate()
-        lab.run(use(lab.async_client(**RANDOM_REPLICA_OPTIONS)))
+        lab.run(use_random_nodes(lab.async_client(**RANDOM_REPLICA_OPTIONS)))
         assert random.getstate() == before

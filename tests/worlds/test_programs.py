@@ -62,15 +62,15 @@ def test_version_is_detected_again_after_an_upgrade(folder):
 
 
 @pytest.mark.parametrize(
-    ("says", "text", "version"),
+    ("version_output", "text", "version"),
     [
         (REDIS_VERSION_OUTPUT, "Redis 7.4.1", (7, 4, 1)),
         (VALKEY_VERSION_OUTPUT, "Valkey 9.1.2", (7, 2, 4)),
         (VALKEY_VERSION_OUTPUT.replace("9.1.2", "9.0.0-rc1"), "Valkey 9.0.0", (7, 2, 4)),
     ],
 )
-def test_version_is_the_compatible_redis_version(folder, says, text, version):
-    write_fake_program(folder / "redis-server", says)
+def test_version_is_the_compatible_redis_version(folder, version_output, text, version):
+    write_fake_program(folder / "redis-server", version_output)
     found = real_server()
     assert (str(found), found.version) == (text, version)
     assert found.version >= (7, 0)

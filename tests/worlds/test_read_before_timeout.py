@@ -15,23 +15,23 @@ from redislab.worlds.real.loop_thread import LoopThread, OwnedLoop, Owner
 def test_reply_received_during_a_stall_is_not_a_timeout(owner: Owner | None) -> None:
     """This applies to a lab's queries to its nodes, and to queries between nodes."""
 
-    async def ask() -> bytes:
+    async def read_reply_with_timeout() -> bytes:
         here, there = socket.socketpair()
         reader, writer = await asyncio.open_connection(sock=here)
         with there:
-            asyncio.get_running_loop().call_soon(answer, there)
+            asyncio.get_running_loop().call_soon(reply_then_stall_loop, there)
             async with asyncio.timeout(0.05):
                 reply = await reader.read(9)
         writer.close()
         return reply
 
-    def answer(there: socket.socket) -> None:
+    def reply_then_stall_loop(there: socket.socket) -> None:
         there.sendall(b"+PONG\r\n")
         time.sleep(0.15)
 
     background = LoopThread("test")
     try:
-        assert background.call(ask(), owner) == b"+PONG\r\n"
+        assert background.call(read_reply_with_timeout(), owner) == b"+PONG\r\n"
     finally:
         background.close()
 

@@ -43,20 +43,20 @@ def wait_until_meshed(lab: ClusterLab) -> None:
     running = [name for name in lab.nodes if lab._world.state(name) == "running"]
     ids = {lab.id_of(name) for name in running}
 
-    def knows_all(name: str) -> bool:
+    def knows_all_nodes(name: str) -> bool:
         return ids <= {view.id for view in lab._node_views(name).values()}
 
-    _wait_for_each_node(lab, knows_all, "does not know all others")
+    _wait_for_each_node(lab, knows_all_nodes, "does not know all others")
 
 
 def wait_until_serving(lab: ClusterLab, name: str) -> None:
     """Wait until a new master reports `cluster_state:ok`, or another node reports `fail`."""
 
-    def serves(now: ClusterSnapshot) -> bool:
+    def is_ok_or_cluster_is_down(now: ClusterSnapshot) -> bool:
         states = {each.node.name: each.ok for each in now.members}
         return states.pop(name) is True or False in states.values()
 
-    lab.wait_until(serves, _READY_SECONDS)
+    lab.wait_until(is_ok_or_cluster_is_down, _READY_SECONDS)
 
 
 def wait_until_settled(lab: ClusterLab) -> None:
@@ -64,12 +64,12 @@ def wait_until_settled(lab: ClusterLab) -> None:
     own_views = {each.node.name: each.myself for each in lab.topology().members}
     roles = {name: (own.slots, own.master) for name, own in own_views.items() if own is not None}
 
-    def agrees(name: str) -> bool:
+    def agrees_on_roles(name: str) -> bool:
         views = lab._node_views(name)
         seen = {each: (view.slots, view.master) for each, view in views.items()}
         return seen.items() >= roles.items() and lab._is_ok(name) is True
 
-    _wait_for_each_node(lab, agrees, "did not agree with the other nodes on their roles")
+    _wait_for_each_node(lab, agrees_on_roles, "did not agree with the other nodes on their roles")
     lab.wait_until(lambda now: now.settled, _READY_SECONDS)
 
 

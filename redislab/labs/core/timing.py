@@ -140,7 +140,7 @@ class TimedLab(metaclass=HidesOldNames):
                 f" `lab.after(5, lab.pause, 'redis-1')`, not {argument!r}"
             )
 
-        def act() -> None:
+        def run_action() -> None:
             try:
                 context.run(action, *args)
             except Exception:
@@ -149,7 +149,7 @@ class TimedLab(metaclass=HidesOldNames):
 
         # Capture the context now, so the call does not inherit that of whatever is running then.
         context = copy_context()
-        self._world.schedule(seconds, act)
+        self._world.schedule(seconds, run_action)
 
     def clock(self) -> AbstractContextManager[None]:
         """Return a context manager that runs your own code on the lab's clock.

@@ -383,7 +383,7 @@ class ReplicationLab(WriterLab[MasterWriter]):
                 return {name: future.result() for name, future in running.items()}
         from redislab import benchmark
 
-        async def together() -> dict[str, Result]:
+        async def run_loads_concurrently() -> dict[str, Result]:
             runs = []
             for name, load in names.items():
                 host, port = self._world.direct(name)
@@ -392,7 +392,7 @@ class ReplicationLab(WriterLab[MasterWriter]):
                 runs.append(benchmark.run_async(benchmark.settings_for(test, **(target | load))))
             return dict(zip(names, await gather(*runs), strict=True))
 
-        return self.run(together())
+        return self.run(run_loads_concurrently())
 
     # -- faults ----------------------------------------------------------------------------------
 

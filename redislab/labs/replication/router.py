@@ -150,7 +150,7 @@ async def _mixed_load(
     begins = loop.time() + warm_up
     ends = begins + seconds
 
-    async def client(number: int) -> None:
+    async def run_client(number: int) -> None:
         random = Random(f"mixed load/{lab.seed}/{number}")
         while loop.time() < ends:
             is_write = random.random() < writes
@@ -160,7 +160,7 @@ async def _mixed_load(
             if begins <= loop.time() <= ends:
                 sent[name] += 1
 
-    await asyncio.gather(*(client(number) for number in range(clients)))
+    await asyncio.gather(*(run_client(number) for number in range(clients)))
     for by_node in connections:
         for each in by_node.values():
             each.close()

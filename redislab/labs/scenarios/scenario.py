@@ -191,11 +191,11 @@ class Scenario:
         actions = list(takewhile(lambda each: each.at <= ends, self.actions))
         done, steps = 0, sum(each.times for each in actions)
 
-        def describe() -> str:
+        def describe_progress() -> str:
             time = f"{lab.now:,.0f} of {ends:,.0f} s of lab time"
             return f"playing a scenario, {done:,} of {steps:,} actions, {time}"
 
-        with progress.Progress(describe):
+        with progress.Progress(describe_progress):
             for action in actions:
                 run_until(action.at)
                 canonical = lab._kind.canonical_names(self.setup, len(lab.nodes))

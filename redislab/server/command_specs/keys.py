@@ -93,13 +93,13 @@ def _number(word: bytes) -> int | None:
 def _numkeys_at(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
     """Return an extractor for the keys that follow a numkeys argument at position `at`."""
 
-    def read(argv: Sequence[bytes]) -> list[KeyUse]:
+    def find_keys(argv: Sequence[bytes]) -> list[KeyUse]:
         count = atoi(argv[at])
         if not 1 <= count <= len(argv) - at - 1:
             return []
         return [(at + 1 + i, _NO_FLAGS) for i in range(count)]
 
-    return read
+    return find_keys
 
 
 def _numkeys_with_destination(argv: Sequence[bytes]) -> list[KeyUse]:

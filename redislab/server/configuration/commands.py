@@ -59,13 +59,13 @@ def config_set(c: Client, args: list[bytes]) -> Reply:
     if rebinding is None or c.deny_blocking or c.session is None:
         return OK
 
-    async def work(_: bool) -> bytes:
+    async def finish_rebinding(_: bool) -> bytes:
         error = await rebinding
         if error is not None:
             raise CommandError(f"ERR {node.config.roll_back(before, *error)}")
         return OK
 
-    return reply_after(c, work)
+    return reply_after(c, finish_rebinding)
 
 
 @command("config|rewrite")

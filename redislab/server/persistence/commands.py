@@ -43,13 +43,13 @@ def save(c: Client, args: list[bytes]) -> Reply:
         raise CommandError(_SAVE_IN_PROGRESS_ERROR)
     saving.saves += 1
 
-    async def work(durable: bool) -> bytes:
+    async def save_and_reply(durable: bool) -> bytes:
         with suspended(c.node):
             if not await saving.save(durable=durable):
                 raise CommandError(_SAVE_FAILED_ERROR)
         return OK
 
-    return reply_after(c, work)
+    return reply_after(c, save_and_reply)
 
 
 @command("bgsave")
@@ -117,7 +117,7 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
     node = c.node
     persistence = node.persistence
 
-    async def work(durable: bool) -> bytes:
+    async def save_and_reload(durable: bool) -> bytes:
         if b"nosave" not in options:
             with suspended(node):
                 if not await persistence.saving.save(durable=durable):
@@ -136,7 +136,7 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
         node.log.warning("DB reloaded by DEBUG RELOAD")
         return OK
 
-    return reply_after(c, work)
+    return reply_after(c, save_and_reload)
 
 
 def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
@@ -144,7 +144,7 @@ def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
     node = c.node
     persistence = node.persistence
 
-    async def work(durable: bool) -> bytes:
+    async def reload_aof(durable: bool) -> bytes:
         if durable:
             await persistence.rewriting.wait_for_manifest()
         if persistence.aof.state is not State.OFF:
@@ -166,7 +166,7 @@ def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
         node.log.warning("Append Only File loaded by DEBUG LOADAOF")
         return OK
 
-    return reply_after(c, work)
+    return reply_after(c, reload_aof)
 
 
 def debug_flush_sleep(c: Client, args: list[bytes]) -> Reply:

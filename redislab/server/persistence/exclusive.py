@@ -45,7 +45,7 @@ def reply_after(client: Client, work: Work) -> Reply:
     node, entry = client.node, client.executing
     block = Block((), 0, lambda _c, _key: None, b"")
 
-    async def run() -> None:
+    async def run_and_reply() -> None:
         try:
             reply = await work(True)
         except CommandError as failed:
@@ -53,7 +53,7 @@ def reply_after(client: Client, work: Work) -> Reply:
         if client.blocked is block:
             node.blocking.release(client, reply)
 
-    in_background(node, run())
+    in_background(node, run_and_reply())
     return block
 
 

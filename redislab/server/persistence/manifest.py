@@ -157,19 +157,19 @@ def parse(data: bytes) -> Manifest:
 def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
     """Parse one line and return the manifest with its file added."""
 
-    def fail(reason: str) -> ManifestError:
+    def manifest_error(reason: str) -> ManifestError:
         return ManifestError(reason, number, line.decode("utf-8", "surrogateescape"))
 
     words = split_words(line) if line else None
     if words is None or len(words) < 6 or len(words) % 2:
-        raise fail(_INVALID_FORMAT)
+        raise manifest_error(_INVALID_FORMAT)
     name, sequence, kind = "", 0, ""
     for key, value in zip(words[::2], words[1::2], strict=True):
         match key.lower():
             case b"file":
                 name = value.decode("utf-8", "surrogateescape")
                 if "/" in name or "\\" in name:
-                    raise fail("File can't be a path, just a filename")
+                    raise manifest_error("File can't be a path, just a filename")
             case b"seq":
                 sequence = strtoll(value)
             case b"type":
@@ -177,18 +177,18 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
             case _:
                 pass  # later versions may add fields
     if not name or not sequence or not kind:
-        raise fail(_INVALID_FORMAT)
+        raise manifest_error(_INVALID_FORMAT)
     if kind not in _FILE_TYPE_BY_LETTER:
-        raise fail("Unknown AOF file type")
+        raise manifest_error("Unknown AOF file type")
     file = AofFile(name, sequence, _FILE_TYPE_BY_LETTER[kind])
     if file.kind == BASE:
         if manifest.base is not None:
-            raise fail("Found duplicate base file information")
+            raise manifest_error("Found duplicate base file information")
         return replace(manifest, base=file, base_sequence=sequence)
     if file.kind == HISTORY:
         return replace(manifest, history=(*manifest.history, file))
     last = manifest.increments[-1].sequence if manifest.increments else 0
     if sequence <= last:
-        raise fail("Found a non-monotonic sequence number")
+        raise manifest_error("Found a non-monotonic sequence number")
     increments = (*manifest.increments, file)
     return replace(manifest, increments=increments, increment_sequence=sequence)

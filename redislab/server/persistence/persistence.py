@@ -144,7 +144,7 @@ class Persistence:
         if not self.node.config.save:
             return
 
-        async def save() -> None:
+        async def save_then_unblock() -> None:
             try:
                 await self.saving.save()
             finally:
@@ -152,7 +152,7 @@ class Persistence:
 
         # The reply must wait for the save; other clients' commands can still run.
         self.node.outbox.block()
-        in_background(self.node, save())
+        in_background(self.node, save_then_unblock())
 
     def _apply_appendonly(self) -> None:
         enabled, state = self.node.config.appendonly, self.aof.state

@@ -489,7 +489,7 @@ class Rewriting:
         if file is None:
             return
 
-        async def finish() -> None:
+        async def sync_and_close() -> None:
             try:
                 await file.sync()
             except OSError as failure:
@@ -499,7 +499,7 @@ class Rewriting:
                 node.outbox.unblock()
 
         node.outbox.block()
-        in_background(node, finish())
+        in_background(node, sync_and_close())
 
 
 def _now(node: Node) -> int:

@@ -78,7 +78,7 @@ def library(lua: Lua) -> dict[bytes, Any]:
 
         return call
 
-    def sparse(options: _Options) -> tuple[bool, int, int]:
+    def configure_sparse_arrays(options: _Options) -> tuple[bool, int, int]:
         settings.sparse_convert = options.switch(1, settings.sparse_convert)
         settings.sparse_ratio = options.bounded(2, settings.sparse_ratio, 0, _INT_MAX)
         settings.sparse_safe = options.bounded(3, settings.sparse_safe, 0, _INT_MAX)
@@ -111,7 +111,7 @@ def library(lua: Lua) -> dict[bytes, Any]:
     return {
         b"encode": unary("encode", lambda a: b"".join(_encode(lua, settings, null, a.values[0]))),
         b"decode": unary("decode", lambda a: _Decoder(lua, settings, null, a.string(1)).decode()),
-        b"encode_sparse_array": setter("encode_sparse_array", sparse, 3),
+        b"encode_sparse_array": setter("encode_sparse_array", configure_sparse_arrays, 3),
         b"encode_max_depth": setter("encode_max_depth", encode_depth, 1),
         b"decode_max_depth": setter("decode_max_depth", decode_depth, 1),
         b"encode_number_precision": setter("encode_number_precision", precision, 1),

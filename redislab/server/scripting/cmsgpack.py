@@ -37,7 +37,7 @@ _INTEGER_ENCODINGS = (
 def library(lua: Lua) -> dict[bytes, Any]:
     """Create the cmsgpack library."""
 
-    def named(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
+    def with_arguments(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
         return lambda *values: run(Arguments(lua, name, values))
 
     def pack(arguments: Arguments) -> bytes:
@@ -46,12 +46,12 @@ def library(lua: Lua) -> dict[bytes, Any]:
         return b"".join(_pack(lua, value, 0) for value in arguments.values)
 
     return {
-        b"pack": named("pack", pack),
-        b"unpack": named("unpack", lambda a: _unpack_all(lua, a.string(1))),
-        b"unpack_one": named(
+        b"pack": with_arguments("pack", pack),
+        b"unpack": with_arguments("unpack", lambda a: _unpack_all(lua, a.string(1))),
+        b"unpack_one": with_arguments(
             "unpack_one", lambda a: _unpack_some(lua, 1, a.integer(2, 0), a.string(1))
         ),
-        b"unpack_limit": named(
+        b"unpack_limit": with_arguments(
             "unpack_limit", lambda a: _unpack_some(lua, a.integer(2), a.integer(3, 0), a.string(1))
         ),
         b"_NAME": b"cmsgpack",

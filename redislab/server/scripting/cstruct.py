@@ -37,14 +37,14 @@ class _Field:
 def library(lua: Lua) -> dict[bytes, Any]:
     """Create the struct library."""
 
-    def named(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
+    def with_arguments(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
         return lambda *values: run(Arguments(lua, name, values))
 
     return {
         # The argument after the last value of `pack` is nil rather than missing.
         b"pack": lambda *values: _pack(Arguments(lua, "pack", (*values, None) if values else ())),
-        b"unpack": named("unpack", _unpack),
-        b"size": named("size", _size),
+        b"unpack": with_arguments("unpack", _unpack),
+        b"size": with_arguments("size", _size),
     }
 
 

@@ -94,13 +94,13 @@ class Libraries:
             library = self._compile(source, limited=limited, known=added)
             _check_collisions(library, added)
             added[library.name] = library
-        kept = {} if policy == "flush" else dict(self.libraries)
+        kept_libraries = {} if policy == "flush" else dict(self.libraries)
         for name in added:
-            if kept.pop(name, None) is not None and policy == "append":
+            if kept_libraries.pop(name, None) is not None and policy == "append":
                 raise CommandError(f"ERR Library {_text(name)} already exists")
         for library in added.values():
-            _check_collisions(library, kept)
-        self.libraries = kept | added
+            _check_collisions(library, kept_libraries)
+        self.libraries = kept_libraries | added
         self._rebuild_index()
 
     def load(self, source: bytes, *, replace: bool, limited: bool = True) -> bytes:
@@ -110,9 +110,11 @@ class Libraries:
             CommandError: The library cannot be loaded; existing libraries are unchanged.
         """
         library = self._compile(source, limited=limited, known=None if replace else self.libraries)
-        kept = {name: each for name, each in self.libraries.items() if name != library.name}
-        _check_collisions(library, kept)
-        self.libraries = kept | {library.name: library}
+        other_libraries = {
+            name: each for name, each in self.libraries.items() if name != library.name
+        }
+        _check_collisions(library, other_libraries)
+        self.libraries = other_libraries | {library.name: library}
         self._rebuild_index()
         return library.name
 
@@ -335,10 +337,10 @@ def fcall(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR Bad number of keys provided") from None
     keys, arguments = keys_and_arguments(args, count)
 
-    def work(lua: Lua) -> bytes:
+    def call_function(lua: Lua) -> bytes:
         return lua.call(function.callback, keys, arguments, c.resp)
 
-    return scripts.run(c, args, function.name, function.flags, work, is_eval=False)
+    return scripts.run(c, args, function.name, function.flags, call_function, is_eval=False)
 
 
 @command("function|load")

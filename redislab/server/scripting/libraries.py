@@ -29,17 +29,19 @@ def libraries(lua: Lua) -> dict[bytes, Library]:
 
 
 def _bit_library(lua: Lua) -> Library:
-    def operation(name: str, run: Callable[[Arguments], int | bytes]) -> Callable[..., int | bytes]:
+    def with_arguments(
+        name: str, run: Callable[[Arguments], int | bytes]
+    ) -> Callable[..., int | bytes]:
         return lambda *values: run(Arguments(lua, name, values))
 
     def fold(step: Callable[[int, int], int]) -> Callable[[Arguments], int]:
-        def run(a: Arguments) -> int:
+        def fold_arguments(a: Arguments) -> int:
             result = _bits(a, 1)
             for position in range(len(a.values), 1, -1):
                 result = step(result, _bits(a, position))
             return _to_int32(result)
 
-        return run
+        return fold_arguments
 
     def shift(step: Callable[[int, int], int]) -> Callable[[Arguments], int]:
         return lambda a: _to_int32(step(_bits(a, 1), _bits(a, 2) % 32))
@@ -58,7 +60,7 @@ def _bit_library(lua: Lua) -> Library:
         "bswap": lambda a: _to_int32(int.from_bytes(_bits(a, 1).to_bytes(4, "little"), "big")),
         "tohex": _to_hex,
     }
-    return {name.encode(): operation(name, run) for name, run in operations.items()}
+    return {name.encode(): with_arguments(name, run) for name, run in operations.items()}
 
 
 def _to_int32(number: int) -> int:

@@ -423,10 +423,10 @@ def evaluate(c: Client, args: list[bytes]) -> Reply:
     else:
         script = scripts.load(args[1])
 
-    def work(lua: Lua) -> bytes:
+    def run_chunk(lua: Lua) -> bytes:
         return lua.run(script.chunk, keys, arguments, c.resp)
 
-    return scripts.run(c, args, script.sha, script.declared, work, is_eval=True)
+    return scripts.run(c, args, script.sha, script.declared, run_chunk, is_eval=True)
 
 
 @command("script|load")

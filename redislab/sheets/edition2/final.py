@@ -74,15 +74,15 @@ def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) ->
     pending = [(reply_to, 0.0), (request_after, 1.2 * _DELAY_SECONDS)]
     deadline = lab.now + 60
 
-    def watch() -> None:
+    def schedule_drops_for_recorded_payments() -> None:
         recorded = members_of(observer, "paid")
         for number, seconds in [each for each in pending if each[0] in recorded]:
             pending.remove((number, seconds))
             lab.after(seconds, lab.drop, CLIENT, server)
         if pending and lab.now < deadline:
-            lab.after(0.4 * _DELAY_SECONDS, watch)
+            lab.after(0.4 * _DELAY_SECONDS, schedule_drops_for_recorded_payments)
 
-    lab.after(0, watch)
+    lab.after(0, schedule_drops_for_recorded_payments)
 
 
 idempotent_retry_question = replace(first.idempotent_retry_question, trial=_judge_idempotent_retry)

@@ -71,7 +71,7 @@ def separator_in(text: str) -> str:
     if declared:
         return declared[1]
 
-    def fit(mark: str) -> tuple[int, int, int]:
+    def delimiter_score(mark: str) -> tuple[int, int, int]:
         rows: list[list[str]] = []
         with suppress(csv.Error):
             sample = io.StringIO(text[:_SNIFF_CHARACTERS], newline="")
@@ -82,7 +82,7 @@ def separator_in(text: str) -> str:
         width, count = Counter(map(len, rows)).most_common(1)[0]
         return max(sum(map(is_known, row[:50])) for row in rows), count, width
 
-    return max(",;\t|", key=fit)
+    return max(",;\t|", key=delimiter_score)
 
 
 def decode(data: bytes) -> str:

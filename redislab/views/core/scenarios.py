@@ -244,10 +244,10 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             self.load(scenario)
         except Exception as error:  # options of actions are checked only by the lab's own methods
-            why = "a setting or an action does not fit its lab"
+            reason = "a setting or an action does not fit its lab"
             if isinstance(error, ConfigError):
-                why = f"Redis rejects its configuration: {error}"
-            raise refusal(ValueError(f"This scenario cannot be played: {why}")) from error
+                reason = f"Redis rejects its configuration: {error}"
+            raise refusal(ValueError(f"This scenario cannot be played: {reason}")) from error
 
 
 def _problem_with_file(error: ValueError) -> str:

@@ -107,8 +107,8 @@ def for_site(notebook: MutableMapping[str, Any]) -> None:
 
 def _without_packed(text: str) -> str:
     """Cut the packed assets out of a page's fragments."""
-    kept, *rest = text.split(_PACKED_ASSETS_TAG)
-    return kept + "".join(part.partition("</script>")[2] for part in rest)
+    head, *rest = text.split(_PACKED_ASSETS_TAG)
+    return head + "".join(part.partition("</script>")[2] for part in rest)
 
 
 def _aria_label(recording: Recording) -> str:

@@ -59,14 +59,14 @@ def panel_widgets(panel: Panel, on_command: Callable[[Command], object]) -> list
     by_name = {each.name: _make_field(each, on_command) for row in panel.rows for each in row}
     error_line = ipywidgets.HTML()
 
-    def follow(change: Command) -> None:
+    def apply_change(change: Command) -> None:
         if change["type"] == "complaint":
             error_line.value = _error_html(change["label"], change["text"])
         else:
             by_name[change["control"]].follow(change)
 
-    follow({"type": "complaint", "label": panel.last_error[0], "text": panel.last_error[1]})
-    panel.listen(follow)
+    apply_change({"type": "complaint", "label": panel.last_error[0], "text": panel.last_error[1]})
+    panel.listen(apply_change)
     return [*(_row([by_name[each.name].widget for each in row]) for row in panel.rows), error_line]
 
 

@@ -312,12 +312,12 @@ def read_scaling(
         replicas_max: The largest number of replicas on the lines.
     """
 
-    def rule(writes: float, replicas: float) -> float:
+    def max_throughput(writes: float, replicas: float) -> float:
         return min(capacity / writes, replicas * capacity / (1 - writes))
 
     summary = "; ".join(
-        f"{writes:.0%} writes: {rule(writes, 1):,.0f} with one replica, "
-        f"{rule(writes, replicas_max):,.0f} with {replicas_max}"
+        f"{writes:.0%} writes: {max_throughput(writes, 1):,.0f} with one replica, "
+        f"{max_throughput(writes, replicas_max):,.0f} with {replicas_max}"
         for writes in shares
     )
     figure = styled_figure(
@@ -330,7 +330,7 @@ def read_scaling(
     for writes, color in zip(shares, COLORS, strict=False):
         figure.add_scatter(
             x=grid,
-            y=[rule(writes, each) for each in grid],
+            y=[max_throughput(writes, each) for each in grid],
             name=f"{writes:.0%} writes",
             mode="lines",
             line={"color": color},

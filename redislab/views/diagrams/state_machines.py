@@ -111,14 +111,14 @@ def handshake(
         step.value: {answer.value: target.value for answer, target in answers.items()}
         for step, answers in TRANSITIONS.items()
     }
-    says = {step.value: words for step, words in COMMAND_SENT.items()}
+    descriptions = {step.value: words for step, words in COMMAND_SENT.items()}
     steps: Sequence[StateChange] = ()
     if lab is not None:
         steps = list(trace_handshake(lab.journal.messages, str(replica), since=since))
     heading = title or (
         "How a replica meets its master" if lab is None else f"How {replica} meets its master"
     )
-    return StatesView(machine, title=heading, says=says, walk=steps)
+    return StatesView(machine, title=heading, says=descriptions, walk=steps)
 
 
 def trace_handshake(
@@ -195,7 +195,7 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
         }
         for state, stage in FAILOVER.items()
     }
-    says = {state.value: stage.does for state, stage in FAILOVER.items()}
+    descriptions = {state.value: stage.does for state, stage in FAILOVER.items()}
     steps: Sequence[StateChange] = ()
     heading = title or "How a Sentinel replaces a master"
     if lab is not None:
@@ -204,7 +204,7 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
         leader = str(sentinel or (elected or [lab.sentinels[0].name])[-1])
         steps = trace_failover(events, leader)
         heading = title or f"How {leader} replaces the master"
-    return StatesView(machine, title=heading, says=says, walk=steps)
+    return StatesView(machine, title=heading, says=descriptions, walk=steps)
 
 
 def election(*, title: str = "How a replica is elected") -> StatesView:
@@ -213,8 +213,8 @@ def election(*, title: str = "How a replica is elected") -> StatesView:
         stage.value: {outcome.value: target.value for outcome, target in step.transitions.items()}
         for stage, step in ELECTION.items()
     }
-    says = {stage.value: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
-    return StatesView(machine, title=title, says=says)
+    descriptions = {stage.value: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
+    return StatesView(machine, title=title, says=descriptions)
 
 
 _SLOT_STATES_BY_END = {
@@ -240,8 +240,8 @@ def slot_migration(end: Literal["source", "target"], *, title: str = "") -> Stat
         }
         for state in path
     }
-    says = {state.value: migration.CLIENT_BEHAVIOR[state] for state in path}
-    return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=says)
+    descriptions = {state.value: migration.CLIENT_BEHAVIOR[state] for state in path}
+    return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=descriptions)
 
 
 def trace_failover(events: Iterable[Event], sentinel: str) -> list[StateChange]:

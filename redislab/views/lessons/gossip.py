@@ -50,7 +50,7 @@ LETTER_MEANINGS = {
     "s": "fail?",
     "x": "fail",
 }
-"""The meaning of each letter in a frame's `how` field."""
+"""The meaning of each letter in a frame's `letter_rows` field."""
 
 
 class GossipView(TimedView):
@@ -347,7 +347,7 @@ def frame_of(bus: Bus, sent: list[SentMessage]) -> dict[str, Json]:
     """Return the frame state: what all nodes know, and the messages sent since the last frame.
 
     `ages` has a row per node, with the tenths of a second since its last known pong from each other
-    node, or -1 if there is none. `how` has a letter from `LETTER_MEANINGS` for each pair.
+    node, or -1 if there is none. `letter_rows` has a letter from `LETTER_MEANINGS` for each pair.
     """
     ages: list[Json] = [
         [_pong_age_tenths(bus, node, about) for about in range(len(bus.nodes))]
@@ -407,11 +407,11 @@ def _gossip_fallback(recording: Recording) -> str:
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     names, state = recording.meta["names"], recording.frames[-1].state
-    ages, how = state["ages"], state["how"]
-    if not (isinstance(names, list) and isinstance(ages, list) and isinstance(how, list)):
+    ages, letter_rows = state["ages"], state["how"]
+    if not (isinstance(names, list) and isinstance(ages, list) and isinstance(letter_rows, list)):
         return "<p>Nothing was recorded.</p>"
     rows = []
-    for name, node_ages, letters in zip(names, ages, how, strict=False):
+    for name, node_ages, letters in zip(names, ages, letter_rows, strict=False):
         if isinstance(node_ages, list) and isinstance(letters, str):
             cells = [
                 _pong_age_cell(age, letter) for age, letter in zip(node_ages, letters, strict=True)

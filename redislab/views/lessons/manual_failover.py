@@ -272,11 +272,11 @@ class ManualFailoverWatch(LabWatch):
         if str(node) == incident.master and left > 0:
             raise refusal(RuntimeError(f"the machine is still starting, for {left:.0f} s more"))
 
-        def start() -> None:
+        def heal_and_restart() -> None:
             self.lab.heal()
             self._start(node)
 
-        self._step("restart", node, start)
+        self._step("restart", node, heal_and_restart)
 
     @scripted
     def finish(self) -> ManualFailoverResult:
@@ -325,10 +325,10 @@ class ManualFailoverWatch(LabWatch):
         with self._lock:
             snapshot = self.lab.snapshot()
             incident = self.incident
-            over = incident is None or incident.run is not None
+            is_finished = incident is None or incident.run is not None
             spans = (
                 self._finished_spans
-                if over
+                if is_finished
                 else [*self._finished_spans, *(incident.write_spans() if incident else [])]
             )
             writes: list[Json] = [each.to_plain() for each in spans]
@@ -341,7 +341,7 @@ class ManualFailoverWatch(LabWatch):
             }
             last = self.recorder.last
             # Record no unchanged frames between incidents, however long the pause is.
-            if last is None or last.state != state or not over:
+            if last is None or last.state != state or not is_finished:
                 self.recorder.add(Frame(snapshot.time, state))
 
     def _node_states(self, snapshot: ReplicationSnapshot) -> list[Json]:

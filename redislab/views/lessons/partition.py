@@ -527,14 +527,14 @@ class PartitionView(LabView):
             channel.grow()
 
     def _side_toggle(self, host: str) -> Control:
-        def move() -> None:
+        def move_host_to_side() -> None:
             if self.watch.rounds[-1].sides[host] == toggle.value:
                 return
             self.run_action(host, lambda: self.watch.put(toggle.value, host))
             toggle.value = self.watch.rounds[-1].sides[host]  # revert if the move was refused
 
         sides = self.watch.rounds[-1].sides
-        toggle = Control("toggle", host, move, options=SIDES, value=sides[host])
+        toggle = Control("toggle", host, move_host_to_side, options=SIDES, value=sides[host])
         return toggle
 
     def _cut(self) -> None:
@@ -567,11 +567,13 @@ def _partition_fallback(recording: Recording) -> str:
             (text, foretold.get(key, ""), outcome.get(key, "")) for key, text in questions.items()
         ]
         lost = each["lost"]
-        gone = f"<p>Acknowledged writes lost: {each['total']}.</p>" if lost is not None else ""
+        lost_writes_html = (
+            f"<p>Acknowledged writes lost: {each['total']}.</p>" if lost is not None else ""
+        )
         parts.append(
             f"<p><b>Partition {number}</b>{where}</p><details><summary>What comes of it</summary>"
             + table_html(("question", "by the rules", "what happened"), rows)
-            + gone
+            + lost_writes_html
             + "</details>"
         )
     return "".join(parts)

@@ -320,7 +320,7 @@ def raw_exchange(client: Any) -> ByteExchange:
     pool = client.connection_pool
     connection = pool.get_connection()
 
-    def talk(data: bytes) -> bytes:
+    def connect_and_exchange(data: bytes) -> bytes:
         connection.connect()
         try:
             return exchange(data)
@@ -353,7 +353,7 @@ def raw_exchange(client: Any) -> ByteExchange:
                 raise
         return reply
 
-    return talk
+    return connect_and_exchange
 
 
 class WireView(View):

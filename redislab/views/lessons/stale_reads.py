@@ -93,7 +93,7 @@ class StaleReadMeter(View):
         self.recorder.note(self.replica.name, "lag", f"{lag * 1000:g} ms", time=self._began)
         so_far: list[ReadStats] = []
 
-        def add(window: ReadStats) -> None:
+        def add_window(window: ReadStats) -> None:
             so_far.append(window)
             self._add_frame(so_far, lag, rate)
 
@@ -104,7 +104,7 @@ class StaleReadMeter(View):
             write_rate=rate * self.keys,
             keys=self.keys,
             settle=lag,
-            on_window=add,
+            on_window=add_window,
         )
         self._began = round(self._began + sum(window.seconds for window in so_far), 6)
         self.runs.append(Run(lag, rate, reads))

@@ -66,7 +66,7 @@ def _choose_decompression() -> Callable[[bytes, int], bytes | None]:
     except ImportError:
         return decompress_in_python
 
-    def checked(data: bytes, length: int) -> bytes | None:
+    def checked_decompress(data: bytes, length: int) -> bytes | None:
         if not data or length > _MAX_EXPANSION * len(data):  # do not even allocate that much
             return None if length else b""
         try:
@@ -75,7 +75,7 @@ def _choose_decompression() -> Callable[[bytes, int], bytes | None]:
             return None
         return out if out is not None and len(out) == length else None
 
-    return checked
+    return checked_decompress
 
 
 def _choose_compression() -> Callable[[bytes], bytes | None] | None:
@@ -84,13 +84,13 @@ def _choose_compression() -> Callable[[bytes], bytes | None] | None:
     except ImportError:
         return None
 
-    def checked(data: bytes) -> bytes | None:
+    def checked_compress(data: bytes) -> bytes | None:
         """Compress a string of at least six bytes; return None if that saves fewer than four."""
         # The C function allows one more byte of output than the limit it is given.
         out: bytes | None = in_c(data, len(data) - _MIN_SAVING - 1)
         return out
 
-    return checked
+    return checked_compress
 
 
 decompress = _choose_decompression()

@@ -193,7 +193,7 @@ def make_string_writer(compress: Compress | None) -> WriteString:
     if compress is None:
         return string
 
-    def write(text: bytes) -> bytes:
+    def encode_string(text: bytes) -> bytes:
         size = len(text)
         if size > _UNCOMPRESSED_MAX:
             packed = compress(text)
@@ -201,7 +201,7 @@ def make_string_writer(compress: Compress | None) -> WriteString:
                 return b"%c%b%b%b" % (STRING_LZF, length(len(packed)), length(size), packed)
         return string(text)
 
-    return write
+    return encode_string
 
 
 def long_string(text: bytes, compress: Compress | None) -> Iterator[bytes]:

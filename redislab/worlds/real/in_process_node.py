@@ -82,17 +82,17 @@ class InProcessNode(RealNode):
         proxy, owner = cast("Reloadable", self._instance), self.owner
         background = self.world.background()
 
-        def config() -> ProxyConfig:
+        def current_config() -> ProxyConfig:
             return pool_config(self.spec, self.site.private_address, self.handle.port)
 
         if self.state == "running":
-            return background.call(proxy.reload(config()), owner)
+            return background.call(proxy.reload(current_config()), owner)
 
-        def later() -> None:
+        def start_reload() -> None:
             # Use the configuration current at resume time, since pending signals coalesce.
-            owner.tasks.add(asyncio.get_running_loop().create_task(proxy.reload(config())))
+            owner.tasks.add(asyncio.get_running_loop().create_task(proxy.reload(current_config())))
 
-        background.run_callback(lambda: owner.context().run(owner.fire, later))
+        background.run_callback(lambda: owner.context().run(owner.fire, start_reload))
         return True
 
     def log(self) -> str:
@@ -148,7 +148,9 @@ class InProcessNode(RealNode):
             if not owner.is_dead:
                 self._log.append(world.now, line)
 
-        def start_any(path: str, arguments: Sequence[str], directory: str) -> ChildProcess:
+        def start_child_process(
+            path: str, arguments: Sequence[str], directory: str
+        ) -> ChildProcess:
             known = path in world.provided.calls
             return (world.provided.start if known else start_program)(path, arguments, directory)
 
@@ -163,7 +165,7 @@ class InProcessNode(RealNode):
             rss=rss,
             disk=self._files,
             directory=str(world.workspace.path / name),
-            start_program=start_any,
+            start_program=start_child_process,
             programs=world.provided.calls,
             compress=lzf.compress,
             make_tls=make_contexts,

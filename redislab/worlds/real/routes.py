@@ -252,11 +252,11 @@ class Routes:
         link = self._link(source, target)
         if not link.is_cut:
 
-            def arrive() -> None:
+            def deliver_unless_cut() -> None:
                 if not link.is_cut:
                     on_arrival(data)
 
-            asyncio.get_running_loop().call_later(link.sample_delay(), arrive)
+            asyncio.get_running_loop().call_later(link.sample_delay(), deliver_unless_cut)
 
     # -- faults --------------------------------------------------------------------------------
 

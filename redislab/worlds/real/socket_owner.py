@@ -46,7 +46,7 @@ def make_owner_finder(processes: ProcessLister) -> OwnerFinder:
     except ImportError:
         return lambda _local, _remote: None
 
-    def find(local: Address, _remote: Address) -> str | None:
+    def find_owner(local: Address, _remote: Address) -> str | None:
         for name, pid in processes():
             with contextlib.suppress(psutil.Error):
                 for connection in psutil.Process(pid).net_connections("tcp"):
@@ -54,7 +54,7 @@ def make_owner_finder(processes: ProcessLister) -> OwnerFinder:
                         return name
         return None
 
-    return find
+    return find_owner
 
 
 def _find_owner_on_linux(processes: ProcessLister, local: Address, remote: Address) -> str | None:

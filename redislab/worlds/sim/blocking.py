@@ -110,10 +110,12 @@ class _WatchDelayError(Exception):
 
 
 async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
-    def leave(seconds: float) -> None:
+    def raise_watch_delay(seconds: float) -> None:
         raise _WatchDelayError(seconds)
 
-    attempt = redis_adapter.with_clock(original, SimpleNamespace(**vars(time) | {"sleep": leave}))
+    attempt = redis_adapter.with_clock(
+        original, SimpleNamespace(**vars(time) | {"sleep": raise_watch_delay})
+    )
     while True:
         try:
             return await attempt(*args, **kwargs)

@@ -142,7 +142,7 @@ class SimDisk:
                 picks it at random.
         """
 
-        def keep(count: int) -> int:
+        def surviving_count(count: int) -> int:
             return (
                 self._random.randint(0, count)
                 if unsynced_fraction is None
@@ -150,9 +150,9 @@ class SimDisk:
             )
 
         self.detach()
-        self._tree.lose_power((lambda count: count) if self.names_survive else keep)
+        self._tree.lose_power((lambda count: count) if self.names_survive else surviving_count)
         for path in sorted(self._tree.visible.files):
-            self._tree.visible.files[path].lose_power(keep)
+            self._tree.visible.files[path].lose_power(surviving_count)
 
     def wipe(self) -> None:
         """Erase the disk."""
@@ -280,7 +280,7 @@ class SimDisk:
         seconds = self.sync_seconds + (fault.seconds if fault is not None else 0.0)
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-        def finish() -> None:
+        def complete_operation() -> None:
             done(not error)
             if future.done():
                 return
@@ -289,7 +289,7 @@ class SimDisk:
             else:
                 future.set_result(None)
 
-        self._call_later(seconds, finish)
+        self._call_later(seconds, complete_operation)
         await future
 
     def sync_now(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
@@ -309,11 +309,11 @@ class SimDisk:
                 last = at
         until = tree.synced + last
 
-        def done(succeeded: bool) -> None:
+        def on_synced(succeeded: bool) -> None:
             if succeeded:
                 tree.flush(until)
 
-        return done
+        return on_synced
 
     def _change_entry(self, change: DirectoryChange) -> None:
         self._tree.record_change(change)
@@ -488,13 +488,13 @@ class SimFile:
         inode = self._checked_inode()
         until = inode.change_count
 
-        def done(succeeded: bool) -> None:
+        def on_synced(succeeded: bool) -> None:
             if succeeded:
                 inode.flush(until)
             else:
                 inode.poison(until)
 
-        return done
+        return on_synced
 
     def close(self) -> None:
         """Close the file. Idempotent."""

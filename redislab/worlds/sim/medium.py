@@ -85,19 +85,19 @@ class WriteBackBuffer(ABC, Generic[ChangeT]):
     def schedule_writeback(self, call_later: Callable[[float, Callable[[], None]], object]) -> None:
         """Schedule periodic writeback checks until no changes are pending."""
 
-        def check() -> None:
+        def write_back_step() -> None:
             self._writeback_marks.append(self.change_count)
             if len(self._writeback_marks) > WRITE_BACK_STEPS:
                 self.flush(self._writeback_marks.popleft())
             self._writeback_scheduled = bool(self.pending)
             if self._writeback_scheduled:
-                call_later(WRITE_BACK_STEP_SECONDS, check)
+                call_later(WRITE_BACK_STEP_SECONDS, write_back_step)
             else:
                 self._writeback_marks.clear()
 
         if not self._writeback_scheduled:
             self._writeback_scheduled = True
-            call_later(WRITE_BACK_STEP_SECONDS, check)
+            call_later(WRITE_BACK_STEP_SECONDS, write_back_step)
 
 
 class Inode(WriteBackBuffer["bytes | int"]):

@@ -195,14 +195,14 @@ class Network:
             segment.lost = 1
             return
 
-        def arrive(_: object) -> None:
+        def deliver_segment(_: object) -> None:
             if link.is_cut or cuts != link.cuts or not link.target.up:
                 segment.lost = 1
                 return
             segment.delivered = loop.now
             on_arrival(data)
 
-        loop.schedule(loop.now + link.travel_seconds(loop.now, len(data)), arrive, None)
+        loop.schedule(loop.now + link.travel_seconds(loop.now, len(data)), deliver_segment, None)
 
     # -- addresses -----------------------------------------------------------------------------
 

@@ -418,7 +418,7 @@ class SimWorld(CommonWorld[_SimNode]):
             return
         process = self.network.process(node.handle.name)
 
-        async def wait() -> None:
+        async def end_process_when_stopped() -> None:
             await stopped.wait()
             # Let the node's last messages go out before its process ends.
             self.loop.schedule(self.loop.now, end_process, None)
@@ -428,7 +428,7 @@ class SimWorld(CommonWorld[_SimNode]):
                 self.network.kill(node.handle.name)
                 self._record_exit(node, "stopped", "stop")
 
-        self.loop.create_task(wait(), context=process.context.copy())
+        self.loop.create_task(end_process_when_stopped(), context=process.context.copy())
 
     def _record_exit(self, node: _SimNode, state: State, kind: str) -> None:
         if node.state in {"running", "paused"}:
@@ -466,12 +466,12 @@ class SimWorld(CommonWorld[_SimNode]):
         return port
 
     def _new_disk(self, spec: NodeSpec, name: str) -> SimDisk:
-        def later(seconds: float, call: Callable[[], None]) -> None:
+        def call_later(seconds: float, call: Callable[[], None]) -> None:
             self.loop.schedule(self.loop.now + seconds, lambda _: call(), None)
 
         return SimDisk(
             Random(f"disk/{name}/{self.seed}"),
-            later,
+            call_later,
             directory=str(spec.config.get("dir", DATA_DIRECTORY)),
             on_fault=lambda text: self._journal.event(name, "disk", text),
         )
@@ -496,11 +496,11 @@ class SimWorld(CommonWorld[_SimNode]):
             self._run_as(process, reload_config())
             return
 
-        def later() -> None:
+        def start_reload() -> None:
             # Use the configuration current at resume time, since pending signals coalesce.
             node.task = self.loop.create_task(reload_config())
 
-        self.loop.call_soon(later, context=process.context.copy())
+        self.loop.call_soon(start_reload, context=process.context.copy())
 
     def _hosts(self) -> Iterable[str]:
         return self.network.hosts

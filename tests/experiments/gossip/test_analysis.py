@@ -15,9 +15,9 @@ def test_message_gossips_about_a_tenth_of_the_nodes_and_at_least_three(nodes, en
 
 
 def test_traffic_depends_only_on_the_seed():
-    one, again, other = (analysis.traffic(20, 2, seed=seed) for seed in (1, 1, 2))
-    assert one == again
-    assert one != other
+    first, same_seed, other_seed = (analysis.traffic(20, 2, seed=seed) for seed in (1, 1, 2))
+    assert first == same_seed
+    assert first != other_seed
 
 
 def test_two_nodes_ping_once_per_second_with_a_long_timeout():

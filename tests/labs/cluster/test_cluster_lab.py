@@ -139,9 +139,9 @@ def test_cluster_scenario_replays_identically():
         lab.run_for(4)
         lab.reshard("redis-2", 5, "redis-3")
         saved = lab.scenario().to_json()
-        with ClusterLab.from_scenario(saved) as again:
-            assert again.now == lab.now
-            assert list(again.events) == list(lab.events)
+        with ClusterLab.from_scenario(saved) as replayed:
+            assert replayed.now == lab.now
+            assert list(replayed.events) == list(lab.events)
 
 
 @pytest.mark.parametrize("world", WORLDS)
@@ -152,12 +152,12 @@ def test_a_refused_connection_does_not_start_the_timeout(world):
         for name in dead:
             lab.kill(name)
 
-        def pinged() -> list[int]:
+        def pending_ping_times() -> list[int]:
             rows = map(str.split, lab.cluster_command(survivor, "NODES").splitlines())
             return sorted(int(row[4]) for row in rows if "myself" not in row[2] and row[4] != "0")
 
-        lab.wait_until(lambda _: len(pinged()) >= 3, 120)
-        assert pinged()[2] - pinged()[0] > 1500
+        lab.wait_until(lambda _: len(pending_ping_times()) >= 3, 120)
+        assert pending_ping_times()[2] - pending_ping_times()[0] > 1500
 
 
 @pytest.mark.parametrize("world", WORLDS)
@@ -208,11 +208,11 @@ def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
             with pytest.raises(redis.ConnectionError, match="only inside"):
                 asyncio.run(lab.async_client("redis-1", at=at).get("b"))
 
-        async def count():
+        async def increment_in_transaction():
             await client.initialize()
             return await client.pipeline(transaction=True).incr("b").execute()
 
-        assert lab.run(count()) == [1]
+        assert lab.run(increment_in_transaction()) == [1]
 
 
 def test_transaction_of_the_blocking_client_survives_a_failover():
@@ -251,9 +251,9 @@ def test_rebalance_fills_and_empties_a_master_by_weight():
         assert new not in lab.masters
         lab.remove(new)
         assert lab.replicas_of("redis-1") == [replica]
-        with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
-            assert again.now == lab.now
-            assert again.topology().slot_ranges() == lab.topology().slot_ranges()
+        with ClusterLab.from_scenario(lab.scenario().to_json()) as replayed:
+            assert replayed.now == lab.now
+            assert replayed.topology().slot_ranges() == lab.topology().slot_ranges()
 
 
 @pytest.mark.parametrize(
@@ -300,20 +300,20 @@ def test_aborted_reshard_is_recorded_in_the_scenario():
         lab.cut("redis-1", "redis-2")
         with pytest.raises(redis.ResponseError, match="IOERR"):
             lab.reshard("redis-2", [slot], timeout=0.2)
-        with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
-            assert list(again.topology().migrations()) == [(slot, "redis-1", "redis-2")]
+        with ClusterLab.from_scenario(lab.scenario().to_json()) as replayed:
+            assert list(replayed.topology().migrations()) == [(slot, "redis-1", "redis-2")]
 
 
 def test_fired_timers_are_freed_without_the_garbage_collector():
-    def timers():
+    def count_timers():
         return sum(type(each) is asyncio.TimerHandle for each in gc.get_objects())
 
     with ClusterLab() as lab:
         gc.disable()
         try:
-            before = timers()
+            before = count_timers()
             lab.run_for(5)  # 600 timers fire
-            assert timers() - before < 30
+            assert count_timers() - before < 30
         finally:
             gc.enable()
 

@@ -99,13 +99,13 @@ def test_a_scenario_replays_every_change(lab):
     lab.kill("redis-6")
     lab.restart("redis-6")
     lab.run_for(1)
-    with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
-        assert again.events == lab.events
-        assert again.topology().slot_ranges() == lab.topology().slot_ranges()
+    with ClusterLab.from_scenario(lab.scenario().to_json()) as replayed:
+        assert replayed.events == lab.events
+        assert replayed.topology().slot_ranges() == lab.topology().slot_ranges()
 
 
 def test_replay_tolerates_an_action_that_was_recorded_as_refused(lab):
     lab.run_for(1)
     refused = Action(lab.now, "reshard", "redis-4", options={"slots": 1}, refused="only masters")
-    with ClusterLab.from_scenario(replace(lab.scenario(), actions=(refused,))) as again:
-        assert again.topology().slot_ranges() == lab.topology().slot_ranges()
+    with ClusterLab.from_scenario(replace(lab.scenario(), actions=(refused,))) as replayed:
+        assert replayed.topology().slot_ranges() == lab.topology().slot_ranges()

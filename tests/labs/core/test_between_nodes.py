@@ -275,17 +275,19 @@ def test_cut_affects_the_cluster_bus_of_real_nodes(lab):
         one, two = (pair.find(name) for name in ("one", "two"))
         pair.client(one).execute_command("CLUSTER MEET", two.host, two.port)
 
-        def lines(name):
+        def cluster_nodes(name):
             return pair.client(name).execute_command("CLUSTER NODES")
 
-        expect_soon(lambda: all(len(lines(name)) == 2 for name in ("one", "two")))
+        expect_soon(lambda: all(len(cluster_nodes(name)) == 2 for name in ("one", "two")))
         known = {f"{node.host}:{node.port}" for node in (one, two)}
-        expect_soon(lambda: set(lines("one")) == set(lines("two")) == known)
-        expect_soon(lambda: all(peer["connected"] for peer in lines("one").values()))
+        expect_soon(lambda: set(cluster_nodes("one")) == set(cluster_nodes("two")) == known)
+        expect_soon(lambda: all(peer["connected"] for peer in cluster_nodes("one").values()))
         pair.cut(one, two)
-        expect_soon(lambda: any("fail" in peer["flags"] for peer in lines("one").values()))
+        expect_soon(lambda: any("fail" in peer["flags"] for peer in cluster_nodes("one").values()))
         pair.heal()
-        expect_soon(lambda: not any("fail" in peer["flags"] for peer in lines("one").values()))
+        expect_soon(
+            lambda: not any("fail" in peer["flags"] for peer in cluster_nodes("one").values())
+        )
 
 
 class ClusterPair(Pair):

@@ -84,17 +84,17 @@ def test_garbage_collected_lab_closes(world):
 
 
 @contextlib.contextmanager
-def ctrl_c_after(seconds, again=None):
-    """Send SIGINT after `seconds`, and then every `again` seconds."""
+def ctrl_c_after(seconds, repeat_interval=None):
+    """Send SIGINT after `seconds`, and then every `repeat_interval` seconds."""
 
-    def press(*_):
+    def raise_sigint(*_):
         signal.raise_signal(signal.SIGINT)
 
     before = {
-        signal.SIGALRM: signal.signal(signal.SIGALRM, press),
+        signal.SIGALRM: signal.signal(signal.SIGALRM, raise_sigint),
         signal.SIGINT: signal.signal(signal.SIGINT, signal.default_int_handler),
     }
-    signal.setitimer(signal.ITIMER_REAL, seconds, again or 0)
+    signal.setitimer(signal.ITIMER_REAL, seconds, repeat_interval or 0)
     try:
         yield
     finally:
@@ -118,22 +118,22 @@ def test_lab_is_usable_and_closes_after_an_interrupt(world):
 def test_interrupt_does_not_abort_a_simulation_event_midway():
     with SingleLab() as lab:
 
-        async def busy():
+        async def run_weakref_callbacks():
             events["begun"] += 1
             for _ in range(100):
                 weakref.ref(lab, lambda _: None)  # an exception in this callback would be lost
             events["ended"] += 1
 
-        async def forever():
+        async def stay_busy_forever():
             signal.setitimer(signal.ITIMER_REAL, 0.01)  # start timing at the first event
             while True:
-                await busy()
+                await run_weakref_callbacks()
                 await asyncio.sleep(0.001)
 
         for _ in range(10):
             events = {"begun": 0, "ended": 0}
             with ctrl_c_after(60), pytest.raises(KeyboardInterrupt):
-                lab.run(forever())
+                lab.run(stay_busy_forever())
             assert events["begun"] == events["ended"] > 0
             ended = events["ended"]
             lab.run_for(1.0)
@@ -141,15 +141,15 @@ def test_interrupt_does_not_abort_a_simulation_event_midway():
 
 
 def test_interrupt_is_raised_after_the_outer_event_loop_is_restored(monkeypatch):
-    async def cell():
-        def put_back(loop):
+    async def notebook_cell():
+        def interrupt_on_loop_restore(loop):
             if loop is kernel:
                 signal.raise_signal(signal.SIGINT)
             before(loop)
 
         before = asyncio.events._set_running_loop
         with SingleLab() as lab:
-            monkeypatch.setattr(asyncio.events, "_set_running_loop", put_back)
+            monkeypatch.setattr(asyncio.events, "_set_running_loop", interrupt_on_loop_restore)
             with pytest.raises(KeyboardInterrupt):
                 lab.run_for(1)
             monkeypatch.undo()
@@ -157,7 +157,7 @@ def test_interrupt_is_raised_after_the_outer_event_loop_is_restored(monkeypatch)
 
     kernel = asyncio.new_event_loop()
     with contextlib.closing(kernel), ctrl_c_after(60):  # the test raises SIGINT earlier
-        kernel.run_until_complete(cell())
+        kernel.run_until_complete(notebook_cell())
 
 
 def test_call_delayed_by_an_interrupt_runs_before_time_advances(monkeypatch):
@@ -165,7 +165,7 @@ def test_call_delayed_by_an_interrupt_runs_before_time_advances(monkeypatch):
         loop, moments, pressed = lab.backend.loop, [], []
         stop = loop.stop
 
-        def press():
+        def interrupt_once_then_stop():
             if not pressed:
                 pressed.append(True)
                 signal.raise_signal(signal.SIGINT)
@@ -173,7 +173,7 @@ def test_call_delayed_by_an_interrupt_runs_before_time_advances(monkeypatch):
 
         began = lab.now
         lab.after(1, lambda: moments.append(lab.now))
-        monkeypatch.setattr(loop, "stop", press)
+        monkeypatch.setattr(loop, "stop", interrupt_once_then_stop)
         with ctrl_c_after(60), pytest.raises(KeyboardInterrupt):
             lab.run_for(2)
         assert moments == []
@@ -182,13 +182,13 @@ def test_call_delayed_by_an_interrupt_runs_before_time_advances(monkeypatch):
 
 
 def test_second_interrupt_aborts_an_endless_event():
-    async def endless():
+    async def spin_forever():
         while True:
             pass
 
     with SingleLab() as lab:
-        with ctrl_c_after(0.05, again=0.05), pytest.raises(KeyboardInterrupt):
-            lab.run(endless())
+        with ctrl_c_after(0.05, repeat_interval=0.05), pytest.raises(KeyboardInterrupt):
+            lab.run(spin_forever())
         assert lab.client().ping()
 
 
@@ -273,21 +273,21 @@ def test_killing_the_parent_process_removes_its_servers_and_directory(world, mak
 
 
 def test_lab_works_inside_a_running_event_loop_and_restores_it():
-    async def cell():
+    async def notebook_cell():
         task = asyncio.current_task()
         with SingleLab(world="sim") as lab:
             client = lab.client()
             client.set("a", 1)
 
-            async def work():
+            async def get_key():
                 return await lab.async_client().get("a")
 
-            assert lab.run(work()) == b"1"
+            assert lab.run(get_key()) == b"1"
         assert asyncio.current_task() is task
         await asyncio.sleep(0)
         return "on"
 
-    assert asyncio.run(cell()) == "on"
+    assert asyncio.run(notebook_cell()) == "on"
 
 
 @pytest.mark.parametrize("kind", [SingleLab, SentinelLab, RingLab, StackLab])
@@ -305,13 +305,13 @@ def test_unreferenced_lab_is_freed_without_the_garbage_collector(kind):
 
 @pytest.mark.parametrize("world", ["sim", "live"])
 def test_blocking_call_on_the_labs_own_loop_raises_and_leaves_the_lab_usable(world):
-    async def call(action):
+    async def call_on_loop(action):
         action()
 
     lab = SingleLab(world=world)
     for action in (lab.close, lab.restart, lambda: lab.client().ping(), lambda: lab.cli("PING")):
         with pytest.raises(RuntimeError, match=r"or defer the call with `lab.after\(0, ...\)`$"):
-            lab.run(call(action))
+            lab.run(call_on_loop(action))
     assert lab.client().ping()
     lab.close()
     assert not redislab_threads()
@@ -321,12 +321,12 @@ def test_blocking_call_on_the_labs_own_loop_raises_and_leaves_the_lab_usable(wor
 def test_blocked_scheduled_call_ends_when_the_lab_closes(world):
     begun = threading.Event()
 
-    def wait():
+    def run_lab_for_a_minute():
         begun.set()
         lab.run_for(60)
 
     with SingleLab(world=world) as lab:
-        lab.after(0, wait)
+        lab.after(0, run_lab_for_a_minute)
         assert begun.wait(10)
     assert not redislab_threads()
 
@@ -338,14 +338,14 @@ def test_node_that_starts_during_close_is_stopped_too(world):
         node = lab.backend._nodes[lab.node.name]
         launch = node.launch
 
-        def slowly():
+        def launch_and_wait_for_close():
             launch()
             up.set()
             while not lab.closed:
                 time.sleep(0.01)
             time.sleep(0.1)  # by then, the lab has stopped the nodes that it knew about
 
-        node.launch = slowly
+        node.launch = launch_and_wait_for_close
         lab.after(0, lab.restart)
         assert up.wait(10)
     assert not is_listening(lab.node.port)

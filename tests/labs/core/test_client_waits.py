@@ -31,10 +31,10 @@ def short_lock_check_interval(monkeypatch):
 def result(lab, value):
     """Return the result of a call on a blocking or an asyncio client."""
 
-    async def wait():
+    async def await_value():
         return await value
 
-    return lab.run(wait()) if inspect.isawaitable(value) else value
+    return lab.run(await_value()) if inspect.isawaitable(value) else value
 
 
 @pytest.mark.parametrize("make", LAB_CLASSES)
@@ -118,35 +118,35 @@ def test_asyncio_lock_wait_is_a_deadlock_only_if_nothing_can_end_it(lab):
         await waiting
         await client.delete("job")
 
-    async def together(*coroutines):
+    async def gather_all(*coroutines):
         return await asyncio.gather(*coroutines)
 
-    async def with_timeout():
+    async def acquire_with_timeout():
         async with asyncio.timeout(20):
             await acquire()
 
     lab.client().set("job", "other")
-    assert lab.run(together(acquire(), release_after(asyncio.sleep(20))))[0]
+    assert lab.run(gather_all(acquire(), release_after(asyncio.sleep(20))))[0]
     lab.client().set("second", "other", ex=20)
-    assert lab.run(together(acquire(), release_after(acquire("second"))))[0]
+    assert lab.run(gather_all(acquire(), release_after(acquire("second"))))[0]
     with pytest.raises(TimeoutError):
-        lab.run(with_timeout())
+        lab.run(acquire_with_timeout())
     with pytest.raises(TimeoutError):
         lab.run(acquire(), timeout=20)
     with pytest.raises(DeadlockError, match="is held"):
-        lab.run(together(acquire(), acquire()))
+        lab.run(gather_all(acquire(), acquire()))
 
 
 @pytest.mark.parametrize("kind", CLIENT_METHODS)
 def test_lock_tokens_depend_only_on_the_seed(kind):
-    def tokens(seed):
+    def lock_tokens(seed):
         with SingleLab(seed=seed) as lab:
             for name in "ab":
                 result(lab, getattr(lab, kind)().lock(name).acquire())
             return lab.client().mget("a", "b")
 
-    assert tokens(1) == tokens(1)
-    assert len({*tokens(1), *tokens(2)}) == 4
+    assert lock_tokens(1) == lock_tokens(1)
+    assert len({*lock_tokens(1), *lock_tokens(2)}) == 4
 
 
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
@@ -213,14 +213,14 @@ def test_keyspace_notifications_of_a_cluster_wait_in_virtual_time(kind):
 def test_health_checks_follow_virtual_time(lab, kind):
     client = getattr(lab, kind)(health_check_interval=30)
 
-    def pings():
+    def count_pings():
         return result(lab, client.info("commandstats")).get("cmdstat_ping", {"calls": 0})["calls"]
 
-    before = pings()
+    before = count_pings()
     lab.run_for(29)
-    assert pings() == before
+    assert count_pings() == before
     lab.run_for(31)
-    assert pings() == before + 1
+    assert count_pings() == before + 1
 
 
 @pytest.mark.parametrize(
@@ -255,11 +255,11 @@ def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(la
         lab.close,
     ]
 
-    async def meanwhile():
+    async def call_from_another_thread():
         with ThreadPoolExecutor(1) as pool:
             return [pool.submit(call).exception() for call in calls]
 
-    for error in lab.run(meanwhile()):
+    for error in lab.run(call_from_another_thread()):
         assert isinstance(error, RuntimeError)
         assert "another thread" in str(error)
         assert "world='live'" in str(error)
@@ -271,13 +271,15 @@ def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(la
 def test_racing_threads_get_only_the_thread_error(lab):
     client, start = lab.client(), threading.Barrier(4)
 
-    def work():
+    def increment_repeatedly():
         start.wait()
         for _ in range(300):
             client.incr("n")
 
     with ThreadPoolExecutor(4) as pool:
-        errors = [each.exception() for each in [pool.submit(work) for _ in range(4)]]
+        errors = [
+            each.exception() for each in [pool.submit(increment_repeatedly) for _ in range(4)]
+        ]
     assert all("another thread" in str(error) for error in errors if error)
     assert client.ping()
 

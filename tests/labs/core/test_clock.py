@@ -112,13 +112,13 @@ def test_exec_globals_are_patched_too(lab):
 
 
 def test_other_threads_keep_the_real_clock(lab):
-    def read():
+    def read_clocks():
         sleep(0.001)
         return time.time(), dt.datetime.now(dt.UTC).timestamp()
 
     began, virtual = time.time(), lab.now
     with lab.clock(), ThreadPoolExecutor(1) as pool:
-        assert min(pool.submit(read).result()) >= began
+        assert min(pool.submit(read_clocks).result()) >= began
     assert lab.now == virtual
 
 
@@ -164,24 +164,24 @@ def test_busy_wait_on_the_clock_terminates(lab):
 def test_coroutines_read_the_clock_but_cannot_block_it(lab, monkeypatch):
     monkeypatch.setattr("redislab.worlds.sim.clock.SPIN_READS_DEADLOCK", 5000)
 
-    async def measure():
+    async def measure_sleep():
         began = time.time()
         await asyncio.sleep(5)
         return time.time() - began
 
-    async def block():
+    async def blocking_sleep():
         time.sleep(1)  # noqa: ASYNC251
 
-    async def spin():
+    async def spin_on_clock():
         while time.time():
             pass
 
     with lab.clock():
-        assert lab.run(measure()) == pytest.approx(5)
+        assert lab.run(measure_sleep()) == pytest.approx(5)
         with pytest.raises(RuntimeError, match=r"await asyncio\.sleep"):
-            lab.run(block())
+            lab.run(blocking_sleep())
         with pytest.raises(DeadlockError, match=r"await asyncio\.sleep"):
-            lab.run(spin())
+            lab.run(spin_on_clock())
 
 
 def test_clock_follows_the_drift_of_the_client_host(lab):
@@ -193,7 +193,7 @@ def test_clock_follows_the_drift_of_the_client_host(lab):
 
 
 def test_clock_block_does_not_change_the_journal():
-    def history(*, on_clock):
+    def run_and_get_history(*, on_clock):
         with RingLab(seed=3) as lab:
             lab.load(rate=20)
             if on_clock:
@@ -203,7 +203,7 @@ def test_clock_block_does_not_change_the_journal():
                 lab.run_for(2)
             return list(lab.journal.messages)
 
-    assert history(on_clock=True) == history(on_clock=False)
+    assert run_and_get_history(on_clock=True) == run_and_get_history(on_clock=False)
 
 
 def test_a_scenario_replays_a_program_that_slept(lab):
@@ -212,8 +212,8 @@ def test_a_scenario_replays_a_program_that_slept(lab):
         client.set("a", 1, ex=1)
         sleep(1.3)
         client.set("a", 2, nx=True)
-    with lab.fork() as again:
-        assert again.client().get("a") == b"2"
+    with lab.fork() as forked:
+        assert forked.client().get("a") == b"2"
 
 
 def test_a_scheduler_runs_on_the_labs_clock():

@@ -78,7 +78,7 @@ def test_warning_is_issued_even_if_the_first_thread_has_ended():
 
 @pytest.mark.parametrize("make", LAB_CLASSES)
 def test_a_lab_is_made_and_closed_in_one_thread_and_used_in_another(make):
-    def use():
+    def set_and_get_key():
         client = lab.client(lab.find() if make is CacheLab else None)
         client.set("a", 1)
         with lab.clock():
@@ -86,7 +86,7 @@ def test_a_lab_is_made_and_closed_in_one_thread_and_used_in_another(make):
         return client.get("a")
 
     with warnings.catch_warnings(action="error"), make() as lab:
-        assert call_in_thread(use) == b"1"
+        assert call_in_thread(set_and_get_key) == b"1"
 
 
 def test_a_view_may_use_the_lab_from_any_thread():

@@ -100,11 +100,11 @@ def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
         others = [lab.shard_client(name) for name in ("redis-1", "redis-3")]
         assert any(client.exists(key) for key in strays for client in others)
 
-        def is_counted(now):
+        def all_ejections_counted(now):
             ejects = [event for event in lab.events if event.kind == "eject"]
             return now.proxy("proxy-1").ejections == len(ejects)
 
-        state = lab.wait_until(is_counted, timeout=60)
+        state = lab.wait_until(all_ejections_counted, timeout=60)
         assert state.shard("redis-2").failures >= 1
         assert json.loads(json.dumps(state.to_dict()))["shards"][1]["name"] == "redis-2"
 

@@ -69,12 +69,12 @@ def request_outcomes(lab):
 def test_replay_is_byte_identical(recorded_lab):
     scenario = Scenario.from_json(recorded_lab.scenario().to_json())
     assert scenario == recorded_lab.scenario()
-    with RingLab.from_scenario(scenario) as again:
-        assert again.now == recorded_lab.now
-        assert again.journal.to_json() == recorded_lab.journal.to_json()
-        assert again.scenario() == scenario
-        assert request_outcomes(again) == request_outcomes(recorded_lab)
-        assert list(again.events) == list(recorded_lab.events)
+    with RingLab.from_scenario(scenario) as replayed:
+        assert replayed.now == recorded_lab.now
+        assert replayed.journal.to_json() == recorded_lab.journal.to_json()
+        assert replayed.scenario() == scenario
+        assert request_outcomes(replayed) == request_outcomes(recorded_lab)
+        assert list(replayed.events) == list(recorded_lab.events)
     assert len(recorded_lab.journal.to_json()) > 1_000_000
 
 
@@ -83,8 +83,8 @@ def test_replay_without_polls_is_byte_identical():
         lab.load(rate=100)
         for _ in range(10):
             lab.run_for(0.1)
-        with lab.scenario().play() as again:
-            assert again.journal.to_json() == lab.journal.to_json()
+        with lab.scenario().play() as replayed:
+            assert replayed.journal.to_json() == lab.journal.to_json()
 
 
 def test_fork_shares_the_past_and_then_diverges(recorded_lab):
@@ -210,8 +210,8 @@ def test_scheduled_actions_replay_byte_identically():
         lab.run_for(2)
         done = [each.do for each in lab.actions if each.do != "ask"]
         assert done == ["load", "reload", "add_shard", "remove_shard"]
-        with lab.scenario().play() as again:
-            assert again.journal.to_json() == lab.journal.to_json()
+        with lab.scenario().play() as replayed:
+            assert replayed.journal.to_json() == lab.journal.to_json()
 
 
 @pytest.mark.parametrize(
@@ -265,5 +265,5 @@ def test_power_off_of_a_killed_node_is_replayed():
         lab.power_off("redis-1", unsynced_fraction=0.0)
         lab.restart("redis-1")
         keys = lab.snapshot().keys
-        with lab.scenario().play() as again:
-            assert again.snapshot().keys == keys
+        with lab.scenario().play() as replayed:
+            assert replayed.snapshot().keys == keys

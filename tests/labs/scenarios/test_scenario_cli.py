@@ -11,5 +11,5 @@ def test_cli_commands_are_replayed(kind):
         node = next(iter(lab.nodes))
         lab.cli("CONFIG SET maxclients 77", node)
         saved = lab.scenario().to_json()
-    with kind.from_scenario(saved) as again:
-        assert "77" in again.cli("CONFIG GET maxclients", node)
+    with kind.from_scenario(saved) as replayed:
+        assert "77" in replayed.cli("CONFIG GET maxclients", node)

@@ -18,19 +18,19 @@ REPLAY_METHODS = {
 }
 
 
-@pytest.mark.parametrize("way", REPLAY_METHODS)
+@pytest.mark.parametrize("replay_method", REPLAY_METHODS)
 @pytest.mark.parametrize("setup", [{"world": "live"}, {"port": 7000}, {"config": {"port": 7000}}])
-def test_commands_are_replayed_to_a_server_on_another_port(setup, way):
+def test_commands_are_replayed_to_a_server_on_another_port(setup, replay_method):
     with SingleLab(**setup) as lab:
         lab.client().set("by", "client")
         lab.cli("APPEND by +cli")
         scenario = lab.scenario()
-    with REPLAY_METHODS[way](SingleLab, scenario) as again:
-        assert again.client().get("by") == b"client+cli"
+    with REPLAY_METHODS[replay_method](SingleLab, scenario) as replayed:
+        assert replayed.client().get("by") == b"client+cli"
 
 
-@pytest.mark.parametrize("way", REPLAY_METHODS)
-def test_faults_are_replayed_on_the_server_with_the_same_index(way):
+@pytest.mark.parametrize("replay_method", REPLAY_METHODS)
+def test_faults_are_replayed_on_the_server_with_the_same_index(replay_method):
     with ReplicationLab(replicas=1, world="live", config={"repl-diskless-sync-delay": 0}) as lab:
         lab.add_replica()
         first, second, third = lab.nodes
@@ -38,11 +38,11 @@ def test_faults_are_replayed_on_the_server_with_the_same_index(way):
         lab.promote(second)
         lab.kill(third)
         scenario = lab.scenario()
-    with REPLAY_METHODS[way](ReplicationLab, scenario) as again:
-        first, second, third = again.nodes
-        assert again.client(second).info("replication")["role"] == "master"
-        assert again.backend.state(third) != "running"
-        assert set(again.cuts) == {(first, second), (second, first)}
+    with REPLAY_METHODS[replay_method](ReplicationLab, scenario) as replayed:
+        first, second, third = replayed.nodes
+        assert replayed.client(second).info("replication")["role"] == "master"
+        assert replayed.backend.state(third) != "running"
+        assert set(replayed.cuts) == {(first, second), (second, first)}
 
 
 def test_code_is_generated_for_a_null_config():

@@ -64,11 +64,11 @@ def recorded_lab():
 def test_replay_is_byte_identical(recorded_lab):
     scenario = Scenario.from_json(recorded_lab.scenario().to_json())
     assert scenario == recorded_lab.scenario()
-    with scenario.play() as again:
-        assert again.now == recorded_lab.now
-        assert again.events == recorded_lab.events
-        assert again.journal.to_json() == recorded_lab.journal.to_json()
-        assert again.scenario() == scenario
+    with scenario.play() as replayed:
+        assert replayed.now == recorded_lab.now
+        assert replayed.events == recorded_lab.events
+        assert replayed.journal.to_json() == recorded_lab.journal.to_json()
+        assert replayed.scenario() == scenario
     assert len(recorded_lab.journal.to_json()) > 1_000_000
 
 
@@ -202,9 +202,9 @@ def test_scheduled_actions_are_replayed_at_their_time():
         lab.after(6.25, lab.restart, "redis-1")
         lab.run_for(9)
         assert [each.do for each in lab.actions] == ["kill", "pause", "cut", "restart"]
-        with lab.scenario().play() as again:
-            assert again.now == lab.now
-            assert again.events == lab.events
+        with lab.scenario().play() as replayed:
+            assert replayed.now == lab.now
+            assert replayed.events == lab.events
 
 
 def test_scheduled_writers_replay_byte_identically():
@@ -215,8 +215,8 @@ def test_scheduled_writers_replay_byte_identically():
         lab.run_for(9)
         assert [each.do for each in lab.actions] == ["write", "kill", "failover"]
         assert len(lab.writer_of("write-1").acknowledged) > 50
-        with lab.scenario().play() as again:
-            assert again.journal.to_json() == lab.journal.to_json()
+        with lab.scenario().play() as replayed:
+            assert replayed.journal.to_json() == lab.journal.to_json()
 
 
 def test_action_during_a_poll_is_recorded_after_the_poll():
@@ -233,7 +233,7 @@ def test_action_during_a_poll_is_recorded_after_the_poll():
 def test_failed_action_is_amended_despite_concurrent_recording():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
 
-        def fail(failure):
+        def fail_during_failover(failure):
             with lab._record_before("failover", "sentinel-1"):
                 # In a real world this may come from another thread.
                 lab._history.add(Action(lab.now - 0.5, "restart", "redis-1"))
@@ -242,7 +242,7 @@ def test_failed_action_is_amended_despite_concurrent_recording():
         lab.run_for(1)
         for failure in (redis.ResponseError("no"), ValueError("nonsense")):
             with pytest.raises(type(failure)):
-                fail(failure)
+                fail_during_failover(failure)
         done = [(each.do, each.refused) for each in lab.actions]
         assert done == [("restart", ""), ("restart", ""), ("failover", "no")]
 
@@ -328,14 +328,14 @@ def test_invalid_client_options_are_rejected_and_not_recorded(world):
 
 
 def test_writer_continues_after_any_client_exception(monkeypatch):
-    async def breaks(*_, **__):
+    async def raise_attribute_error(*_, **__):
         raise AttributeError("'NoneType' object has no attribute 'writelines'")
 
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
         writer = lab.writer()
         lab.run_for(1)
         with monkeypatch.context() as patch:
-            patch.setattr(writer._client, "set", breaks)
+            patch.setattr(writer._client, "set", raise_attribute_error)
             lab.run_for(1)
         lab.run_for(1)
         assert "AttributeError: 'NoneType' object" in writer.failed[0].error
@@ -412,6 +412,6 @@ def test_numpy_numbers_are_serialized():
         lab.writer(rate=numpy.int64(5))
         lab.delay("client", lab.master, numpy.float32(0.125))
         lab.run_for(numpy.arange(3)[2])
-        again = Scenario.from_json(lab.scenario().to_json())
-    write, delay = (each for each in again.actions if each.do in {"write", "delay"})
+        restored = Scenario.from_json(lab.scenario().to_json())
+    write, delay = (each for each in restored.actions if each.do in {"write", "delay"})
     assert (write.rate, delay.seconds) == (5, 0.125)

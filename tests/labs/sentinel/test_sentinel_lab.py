@@ -221,26 +221,26 @@ def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
 def test_asyncio_client_follows_a_forced_failover():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
 
-        async def count(client, times):
+        async def increment_counter(client, times):
             for _ in range(times):
                 await client.incr("counter")
                 await asyncio.sleep(0.01)
 
         client = lab.async_client()
-        lab.run(count(client, 10))
+        lab.run(increment_counter(client, 10))
         lab.failover()
         # Until it is demoted, the old master accepts writes that will be lost.
         lab.wait_until(lambda now: now.settled and now.master_name != "redis-1", timeout=60)
         # redis-py first reconnects to the old address, and only then queries the Sentinels.
         with pytest.raises(redis.ConnectionError, match="is now a slave"):
-            lab.run(count(client, 1))
-        lab.run(count(client, 10))
+            lab.run(increment_counter(client, 1))
+        lab.run(increment_counter(client, 10))
         assert client.connection_pool.master_address == (lab.master.host, lab.master.port)
         assert lab.client(decode_responses=True).get("counter") == "20"
 
 
 def test_the_same_seed_has_the_same_history():
-    def history():
+    def failover_history():
         with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
             writer = lab.writer(rate=20)
             lab.run_for(0.5)
@@ -249,7 +249,7 @@ def test_the_same_seed_has_the_same_history():
             writer.stop()
             return lab.journal.to_json(), lab.log("sentinel-1"), writer.writes
 
-    assert history() == history()
+    assert failover_history() == failover_history()
 
 
 # -- causes of lost writes -------------------------------------------------------------------------

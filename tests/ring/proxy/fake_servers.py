@@ -120,10 +120,10 @@ def silent(connection: FakeConnection, words: list[bytes]) -> None:
 def replies_with(data: bytes) -> Behavior:
     """Return a behavior that replies to every command with these bytes."""
 
-    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+    def send_reply(connection: FakeConnection, words: list[bytes]) -> None:
         connection.send(data)
 
-    return behavior
+    return send_reply
 
 
 def replies_and_closes(data: bytes) -> Behavior:
@@ -132,11 +132,11 @@ def replies_and_closes(data: bytes) -> Behavior:
     nutcracker can miss an EOF that arrives together with the last bytes, and wait for its timeout.
     """
 
-    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+    def send_reply_then_close(connection: FakeConnection, words: list[bytes]) -> None:
         connection.send(data)
         asyncio.get_running_loop().call_later(0.03, connection.close)
 
-    return behavior
+    return send_reply_then_close
 
 
 def resets(connection: FakeConnection, words: list[bytes]) -> None:

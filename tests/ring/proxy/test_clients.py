@@ -141,15 +141,15 @@ def test_requests_split_at_random_offsets_are_reassembled(seed: int) -> None:
 def test_arguments_starting_with_type_markers_are_forwarded_intact(word: bytes) -> None:
     """This can occur in a pipeline of complete requests, as with SSCAN and MATCH *."""
 
-    def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+    def echo_arguments(connection: FakeConnection, words: list[bytes]) -> None:
         connection.send(b"+%b\r\n" % b" ".join(words[1:]))
 
     calls = [[b"SET", b"a", word], [b"GET", word], [b"SSCAN", b"b", b"0", b"MATCH", word]] * 3
 
     async def check() -> None:
         async with (
-            fake_shard(behavior) as one,
-            fake_shard(behavior) as two,
+            fake_shard(echo_arguments) as one,
+            fake_shard(echo_arguments) as two,
             our_proxy([one.port, two.port]) as proxy,
         ):
             sent = b"".join(request(*words) for words in calls)
@@ -200,10 +200,10 @@ def test_large_requests_and_replies_go_through() -> None:
     value = b"v" * 3_000_000
 
     async def check() -> None:
-        def behavior(connection: FakeConnection, words: list[bytes]) -> None:
+        def echo_value(connection: FakeConnection, words: list[bytes]) -> None:
             connection.send(b"$%d\r\n%b\r\n" % (len(words[2]), words[2]))
 
-        async with fake_shard(behavior) as server, our_proxy([server.port]) as proxy:
+        async with fake_shard(echo_value) as server, our_proxy([server.port]) as proxy:
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
             writer.write(request(b"SET", b"a", value) + request(b"SET", b"a", b"b"))
             expected = b"$3000000\r\n%b\r\n$1\r\nb\r\n" % value
@@ -298,7 +298,7 @@ def test_client_limit_reserves_file_descriptors_for_servers() -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "why"),
+    ("words", "reason"),
     [
         (b"KEYS *", b"'keys' is not supported by this proxy: it operates on the whole keyspace"),
         (b"MULTI", b"'multi' is not supported by this proxy: transactions need a dedicated"),
@@ -315,7 +315,7 @@ def test_client_limit_reserves_file_descriptors_for_servers() -> None:
         (b"EVAL x 0 a", b"'eval' needs at least one key"),
     ],
 )
-def test_explain_refusals_replies_with_the_reason(words: bytes, why: bytes) -> None:
+def test_explain_refusals_replies_with_the_reason(words: bytes, reason: bytes) -> None:
     """The connection stays open."""
 
     async def check() -> None:
@@ -326,7 +326,7 @@ def test_explain_refusals_replies_with_the_reason(words: bytes, why: bytes) -> N
             reader, writer = await asyncio.open_connection(HOST, proxy.port)
             writer.write(request(*words.split()) + request(b"PING"))
             received = await asyncio.wait_for(reader.readline(), 1 * TIMEOUT_SCALE)
-            assert received.startswith(b"-ERR " + why)
+            assert received.startswith(b"-ERR " + reason)
             assert await reader.readline() == b"+PONG\r\n"
             writer.close()
 

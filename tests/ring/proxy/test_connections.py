@@ -187,7 +187,7 @@ def test_write_failure_on_one_connection_does_not_block_others(
     """Writing to one of two servers raises MemoryError."""
     lines: list[str] = []
 
-    def fails() -> None:
+    def raise_memory_error() -> None:
         raise MemoryError
 
     async def check() -> None:
@@ -198,7 +198,7 @@ def test_write_failure_on_one_connection_does_not_block_others(
         ):
             pool = _pool_of(proxy)
             keys = {pool.index_of(b"%d-key" % n): b"%d-key" % n for n in range(8)}
-            monkeypatch.setattr(pool.shards[0].connections[0], "flush", fails)
+            monkeypatch.setattr(pool.shards[0].connections[0], "flush", raise_memory_error)
             data = b"".join(request(b"GET", keys[index]) for index in (0, 1))
             expected = b"-ERR unknown\r\n+OK\r\n"
             received = await exchange(proxy, data, silence=REPLY_TIMEOUT_S, end=expected)

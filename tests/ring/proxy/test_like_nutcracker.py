@@ -81,7 +81,7 @@ def test_supported_commands_match_nutcracker(servers: list[int]) -> None:
     """Try every Redis 7.0 command with up to seven arguments: is it answered or closed?"""
     names = sorted(name for name in FACTS if b"|" not in name)
 
-    async def outcome(proxy: Proxy, name: bytes, count: int) -> str:
+    async def command_outcome(proxy: Proxy, name: bytes, count: int) -> str:
         reader, writer = await asyncio.open_connection(HOST, proxy.port)
         writer.write(request(name, *[b"1"] * count))
         try:
@@ -94,12 +94,14 @@ def test_supported_commands_match_nutcracker(servers: list[int]) -> None:
     async def compare() -> None:
         async with both_proxies(servers) as (real, ours):
             for name in names:
-                theirs, mine = [
-                    await asyncio.gather(*(outcome(proxy, name, count) for count in range(8)))
+                real_outcomes, our_outcomes = [
+                    await asyncio.gather(
+                        *(command_outcome(proxy, name, count) for count in range(8))
+                    )
                     for proxy in (real, ours)
                 ]
                 # QUIT closes the connection, with or without a reply.
-                assert theirs == mine, name
+                assert real_outcomes == our_outcomes, name
 
     asyncio.run(compare())
 

@@ -25,7 +25,7 @@ def test_advertisement_round_trips_a_keepalived_packet():
 
 
 @pytest.mark.parametrize(
-    ("data", "source", "why"),
+    ("data", "source", "error_pattern"),
     [
         (b"", "10.0.0.11", "version 3"),
         (b"\x21" + KEEPALIVED_PACKET[1:], "10.0.0.11", "version 3"),
@@ -33,8 +33,8 @@ def test_advertisement_round_trips_a_keepalived_packet():
         (KEEPALIVED_PACKET, "10.0.0.12", "checksum"),
     ],
 )
-def test_invalid_advertisements_are_rejected(data, source, why):
-    with pytest.raises(NotVrrpError, match=why):
+def test_invalid_advertisements_are_rejected(data, source, error_pattern):
+    with pytest.raises(NotVrrpError, match=error_pattern):
         Advertisement.from_bytes(data, source)
 
 

@@ -72,9 +72,9 @@ def test_javascript_backlog_has_room_until_the_missed_bytes_exceed_its_size():
     place = {"name": "redis-2", "offset": 500, "room": 1000, "cut": False, "connected": True}
     state = {"active": True, "size": 1000, "first": 1, "length": 500, "offset": 500}
     script = "say(data.missed.map((bytes) => kind.afterOutage(data.state, bytes)))"
-    just, over = run(
+    at_limit, over_limit = run(
         "backlog", script, {"state": {**state, "replicas": [place]}, "missed": [1000, 1001]}
     )
-    assert (just["first"], just["length"], just["offset"]) == (501, 1000, 1500)
-    assert just["replicas"][0]["room"] == 0 > over["replicas"][0]["room"]
-    assert over["first"] == place["offset"] + 2  # the next byte of the replica is gone
+    assert (at_limit["first"], at_limit["length"], at_limit["offset"]) == (501, 1000, 1500)
+    assert at_limit["replicas"][0]["room"] == 0 > over_limit["replicas"][0]["room"]
+    assert over_limit["first"] == place["offset"] + 2  # the next byte of the replica is gone

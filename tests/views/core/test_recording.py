@@ -19,9 +19,9 @@ def sample_recording() -> Recording:
 
 def test_recording_round_trips_through_deterministic_json():
     one = sample_recording()
-    again = Recording.from_json(one.to_json())
-    assert again == one
-    assert again.to_json() == one.to_json()
+    restored = Recording.from_json(one.to_json())
+    assert restored == one
+    assert restored.to_json() == one.to_json()
     assert one.seconds == 1.5
 
 

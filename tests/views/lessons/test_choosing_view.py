@@ -12,8 +12,8 @@ from redislab.views.core.static_html import page_html, recording_html
 
 def test_fallback_shows_the_plans_as_a_table():
     view = ChoosingView(outage_s=3600)
-    again = Recording.from_json(view.recording.to_json())
-    page = recording_html(again)
+    restored = Recording.from_json(view.recording.to_json())
+    page = recording_html(restored)
     assert f"<td>{view.choice['single'].ruled_out or 'fits'}</td>" in page
     assert "Sentinel" in view.text()
 
@@ -34,14 +34,14 @@ def test_page_replans_when_a_slider_moves(show):
     driver = show(page_html(view.recording), width=390)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
 
-    def column(name):
+    def find_column(name):
         for each in driver.find_elements("css selector", ".rl-modes section"):
             if each.find_element("css selector", "h4").text == name:
                 return each.text
         raise AssertionError(name)
 
-    assert view.choice["single"].ruled_out in column("Single server")
-    assert "down-after-milliseconds" in column("Sentinel")
+    assert view.choice["single"].ruled_out in find_column("Single server")
+    assert "down-after-milliseconds" in find_column("Sentinel")
     slider = driver.find_element("css selector", "[data-need=outage_s]")
     slider.send_keys(Keys.END)
     assert slider.get_attribute("aria-valuetext") == "24 hours"

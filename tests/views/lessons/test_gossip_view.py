@@ -33,7 +33,7 @@ def test_frame_has_the_pong_age_and_source_for_each_node_pair():
     assert view.now == pytest.approx(5)
     # Every sent message appears in some frame.
     sent = [one for frame in view.recording.frames for one in frame.state["sent"]]
-    assert all(why in "rd" and answered for _, _, why, answered in sent)
+    assert all(reason in "rd" and answered for _, _, reason, answered in sent)
     whole = warmed_up_bus(8, 4.0, seed=3)
     assert len(sent) == view.bus.pings - whole.pings
 
@@ -58,8 +58,8 @@ def test_new_node_is_discovered_and_silent_node_is_marked_failed():
     assert view.add() == "n7"
     assert [letters[6] for letters in last_frame_state(view)["how"]] == list("p.....-")
     view.run_for(10)
-    heard = [event for event in view.recording.events if event.kind == "hears of n7"]
-    assert sorted(event.node for event in heard) == ["n2", "n3", "n4", "n5", "n6"]
+    discovery_events = [event for event in view.recording.events if event.kind == "hears of n7"]
+    assert sorted(event.node for event in discovery_events) == ["n2", "n3", "n4", "n5", "n6"]
     assert view.recording.meta["names"][-1] == "n7"
     view.silence("n2")
     view.run_for(4.4)
@@ -143,10 +143,10 @@ def test_largest_recording_is_small_and_self_contained():
     view.add()
     view.silence("n3")
     view.run_for(60)
-    again = Recording.from_json(view.recording.to_json())
-    assert again == Recording.from_json(again.to_json())
+    restored = Recording.from_json(view.recording.to_json())
+    assert restored == Recording.from_json(restored.to_json())
     assert len(view.recording.to_json()) < 300_000
-    page = recording_html(again)
+    page = recording_html(restored)
     assert "in brackets if it was told of it" in page
     assert "<td class=rl-number style=text-align:right>fail</td>" in page
 

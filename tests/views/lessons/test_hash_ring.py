@@ -95,9 +95,9 @@ def test_custom_ring_keeps_its_points_until_set_points_is_called():
 def test_key_lookup_is_shown_and_does_not_count_as_a_step():
     view = RingView("ABC")
     assert view.find("user:7") == reference_owners("ABC", ["user:7"])[0]
-    looked = last_frame_state(view)["looked"]
-    assert looked["hash"] == get_hash_function("md5")(b"user:7")
-    assert [looked["point"]] == list(points_of(looked["node"].encode(), 1))
+    lookup = last_frame_state(view)["looked"]
+    assert lookup["hash"] == get_hash_function("md5")(b"user:7")
+    assert [lookup["point"]] == list(points_of(lookup["node"].encode(), 1))
     assert last_frame_state(view)["moved"] is None
     assert view.steps == []
 
@@ -176,9 +176,9 @@ def test_number_of_nodes_is_limited_to_64():
 def test_recording_is_self_contained():
     view = RingView("ABC")
     view.add("D")
-    again = Recording.from_json(view.recording.to_json())
-    assert again == Recording.from_json(again.to_json())
-    page = recording_html(again)
+    restored = Recording.from_json(view.recording.to_json())
+    assert restored == Recording.from_json(restored.to_json())
+    page = recording_html(restored)
     assert "moved on the ring" in page
     assert f"{view.steps[0].ring_moved / 10_000:.1%}" in page
 

@@ -208,25 +208,25 @@ def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
     for width in (360, 900):
         driver = show(page_html(recording), width=width, dark=width == 360)
 
-        def text(driver=driver):
+        def stage_text(driver=driver):
             return driver.find_element("css selector", ".rl-stage").text
 
-        assert "Side A\nredis-1\nmaster\nsentinel-1\nSentinel\nclient-1\nclient" in text()
-        assert "what happened" not in text()
+        assert "Side A\nredis-1\nmaster\nsentinel-1\nSentinel\nclient-1\nclient" in stage_text()
+        assert "what happened" not in stage_text()
         driver.execute_script(
             "const s = document.querySelector('.rl-slider'); s.value = s.max;"
             "s.dispatchEvent(new Event('input'))"
         )
-        assert "what happened" not in text()
-        assert "writes to" not in text()
+        assert "what happened" not in stage_text()
+        assert "writes to" not in stage_text()
         driver.find_element("css selector", ".rl-play").click()
-        assert "Answer the questions first" in text()
+        assert "Answer the questions first" in stage_text()
         driver.find_elements("css selector", ".rl-tabs button")[0].click()
         for select in driver.find_elements("css selector", ".rl-asks select"):
             select.send_keys(SIDE_CHOICES[1])
         driver.find_element("css selector", ".rl-commit").click()
-        assert "what happened" in text()
-        assert f"{recording.meta['rounds'][0]['total']} acknowledged writes lost" in text()
+        assert "what happened" in stage_text()
+        assert f"{recording.meta['rounds'][0]['total']} acknowledged writes lost" in stage_text()
         marks = driver.find_elements("css selector", ".rl-tells b.rl-right")
         assert len(marks) == 3  # all but the last: both sides take writes
         assert driver.execute_script("return document.documentElement.scrollWidth") <= width
@@ -244,8 +244,8 @@ def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
             )
         )
         assert "Partition 1" in driver.find_element("css selector", "[aria-pressed=true]").text
-        assert "what happened" in text()
+        assert "what happened" in stage_text()
         driver.find_elements("css selector", ".rl-tabs button")[1].click()
-        assert "what happened" not in text()
+        assert "what happened" not in stage_text()
         side_text = driver.find_elements("css selector", ".rl-sides section")[0].text
         assert [line for line in side_text.split("\n") if "-" in line] == EVEN_SPLIT_SIDE

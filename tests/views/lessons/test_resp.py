@@ -74,11 +74,11 @@ def test_printable_escapes_what_cannot_be_shown():
 def test_a_conversation_records_both_sides():
     sent = []
 
-    def talk(data: bytes) -> bytes:
+    def record_and_reply_pong(data: bytes) -> bytes:
         sent.append(data)
         return b"+PONG\r\n"
 
-    conversation = Conversation(talk, now=lambda: 0.5, node="redis-1")
+    conversation = Conversation(record_and_reply_pong, now=lambda: 0.5, node="redis-1")
     assert conversation.say('ECHO "a b"') == b"+PONG\r\n"
     assert sent == [b"*2\r\n$4\r\nECHO\r\n$3\r\na b\r\n"]
     frames = conversation.recorder.recording.frames

@@ -161,5 +161,5 @@ def test_opening_cluster_of_lesson_4_1_can_be_resumed():
     notebook = json.loads((ROOT / "notebooks/04-cluster/build-a-cluster.ipynb").read_text())
     names = {"seed": 1}
     exec("".join(notebook["cells"][2]["source"]), names)
-    with ClusterLab.from_scenario(names["view"].recording.meta["scenario"]) as again:
-        assert [node.name for node in again.masters] == ["redis-1", "redis-2", "redis-3"]
+    with ClusterLab.from_scenario(names["view"].recording.meta["scenario"]) as replayed:
+        assert [node.name for node in replayed.masters] == ["redis-1", "redis-2", "redis-3"]

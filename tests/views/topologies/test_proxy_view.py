@@ -117,9 +117,9 @@ def test_buttons_control_nodes_links_and_a_client():
 
 def test_recording_is_small_and_self_contained(run):
     recording, errors, answered, _ = run
-    again = Recording.from_json(recording.to_json())
-    assert again.frames[-1].state == Recording.from_json(again.to_json()).frames[-1].state
-    page = recording_html(again)
+    restored = Recording.from_json(recording.to_json())
+    assert restored.frames[-1].state == Recording.from_json(restored.to_json()).frames[-1].state
+    page = recording_html(restored)
     assert f"The clients saw {answered:,} answers and {sum(errors.values())} errors" in page
     assert "Connection timed out" in page
     assert len(recording.to_json()) < 100_000
@@ -211,8 +211,10 @@ def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
     assert [each["name"] for each in between["shards"]] == [f"redis-{n}" for n in range(1, 5)]
     assert [each["name"] for each in last["shards"]] == [f"redis-{n}" for n in range(2, 5)]
     # Keys stay on their previous owners.
-    kept = sum(find_by_name(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4))
-    assert kept == 300 < sum(each["keys"] for each in between["shards"])
+    keys_on_old_shards = sum(
+        find_by_name(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4)
+    )
+    assert keys_on_old_shards == 300 < sum(each["keys"] for each in between["shards"])
     assert last["missed"] == sum(each[3] for each in recording.meta["loads"][0]["buckets"])
     kinds = [event.kind for event in recording.events]
     assert (kinds.count("reload"), kinds[-1]) == (2, "stop")
@@ -260,7 +262,7 @@ def test_page_shows_the_new_shard_and_the_cache_misses(resized_run, show):
     driver = show(page_html(recording), width=390)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
 
-    def texts(time):
+    def svg_texts_at(time):
         driver.execute_script(
             "const s = document.querySelector('.rl-slider'); s.value = arguments[0];"
             "s.dispatchEvent(new Event('input'))",
@@ -268,7 +270,7 @@ def test_page_shows_the_new_shard_and_the_cache_misses(resized_run, show):
         )
         return [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
 
-    before, after = texts(added - 0.5), texts(added + 1)
+    before, after = svg_texts_at(added - 0.5), svg_texts_at(added + 1)
     assert "100% hit" in before
     assert "redis-4" not in before
     assert {"redis-4", "answered: there is no value"} <= set(after)

@@ -201,7 +201,7 @@ def test_simulation_is_accessed_only_from_the_cell_thread():
     view = lab.view()
     thread_ids = []
 
-    async def notebook():
+    async def use_view_in_notebook():
         assert view.widget is not None
         buttons, status = controls(view)
         run = view.pass_time
@@ -218,7 +218,7 @@ def test_simulation_is_accessed_only_from_the_cell_thread():
         assert status.value == ""
 
     with lab:
-        asyncio.run(notebook())
+        asyncio.run(use_view_in_notebook())
         assert thread_ids == [threading.get_ident()] * 3
         assert lab.backend.state("redis-1") == "killed"
 

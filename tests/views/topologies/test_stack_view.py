@@ -25,6 +25,6 @@ def test_frame_shows_each_nodes_role_and_the_run_is_reproducible():
         assert "proxy-1 - proxy-2" in view.panel["link"].values
         scenario = Scenario.from_json(lab.scenario().to_json())
         seen = [(request.key, request.ended, request.error) for request in lab.loads[0].requests]
-    with scenario.play() as again:
-        assert again.master("shard-1").name == "redis-3"
-        assert [(r.key, r.ended, r.error) for r in again.loads[0].requests] == seen
+    with scenario.play() as replayed:
+        assert replayed.master("shard-1").name == "redis-3"
+        assert [(r.key, r.ended, r.error) for r in replayed.loads[0].requests] == seen

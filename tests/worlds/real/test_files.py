@@ -61,7 +61,7 @@ def test_overwrite_is_atomic_and_failure_leaves_file_unchanged(disk, tmp_path):
 
 
 def test_sync_in_progress_completes_after_close(disk, tmp_path):
-    async def work():
+    async def write_and_sync():
         file = disk.open(str(tmp_path / "a"), "append")
         file.write(b"bytes")
         syncing = asyncio.create_task(file.sync())
@@ -75,7 +75,7 @@ def test_sync_in_progress_completes_after_close(disk, tmp_path):
             await disk.sync_directory(str(tmp_path / "none"))
         return disk.size(str(tmp_path / "a"))
 
-    assert asyncio.run(work()) == 5
+    assert asyncio.run(write_and_sync()) == 5
 
 
 def test_directory_is_created_on_first_write_not_on_read(tmp_path):

@@ -39,11 +39,11 @@ def make_allocator():
             block = stack.enter_context(ports.port_block())
         allocators = []
 
-        def make(size, count):
+        def make_allocator(size, count):
             allocators.append(PortAllocator(PortBlocks(block[0], size, count), 1))
             return allocators[0], block[0]
 
-        yield make
+        yield make_allocator
         allocators[0].reset()
 
 

@@ -58,14 +58,14 @@ def test_files_are_reread_if_one_is_deleted_during_the_read(tmp_path, monkeypatc
     read = Path.read_bytes
     reads = []
 
-    def change(path):
+    def read_while_files_change(path):
         reads.append(path.name)
         if path.name == "manifest":  # read first; then the node switches to another file
             (tmp_path / "sub" / "1.aof").unlink(missing_ok=True)
             (tmp_path / "sub" / "2.aof").write_text("new", encoding="utf-8")
         return read(path)
 
-    monkeypatch.setattr(Path, "read_bytes", change)
+    monkeypatch.setattr(Path, "read_bytes", read_while_files_change)
     found = read_files(tmp_path, {"redis.log"})
     assert found == {"manifest": b"manifest", "sub/2.aof": b"new"}
     assert reads == ["manifest", "manifest", "2.aof"]

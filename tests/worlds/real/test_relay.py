@@ -24,7 +24,7 @@ LOOP_FACTORIES = {
 def run_with_relay(request):
     """A function that runs a test coroutine with a new `RelayRig`, on each kind of loop."""
 
-    def perform(scenario, timeout=20):
+    def run_scenario(scenario, timeout=20):
         async def run():
             rig = await RelayRig().open()
             try:
@@ -36,7 +36,7 @@ def run_with_relay(request):
         with asyncio.Runner(loop_factory=LOOP_FACTORIES[request.param]) as runner:
             return runner.run(run())
 
-    return perform
+    return run_scenario
 
 
 class RelayRig:
@@ -131,17 +131,19 @@ def test_half_close_leaves_the_other_direction_open(run_with_relay):
     assert run_with_relay(scenario) == (b"QUESTION", 0)
 
 
-@pytest.mark.parametrize("who", ["near", "far"])
-def test_reset_is_forwarded_to_the_other_side(run_with_relay, who):
+@pytest.mark.parametrize("resetting_side", ["near", "far"])
+def test_reset_is_forwarded_to_the_other_side(run_with_relay, resetting_side):
     async def scenario(rig):
         near_reader, near = await rig.connect()
         far_reader, far = await rig.accepted.get()
         near.write(b"x")
         await far_reader.readexactly(1)
-        breaks, hears = (near, far_reader) if who == "near" else (far, near_reader)
-        reset(breaks)
+        resetting_writer, peer_reader = (
+            (near, far_reader) if resetting_side == "near" else (far, near_reader)
+        )
+        reset(resetting_writer)
         with pytest.raises(ConnectionResetError):
-            await hears.read(1)
+            await peer_reader.read(1)
         await asyncio.sleep(0.05)
         return len(rig.relay.connections)
 
@@ -196,15 +198,17 @@ def test_reset_is_not_delivered_through_a_cut(run_with_relay):
     assert run_with_relay(scenario)
 
 
-@pytest.mark.parametrize("way", ["there", "back"])
-def test_a_connection_opened_through_a_cut_reaches_the_node_when_it_heals(run_with_relay, way):
+@pytest.mark.parametrize("direction", ["there", "back"])
+def test_a_connection_opened_through_a_cut_reaches_the_node_when_it_heals(
+    run_with_relay, direction
+):
     async def scenario(rig):
-        getattr(rig, way).cut()
+        getattr(rig, direction).cut()
         _, near = await rig.connect()
         near.write(b"early")
         await asyncio.sleep(0.1)
         before = rig.accepted.qsize()
-        getattr(rig, way).heal()
+        getattr(rig, direction).heal()
         far_reader, _ = await rig.accepted.get()
         return before, await far_reader.readexactly(5)
 

@@ -66,13 +66,13 @@ def test_bytes_arrive_in_order_under_loss_and_jitter():
     reader, writer = connect(loop)
     sent = bytes(range(256)) * 2000
 
-    async def talk():
+    async def send_chunks_and_read():
         for at in range(0, len(sent), 5000):
             writer.write(sent[at : at + 5000])
         writer.write_eof()
         return await reader.read()
 
-    assert run_on_host(loop, "client", talk()) == sent
+    assert run_on_host(loop, "client", send_chunks_and_read()) == sent
     loop.close()
 
 
@@ -84,7 +84,7 @@ def arrival_times(faults, size, seed=1):
     began = loop.now
     arrivals = []
 
-    async def talk():
+    async def send_and_read_to_eof():
         writer.write(b"x" * size)
         writer.write_eof()
         while await reader.read(65536):
@@ -92,7 +92,7 @@ def arrival_times(faults, size, seed=1):
         sent = [m for m in loop.journal.messages if m.kind == "data" and m.source == "client"]
         arrivals.extend(m.delivered - began for m in sent)
 
-    run_on_host(loop, "client", talk())
+    run_on_host(loop, "client", send_and_read_to_eof())
     writer.transport.abort()
     loop.close()
     return arrivals
@@ -115,12 +115,12 @@ def test_link_bandwidth_is_shared_by_its_connections():
     ends = [connect(loop) for _ in range(2)]
     began = loop.now
 
-    async def talk():
+    async def echo_on_all_connections():
         for _, writer in ends:
             writer.write(b"x" * 50_000)
         return [await reader.readexactly(50_000) for reader, _ in ends]
 
-    run_on_host(loop, "client", talk())
+    run_on_host(loop, "client", echo_on_all_connections())
     # Each request takes 50 ms, and the first reply overlaps with the second request.
     assert loop.now - began == pytest.approx(0.15)
     loop.close()
@@ -188,36 +188,36 @@ def test_blocked_reader_applies_backpressure(loop):
 
 
 def test_half_close_leaves_the_other_direction_open(loop):
-    async def late(reader, writer):
+    async def reply_after_eof(reader, writer):
         everything = await reader.read()
         writer.write(everything.upper())
         writer.close()
 
-    serve(loop, late)
+    serve(loop, reply_after_eof)
     reader, writer = connect(loop)
 
-    async def talk():
+    async def half_close_and_read():
         writer.write(b"abc")
         writer.write_eof()
         return await reader.read()
 
-    assert run_on_host(loop, "client", talk()) == b"ABC"
+    assert run_on_host(loop, "client", half_close_and_read()) == b"ABC"
 
 
 def test_an_abort_is_a_reset_for_the_other_side(loop):
-    async def hang_up(reader, writer):
+    async def abort_after_first_byte(reader, writer):
         await reader.read(1)
         writer.transport.abort()
 
-    serve(loop, hang_up)
+    serve(loop, abort_after_first_byte)
     reader, writer = connect(loop)
 
-    async def talk():
+    async def write_and_read():
         writer.write(b"x")
         await reader.read()
 
     with pytest.raises(ConnectionResetError):
-        run_on_host(loop, "client", talk())
+        run_on_host(loop, "client", write_and_read())
     assert "rst" in [message.kind for message in loop.journal.messages]
 
 
@@ -241,12 +241,12 @@ def test_rebooted_host_resets_old_connections(loop):
     loop.network.crash("server")
     loop.network.boot("server")
 
-    async def talk():
+    async def write_and_read():
         writer.write(b"x")
         await reader.read()
 
     with pytest.raises(ConnectionResetError):
-        run_on_host(loop, "client", talk())
+        run_on_host(loop, "client", write_and_read())
 
 
 def test_a_cut_that_never_heals_breaks_the_connection_after_a_quarter_of_an_hour(loop):
@@ -254,12 +254,12 @@ def test_a_cut_that_never_heals_breaks_the_connection_after_a_quarter_of_an_hour
     reader, writer = connect(loop)
     loop.network.cut("client", "server")
 
-    async def talk():
+    async def write_and_read():
         writer.write(b"x")
         await reader.read()
 
     with pytest.raises(TimeoutError):
-        run_on_host(loop, "client", talk())
+        run_on_host(loop, "client", write_and_read())
     assert loop.now > 900
 
 
@@ -268,13 +268,13 @@ def test_a_cut_of_one_direction_lets_the_other_through(loop):
     reader, writer = connect(loop)
     loop.network.cut("server", "client")
 
-    async def talk():
+    async def write_and_read_with_timeout():
         writer.write(b"x")
         async with asyncio.timeout(5):
             await reader.read(1)
 
     with pytest.raises(TimeoutError):
-        run_on_host(loop, "client", talk())
+        run_on_host(loop, "client", write_and_read_with_timeout())
     delivered = [m for m in loop.journal.messages if m.data == b"x" and m.delivered is not None]
     assert [m.target for m in delivered] == ["server"]
     loop.network.heal()
@@ -285,7 +285,7 @@ def test_data_in_flight_at_a_cut_arrives_before_later_data(loop):
     serve(loop, echo)
     reader, writer = connect(loop)
 
-    async def talk():
+    async def write_across_cut():
         writer.write(b"one ")
         await asyncio.sleep(0.0005)
         loop.network.cut("client", "server")
@@ -296,7 +296,7 @@ def test_data_in_flight_at_a_cut_arrives_before_later_data(loop):
         loop.network.heal()
         return await reader.readexactly(13)
 
-    assert run_on_host(loop, "client", talk()) == b"one two three"
+    assert run_on_host(loop, "client", write_across_cut()) == b"one two three"
 
 
 def test_paused_process_runs_nothing_until_resumed(loop):
@@ -327,7 +327,7 @@ def test_killed_process_never_runs_again(loop):
 
 
 def test_protocol_callbacks_run_as_the_connecting_process(loop):
-    class Caller(asyncio.Protocol):
+    class RecordingProtocol(asyncio.Protocol):
         def data_received(self, _data):
             ran.append(("data", CURRENT_PROCESS.get().host.name))
             loop.call_later(5, ran.append, "a timer of a killed process")
@@ -335,14 +335,14 @@ def test_protocol_callbacks_run_as_the_connecting_process(loop):
         def connection_lost(self, _error):
             ran.append(("lost", CURRENT_PROCESS.get().host.name))
 
-    async def hello(_reader, writer):
+    async def greet_and_close(_reader, writer):
         writer.write(b"hello")
         await asyncio.sleep(1)
         writer.close()
 
     ran = []
-    serve(loop, hello)
-    run_on_host(loop, "caller", loop.create_connection(Caller, "127.0.0.1", PORT))
+    serve(loop, greet_and_close)
+    run_on_host(loop, "caller", loop.create_connection(RecordingProtocol, "127.0.0.1", PORT))
     loop.run_for(2)
     loop.network.kill("caller")
     loop.run_for(10)
@@ -383,12 +383,12 @@ def test_journal_evicts_oldest_messages_but_keeps_events():
     serve(loop, echo)
     reader, writer = connect(loop)
 
-    async def talk():
+    async def make_round_trips():
         for _ in range(50):
             writer.write(b"x")
             await reader.read(1)
 
-    run_on_host(loop, "client", talk())
+    run_on_host(loop, "client", make_round_trips())
     assert len(journal.messages) <= 20
     assert journal.messages_forgotten > 50
     assert journal.events[0].kind == "start"

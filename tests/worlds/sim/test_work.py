@@ -52,12 +52,12 @@ def test_commands_take_no_time_by_default():
 
 
 def test_the_same_seed_gives_the_same_history():
-    def history():
+    def run_and_get_messages():
         with busy_lab() as lab:
             measure_load(lab, clients=7, pipeline=3)
             return lab.journal.messages
 
-    assert list(history()) == list(history())
+    assert list(run_and_get_messages()) == list(run_and_get_messages())
 
 
 def test_pause_during_a_command_only_delays_it():
