@@ -60,7 +60,7 @@ def test_ours_passes_what_redis_passes(unit: str) -> None:
         started = [
             pool.submit(
                 *(run_unit_with_program, source, unit, program, TIMEOUT_S),
-                without=SKIPPED_TESTS_BY_UNIT[unit],
+                skip_tests=SKIPPED_TESTS_BY_UNIT[unit],
             )
             for program in (REAL_PROGRAM, OUR_PROGRAM)
         ]
