@@ -14,7 +14,7 @@ from redislab.choosing import choose
 from redislab.views import figures
 with SentinelLab() as lab:
     lab.client().set("a", 1)
-    print(len(lab.view().html) > 0, figures.house_figure("t", alt="a", x="x", y="y").layout.height)
+    print(len(lab.view().html) > 0, figures.styled_figure("t", alt="a", x="x", y="y").layout.height)
 """
 
 

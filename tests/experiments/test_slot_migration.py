@@ -24,7 +24,7 @@ def test_saved_results_round_trip_and_describe_their_method(tmp_path):
     saved_file.write_text(comparison.to_json())
     assert MigrationComparison.read(saved_file) == comparison
     saved_file.write_text('{"server": "Valkey"}')
-    with pytest.raises(ValueError, match=r"again\.json has no figures"):
+    with pytest.raises(ValueError, match=r"again\.json has no slot migration results"):
         MigrationComparison.read(saved_file)
 
 

@@ -335,7 +335,7 @@ def run(
         world,
         replicas=nodes - 1,
         seed=seed,
-        sync=False,
+        ready=False,
         real_servers=chosen,
         config=NODE_CONFIG | options(random),
     ) as lab:

@@ -29,7 +29,7 @@ def test_same_seed_reproduces_the_run(seed: int) -> None:
     histories = []
     for _ in range(2):
         with ReplicationLab(
-            "sim", replicas=3, seed=seed, sync=False, config=NODE_CONFIG | options(Random(seed))
+            "sim", replicas=3, seed=seed, ready=False, config=NODE_CONFIG | options(Random(seed))
         ) as lab:
             report = Chaos(lab, seed, steps=20, writes=8).run()
             histories.append((report, list(lab.journal), [lab.log(name) for name in lab.nodes]))

@@ -464,7 +464,7 @@ def test_commands_stay_within_the_memory_that_they_are_charged():
         )  # it would settle the keys before they are charged for
         for call in case.calls:
             before = c.meter.measure()
-            c.run(call.words)
+            c.check_call(call.words)
             entry = quick.get(call.words[0].lower())
             if entry is not None and entry.min_arity <= len(call.words) <= entry.max_arity:
                 checked += 1

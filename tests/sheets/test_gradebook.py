@@ -45,7 +45,7 @@ def test_canvas_gets_one_assignment_scaled_to_its_points_possible(tmp_path):
         '"Kay, Jo",503,0070003,jkay,A,EX',
     ]
     assert "25 becomes 50" in notes
-    assert "left so: 503." in notes
+    assert "so left unchanged: 503." in notes
     assert "not in the file: 9." in notes
 
 

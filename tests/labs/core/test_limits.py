@@ -56,9 +56,9 @@ def test_every_number_of_every_lab_has_a_limit(make):
 @pytest.mark.parametrize(
     ("make", "sizes", "message"),
     [
-        (ClusterLab, {"masters": 50, "replicas": 50}, "2,550 nodes.*at most 120"),
-        (ClusterLab, {"masters": 11, "replicas": 10, "world": "live"}, "121 nodes"),
-        (StackLab, {"shards": 50, "replicas": 50}, "2,555 nodes.*at most 500"),
+        (ClusterLab, {"masters": 50, "replicas": 50}, r"nodes \(2,550\).*at most 120"),
+        (ClusterLab, {"masters": 11, "replicas": 10, "world": "live"}, r"too many nodes \(121\)"),
+        (StackLab, {"shards": 50, "replicas": 50}, r"nodes \(2,555\).*at most 500"),
         (StackLab, {"shards": 50, "sentinels": 50}, "use fewer Sentinels"),
     ],
 )
@@ -78,7 +78,7 @@ def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
             replicas.add_replica,
             ring.add_shard,
         ):
-            with pytest.raises(ValueError, match="4 nodes"):
+            with pytest.raises(ValueError, match=r"too many nodes \(4\)"):
                 grow()
         assert [len(lab.nodes) for lab in (cluster, replicas, ring)] == [3, 3, 3]
         assert cluster.client().set("a", 1)
@@ -187,9 +187,9 @@ def test_amounts_of_work_are_limited():
             lambda: lab.drift("client", 1e9),
             lambda: ring.load(keys=HUGE_NUMBER),
         ):
-            with pytest.raises(ValueError, match="at most"):
+            with pytest.raises(ValueError, match=r"at most|must be between 0 and \d"):
                 call()
-        with pytest.raises(RuntimeError, match="at most"):
+        with pytest.raises(RuntimeError, match="requests must be between 0 and 100,000,000"):
             lab.benchmark("-n", str(HUGE_NUMBER))
 
 

@@ -76,7 +76,9 @@ def test_invalid_reload_changes_nothing(where):
         client.set("city", "Paris")
         placement, owner = lab.placement, lab.owner("city")
         events = len(lab.events)
-        with pytest.raises(WorldError, match=r'proxy-1 keeps .*: conf: directive "backlog" is not'):
+        with pytest.raises(
+            WorldError, match=r'proxy-1 rejected .*: conf: directive "backlog" is not'
+        ):
             lab.reload(hash="md5", proxy_config={"backlog": "many"})
         assert client.get("city") == b"Paris"
         assert (lab.placement, lab.owner("city")) == (placement, owner)

@@ -147,9 +147,9 @@ def test_handwritten_scenario_plays_in_every_world(where):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ('{"version": 1}', "of a lab 'sentinel', not 'ring'"),
+        ('{"version": 1}', "is for lab 'sentinel', not 'ring'"),
         (scenario_json(setup={"replicas": 2}), "replicas: RingLab takes world, shards, proxies"),
-        (scenario_json(setup={"shards": 0}), "shards is a whole number from 1 to 50, not 0"),
+        (scenario_json(setup={"shards": 0}), "shards must be an integer from 1 to 50, not 0"),
         (scenario_json(setup={"weights": [1, "2", 3]}), "weights of RingLab cannot be"),
         (scenario_json(setup={"hash": None}), "hash of RingLab cannot be None"),
         (scenario_json(setup={"named": 1}), "named of RingLab cannot be 1"),

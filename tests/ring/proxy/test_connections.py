@@ -55,7 +55,7 @@ def test_queue_for_a_server_that_does_not_read_is_bounded(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Disconnected clients leave their requests queued, and no `timeout` is set."""
-    monkeypatch.setattr("redislab.ring.proxy.servers.HELD_BYTES", 2_000_000)
+    monkeypatch.setattr("redislab.ring.proxy.servers.QUEUED_BYTES_MAX", 2_000_000)
     large = request(b"SET", b"a", b"x" * 500_000)
 
     async def check() -> None:

@@ -105,25 +105,25 @@ def listen_on(port):
 def test_port_in_use_is_skipped(make_allocator):
     allocator, first = make_allocator(5, 1)
     with listen_on(first + 2):
-        assert [allocator.draw() - first for _ in range(3)] == [1, 3, 4]
-    assert [allocator.draw() - first for _ in range(2)] == [1, 2]
+        assert [allocator.allocate() - first for _ in range(3)] == [1, 3, 4]
+    assert [allocator.allocate() - first for _ in range(2)] == [1, 2]
     with listen_on(first + 3 + BUS_PORT_OFFSET):
-        assert allocator.draw(with_bus=True) - first == 4
+        assert allocator.allocate(with_bus=True) - first == 4
 
 
 def test_extra_blocks_are_claimed_only_if_all_ports_are_in_use(make_allocator):
     allocator, first = make_allocator(3, 2)
     with contextlib.ExitStack() as stack:
-        allocated = [allocator.draw() for _ in range(4)]
+        allocated = [allocator.allocate() for _ in range(4)]
         assert allocated[:2] == allocated[2:]
         for port in allocated[:2]:
             stack.enter_context(listen_on(port))
-        more = [allocator.draw() for _ in range(2)]
+        more = [allocator.allocate() for _ in range(2)]
         assert {*allocated, *more} == {first + at for at in (1, 2, 4, 5)}
         stack.enter_context(listen_on(more[0]))
         with listen_on(more[1]), pytest.raises(OSError, match="in use"):
-            allocator.draw()
-        assert allocator.draw() == more[1]
+            allocator.allocate()
+        assert allocator.allocate() == more[1]
 
 
 def test_released_block_can_be_claimed_again():

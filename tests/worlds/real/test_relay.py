@@ -317,7 +317,7 @@ def test_a_relay_that_refuses_keeps_its_port_and_its_connections(run_with_relay)
 
 def test_listening_on_a_port_in_use_raises(run_with_relay):
     async def scenario(rig):
-        taken = Relay(("127.0.0.1", 1), rig.transitions, address=rig.relay.address)
+        taken = Relay(("127.0.0.1", 1), rig.find_path, address=rig.relay.address)
         with pytest.raises(OSError, match="in use"):
             await taken.listen()
         taken.stop()

@@ -360,7 +360,7 @@ def test_deadlock_report_names_the_host_and_await_chain(loop):
     async def lost():
         await asyncio.Event().wait()
 
-    with pytest.raises(DeadlockError, match=r"(?s)'client': .*lost > Event\.wait at test_sim"):
+    with pytest.raises(DeadlockError, match=r"(?s)'client': .*lost > Event\.wait at test_network"):
         run_on_host(loop, "client", lost())
 
 
