@@ -92,7 +92,7 @@ class Persistence:
 
     def reset_statistics(self) -> None:
         """Reset the statistics, for CONFIG RESETSTAT."""
-        self.aof.delayed_fsyncs = 0
+        self.aof.reset_statistics()
         self.saving.saves = 0
         self.rewriting.rewrites = self.rewriting.failures = 0
 
