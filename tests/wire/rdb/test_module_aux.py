@@ -1,0 +1,12 @@
+"""Auxiliary module data in an RDB file."""
+
+import pytest
+
+from redislab.wire.rdb.faults import RdbError
+from tests.wire.rdb.handmade import file_of, read
+
+
+def test_invalid_when_opcode_is_rejected():
+    module_aux, module_id, when_opcode, when = 247, 1, 9, 1
+    with pytest.raises(RdbError, match="bad when_opcode"):
+        read(file_of(bytes([module_aux, module_id, when_opcode, when])))
