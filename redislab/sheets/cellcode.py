@@ -15,6 +15,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
+from types import CodeType
 
 from redislab.sheets.messages import describe_error
 
@@ -90,6 +91,14 @@ def code_in_prose(text: str) -> str:
     """Remove the Markdown around code: fences, and backticks that enclose a line."""
     text = re.sub(r"^[ \t]*(?:```|~~~).*$", "", text, flags=re.MULTILINE)
     return re.sub(r"^`(.+)`[ \t]*$", r"\1", text, flags=re.MULTILINE)
+
+
+def names_used(code: CodeType) -> Iterator[str]:
+    """Yield the global names and attributes that compiled code refers to, nested code included."""
+    yield from code.co_names
+    for each in code.co_consts:
+        if isinstance(each, CodeType):
+            yield from names_used(each)
 
 
 def assigned_names(node: ast.AST) -> set[str]:

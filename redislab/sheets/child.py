@@ -25,7 +25,14 @@ from types import FunctionType
 from typing import Any
 
 from redislab.sheets import sheet as sheets
-from redislab.sheets.cellcode import Statement, assigned_names, code_in_prose, is_leftover, parse
+from redislab.sheets.cellcode import (
+    Statement,
+    assigned_names,
+    code_in_prose,
+    is_leftover,
+    names_used,
+    parse,
+)
 from redislab.sheets.forms import TEXT_MAX
 from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
 from redislab.sheets.messages import (
@@ -212,6 +219,7 @@ class _Notebook:
 
     def call(self, request: Message) -> str | None:
         """Call a function of the notebook, and return an error message or None."""
+        # Importing redis-py is slow, so it must not happen under a time limit.
         from redislab.sheets.standins import call
 
         def send(message: Message) -> Message:
@@ -306,8 +314,6 @@ class _Notebook:
 
     def _globals_used(self, function: Any) -> list[str]:
         """Return the global names that a function and the notebook's helpers behind it use."""
-        from redislab.sheets.standins import names_used
-
         names, pending = self._python.names, [function]
         found: dict[str, None] = {}
         for each in pending:

@@ -17,7 +17,6 @@ from functools import partial
 from random import Random
 from types import (
     BuiltinFunctionType,
-    CodeType,
     FrameType,
     FunctionType,
     MethodType,
@@ -29,6 +28,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.sheets.cellcode import names_used
 from redislab.sheets.messages import (
     ENDLESS_LOOP_MESSAGE,
     LimitExceededError,
@@ -286,14 +286,6 @@ class _Socket:
 
     def fileno(self) -> int:
         return -1
-
-
-def names_used(code: CodeType) -> Iterator[str]:
-    """Yield the global names and attributes that compiled code refers to, nested code included."""
-    yield from code.co_names
-    for each in code.co_consts:
-        if isinstance(each, CodeType):
-            yield from names_used(each)
 
 
 def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:

@@ -194,6 +194,13 @@ def test_an_endless_loop_that_ends_the_process_costs_only_its_question():
     assert "master.wait(1, 1000)" in page
 
 
+def test_defining_a_function_does_not_charge_the_cell_for_importing_redis():
+    work = submission_of(["def f(): pass", "import sys\nx = 'redis' in sys.modules"])
+    with running(work, {"f": "", "x": ""}, Limits()) as sandbox:
+        assert sandbox.values["f"]
+        assert sandbox.values["x"][-1].answer is False
+
+
 def test_a_cell_that_waits_forever_is_stopped():
     work = submission_of(["import time\ntime.sleep(10**6)", "x = 7"])
     with running(work, {"x": ""}, Limits(cell_seconds=0.2)) as sandbox:
@@ -223,13 +230,18 @@ def test_a_failure_of_the_grader_is_flagged(monkeypatch, failure):
     assert "the package absent" in backlog
 
 
+def exit_at_once():
+    """Wrap `os._exit`, which coverage.py replaces with a function that cannot be pickled."""
+    os._exit(1)
+
+
 class WorkerKiller(str):
     """Ends the worker process that receives it."""
 
     __slots__ = ()
 
     def __reduce__(self):
-        return os._exit, (1,)
+        return exit_at_once, ()
 
 
 def test_workers_that_die_are_flagged_and_grading_ends():
