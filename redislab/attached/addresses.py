@@ -51,7 +51,9 @@ _HOST_AND_PORT = re.compile(r"(?:\[(?P<v6>[^\]]+)\]|(?P<name>[\w.-]*))(?::(?P<po
 _DB_NUMBER = re.compile(r"[0-9]{1,9}")
 # Text before an "@" that looks like a host with something after it, and not like a login.
 _NOT_A_USER = re.compile(r"[/#,;=\s\[]")
-_NOT_A_PASSWORD = re.compile(r"://|@.*[,;&\s]\s*\w+\s*=", re.DOTALL)
+# An unescaped "://" suggests a second URL, but "://" at the very start is an empty user name and a
+# password that begins with two slashes, as a Base64 password can.
+_NOT_A_PASSWORD = re.compile(r".://|@.*[,;&\s]\s*\w+\s*=", re.DOTALL)
 _PORT_OR_OPTIONS_TEXT = re.compile(
     r"[0-9]+[/#,;&:\s]|.*(?:password|pwd)\s*=", re.DOTALL | re.IGNORECASE
 )

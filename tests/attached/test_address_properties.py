@@ -69,6 +69,8 @@ def test_round_trip(expected, user, password, db, secure, in_query):
 
 
 @given(st.text("ab+/=~._-!$*", min_size=1))
+@example("//")
+@example("//ab+=")
 def test_a_generated_password_needs_no_escapes_before_the_host(password):
     assert parse_addresses([f"redis://:{password}@cache"], {})[1].password == password
 
