@@ -20,7 +20,7 @@ from redislab.chaos.checks import Failure
 from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.compare import Comparison, summary
 from redislab.chaos.generate import generate_schedule
-from redislab.chaos.run import Report, Run
+from redislab.chaos.run import Report, Run, plural
 from redislab.chaos.schedule import LABS, Schedule
 from redislab.chaos.sentinelrun import SentinelRun
 from redislab.chaos.shrink import shrink
@@ -284,7 +284,8 @@ class _Runner:
                 self._print(line)
             left = len(schedule.actions) - len(same.actions)
             if left:
-                self._print(f"    skipped {left} actions that only one of the worlds supports")
+                skipped = plural(left, "action")
+                self._print(f"    skipped {skipped} that only one of the worlds supports")
         self._print(f"\n{summary(self.comparisons)}")
 
     def _reports(self, schedules: Sequence[Schedule]) -> Iterator[Report]:
@@ -344,10 +345,10 @@ class _Runner:
         named = ", ".join(f"{count} {reason}" for reason, count in lost.most_common())
         acknowledged = sum(each.acknowledged for each in reports)
         self._print(
-            f"\n{len(reports)} schedules, {len(bad)} failed;"
-            f" {sum(each.schedule.faults for each in reports)} faults,"
-            f" {sum(each.failovers for each in reports)} failovers\n"
-            f"{acknowledged} writes acknowledged, lost: {named or 'none'}"
+            f"\n{plural(len(reports), 'schedule')}, {len(bad)} failed;"
+            f" {plural(sum(each.schedule.faults for each in reports), 'fault')},"
+            f" {plural(sum(each.failovers for each in reports), 'failover')}\n"
+            f"{plural(acknowledged, 'write')} acknowledged, lost: {named or 'none'}"
         )
         if settled:
             longest = max(each.settle_max_s for each in reports)

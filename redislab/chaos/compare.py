@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from redislab.chaos.run import Report
+from redislab.chaos.run import Report, plural
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +90,8 @@ def summary(comparisons: list[Comparison]) -> str:
         )
     ]
     alike = sum(not each.differences for each in comparisons)
-    return f"{len(comparisons)} schedules in two worlds: {alike} matched; {', '.join(failed)}"
+    schedules = plural(len(comparisons), "schedule")
+    return f"{schedules} in two worlds: {alike} matched; {', '.join(failed)}"
 
 
 def _verdict(outcome: Outcome) -> str:

@@ -40,6 +40,11 @@ SERVER_CONFIG = {
 }
 
 
+def plural(number: int, noun: str) -> str:
+    """Return "1 fault" or "2 faults"."""
+    return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
 @dataclass(frozen=True, slots=True)
 class Report:
     """The result of running a schedule.
@@ -95,8 +100,8 @@ class Report:
         )
         return (
             f"seed {self.schedule.seed}: {'ok' if self.is_good else 'FAILED'},"
-            f" {self.schedule.faults} faults, {self.failovers} failovers,"
-            f" {self.acknowledged} of {self.writes} writes acknowledged,"
+            f" {plural(self.schedule.faults, 'fault')}, {plural(self.failovers, 'failover')},"
+            f" {self.acknowledged} of {plural(self.writes, 'write')} acknowledged,"
             f" lost {', '.join(lost) or 'none'}; {settled}"
             f" ({self.wall_s:.1f} s wall time)"
         )

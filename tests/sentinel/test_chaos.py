@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import shutil
 from dataclasses import replace
 
@@ -431,12 +432,12 @@ def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):
     path.write_text(Schedule(7, 6.0, setup, actions).to_json())
     assert main(["--schedule", str(path), "--against", "redis", "--journal", str(tmp_path)]) == 0
     shown = capsys.readouterr().out.splitlines()
-    assert [line.partition(":")[0] for line in shown if "faults" in line] == [
+    assert [line.partition(":")[0] for line in shown if re.search(r"\d faults?,", line)] == [
         "sim, seed 7",
         "redis, seed 7",
     ]
-    assert "    skipped 1 actions that only one of the worlds supports" in shown
-    assert shown[-1].startswith("1 schedules in two worlds: ")
+    assert "    skipped 1 action that only one of the worlds supports" in shown
+    assert shown[-1].startswith("1 schedule in two worlds: ")
     assert shown[-1].endswith("0 failed in sim, 0 failed in redis")
     for world in ("sim", "redis"):
         report = json.loads((tmp_path / world / "seed-7.report.json").read_text())
@@ -536,7 +537,7 @@ def test_run_writes_its_schedule_report_and_diagram(tmp_path, capsys):
     short = Schedule(7, 8.0, Setup(down_after_ms=1000), (Action(1.0, "kill", "redis-1"),))
     (tmp_path / "short.json").write_text(short.to_json())
     assert main(["--schedule", str(tmp_path / "short.json"), "--journal", str(out)]) == 0
-    assert capsys.readouterr().out.startswith("seed 7: ok, 1 faults, 1 failovers")
+    assert capsys.readouterr().out.startswith("seed 7: ok, 1 fault, 1 failover,")
     assert Schedule.from_json((out / "seed-7.json").read_text()) == short
     report = json.loads((out / "seed-7.report.json").read_text())
     assert report["failures"] == []
