@@ -148,7 +148,7 @@ def _tab_hint(text: bytes, mark: yaml.Mark | None) -> str:
     if mark is None or mark.line >= text.count(b"\n") + 1:
         return ""
     char = text.split(b"\n")[mark.line].decode()[mark.column :][:1]
-    return " (a tab): indent with spaces" if char == "\t" else ""
+    return "; use spaces instead of a tab" if char == "\t" else ""
 
 
 def _yaml_detail(failure: yaml.YAMLError) -> str:

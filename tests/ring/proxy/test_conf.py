@@ -86,7 +86,7 @@ def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) 
 def test_error_message_includes_line_and_column(name: str, line: int, column: int) -> None:
     message = rejection_message(INVALID_CONFIGS[name])
     assert message.endswith(f" (line {line}, column {column})")
-    assert ("(a tab): indent with spaces" in message) == (name == "a tab")
+    assert ("use spaces instead of a tab" in message) == (name == "a tab")
 
 
 def test_messages_are_the_same_without_libyaml(monkeypatch: pytest.MonkeyPatch) -> None:
