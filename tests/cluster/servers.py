@@ -157,10 +157,14 @@ def make_certificates(folder: Path) -> Path:
         pytest.skip("openssl is not installed")
     key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
     signed = ("-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", "2")
+    # Python 3.13 and newer verify strictly: the CA needs a key usage, and the certificate must name
+    # the CA's key.
+    authority = ("-subj", "/CN=authority", "-addext", "keyUsage=critical,keyCertSign")
+    (folder / "node.ext").write_text("authorityKeyIdentifier=keyid\n")
     for words in (
-        ("req", "-x509", *key, "-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.crt"),
+        ("req", "-x509", *key, *authority, "-keyout", "ca.key", "-out", "ca.crt"),
         ("req", *key[:-2], "-subj", "/CN=node", "-keyout", "node.key", "-out", "node.csr"),
-        ("x509", "-req", "-in", "node.csr", *signed, "-out", "node.crt"),
+        ("x509", "-req", "-in", "node.csr", *signed, "-extfile", "node.ext", "-out", "node.crt"),
     ):
         subprocess.run(["openssl", *words], cwd=folder, check=True, capture_output=True)
     return folder

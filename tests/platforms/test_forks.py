@@ -12,7 +12,7 @@ import pytest
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
 
 FORKING_PROGRAM = """
-import multiprocessing, os, sys
+import multiprocessing, os, sys, warnings
 from redislab import ReplicationLab
 
 def fork(action):
@@ -38,11 +38,13 @@ def use():
 lab = ReplicationLab(world=sys.argv[1], replicas=1)
 client = lab.client()
 client.set("a", 1)
-with_fork = multiprocessing.get_context("fork")
-worker = with_fork.Process(target=use)
-worker.start()
-worker.join()
-codes = [worker.exitcode, fork(use)]
+with warnings.catch_warnings():
+    # An open lab has a thread, and Python 3.12 and newer warn about any fork with threads.
+    warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
+    worker = multiprocessing.get_context("fork").Process(target=use)
+    worker.start()
+    worker.join()
+    codes = [worker.exitcode, fork(use)]
 codes += [client.incr("a"), lab.client().wait(1, 10_000)]
 lab.close()
 child = os.fork()
