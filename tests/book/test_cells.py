@@ -77,7 +77,7 @@ def test_completion_suggests_attributes_and_keyword_arguments(page):
         start, found = complete(page.cells.names, before)
         return start, [entry["label"] for entry in found]
 
-    assert completions("lab.ki") == (4, ["kill", "kind"])
+    assert completions("lab.ki") == (4, ["kill"])  # not `kind`, a deprecated alias
     page.run("node = lab.find()")
     assert "name" in completions("node.na")[1]
     assert completions("lab.kill(no")[1][0] == "node="
@@ -163,7 +163,7 @@ def test_restart_clears_the_variables():
 
 
 USES_REAL_PROGRAMS = re.compile(
-    r'server_here\(|missing_program\(|attach\(|as_keys_go\(|"live"|"redis"'
+    r'server_here\(|missing_program\(|attach\(|measure_memory_release\(|"live"|"redis"'
 )
 
 

@@ -7,6 +7,8 @@ Where they cannot agree:
 - `writer` defaults to 50 writes a second behind proxies and 10 elsewhere. Stored scenarios omit
   default values, so neither can change.
 - `SingleLab` and `RingLab` accept `ready=`, but have nothing to wait for.
+- `CacheLab` is not one of the six. Its servers are independent and the application decides which
+  one holds a key, so it has no default node, `owner` or `writer`, and no `ready=`.
 """
 
 import inspect
@@ -18,13 +20,13 @@ import redis
 
 import redislab
 import redislab.labs
-from redislab import ClusterLab, ReplicationLab, RingLab, SingleLab
+from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SingleLab
 from redislab.attached import labs as attached
-from redislab.labs import CacheLab
 from redislab.labs.proxy.load import Load
 from redislab.labs.scenarios.scenario import Scenario
 
-LABS = [getattr(redislab, name) for name in redislab.__all__ if name.endswith("Lab")]
+EXPORTED = [getattr(redislab, name) for name in redislab.__all__ if name.endswith("Lab")]
+LABS = [each for each in EXPORTED if each is not CacheLab]
 ATTACHED = [getattr(attached, name) for name in attached.__all__ if name.startswith("Attached")]
 SMALL = {"replicas": 1, "shards": 2, "proxies": 1}
 WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
@@ -47,7 +49,7 @@ async def read(client, key):
 
 def test_all_labs_are_exported():
     assert len(LABS) == 6
-    assert {getattr(redislab.labs, name) for name in redislab.labs.__all__} == {*LABS, CacheLab}
+    assert {getattr(redislab.labs, name) for name in redislab.labs.__all__} == set(EXPORTED)
 
 
 @every_lab
@@ -86,6 +88,18 @@ def test_password(lab_class, world):
         assert not writer.failed
 
 
+@pytest.mark.parametrize("world", WORLDS)
+def test_cache_lab_agrees_on_password_if_given_a_node(world):
+    with CacheLab(world, caches=2, password=PASSWORD) as lab:
+        node = lab.caches[1]
+        assert lab.client(node).set("city", "Paris")
+        assert lab.run(read(lab.async_client(node), "city")) == b"Paris"
+        assert "NOAUTH" in lab.cli("GET city", node)
+        assert lab.cli("GET city", node, password=PASSWORD) == '"Paris"'
+        with pytest.raises(KeyError, match="specify a node; available: cache-1, cache-2"):
+            lab.cli("PING")
+
+
 @every_lab
 def test_writer_is_listed_and_replayed(lab_class):
     with start(lab_class) as lab:
@@ -110,7 +124,7 @@ def test_ready_false_does_not_wait(lab_class):
         assert Scenario.from_json(lab.scenario().to_json()).setup["ready"] is False
 
 
-@pytest.mark.parametrize("lab_class", [*LABS, CacheLab, *ATTACHED], ids=lambda each: each.__name__)
+@pytest.mark.parametrize("lab_class", [*EXPORTED, *ATTACHED], ids=lambda each: each.__name__)
 def test_public_members_are_documented(lab_class):
     sections = [
         re.search(r"Attributes:\n((?: +.*\n?)+)", inspect.getdoc(each) or "")
