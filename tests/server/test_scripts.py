@@ -212,8 +212,11 @@ def test_a_script_outlives_its_client(server: Address) -> None:
         assert error_text(other.call(b"PING")) == BUSY_FUNCTION_ERROR
         other.call(b"FUNCTION", b"KILL")
         wait_until_idle(other)
-        clients = other.call(b"CLIENT", b"LIST").text or b""
-        assert clients.count(b"\n") == 1
+        # The server notices the closed connection only after the script has ended.
+        until(
+            lambda: (other.call(b"CLIENT", b"LIST").text or b"").count(b"\n") == 1,
+            "the script's client is still listed",
+        )
 
 
 def test_nothing_expires_while_a_script_runs(server: Address) -> None:
