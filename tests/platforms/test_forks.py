@@ -71,4 +71,4 @@ def test_forked_child_exits_and_the_parents_lab_keeps_working(world: str):
     *refusals, codes = done.stdout.splitlines()
     assert codes == "0 7 2 1 7"
     assert len(refusals) == (4 if world == "sim" else 2)
-    assert all("was forked: make a lab of its own" in line for line in refusals)
+    assert all("was forked: create a new lab here" in line for line in refusals)
