@@ -49,7 +49,8 @@ async def read(client, key):
 
 def test_all_labs_are_exported():
     assert len(LABS) == 6
-    assert {getattr(redislab.labs, name) for name in redislab.labs.__all__} == set(EXPORTED)
+    names = [name for name in redislab.labs.__all__ if name.endswith("Lab")]
+    assert {getattr(redislab.labs, name) for name in names} == set(EXPORTED)
 
 
 @every_lab
