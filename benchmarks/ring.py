@@ -53,26 +53,26 @@ def uhashring_rows(plan: Plan) -> Iterator[Row]:
     theirs = HashRing(NODES), HashRing(NODES, hash_fn="ketama")
     ours = Ring(NODES)
     zipf, known, fresh = _zipf_keys(), [f"key:{n}" for n in range(1000)] * 100, _fresh_keys()
-    yield _ratio_row(
+    yield _measure_speedup(
         "owner(key), Zipf-distributed keys",
         plan,
         lambda: _rate(Ring(NODES).owner, zipf),
         lambda: _best_rate(theirs, zipf),
     )
-    yield _ratio_row(
+    yield _measure_speedup(
         "owner(key), known keys",
         plan,
         lambda: _rate(ours.owner, known),
         lambda: _best_rate(theirs, known),
     )
-    yield _ratio_row(
+    yield _measure_speedup(
         "owner(key), each key once",
         plan,
         lambda: _rate(ours.owner, next(fresh)),
         lambda: _best_rate(theirs, next(fresh)),
         floor=0.9,
     )
-    yield _ratio_row(
+    yield _measure_speedup(
         "building a ring of 100 servers",
         plan,
         lambda: 1 / _cpu_seconds(lambda: Ring(NODES)),
@@ -111,7 +111,7 @@ def placement_row() -> Row:
     return Row("ring, placements equal to nutcracker's", share, 100.0, "at least", "%", detail)
 
 
-def _ratio_row(
+def _measure_speedup(
     label: str,
     plan: Plan,
     ours: Callable[[], float],

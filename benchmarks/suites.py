@@ -27,7 +27,7 @@ from tests.tcl import (
     test_replication_suite,
     test_sentinel_suite,
 )
-from tests.tcl.known_failures import KNOWN_FAILURES, MAY_FAIL
+from tests.tcl.known_failures import FLAKY_TESTS, KNOWN_FAILURES
 from tests.tcl.suite import OUR_PROGRAM, OUR_SENTINEL, REAL_PROGRAM, Outcome
 
 SUITE_FILES = {
@@ -149,7 +149,11 @@ def count(unit: str, ours: Outcome, real: Outcome | None) -> dict[str, Any]:
     """Count passed, known-failure and skipped tests, and name every other failure."""
     missed = [name for name in real.passed if name not in ours.passed] if real else []
     failed = list(dict.fromkeys([*ours.failed, *missed]))
-    known = {*KNOWN_FAILURES.get(unit, ()), *MAY_FAIL.get(unit, ()), *(real.failed if real else ())}
+    known = {
+        *KNOWN_FAILURES.get(unit, ()),
+        *FLAKY_TESTS.get(unit, ()),
+        *(real.failed if real else ()),
+    }
     unexpected = [name for name in failed if name not in known]
     if not ours.finished and not unexpected:
         unexpected.append("the file did not finish")

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import redis
 
 from redislab.attached.addresses import format_address
-from redislab.attached.identity import Evidence
+from redislab.attached.identity import ServerFingerprint
 from redislab.worlds.base import Address
 from redislab.worlds.programs import Server
 
@@ -69,7 +69,7 @@ class Node:
     announced: Address | None = None
     problem: str = ""
     server: Server = UNKNOWN_SERVER
-    evidence: Evidence | None = None
+    evidence: ServerFingerprint | None = None
 
     def route(self) -> Endpoint:
         """Return the endpoint, or raise redis.ConnectionError if it must not be used."""

@@ -18,7 +18,7 @@ import redis
 
 from redislab.attached.addresses import format_address
 from redislab.attached.directory import Endpoint, Node
-from redislab.attached.identity import Evidence, Kind, as_text, unrelated_reason
+from redislab.attached.identity import DeploymentKind, ServerFingerprint, as_text, unrelated_reason
 from redislab.attached.probing import Identity, ProbeFailure, Prober, mode_of
 from redislab.attached.topology import Member, Topology, with_last_known_roles
 from redislab.attached.world import ExternalWorld
@@ -49,7 +49,7 @@ class Finder(ABC):
         follow: Whether it may connect to announced addresses.
     """
 
-    kind: Kind
+    kind: DeploymentKind
 
     def __init__(
         self,
@@ -168,7 +168,7 @@ class Finder(ABC):
         if old is not None and old.info.get("master_replid") == info.get("master_replid"):
             offset = old.first_offset
         needs_peer = self.kind == "servers" and not node.is_given
-        node.evidence = Evidence(found.kind, info, found.asked_at, offset, needs_peer)
+        node.evidence = ServerFingerprint(found.kind, info, found.asked_at, offset, needs_peer)
         node.id, node.run_id = found.id or node.id, found.run_id
         node.server, node.problem = found.server, ""
 

@@ -1,8 +1,8 @@
 """Verify that the server on a new connection is still the one that the lab identified.
 
 A tunnel or a DNS name can be repointed at any time, so an address proves nothing. An unchanged run
-ID is proof. A new run ID may mean a restart, a failover or an unrelated server, and `Evidence`
-holds the data that distinguishes them.
+ID is proof. A new run ID may mean a restart, a failover or an unrelated server, and
+`ServerFingerprint` holds the data that distinguishes them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import redis
 if TYPE_CHECKING:
     from redislab.attached.directory import Endpoint, Node
 
-Kind = Literal["servers", "sentinel", "cluster"]
+DeploymentKind = Literal["servers", "sentinel", "cluster"]
 
 
 class UnverifiedError(redis.ConnectionError):
@@ -25,7 +25,7 @@ class UnverifiedError(redis.ConnectionError):
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class ServerFingerprint:
     """The data recorded about the process that was last verified as a node.
 
     Attributes:
@@ -36,7 +36,7 @@ class Evidence:
         needs_peer: Whether a successor is accepted only if a peer shares its replication ID.
     """
 
-    kind: Kind
+    kind: DeploymentKind
     info: Mapping[str, Any]
     alive_at: float
     first_offset: int

@@ -16,7 +16,7 @@ from redis.exceptions import NoPermissionError
 
 from redislab.attached.addresses import Access
 from redislab.attached.directory import UNKNOWN_SERVER, Endpoint, Node
-from redislab.attached.identity import Kind, own_id
+from redislab.attached.identity import DeploymentKind, own_id
 from redislab.attached.world import ExternalWorld
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.programs import Server
@@ -37,7 +37,7 @@ class Identity:
     """
 
     endpoint: Endpoint
-    kind: Kind
+    kind: DeploymentKind
     id: str
     info: Mapping[str, Any]
     asked_at: float

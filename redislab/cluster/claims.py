@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import slots
 from redislab.cluster.model import Todo
-from redislab.wire.bus import Kind, Message, Update
+from redislab.wire.bus import Message, MessageType, Update
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -109,7 +109,7 @@ def send_update_if_stale(membership: Membership, sender: Member, epoch: int, cla
         f"{owner.name}"
     )
     body = Update(owner.name, owner.config_epoch, owner.slots & ~cluster.unclaimed)
-    update = Message(Kind.UPDATE, membership.header(), update=body)
+    update = Message(MessageType.UPDATE, membership.header(), update=body)
     membership.links.send(sender.link, update)
 
 

@@ -25,7 +25,7 @@ from redislab.engine.errors import CommandError, error_arg, syntax_error
 from redislab.engine.table import Handler, Reply
 from redislab.server.help import help_reply
 from redislab.server.persistence.disk import error_text
-from redislab.wire.bus import Flag, Kind
+from redislab.wire.bus import Flag, MessageType
 from redislab.wire.resp import OK, array, bulk, bulks, integer, map_, simple, verbatim
 
 if TYPE_CHECKING:
@@ -140,7 +140,7 @@ def info(c: Client, args: list[bytes]) -> Reply:
     for direction, counts in (("sent", cluster.sent), ("received", cluster.received)):
         fields += [
             (f"cluster_stats_messages_{kind.label}_{direction}", counts[kind])
-            for kind in Kind
+            for kind in MessageType
             if counts.get(kind)
         ]
         fields.append((f"cluster_stats_messages_{direction}", sum(counts.values())))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from redislab.cluster import election, gossip, manual_failover, replica_migration
 from redislab.cluster.model import Todo
 from redislab.cluster.timing import CRON_HZ, CRON_RUNS_PER_RANDOM_PING, PING_SAMPLE_SIZE
-from redislab.wire.bus import Flag, Kind
+from redislab.wire.bus import Flag, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -138,7 +138,7 @@ def _ping_at_random(membership: Membership) -> None:
     ]
     if candidates:
         oldest = min(candidates, key=lambda each: each.pong_received)
-        gossip.send_ping(membership, oldest.link, Kind.PING)
+        gossip.send_ping(membership, oldest.link, MessageType.PING)
 
 
 def _check_member(membership: Membership, member: Member, now: int) -> bool:
@@ -163,7 +163,7 @@ def _check_member(membership: Membership, member: Member, now: int) -> bool:
         is_due = not member.ping_sent and now - member.pong_received > timeout / 2
         takes_over = cluster.manual_failover.replica is member and cluster.myself.is_master
         if is_due or takes_over:
-            gossip.send_ping(membership, member.link, Kind.PING)
+            gossip.send_ping(membership, member.link, MessageType.PING)
             return False
     if not member.ping_sent or min(waited, silent) <= timeout or member.flags & _DOWN_FLAGS:
         return False

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import gossip, manual_failover, slots, state
 from redislab.cluster.model import ElectionState, Todo
-from redislab.wire.bus import Kind, Message, MessageFlag
+from redislab.wire.bus import Message, MessageFlag, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -200,7 +200,7 @@ def _ask_for_votes(membership: Membership) -> None:
     cluster.election.epoch = cluster.current_epoch
     membership.host.log.warning(f"Starting a failover election for epoch {cluster.current_epoch}.")
     marks = MessageFlag.FORCE_ACK if cluster.manual_failover.deadline else 0
-    membership.broadcast(Message(Kind.AUTH_REQUEST, membership.header(marks)))
+    membership.broadcast(Message(MessageType.AUTH_REQUEST, membership.header(marks)))
     membership.do_before_sleep(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster.model import Todo
 from redislab.cluster.timing import FAIL_REPORT_VALIDITY_MULT, FAIL_UNDO_TIME_MULT
-from redislab.wire.bus import Flag, Kind, Message
+from redislab.wire.bus import Flag, Message, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -51,7 +51,7 @@ def fail_if_agreed(membership: Membership, member: Member) -> None:
         return
     membership.host.log.notice(f"Marking node {member.name} as failing (quorum reached).")
     set_failed(membership, member)
-    membership.broadcast(Message(Kind.FAIL, membership.header(), about=member.name))
+    membership.broadcast(Message(MessageType.FAIL, membership.header(), about=member.name))
 
 
 def set_failed(membership: Membership, member: Member) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import failure_detection
 from redislab.cluster.timing import gossip_entry_count
-from redislab.wire.bus import Flag, Gossip, Kind, Message
+from redislab.wire.bus import Flag, Gossip, Message, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.links import Link
@@ -26,13 +26,13 @@ _NEVER_SAMPLED_FLAGS = Flag.MYSELF | Flag.PFAIL
 _UNCONFIRMED_FLAGS = Flag.HANDSHAKE | Flag.NOADDR
 
 
-def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
+def send_ping(membership: Membership, link: Link | None, kind: MessageType) -> None:
     """Send a PING, PONG or MEET."""
     if link is None:
         return
     host, cluster = membership.host, membership.cluster
     # A ping counts as sent even while the link is still connecting, so dead nodes time out.
-    if not link.is_inbound and kind is Kind.PING and link.member is not None:
+    if not link.is_inbound and kind is MessageType.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
     gossip = tuple(map(_gossip_entry, _select_gossip_members(membership)))
     message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
@@ -47,7 +47,7 @@ def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> No
             continue
         is_sibling = member.master is not None and member.master in {myself, myself.master}
         if is_sibling or not siblings_only:
-            send_ping(membership, member.link, Kind.PONG)
+            send_ping(membership, member.link, MessageType.PONG)
 
 
 def _select_gossip_members(membership: Membership) -> list[Member]:

@@ -20,8 +20,8 @@ from redislab.wire.bus import (
     BusReader,
     Flag,
     InvalidMessageError,
-    Kind,
     Message,
+    MessageType,
     decode,
     encode,
     kind_of,
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Member
 
-_MESSAGE_KINDS = frozenset(Kind)
+_MESSAGE_KINDS = frozenset(MessageType)
 
 
 class Links:
@@ -192,7 +192,7 @@ class Link(asyncio.Protocol):
             return
         self._first_ping_sent = True
         old_ping_sent = member.ping_sent
-        kind = Kind.MEET if member.flags & Flag.MEET else Kind.PING
+        kind = MessageType.MEET if member.flags & Flag.MEET else MessageType.PING
         send_ping(self.links.membership, self, kind)
         member.ping_sent = old_ping_sent or member.ping_sent
         member.flags &= ~Flag.MEET

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import gossip
 from redislab.cluster.model import ManualFailover, Todo
-from redislab.wire.bus import Kind, Message
+from redislab.wire.bus import Message, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.links import Link
@@ -40,7 +40,7 @@ def begin(membership: Membership) -> None:
 
 def send_mfstart(membership: Membership, master: Member) -> None:
     """Ask the master to pause writes."""
-    membership.links.send(master.link, Message(Kind.MFSTART, membership.header()))
+    membership.links.send(master.link, Message(MessageType.MFSTART, membership.header()))
 
 
 def on_mfstart(membership: Membership, replica: Member, link: Link) -> None:
@@ -51,7 +51,7 @@ def on_mfstart(membership: Membership, replica: Member, link: Link) -> None:
     cluster.manual_failover.replica = replica
     membership.host.pause_writes(now + _PAUSE_MULTIPLIER * TIMEOUT_MS)
     membership.host.log.warning(f"Manual failover requested by replica {replica.name}.")
-    gossip.send_ping(membership, link, Kind.PING)
+    gossip.send_ping(membership, link, MessageType.PING)
 
 
 def on_master_paused(membership: Membership, offset: int) -> None:

@@ -21,7 +21,7 @@ from redislab.server.exits import ExitError
 from redislab.server.node import Node
 from redislab.server.persistence.disk import error_text
 from redislab.server.replication.handshake import ReplState
-from redislab.wire.bus import Flag, Kind, Message
+from redislab.wire.bus import Flag, Message, MessageType
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
@@ -337,7 +337,7 @@ class ClusterNode(Node):
 
     def propagate_publish(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
         """Forward a published message to all other nodes, or only to those of this shard."""
-        kind = Kind.PUBLISHSHARD if shard else Kind.PUBLISH
+        kind = MessageType.PUBLISHSHARD if shard else MessageType.PUBLISH
         membership = self.membership
         message = Message(kind, membership.header(), channel=channel, payload=payload)
         if not shard:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, failure_detection, gossip, manual_failover, votes
 from redislab.cluster.model import Todo, attach, detach
-from redislab.wire.bus import Flag, Kind, Message, MessageFlag
+from redislab.wire.bus import Flag, Message, MessageFlag, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.links import Link
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 _ROLE_FLAGS = Flag.MASTER | Flag.REPLICA
-_HEARTBEAT_KINDS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
+_HEARTBEAT_KINDS = frozenset({MessageType.PING, MessageType.PONG, MessageType.MEET})
 
 
 def receive(membership: Membership, link: Link, message: Message) -> None:
@@ -36,11 +36,11 @@ def receive(membership: Membership, link: Link, message: Message) -> None:
         return
     handler = _HANDLERS.get(message.kind)
     if handler is None:
-        if message.kind != Kind.MODULE:
+        if message.kind != MessageType.MODULE:
             host.log.warning(f"Received unknown packet type: {message.kind}")
     elif sender is not None:
         handler(membership, link, sender, message)
-    elif message.kind == Kind.FAIL:
+    elif message.kind == MessageType.FAIL:
         host.log.notice(
             f"Ignoring FAIL message from unknown node {message.header.sender} about {message.about}"
         )
@@ -77,7 +77,7 @@ def _process_header(membership: Membership, sender: Member, message: Message) ->
 
 
 def _on_ping(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
-    is_pong = message.kind == Kind.PONG
+    is_pong = message.kind == MessageType.PONG
     if not is_pong:
         _send_pong(membership, link, sender, message)
     if not link.is_inbound and not _verify_peer(membership, link, sender, message):
@@ -90,7 +90,7 @@ def _on_ping(membership: Membership, link: Link, sender: Member | None, message:
         return
     header = message.header
     sender.flags = sender.flags & ~Flag.NOFAILOVER | header.flags & Flag.NOFAILOVER
-    if message.kind == Kind.PING and not sender.in_handshake:
+    if message.kind == MessageType.PING and not sender.in_handshake:
         _update_address_if_changed(membership, link, sender, message)
     _update_role(membership, sender, header.master)
     shard = sender if sender.is_master else sender.master
@@ -107,7 +107,7 @@ def _on_ping(membership: Membership, link: Link, sender: Member | None, message:
 def _send_pong(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
     """Answer a PING or MEET, learning this node's own address from the connection."""
     cluster, host = membership.cluster, membership.host
-    myself, is_meet = cluster.myself, message.kind == Kind.MEET
+    myself, is_meet = cluster.myself, message.kind == MessageType.MEET
     if (is_meet or not myself.host) and not host.config.cluster_announce_ip:
         # The sender reached this node at this address, so other nodes can too.
         local_ip = link.ip_address("sockname")
@@ -123,7 +123,7 @@ def _send_pong(membership: Membership, link: Link, sender: Member | None, messag
         new_member.plain_port = header.plain_port
         membership.do_before_sleep(Todo.SAVE)
         gossip.process_gossip(membership, None, message.gossip)
-    gossip.send_ping(membership, link, Kind.PONG)
+    gossip.send_ping(membership, link, MessageType.PONG)
 
 
 def _verify_peer(
@@ -211,7 +211,7 @@ def _on_fail(membership: Membership, link: Link, sender: Member, message: Messag
 
 
 def _on_publish(membership: Membership, link: Link, sender: Member, message: Message) -> None:
-    shard = message.kind == Kind.PUBLISHSHARD
+    shard = message.kind == MessageType.PUBLISHSHARD
     membership.host.deliver_published(message.channel, message.payload, shard=shard)
 
 
@@ -245,11 +245,11 @@ def _on_update(membership: Membership, link: Link, sender: Member, message: Mess
 
 
 _HANDLERS: dict[int, Callable[[Membership, Link, Member, Message], None]] = {
-    Kind.FAIL: _on_fail,
-    Kind.PUBLISH: _on_publish,
-    Kind.PUBLISHSHARD: _on_publish,
-    Kind.AUTH_REQUEST: _on_auth_request,
-    Kind.AUTH_ACK: _on_auth_ack,
-    Kind.MFSTART: _on_mfstart,
-    Kind.UPDATE: _on_update,
+    MessageType.FAIL: _on_fail,
+    MessageType.PUBLISH: _on_publish,
+    MessageType.PUBLISHSHARD: _on_publish,
+    MessageType.AUTH_REQUEST: _on_auth_request,
+    MessageType.AUTH_ACK: _on_auth_ack,
+    MessageType.MFSTART: _on_mfstart,
+    MessageType.UPDATE: _on_update,
 }

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, slots
 from redislab.cluster.model import Todo
-from redislab.wire.bus import Header, Kind, Message, MessageFlag
+from redislab.wire.bus import Header, Message, MessageFlag, MessageType
 
 if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
@@ -70,5 +70,5 @@ def handle_vote_request(membership: Membership, candidate: Member, request: Head
     cluster.last_vote_epoch = cluster.current_epoch
     candidate.master.voted_at = now
     membership.do_before_sleep(Todo.SAVE | Todo.SYNC)
-    membership.links.send(candidate.link, Message(Kind.AUTH_ACK, membership.header()))
+    membership.links.send(candidate.link, Message(MessageType.AUTH_ACK, membership.header()))
     host.log.warning(f"Failover auth granted to {candidate.name} for epoch {cluster.current_epoch}")

@@ -37,7 +37,7 @@ _NEW_ID_NEEDS_GROUP_ERROR = (
 
 
 @dataclass(frozen=True)
-class _Read:
+class _XReadArgs:
     """A request, taken apart; `after` are the ids to read after, as they were given."""
 
     keys: tuple[bytes, ...] = ()
@@ -85,9 +85,9 @@ def _reply(found: list[tuple[bytes, bytes]], resp: int) -> bytes:
 # -- the request ---------------------------------------------------------------------------------
 
 
-def _parse(args: list[bytes]) -> _Read:
+def _parse(args: list[bytes]) -> _XReadArgs:
     grouped = args[0].lower() == b"xreadgroup"
-    read = _Read()
+    read = _XReadArgs()
     at = 1
     while at < len(args):
         word = args[at].lower()
@@ -132,7 +132,7 @@ def _require_xreadgroup(grouped: bool, option: str) -> None:
         )
 
 
-def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
+def _resolve(c: Caller, read: _XReadArgs, at: int) -> StreamId:
     """Return the ID to read after, or `NEW_ENTRIES_ID` for `>`.
 
     Raises:
@@ -162,7 +162,7 @@ def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
 # -- reading -------------------------------------------------------------------------------------
 
 
-def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
+def _read(c: Caller, read: _XReadArgs, key: bytes, after: StreamId) -> bytes | None:
     """Return one stream's encoded entries for a reader, or None if there is nothing to return."""
     stream = c.db.lookup_read(key)
     if stream is None:
@@ -182,7 +182,7 @@ def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
     return _deliver(c, read, key, stream, group, consumer)
 
 
-def _serve(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
+def _serve(c: Caller, read: _XReadArgs, key: bytes, after: StreamId) -> bytes | None:
     """Serve a client that waited: its stream has entries, or its group is gone."""
     stream = c.db.peek(key)
     if read.group is None:
@@ -201,7 +201,7 @@ def _serve(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
     return _reply([(key, _deliver(c, read, key, stream, group, consumer))], c.resp)
 
 
-def _consumer(c: Caller, read: _Read, key: bytes, group: Group) -> Consumer:
+def _consumer(c: Caller, read: _XReadArgs, key: bytes, group: Group) -> Consumer:
     """Return the reading consumer, creating it on its first read."""
     assert read.group is not None
     consumer = group.consumers.get(read.consumer)
@@ -221,7 +221,7 @@ def add_consumer(c: Caller, key: bytes, group: Group, name: bytes) -> Consumer:
 
 
 def _deliver(
-    c: Caller, read: _Read, key: bytes, stream: Stream, group: Group, consumer: Consumer
+    c: Caller, read: _XReadArgs, key: bytes, stream: Stream, group: Group, consumer: Consumer
 ) -> bytes:
     """Deliver the entries that no consumer of the group has received yet."""
     assert read.group is not None

@@ -17,7 +17,7 @@ from redislab.sheets.seeds import SEED_MAX, Draw
 _REQUIREMENTS = ("data_gb", "data_year_gb", "reads", "writes", "outage_s", "lost_writes")
 
 
-def _draw_requirements(draw: Draw) -> Numbers:
+def _generate_requirements_params(draw: Draw) -> Numbers:
     data = draw.whole(10, 90) / 10
     return {
         "data_gb": data,
@@ -33,9 +33,9 @@ def _plans_for(numbers: Numbers) -> Choice:
     return choose({name: numbers[name] for name in _REQUIREMENTS}, budget=1_000_000)
 
 
-def _draw_cheapest_mode(draw: Draw) -> Numbers:
+def _generate_cheapest_mode_params(draw: Draw) -> Numbers:
     """Draw requirements that at least one mode can meet."""
-    while not _plans_for(numbers := _draw_requirements(draw)).fits:
+    while not _plans_for(numbers := _generate_requirements_params(draw)).fits:
         pass
     return numbers
 
@@ -68,7 +68,7 @@ cheapest_mode_question = Question(
     points=3,
     minutes=5,
     form=Name("a mode"),
-    numbers=_draw_cheapest_mode,
+    numbers=_generate_cheapest_mode_params,
     solve=_solve_cheapest_mode,
     trial=_judge_cheapest_mode,
     learning=True,
@@ -77,7 +77,7 @@ cheapest_mode_question = Question(
 # -- 2: writes lost since the last backup ----------------------------------------------------------
 
 
-def _draw_backup_loss(draw: Draw) -> Numbers:
+def _generate_backup_loss_params(draw: Draw) -> Numbers:
     return {"writes": draw.whole(110, 9900), "reads": draw.whole(10**4, 10**5)}
 
 
@@ -100,7 +100,7 @@ backup_loss_question = Question(
     points=2,
     minutes=3,
     form=Number("writes", share=0.02, whole=True),
-    numbers=_draw_backup_loss,
+    numbers=_generate_backup_loss_params,
     solve=_solve_backup_loss,
     learning=True,
 )
@@ -108,7 +108,7 @@ backup_loss_question = Question(
 # -- 3: the number of replicas ---------------------------------------------------------------------
 
 
-def _draw_replica_count(draw: Draw) -> Numbers:
+def _generate_replica_count_params(draw: Draw) -> Numbers:
     return {
         "server_rate": draw.whole(30_000, 60_000),
         "reads": draw.whole(60_000, 190_000),
@@ -135,7 +135,7 @@ replica_count_question = Question(
     points=3,
     minutes=5,
     form=Number("replicas", whole=True),
-    numbers=_draw_replica_count,
+    numbers=_generate_replica_count_params,
     solve=_solve_replica_count,
     learning=True,
 )
@@ -148,7 +148,7 @@ _OUTCOMES = {
 }
 
 
-def _draw_machine_failure(draw: Draw) -> Numbers:
+def _generate_machine_failure_params(draw: Draw) -> Numbers:
     sentinels = draw.whole(2, 6)
     return {
         "sentinels": sentinels,
@@ -189,14 +189,14 @@ machine_failure_question = Question(
     points=2,
     minutes=4,
     form=Letter(_OUTCOMES),
-    numbers=_draw_machine_failure,
+    numbers=_generate_machine_failure_params,
     solve=_solve_machine_failure,
 )
 
 # -- 5: the smallest server that fits --------------------------------------------------------------
 
 
-def _draw_smallest_server(draw: Draw) -> Numbers:
+def _generate_smallest_server_params(draw: Draw) -> Numbers:
     return {
         "data_gb": draw.whole(80, 400) / 10,
         "writes": draw.whole(100, 900),
@@ -242,7 +242,7 @@ smallest_server_question = Question(
     points=3,
     minutes=6,
     form=Number("GB"),
-    numbers=_draw_smallest_server,
+    numbers=_generate_smallest_server_params,
     solve=_solve_smallest_server,
     trial=_judge_smallest_server,
     learning=True,
@@ -251,7 +251,7 @@ smallest_server_question = Question(
 # -- 6: limit lost writes with min-replicas-max-lag ------------------------------------------------
 
 
-def _draw_max_lag(draw: Draw) -> Numbers:
+def _generate_max_lag_params(draw: Draw) -> Numbers:
     writes = draw.whole(110, 2900)
     return {"writes": writes, "lost_writes": writes * draw.whole(4, 11) + draw.whole(5, writes - 5)}
 
@@ -275,7 +275,7 @@ max_lag_question = Question(
     points=2,
     minutes=4,
     form=Number("s", whole=True),
-    numbers=_draw_max_lag,
+    numbers=_generate_max_lag_params,
     solve=_solve_max_lag,
     learning=True,
 )

@@ -26,7 +26,7 @@ SLOTS = 16384
 # -- 1: find a key's node --------------------------------------------------------------------------
 
 
-def _draw_key_routing(draw: Draw) -> Numbers:
+def _generate_key_routing_params(draw: Draw) -> Numbers:
     ends = [0, *(at * 4096 + draw.whole(-1500, 1500) for at in (1, 2, 3)), SLOTS]
     ranges = list(zip(ends, [end - 1 for end in ends[1:]], strict=False))
     ports = draw.shuffled(range(7001, 7005))
@@ -65,14 +65,14 @@ key_routing_question = Question(
     points=2,
     minutes=5,
     form=Number("port", whole=True),
-    numbers=_draw_key_routing,
+    numbers=_generate_key_routing_params,
     solve=_solve_key_routing,
 )
 
 # -- 2: hash tags ----------------------------------------------------------------------------------
 
 
-def _draw_hash_tags(draw: Draw) -> Numbers:
+def _generate_hash_tags_params(draw: Draw) -> Numbers:
     return {"first": draw.whole(10**4, 10**8), "customers": draw.whole(30, 60)}
 
 
@@ -115,7 +115,7 @@ hash_tags_question = Question(
     points=3,
     minutes=6,
     form=Text("three names"),
-    numbers=_draw_hash_tags,
+    numbers=_generate_hash_tags_params,
     solve=_solve_hash_tags,
     trial=_judge_hash_tags,
     learning=True,
@@ -130,7 +130,7 @@ _OUTCOMES = {
 }
 
 
-def _draw_node_failures(draw: Draw) -> Numbers:
+def _generate_node_failures_params(draw: Draw) -> Numbers:
     masters = draw.whole(3, 5)
     majority = masters // 2 + 1
     outcome = draw.pick(tuple(_OUTCOMES))
@@ -190,14 +190,14 @@ node_failures_question = Question(
     points=3,
     minutes=5,
     form=Choice(_OUTCOMES),
-    numbers=_draw_node_failures,
+    numbers=_generate_node_failures_params,
     solve=_solve_node_failures,
 )
 
 # -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
-def _draw_minority_writes(draw: Draw) -> Numbers:
+def _generate_minority_writes_params(draw: Draw) -> Numbers:
     return {
         "timeout_ms": draw.whole(2000, 6999),
         "rate": draw.whole(20, 60),
@@ -243,7 +243,7 @@ minority_writes_question = Question(
     points=3,
     minutes=5,
     form=Number("writes", share=0.3, whole=True),
-    numbers=_draw_minority_writes,
+    numbers=_generate_minority_writes_params,
     solve=_solve_minority_writes,
     learning=True,
 )
@@ -251,7 +251,7 @@ minority_writes_question = Question(
 # -- 5: follow a MOVED redirect --------------------------------------------------------------------
 
 
-def _draw_moved_redirect(draw: Draw) -> Numbers:
+def _generate_moved_redirect_params(draw: Draw) -> Numbers:
     return {
         "keys": draw.whole(8, 15),
         "prefix": f"{draw.pick(('photo', 'song', 'film'))}:{draw.whole(10**4, 10**8)}",
@@ -307,7 +307,7 @@ moved_redirect_question = Question(
     points=4,
     minutes=8,
     form=Program("send, port, command"),
-    numbers=_draw_moved_redirect,
+    numbers=_generate_moved_redirect_params,
     solve=_solve_moved_redirect,
     trial=_judge_moved_redirect,
     learning=True,
@@ -316,7 +316,7 @@ moved_redirect_question = Question(
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _draw_partial_coverage(draw: Draw) -> Numbers:
+def _generate_partial_coverage_params(draw: Draw) -> Numbers:
     return {
         "patience": draw.whole(2000, 4999) / 1000,
         "kilobytes": draw.whole(5000, 99_999),
@@ -379,7 +379,7 @@ partial_coverage_question = Question(
     points=3,
     minutes=7,
     form=Text("a redis.conf"),
-    numbers=_draw_partial_coverage,
+    numbers=_generate_partial_coverage_params,
     solve=_solve_partial_coverage,
     trial=_judge_partial_coverage,
 )

@@ -48,7 +48,7 @@ def _format_step(step: OperatorStep, fault: float) -> str:
     return f"{step.time - fault:5.1f}  {words}\n"
 
 
-def _draw_drill(draw: Draw) -> Numbers:
+def _generate_drill_params(draw: Draw) -> Numbers:
     return {
         "allowed": draw.whole(25_000, 45_000) / 1000,
         "rate": draw.whole(20, 40),
@@ -151,7 +151,7 @@ failover_drill_question = Question(
     points=4,
     minutes=8,
     form=Text("the steps"),
-    numbers=_draw_drill,
+    numbers=_generate_drill_params,
     solve=_solve_drill,
     trial=_judge_drill,
     stage=_make_view,

@@ -37,7 +37,7 @@ _REMEDY_CHOICES = {
 }
 
 
-def _draw_error_diagnosis(draw: Draw) -> Numbers:
+def _generate_error_diagnosis_params(draw: Draw) -> Numbers:
     return {
         "key": f"invoice:{draw.whole(10**5, 10**9)}",
         "moment": draw.time_of_day(),
@@ -82,14 +82,14 @@ error_diagnosis_question = Question(
     points=2,
     minutes=3,
     form=Choice(_REMEDY_CHOICES),
-    numbers=_draw_error_diagnosis,
+    numbers=_generate_error_diagnosis_params,
     solve=_solve_error_diagnosis,
 )
 
 # -- 2: writes lost to replication lag -------------------------------------------------------------
 
 
-def _draw_replication_lag(draw: Draw) -> Numbers:
+def _generate_replication_lag_params(draw: Draw) -> Numbers:
     return {
         "before": draw.whole(1200, 4900) / 1000,
         "rate": draw.whole(60, 140),
@@ -131,7 +131,7 @@ replication_lag_question = Question(
     points=3,
     minutes=5,
     form=Number("writes", within=3, share=0.05, whole=True),
-    numbers=_draw_replication_lag,
+    numbers=_generate_replication_lag_params,
     solve=_solve_replication_lag,
     learning=True,
 )
@@ -139,7 +139,7 @@ replication_lag_question = Question(
 # -- 3: unreachable keys in a cluster --------------------------------------------------------------
 
 
-def _draw_unreachable_keys(draw: Draw) -> Numbers:
+def _generate_unreachable_keys_params(draw: Draw) -> Numbers:
     masters = draw.whole(3, 6)
     return {
         "masters": masters,
@@ -179,14 +179,14 @@ unreachable_keys_question = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.08, whole=True),
-    numbers=_draw_unreachable_keys,
+    numbers=_generate_unreachable_keys_params,
     solve=_solve_unreachable_keys,
 )
 
 # -- 5: fix a program that pays twice --------------------------------------------------------------
 
 
-def _draw_idempotent_retry(draw: Draw) -> Numbers:
+def _generate_idempotent_retry_params(draw: Draw) -> Numbers:
     return {
         "first": draw.whole(10**5, 10**9),
         "count": draw.whole(6, 12),
@@ -259,7 +259,7 @@ idempotent_retry_question = Question(
     points=4,
     minutes=9,
     form=Program("client, numbers"),
-    numbers=_draw_idempotent_retry,
+    numbers=_generate_idempotent_retry_params,
     solve=_solve_idempotent_retry,
     trial=_judge_idempotent_retry,
     learning=True,
@@ -268,7 +268,7 @@ idempotent_retry_question = Question(
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _draw_durable_config(draw: Draw) -> Numbers:
+def _generate_durable_config_params(draw: Draw) -> Numbers:
     return {"password": f"{draw.pick(('quartz', 'basalt', 'marble'))}-{draw.whole(10**4, 10**7)}"}
 
 
@@ -325,7 +325,7 @@ durable_config_question = Question(
     points=3,
     minutes=6,
     form=Text("a redis.conf"),
-    numbers=_draw_durable_config,
+    numbers=_generate_durable_config_params,
     solve=_solve_durable_config,
     trial=_judge_durable_config,
 )

@@ -19,7 +19,7 @@ CITIES = ("Paris", "Lisbon", "Oslo", "Vienna", "Athens", "Dublin", "Warsaw", "He
 # -- 1: write a request ----------------------------------------------------------------------------
 
 
-def _draw_resp_request(draw: Draw) -> Numbers:
+def _generate_resp_request_params(draw: Draw) -> Numbers:
     return {"key": f"city:{draw.whole(10**5, 10**9)}", "city": draw.pick(CITIES)}
 
 
@@ -53,7 +53,7 @@ resp_request_question = Question(
     points=3,
     minutes=6,
     form=Data(),
-    numbers=_draw_resp_request,
+    numbers=_generate_resp_request_params,
     solve=_solve_resp_request,
     trial=_judge_resp_request,
     learning=True,
@@ -62,7 +62,7 @@ resp_request_question = Question(
 # -- 2: count bytes --------------------------------------------------------------------------------
 
 
-def _draw_input_bytes(draw: Draw) -> Numbers:
+def _generate_input_bytes_params(draw: Draw) -> Numbers:
     return {
         "count": draw.whole(1100, 9900),
         "key_bytes": draw.whole(11, 60),
@@ -103,7 +103,7 @@ input_bytes_question = Question(
     points=3,
     minutes=6,
     form=Number("bytes", share=0.002, whole=True),
-    numbers=_draw_input_bytes,
+    numbers=_generate_input_bytes_params,
     solve=_solve_input_bytes,
     learning=True,
 )
@@ -111,7 +111,7 @@ input_bytes_question = Question(
 # -- 3: predict memory usage -----------------------------------------------------------------------
 
 
-def _draw_memory_usage(draw: Draw) -> Numbers:
+def _generate_memory_usage_params(draw: Draw) -> Numbers:
     return {
         "value_bytes": draw.whole(60, 400),
         "first": 1000,
@@ -160,7 +160,7 @@ memory_usage_question = Question(
     points=3,
     minutes=6,
     form=Number("kB", share=0.04),
-    numbers=_draw_memory_usage,
+    numbers=_generate_memory_usage_params,
     solve=_solve_memory_usage,
     learning=True,
 )
@@ -168,7 +168,7 @@ memory_usage_question = Question(
 # -- 4: read a benchmark report --------------------------------------------------------------------
 
 
-def _draw_client_count(draw: Draw) -> Numbers:
+def _generate_client_count_params(draw: Draw) -> Numbers:
     return {
         "_clients": draw.whole(12, 98),
         "payload": draw.whole(3, 900),
@@ -202,14 +202,14 @@ client_count_question = Question(
     points=3,
     minutes=5,
     form=Number("clients", share=0.08),
-    numbers=_draw_client_count,
+    numbers=_generate_client_count_params,
     solve=_solve_client_count,
 )
 
 # -- 5: time saved by pipelining -------------------------------------------------------------------
 
 
-def _draw_pipeline_time(draw: Draw) -> Numbers:
+def _generate_pipeline_time_params(draw: Draw) -> Numbers:
     return {
         "way": draw.whole(5100, 48_900) / 1000,
         "commands": draw.whole(210, 790),
@@ -253,7 +253,7 @@ pipeline_time_question = Question(
     points=3,
     minutes=5,
     form=Number("s", within=0.008, share=0.05),
-    numbers=_draw_pipeline_time,
+    numbers=_generate_pipeline_time_params,
     solve=_solve_pipeline_time,
     learning=True,
 )
@@ -261,7 +261,7 @@ pipeline_time_question = Question(
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _draw_cache_config(draw: Draw) -> Numbers:
+def _generate_cache_config_params(draw: Draw) -> Numbers:
     return {
         "password": f"{draw.pick(('maple', 'birch', 'cedar', 'alder'))}-{draw.whole(10**4, 10**6)}",
         "megabytes": draw.whole(2, 5),
@@ -320,7 +320,7 @@ cache_config_question = Question(
     points=4,
     minutes=9,
     form=Text("a redis.conf"),
-    numbers=_draw_cache_config,
+    numbers=_generate_cache_config_params,
     solve=_solve_cache_config,
     trial=_judge_cache_config,
     learning=True,

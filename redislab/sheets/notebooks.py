@@ -122,11 +122,11 @@ def fill_in_values(notebook: Notebook, sheet: Sheet) -> Notebook:
     for cell in reversed(result["cells"]):
         question = question_of(cell) or question
         if cell["cell_type"] == "markdown":
-            set_text(cell, _with_values(text_of(cell), sheet, question))
+            set_text(cell, _substitute_placeholders(text_of(cell), sheet, question))
     return result
 
 
-def _with_values(text: str, sheet: Sheet, question: str) -> str:
+def _substitute_placeholders(text: str, sheet: Sheet, question: str) -> str:
     def substitute_value(found: re.Match[str]) -> str:
         replacement = sheet.text(question, found["name"])
         return f"{found['begin']}{found['before']}{replacement}{found['after']}{found['end']}"

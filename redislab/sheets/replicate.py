@@ -21,7 +21,7 @@ _OUTCOMES = {
 }
 
 
-def _draw_resync_kind(draw: Draw) -> Numbers:
+def _generate_resync_kind_params(draw: Draw) -> Numbers:
     timeout = draw.whole(5, 9)
     outcome = draw.pick(tuple(_OUTCOMES))
     seconds = (
@@ -79,14 +79,14 @@ resync_kind_question = Question(
     points=3,
     minutes=5,
     form=Choice(_OUTCOMES),
-    numbers=_draw_resync_kind,
+    numbers=_generate_resync_kind_params,
     solve=_solve_resync_kind,
 )
 
 # -- 2: size the backlog ---------------------------------------------------------------------------
 
 
-def _draw_backlog_size(draw: Draw) -> Numbers:
+def _generate_backlog_size_params(draw: Draw) -> Numbers:
     return {
         "seconds": draw.whole(9000, 18_000) / 1000,
         "rate": draw.whole(21_000, 58_000),
@@ -126,7 +126,7 @@ backlog_size_question = Question(
     points=3,
     minutes=6,
     form=Number("bytes", whole=True, rounds=True),
-    numbers=_draw_backlog_size,
+    numbers=_generate_backlog_size_params,
     solve=_solve_backlog_size,
     trial=_judge_backlog_size,
     learning=True,
@@ -135,7 +135,7 @@ backlog_size_question = Question(
 # -- 3: choose the replica to promote --------------------------------------------------------------
 
 
-def _draw_best_replica(draw: Draw) -> Numbers:
+def _generate_best_replica_params(draw: Draw) -> Numbers:
     return {
         "_rate": draw.whole(40, 90),
         "_before": draw.whole(2, 9) / 10,
@@ -195,14 +195,14 @@ best_replica_question = Question(
     points=2,
     minutes=4,
     form=Number("port", whole=True),
-    numbers=_draw_best_replica,
+    numbers=_generate_best_replica_params,
     solve=_solve_best_replica,
 )
 
 # -- 4: how long WAIT takes ------------------------------------------------------------------------
 
 
-def _draw_wait_latency(draw: Draw) -> Numbers:
+def _generate_wait_latency_params(draw: Draw) -> Numbers:
     delays = [
         draw.whole(low * 1000, high * 1000) / 1000 for low, high in ((3, 12), (25, 45), (80, 140))
     ]
@@ -250,7 +250,7 @@ wait_latency_question = Question(
     points=2,
     minutes=4,
     form=Number("ms", within=2.0, share=0.08),
-    numbers=_draw_wait_latency,
+    numbers=_generate_wait_latency_params,
     solve=_solve_wait_latency,
     learning=True,
 )
@@ -260,7 +260,7 @@ wait_latency_question = Question(
 _AOF_PATH = "appendonlydir/appendonly.aof.1.incr.aof"
 
 
-def _draw_aof_truncation(draw: Draw) -> Numbers:
+def _generate_aof_truncation_params(draw: Draw) -> Numbers:
     return {
         "invoices": draw.whole(40, 90),
         "first": draw.whole(10**5, 10**8),
@@ -317,7 +317,7 @@ aof_truncation_question = Question(
     points=4,
     minutes=8,
     form=Number("bytes", whole=True),
-    numbers=_draw_aof_truncation,
+    numbers=_generate_aof_truncation_params,
     solve=_solve_aof_truncation,
     trial=_judge_aof_truncation,
 )
@@ -325,7 +325,7 @@ aof_truncation_question = Question(
 # -- 6: fix a stale read ---------------------------------------------------------------------------
 
 
-def _draw_read_your_writes(draw: Draw) -> Numbers:
+def _generate_read_your_writes_params(draw: Draw) -> Numbers:
     return {
         "way": draw.whole(20_000, 90_000) / 1000,
         "items": draw.whole(3, 6),
@@ -375,7 +375,7 @@ read_your_writes_question = Question(
     points=3,
     minutes=7,
     form=Program("master, replica, item, show"),
-    numbers=_draw_read_your_writes,
+    numbers=_generate_read_your_writes_params,
     solve=_solve_read_your_writes,
     trial=_judge_read_your_writes,
     learning=True,

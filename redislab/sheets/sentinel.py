@@ -30,7 +30,7 @@ from redislab.worlds.base import CLIENT, OBSERVER, NodeSpec, WorldError
 # -- 1: read a log ---------------------------------------------------------------------------------
 
 
-def _draw_downtime_from_log(draw: Draw) -> Numbers:
+def _generate_downtime_from_log_params(draw: Draw) -> Numbers:
     return {
         "down_after_ms": draw.whole(4000, 13999),
         "service": f"shop-{draw.whole(10**3, 10**5)}",
@@ -86,7 +86,7 @@ downtime_from_log_question = Question(
     points=3,
     minutes=6,
     form=Number("s", within=1.2),
-    numbers=_draw_downtime_from_log,
+    numbers=_generate_downtime_from_log_params,
     solve=_solve_downtime_from_log,
     learning=True,
 )
@@ -102,7 +102,7 @@ _PARTITION_OUTCOMES = {
 }
 
 
-def _draw_partition_outcome(draw: Draw) -> Numbers:
+def _generate_partition_outcome_params(draw: Draw) -> Numbers:
     sentinels = draw.pick((4, 5, 6))
     # To make all four outcomes equally likely, draw the outcome first and then a setup for it.
     majority = sentinels // 2 + 1
@@ -190,7 +190,7 @@ partition_outcome_question = Question(
     points=3,
     minutes=6,
     form=Choice(_PARTITION_OUTCOMES),
-    numbers=_draw_partition_outcome,
+    numbers=_generate_partition_outcome_params,
     solve=_solve_partition_outcome,
 )
 
@@ -198,7 +198,7 @@ partition_outcome_question = Question(
 # -- 3: count the writes that an isolated master acknowledges --------------------------------------
 
 
-def _draw_acknowledged_writes(draw: Draw) -> Numbers:
+def _generate_acknowledged_writes_params(draw: Draw) -> Numbers:
     return {
         "rate": draw.whole(20, 60),
         "lag": draw.whole(4, 9),
@@ -240,7 +240,7 @@ acknowledged_writes_question = Question(
     points=3,
     minutes=5,
     form=Number("writes", share=0.25, whole=True),
-    numbers=_draw_acknowledged_writes,
+    numbers=_generate_acknowledged_writes_params,
     solve=_solve_acknowledged_writes,
     learning=True,
 )
@@ -249,7 +249,7 @@ acknowledged_writes_question = Question(
 # -- 4: choose down-after-milliseconds -------------------------------------------------------------
 
 
-def _draw_down_after(draw: Draw) -> Numbers:
+def _generate_down_after_params(draw: Draw) -> Numbers:
     pause = draw.whole(3200, 7200)
     return {
         "pause": pause / 1000,
@@ -311,7 +311,7 @@ down_after_question = Question(
     points=4,
     minutes=8,
     form=Number("ms", whole=True, rounds=True),
-    numbers=_draw_down_after,
+    numbers=_generate_down_after_params,
     solve=_solve_down_after,
     trial=_judge_down_after,
     learning=True,
@@ -324,7 +324,7 @@ _LOOKUPS_MAX = 300
 """The number of master lookups after which a program counts as an endless loop."""
 
 
-def _draw_failover_client(draw: Draw) -> Numbers:
+def _generate_failover_client_params(draw: Draw) -> Numbers:
     return {
         "orders": draw.whole(12, 25),
         "first": draw.whole(10**4, 10**8),
@@ -408,7 +408,7 @@ failover_client_question = Question(
     points=4,
     minutes=10,
     form=Program("orders, ask_sentinel, connect"),
-    numbers=_draw_failover_client,
+    numbers=_generate_failover_client_params,
     solve=_solve_failover_client,
     trial=_judge_failover_client,
     learning=True,
@@ -418,7 +418,7 @@ failover_client_question = Question(
 # -- 6: write a configuration file -----------------------------------------------------------------
 
 
-def _draw_sentinel_conf(draw: Draw) -> Numbers:
+def _generate_sentinel_conf_params(draw: Draw) -> Numbers:
     return {
         "service": f"{draw.pick(('orders', 'carts', 'stock', 'users'))}-{draw.whole(100, 999)}",
         "password": f"{draw.pick(('amber', 'cobalt', 'sienna'))}-{draw.whole(1000, 9999)}",
@@ -500,7 +500,7 @@ sentinel_conf_question = Question(
     points=4,
     minutes=10,
     form=Text("a sentinel.conf"),
-    numbers=_draw_sentinel_conf,
+    numbers=_generate_sentinel_conf_params,
     solve=_solve_sentinel_conf,
     trial=_judge_sentinel_conf,
 )

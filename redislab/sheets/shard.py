@@ -22,7 +22,7 @@ SERVER_NAMES = ("amber", "basil", "cedar", "dahlia", "elder", "fennel", "ginger"
 # -- 1 and 2: add a server -------------------------------------------------------------------------
 
 
-def _draw_added_server(draw: Draw) -> Numbers:
+def _generate_added_server_params(draw: Draw) -> Numbers:
     return {
         "servers": draw.whole(4, 9),
         "keys": draw.whole(20_000, 60_000),
@@ -57,7 +57,7 @@ modulo_remapping_question = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.05, whole=True),
-    numbers=_draw_added_server,
+    numbers=_generate_added_server_params,
     solve=_solve_modulo_remapping,
     learning=True,
 )
@@ -88,7 +88,7 @@ ring_remapping_question = Question(
     points=2,
     minutes=4,
     form=Number("keys", share=0.3, whole=True),
-    numbers=_draw_added_server,
+    numbers=_generate_added_server_params,
     solve=_solve_ring_remapping,
     learning=True,
 )
@@ -96,7 +96,7 @@ ring_remapping_question = Question(
 # -- 3 and 4: read a hash ring ---------------------------------------------------------------------
 
 
-def _draw_ring(draw: Draw) -> Numbers:
+def _generate_ring_params(draw: Draw) -> Numbers:
     names = draw.shuffled(SERVER_NAMES)[:5]
     # One point in each fifth of the ring, none of them close to the next.
     places = [(at * 200 + draw.whole(20, 150)) / 1000 for at in range(5)]
@@ -132,7 +132,7 @@ key_owner_question = Question(
     points=2,
     minutes=3,
     form=Name("a server"),
-    numbers=_draw_ring,
+    numbers=_generate_ring_params,
     solve=_solve_key_owner,
 )
 
@@ -160,7 +160,7 @@ inherited_load_question = Question(
     points=3,
     minutes=6,
     form=Number("requests a second", share=0.02),
-    numbers=_draw_ring,
+    numbers=_generate_ring_params,
     solve=_solve_inherited_load,
     learning=True,
 )
@@ -168,7 +168,7 @@ inherited_load_question = Question(
 # -- 5: a shard that hangs -------------------------------------------------------------------------
 
 
-def _draw_ejection_time(draw: Draw) -> Numbers:
+def _generate_ejection_time_params(draw: Draw) -> Numbers:
     return {
         "timeout": draw.whole(120, 900),
         "limit": draw.whole(2, 5),
@@ -216,7 +216,7 @@ ejection_time_question = Question(
     points=2,
     minutes=4,
     form=Number("ms", within=15, share=0.03),
-    numbers=_draw_ejection_time,
+    numbers=_generate_ejection_time_params,
     solve=_solve_ejection_time,
     learning=True,
 )
@@ -227,7 +227,7 @@ _USER_ID_STRIDE = 7919
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------
 
 
-def _draw_pool_config(draw: Draw) -> Numbers:
+def _generate_pool_config_params(draw: Draw) -> Numbers:
     return {
         "service": f"{draw.pick(('pages', 'users', 'carts'))}-{draw.whole(10**3, 10**5)}",
         "timeout": draw.whole(150, 600),
@@ -333,7 +333,7 @@ pool_config_question = Question(
     points=4,
     minutes=10,
     form=Text("a nutcracker.yml"),
-    numbers=_draw_pool_config,
+    numbers=_generate_pool_config_params,
     solve=_solve_pool_config,
     trial=_judge_pool_config,
     learning=True,

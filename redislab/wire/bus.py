@@ -35,7 +35,7 @@ _VERSION = 1
 _SLOT_BYTES = SLOTS // 8
 
 
-class Kind(IntEnum):
+class MessageType(IntEnum):
     """The type of a cluster bus message."""
 
     PING = 0
@@ -156,7 +156,7 @@ class Message(NamedTuple):
     """A cluster bus message.
 
     Attributes:
-        kind: A `Kind`, or the number of an unknown type.
+        kind: A `MessageType`, or the number of an unknown type.
         header: The description of the sender.
         gossip: The entries about other nodes (PING, PONG, MEET).
         hostname: The hostname that the sender announces (PING, PONG, MEET).
@@ -215,12 +215,14 @@ assert _offset_after("40sII46s") == 94  # a gossip entry's port
 _EMPTY_NODE_NAME = bytes(NAME_LENGTH)
 _NODE_NAME_PATTERN = re.compile(rb"[0-9a-z]{%d}" % NAME_LENGTH)
 _HOST_PATTERN = re.compile(rb"[0-9A-Za-z.:%_-]*")
-_GOSSIP_KINDS = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
-_PUBLISH_KINDS = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
-_HEADER_ONLY_KINDS = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
+_GOSSIP_KINDS = {int(kind): kind for kind in (MessageType.PING, MessageType.PONG, MessageType.MEET)}
+_PUBLISH_KINDS = frozenset({MessageType.PUBLISH, MessageType.PUBLISHSHARD})
+_HEADER_ONLY_KINDS = frozenset(
+    {MessageType.AUTH_REQUEST, MessageType.AUTH_ACK, MessageType.MFSTART}
+)
 # The maximum number of gossip entries, plus room for the extensions of later versions.
 _CONTROL_MESSAGE_BYTES_MAX = HEADER_BYTES + 65535 * GOSSIP_BYTES + (1 << 20)
-_CONTROL_KINDS = frozenset(Kind) - _PUBLISH_KINDS - {Kind.MODULE}
+_CONTROL_KINDS = frozenset(MessageType) - _PUBLISH_KINDS - {MessageType.MODULE}
 _KIND_OFFSET = 13  # the second of the type's two bytes
 
 
@@ -239,7 +241,7 @@ def encode(message: Message) -> bytes:
             body += _EXTENSION.pack(_EXTENSION.size + padded_size, ExtensionType.HOSTNAME)
             body += name.ljust(padded_size, b"\0")
             marks, extensions = marks | MessageFlag.EXTENSIONS, 1
-    elif message.kind == Kind.FAIL:
+    elif message.kind == MessageType.FAIL:
         body = message.about.encode("ascii")
     elif message.kind in _PUBLISH_KINDS:
         lengths = _PUBLISH.pack(len(message.channel), len(message.payload))
@@ -388,26 +390,26 @@ def decode(data: bytes) -> Message:
     )
     if kind in _GOSSIP_KINDS:
         return _decode_with_gossip(data, _GOSSIP_KINDS[kind], header, count, extensions)
-    if kind == Kind.FAIL:
-        _check_length(Kind.FAIL, length, HEADER_BYTES + NAME_LENGTH)
+    if kind == MessageType.FAIL:
+        _check_length(MessageType.FAIL, length, HEADER_BYTES + NAME_LENGTH)
         return Message(kind, header, about=_decode_name(data[HEADER_BYTES:]))
     if kind in _PUBLISH_KINDS:
         begins = HEADER_BYTES + _PUBLISH.size
         channel, payload = _PUBLISH.unpack_from(data, HEADER_BYTES) if length >= begins else (0, 0)
-        _check_length(Kind(kind), length, begins + channel + payload)
+        _check_length(MessageType(kind), length, begins + channel + payload)
         ends = begins + channel
         return Message(kind, header, channel=data[begins:ends], payload=data[ends:])
-    if kind == Kind.UPDATE:
-        _check_length(Kind.UPDATE, length, HEADER_BYTES + _UPDATE.size)
+    if kind == MessageType.UPDATE:
+        _check_length(MessageType.UPDATE, length, HEADER_BYTES + _UPDATE.size)
         epoch, name, owned = _UPDATE.unpack_from(data, HEADER_BYTES)
         return Message(kind, header, update=Update(_decode_name(name), epoch, _decode_slots(owned)))
     if kind in _HEADER_ONLY_KINDS:
-        _check_length(Kind(kind), length, HEADER_BYTES)
+        _check_length(MessageType(kind), length, HEADER_BYTES)
     return Message(kind, header)
 
 
 def _decode_with_gossip(
-    data: bytes, kind: Kind, header: Header, count: int, extensions: int
+    data: bytes, kind: MessageType, header: Header, count: int, extensions: int
 ) -> Message:
     length = len(data)
     ends = HEADER_BYTES + GOSSIP_BYTES * count
@@ -456,14 +458,14 @@ def _decode_slots(bit_map: bytes) -> int:
     return int.from_bytes(bit_map, "little")
 
 
-def _extension_overflow_error(kind: Kind, length: int) -> InvalidMessageError:
+def _extension_overflow_error(kind: MessageType, length: int) -> InvalidMessageError:
     return InvalidMessageError(
         f"Received invalid {kind.label} packet with extension data that exceeds total packet "
         f"length ({length})"
     )
 
 
-def _check_length(kind: Kind, length: int, expected: int) -> None:
+def _check_length(kind: MessageType, length: int, expected: int) -> None:
     if length != expected:
         raise InvalidMessageError(
             f"Received invalid {kind.label} packet of length {length} but expected length "

@@ -149,7 +149,7 @@ def test_relative_paths_survive_a_change_of_directory(
         assert lab.client().ping()
 
 
-def test_all_connections_send_the_host_name(tls_server, certificates, start_forwarder):
+def test_all_connections_send_sni(tls_server, certificates, start_forwarder):
     _, address, options = tls_server
     hellos = []
 
@@ -166,7 +166,7 @@ def test_all_connections_send_the_host_name(tls_server, certificates, start_forw
 
 
 @pytest.mark.parametrize("option", ["ssl_ca_certs", "ssl_certfile", "ssl_keyfile"])
-def test_a_missing_file_is_named(tls_server, option):
+def test_error_names_the_missing_tls_file(tls_server, option):
     _, address, options = tls_server
     with pytest.raises(ValueError, match=r"cannot read \S*missing\.pem$"):
         attach(address, **options | {option: "missing.pem"})

@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from redislab.wire.bus import BusReader, Flag, Header, Kind, Message, decode, encode
+from redislab.wire.bus import BusReader, Flag, Header, Message, MessageType, decode, encode
 from redislab.wire.requests import split_words
 from redislab.worlds.real.ports import free_port
 from tests.differential.harness import show
@@ -84,8 +84,8 @@ class NodeWithPeers:
     def ping(self, header: Header, *before: Message) -> Message:
         """Send messages and a PING as a peer; the returned PONG proves they were processed."""
         with socket.create_connection((HOST, self.bus_port)) as connection:
-            connection.sendall(b"".join(map(encode, (*before, Message(Kind.PING, header)))))
-            return next(each for each in messages(connection) if each.kind == Kind.PONG)
+            connection.sendall(b"".join(map(encode, (*before, Message(MessageType.PING, header)))))
+            return next(each for each in messages(connection) if each.kind == MessageType.PONG)
 
     def wait_until_ok(self) -> None:
         """Wait for `cluster_state:ok`, which a master reaches two seconds after startup."""

@@ -5,7 +5,7 @@ from itertools import takewhile
 
 import pytest
 
-from redislab.wire.bus import Kind
+from redislab.wire.bus import MessageType
 from redislab.worlds.real.ports import free_port
 from tests.cluster.fake_peers import NODE_ID_B, messages, node_with_peers
 from tests.servers import our_server, real_server
@@ -28,7 +28,7 @@ def test_messages_queued_while_connecting_are_delivered(server, tmp_path):
         node.b.socket.accept()[0].close()
         with node.b.socket.accept()[0] as connection:
             node.call("PUBLISH news late")
-            published = (each for each in messages(connection) if each.kind == Kind.PUBLISH)
+            published = (each for each in messages(connection) if each.kind == MessageType.PUBLISH)
             before = takewhile(lambda each: each.payload != b"late", published)
             assert [each.payload for each in before] == [b"early"]
 

@@ -3,11 +3,13 @@
 import asyncio
 from contextlib import suppress
 
-from redislab.wire.bus import Flag, Header, Kind, Message, encode
+from redislab.wire.bus import Flag, Header, Message, MessageType, encode
 from tests.cluster.sim_cluster import SimCluster, keys_of
 
 SENDER_ID = "f" * 40
-MEET_MESSAGE = encode(Message(Kind.MEET, Header(SENDER_ID, Flag.MASTER, port=7000, bus_port=17000)))
+MEET_MESSAGE = encode(
+    Message(MessageType.MEET, Header(SENDER_ID, Flag.MASTER, port=7000, bus_port=17000))
+)
 
 
 def patched_meet(at, data):

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from redislab.cluster.cron import period_s
-from redislab.wire.bus import Kind
+from redislab.wire.bus import MessageType
 from tests.cluster.fake_peers import node_with_peers
 from tests.servers import Wire, our_server, real_server
 from tests.waiting import until
@@ -65,7 +65,7 @@ def test_busy_script_stops_the_cron_but_pings_are_answered(server, tmp_path):
         try:
             until(lambda: "BUSY" in node.call("PING"))
             node.b.socket.listen()
-            assert node.ping(node.c.header()).kind == Kind.PONG
+            assert node.ping(node.c.header()).kind == MessageType.PONG
             assert does_not_reconnect(node.b)
         finally:
             node.call("SCRIPT KILL")

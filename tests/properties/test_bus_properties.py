@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab.wire import bus
-from redislab.wire.bus import Gossip, Header, Kind, Message, MessageFlag, Update
+from redislab.wire.bus import Gossip, Header, Message, MessageFlag, MessageType, Update
 from tests.properties.strategies import damaged
 
 
@@ -39,16 +39,16 @@ PING_BODY_STRATEGIES = {
 }
 PUBLISH_BODY_STRATEGIES = {"channel": st.binary(), "payload": st.binary()}
 BODY_STRATEGIES_BY_KIND = {
-    **dict.fromkeys([Kind.PING, Kind.PONG, Kind.MEET], PING_BODY_STRATEGIES),
-    **dict.fromkeys([Kind.PUBLISH, Kind.PUBLISHSHARD], PUBLISH_BODY_STRATEGIES),
-    Kind.FAIL: {"about": node_ids},
-    Kind.UPDATE: {"update": st.builds(Update, node_ids, unsigned_integers(64), slot_maps)},
+    **dict.fromkeys([MessageType.PING, MessageType.PONG, MessageType.MEET], PING_BODY_STRATEGIES),
+    **dict.fromkeys([MessageType.PUBLISH, MessageType.PUBLISHSHARD], PUBLISH_BODY_STRATEGIES),
+    MessageType.FAIL: {"about": node_ids},
+    MessageType.UPDATE: {"update": st.builds(Update, node_ids, unsigned_integers(64), slot_maps)},
 }
 
 
 @st.composite
 def messages(draw):
-    kind = draw(st.sampled_from(Kind))
+    kind = draw(st.sampled_from(MessageType))
     body = draw(st.fixed_dictionaries(BODY_STRATEGIES_BY_KIND.get(kind, {})))
     header = draw(headers)
     if body.get("hostname"):

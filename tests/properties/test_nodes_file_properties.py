@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab.cluster import nodesfile
-from redislab.wire.bus import SLOTS, Header, Kind, Message, encode
+from redislab.wire.bus import SLOTS, Header, Message, MessageType, encode
 from tests.properties.strategies import any_input
 
 epochs = st.integers(0, 2**64 - 1)
@@ -58,4 +58,4 @@ def test_any_bytes_give_a_cluster_that_can_be_saved_or_a_corrupt_error(text):
     for node in cluster.members.values():
         epochs = {"current_epoch": cluster.current_epoch, "config_epoch": node.config_epoch}
         header = Header(node.name, node.flags, port=node.port, bus_port=node.bus_port, **epochs)
-        encode(Message(Kind.PING, header))  # raises if a number doesn't fit its field
+        encode(Message(MessageType.PING, header))  # raises if a number doesn't fit its field

@@ -10,7 +10,9 @@ NO_FORK_REASON = (
     "It looks for the child process that Redis forks for a save. Ours saves in one process."
 )
 BROKEN_UPSTREAM_REASON = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects too."
-SCRIPT_TEST_NAME = "Fullsync should not free scripting engine on a replica while a {} is running"
+FULLSYNC_TEST_NAME_TEMPLATE = (
+    "Fullsync should not free scripting engine on a replica while a {} is running"
+)
 
 KNOWN_FAILURES = {
     "unit/type/string": {
@@ -29,11 +31,11 @@ KNOWN_FAILURES = {
         "replica can handle EINTR if use diskless load": (
             "It waits for the watchdog's signal to interrupt a blocking read. Ours has none."
         ),
-        SCRIPT_TEST_NAME.format("script"): BROKEN_UPSTREAM_REASON,
-        SCRIPT_TEST_NAME.format("function"): BROKEN_UPSTREAM_REASON,
+        FULLSYNC_TEST_NAME_TEMPLATE.format("script"): BROKEN_UPSTREAM_REASON,
+        FULLSYNC_TEST_NAME_TEMPLATE.format("function"): BROKEN_UPSTREAM_REASON,
     },
 }
-MAY_FAIL = {
+FLAKY_TESTS = {
     "integration/replication": {
         "Diskless load swapdb (async_loading): new database is exposed after swapping": (
             "It kills the replication link and assumes that the replica's next INFO shows that."
@@ -47,7 +49,7 @@ MAY_FAIL = {
 def unexpected_outcomes(unit: str, failed: Iterable[str], passed: Iterable[str]) -> list[str]:
     """Return a message for each test of a unit whose outcome contradicts the known failures."""
     known = KNOWN_FAILURES.get(unit, {})
-    excused = known | MAY_FAIL.get(unit, {})
+    excused = known | FLAKY_TESTS.get(unit, {})
     return [
         *(f"fails, and is not a known failure: {name}" for name in failed if name not in excused),
         *(f"passes, so take it off the list: {name}" for name in passed if name in known),

@@ -12,9 +12,9 @@ from redislab.wire.bus import (
     Gossip,
     Header,
     InvalidMessageError,
-    Kind,
     Message,
     MessageFlag,
+    MessageType,
     Update,
     decode,
     encode,
@@ -35,28 +35,33 @@ SAMPLE_HEADER = Header(
 SAMPLE_GOSSIP = Gossip("b" * 40, 1, 2, "10.0.0.2", 7002, 17002, Flag.REPLICA | Flag.PFAIL)
 SAMPLE_MESSAGES = [
     Message(
-        Kind.PING, SAMPLE_HEADER, gossip=(SAMPLE_GOSSIP, SAMPLE_GOSSIP._replace(name="c" * 40))
+        MessageType.PING,
+        SAMPLE_HEADER,
+        gossip=(SAMPLE_GOSSIP, SAMPLE_GOSSIP._replace(name="c" * 40)),
     ),
-    Message(Kind.PONG, SAMPLE_HEADER),
+    Message(MessageType.PONG, SAMPLE_HEADER),
     Message(
-        Kind.MEET,
+        MessageType.MEET,
         SAMPLE_HEADER._replace(marks=MessageFlag.EXTENSIONS),
         gossip=(SAMPLE_GOSSIP,),
         hostname="db.example",
     ),
-    Message(Kind.FAIL, SAMPLE_HEADER, about="d" * 40),
-    Message(Kind.PUBLISH, SAMPLE_HEADER, channel=b"news", payload=b"\0\r\n"),
-    Message(Kind.PUBLISHSHARD, SAMPLE_HEADER, channel=b"", payload=b"x"),
+    Message(MessageType.FAIL, SAMPLE_HEADER, about="d" * 40),
+    Message(MessageType.PUBLISH, SAMPLE_HEADER, channel=b"news", payload=b"\0\r\n"),
+    Message(MessageType.PUBLISHSHARD, SAMPLE_HEADER, channel=b"", payload=b"x"),
     Message(
-        Kind.AUTH_REQUEST, SAMPLE_HEADER._replace(marks=MessageFlag.FORCE_ACK, master="e" * 40)
+        MessageType.AUTH_REQUEST,
+        SAMPLE_HEADER._replace(marks=MessageFlag.FORCE_ACK, master="e" * 40),
     ),
-    Message(Kind.AUTH_ACK, SAMPLE_HEADER),
-    Message(Kind.MFSTART, SAMPLE_HEADER),
-    Message(Kind.UPDATE, SAMPLE_HEADER, update=Update("f" * 40, 9, 1 << 100)),
+    Message(MessageType.AUTH_ACK, SAMPLE_HEADER),
+    Message(MessageType.MFSTART, SAMPLE_HEADER),
+    Message(MessageType.UPDATE, SAMPLE_HEADER, update=Update("f" * 40, 9, 1 << 100)),
 ]
 
 
-@pytest.mark.parametrize("message", SAMPLE_MESSAGES, ids=lambda message: Kind(message.kind).label)
+@pytest.mark.parametrize(
+    "message", SAMPLE_MESSAGES, ids=lambda message: MessageType(message.kind).label
+)
 def test_message_round_trips(message):
     assert decode(encode(message)) == message
 
@@ -132,7 +137,7 @@ def test_invalid_version_name_or_host_is_rejected(at, data, error_pattern):
 def test_oversized_length_is_rejected_early_except_for_publish():
     for message in SAMPLE_MESSAGES:
         raw = encode_and_patch(message, 4, b"\x3f\xff\xff\xff")
-        if message.kind in {Kind.PUBLISH, Kind.PUBLISHSHARD}:
+        if message.kind in {MessageType.PUBLISH, MessageType.PUBLISHSHARD}:
             assert BusReader().feed(raw) == []
         else:
             with pytest.raises(BusError):

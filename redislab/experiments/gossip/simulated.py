@@ -12,7 +12,7 @@ from typing import Any
 from redislab.experiments.gossip.analysis import Traffic
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.core.lab import NodeRef
-from redislab.wire.bus import BusReader, Kind
+from redislab.wire.bus import BusReader, MessageType
 from redislab.worlds.base import WorldError
 from redislab.worlds.sim.journal import Message
 
@@ -46,7 +46,12 @@ def traffic(lab: ClusterLab, seconds: float) -> Traffic:
                 counts[int.from_bytes(raw[_TYPE_OFFSET : _TYPE_OFFSET + 2], "big")] += 1
                 size += len(raw)
     return Traffic(
-        len(lab.nodes), lab.node_timeout, seconds, counts[Kind.PING], counts[Kind.PONG], size
+        len(lab.nodes),
+        lab.node_timeout,
+        seconds,
+        counts[MessageType.PING],
+        counts[MessageType.PONG],
+        size,
     )
 
 

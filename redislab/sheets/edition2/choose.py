@@ -24,7 +24,7 @@ __all__ = [
 # -- 1: the cheapest mode --------------------------------------------------------------------------
 
 
-def _draw_cheapest_mode(draw: Draw) -> Numbers:
+def _generate_cheapest_mode_params(draw: Draw) -> Numbers:
     """Draw a mode, then requirements until that mode alone is the cheapest."""
     target = draw.pick(("single", "replicas", "sentinel", "cluster", "proxy"))
     while True:
@@ -50,7 +50,7 @@ def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
 
 
 cheapest_mode_question = replace(
-    first.cheapest_mode_question, numbers=_draw_cheapest_mode, trial=_judge_cheapest_mode
+    first.cheapest_mode_question, numbers=_generate_cheapest_mode_params, trial=_judge_cheapest_mode
 )
 
 # -- 4: Sentinels that die with the master ---------------------------------------------------------
@@ -69,7 +69,7 @@ def _failover_outcome(sentinels: int, quorum: int, dead: int) -> str:
     return "promoted" if 2 * left > sentinels else "no leader"
 
 
-def _draw_machine_failure(draw: Draw) -> Numbers:
+def _generate_machine_failure_params(draw: Draw) -> Numbers:
     target = draw.pick(tuple(_OUTCOMES))
     while True:
         sentinels = draw.whole(3, 6)
@@ -112,14 +112,14 @@ def _solve_machine_failure(numbers: Numbers) -> Solution:
 machine_failure_question = replace(
     first.machine_failure_question,
     form=Choice(_OUTCOMES),
-    numbers=_draw_machine_failure,
+    numbers=_generate_machine_failure_params,
     solve=_solve_machine_failure,
 )
 
 # -- 5: the smallest server ------------------------------------------------------------------------
 
 
-def _draw_smallest_server(draw: Draw) -> Numbers:
+def _generate_smallest_server_params(draw: Draw) -> Numbers:
     return {**first.smallest_server_question.numbers(draw), "data_gb": draw.spread(60, 4) / 10}
 
 
@@ -136,5 +136,7 @@ def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
 
 
 smallest_server_question = replace(
-    first.smallest_server_question, numbers=_draw_smallest_server, trial=_judge_smallest_server
+    first.smallest_server_question,
+    numbers=_generate_smallest_server_params,
+    trial=_judge_smallest_server,
 )

@@ -43,7 +43,7 @@ key_routing_question = replace(first.key_routing_question, solve=_solve_key_rout
 # -- 2: hash tags ----------------------------------------------------------------------------------
 
 
-def _draw_hash_tags(draw: Draw) -> Numbers:
+def _generate_hash_tags_params(draw: Draw) -> Numbers:
     return {**first.hash_tags_question.numbers(draw), "shop": f"shop{draw.whole(1000, 99_999)}"}
 
 
@@ -63,7 +63,7 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
 
 hash_tags_question = replace(
     first.hash_tags_question,
-    numbers=_draw_hash_tags,
+    numbers=_generate_hash_tags_params,
     solve=_solve_hash_tags,
     trial=_judge_hash_tags,
 )
@@ -71,11 +71,13 @@ hash_tags_question = replace(
 # -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
-def _draw_minority_writes(draw: Draw) -> Numbers:
+def _generate_minority_writes_params(draw: Draw) -> Numbers:
     return {**first.minority_writes_question.numbers(draw), "rate": draw.spread(8, 5)}
 
 
-minority_writes_question = replace(first.minority_writes_question, numbers=_draw_minority_writes)
+minority_writes_question = replace(
+    first.minority_writes_question, numbers=_generate_minority_writes_params
+)
 
 # -- 5: follow a redirect --------------------------------------------------------------------------
 

@@ -35,7 +35,7 @@ class _TwoLaggingReplicas(ManualFailoverWatch):
         return master
 
 
-def _draw_drill(draw: Draw) -> Numbers:
+def _generate_drill_params(draw: Draw) -> Numbers:
     return {**first.failover_drill_question.numbers(draw), "_behind": draw.shuffled(_REPLICAS)[:2]}
 
 
@@ -65,7 +65,7 @@ def _make_view(numbers: Numbers) -> Drill:
 
 failover_drill_question = replace(
     first.failover_drill_question,
-    numbers=_draw_drill,
+    numbers=_generate_drill_params,
     solve=_solve_drill,
     trial=_judge_drill,
     stage=_make_view,

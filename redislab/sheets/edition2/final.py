@@ -90,7 +90,7 @@ idempotent_retry_question = replace(first.idempotent_retry_question, trial=_judg
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
 
-def _draw_durable_config(draw: Draw) -> Numbers:
+def _generate_durable_config_params(draw: Draw) -> Numbers:
     return {**first.durable_config_question.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
@@ -145,7 +145,7 @@ def _durability_requirement(
 
 durable_config_question = replace(
     first.durable_config_question,
-    numbers=_draw_durable_config,
+    numbers=_generate_durable_config_params,
     solve=_solve_durable_config,
     trial=scoring.tolerate_bad_line("Redis", _judge_durable_config),
 )

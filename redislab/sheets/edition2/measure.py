@@ -35,7 +35,7 @@ _PAGE_CONTENT = "x" * 20_000
 _PAGE_COUNT = 150  # about three times what fits into the trial's limit
 
 
-def _draw_cache_config(draw: Draw) -> Numbers:
+def _generate_cache_config_params(draw: Draw) -> Numbers:
     return {**first.cache_config_question.numbers(draw), "megabytes": draw.whole(100, 900)}
 
 
@@ -71,6 +71,6 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
 
 cache_config_question = replace(
     first.cache_config_question,
-    numbers=_draw_cache_config,
+    numbers=_generate_cache_config_params,
     trial=scoring.tolerate_bad_line("Redis", _judge_cache_config),
 )

@@ -38,7 +38,7 @@ resync_kind_question = replace(first.resync_kind_question, form=Choice(_OUTCOMES
 # -- 2: size the backlog ---------------------------------------------------------------------------
 
 
-def _draw_backlog_size(draw: Draw) -> Numbers:
+def _generate_backlog_size_params(draw: Draw) -> Numbers:
     return {**first.backlog_size_question.numbers(draw), "rate": draw.spread(12_000, 6)}
 
 
@@ -61,7 +61,7 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
 
 
 backlog_size_question = replace(
-    first.backlog_size_question, numbers=_draw_backlog_size, trial=_judge_backlog_size
+    first.backlog_size_question, numbers=_generate_backlog_size_params, trial=_judge_backlog_size
 )
 
 # -- 5: truncate the append-only file --------------------------------------------------------------

@@ -40,7 +40,7 @@ partition_outcome_question = replace(
 )
 
 
-def _draw_acknowledged_writes(draw: Draw) -> Numbers:
+def _generate_acknowledged_writes_params(draw: Draw) -> Numbers:
     return {**first.acknowledged_writes_question.numbers(draw), "rate": draw.spread(5, 5)}
 
 
@@ -51,7 +51,7 @@ def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
 
 acknowledged_writes_question = replace(
     first.acknowledged_writes_question,
-    numbers=_draw_acknowledged_writes,
+    numbers=_generate_acknowledged_writes_params,
     solve=_solve_acknowledged_writes,
 )
 
@@ -61,7 +61,7 @@ _FAILOVER_SECONDS = 3  # the text's bound for the vote and the promotion
 _QUIET_SECONDS = 30  # between the stall and the death
 
 
-def _draw_down_after(draw: Draw) -> Numbers:
+def _generate_down_after_params(draw: Draw) -> Numbers:
     stall_ms = draw.whole(2000, 32_000)
     return {
         "pause": stall_ms / 1000,
@@ -111,7 +111,7 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
 
 down_after_question = replace(
     first.down_after_question,
-    numbers=_draw_down_after,
+    numbers=_generate_down_after_params,
     solve=_solve_down_after,
     trial=_judge_down_after,
 )

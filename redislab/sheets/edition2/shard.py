@@ -37,7 +37,7 @@ __all__ = [
 # -- 2: add a server to a ring ---------------------------------------------------------------------
 
 
-def _draw_ring_remapping(draw: Draw) -> Numbers:
+def _generate_ring_remapping_params(draw: Draw) -> Numbers:
     return {**first.ring_remapping_question.numbers(draw), "keys": draw.spread(2000, 5)}
 
 
@@ -48,13 +48,15 @@ def _solve_ring_remapping(numbers: Numbers) -> Solution:
 
 
 ring_remapping_question = replace(
-    first.ring_remapping_question, numbers=_draw_ring_remapping, solve=_solve_ring_remapping
+    first.ring_remapping_question,
+    numbers=_generate_ring_remapping_params,
+    solve=_solve_ring_remapping,
 )
 
 # -- 3: find a key's server ------------------------------------------------------------------------
 
 
-def _draw_key_owner(draw: Draw) -> Numbers:
+def _generate_key_owner_params(draw: Draw) -> Numbers:
     """Draw until the key is visibly apart from every point."""
     while True:
         numbers = first.key_owner_question.numbers(draw)
@@ -63,7 +65,7 @@ def _draw_key_owner(draw: Draw) -> Numbers:
             return numbers
 
 
-key_owner_question = replace(first.key_owner_question, numbers=_draw_key_owner)
+key_owner_question = replace(first.key_owner_question, numbers=_generate_key_owner_params)
 
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------
 

@@ -20,7 +20,7 @@ from typing import Any, Literal, TypeAlias, TypeGuard
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.recording import Json
 
-Kind = Literal["button", "choice", "slider", "toggle", "check", "text", "number", "progress"]
+ControlKind = Literal["button", "choice", "slider", "toggle", "check", "text", "number", "progress"]
 Value: TypeAlias = bool | int | float | str | None
 Option: TypeAlias = "tuple[str, Value]"
 Listener: TypeAlias = "Callable[[dict[str, Json]], object]"
@@ -50,7 +50,7 @@ class Control:
 
     def __init__(
         self,
-        kind: Kind,
+        kind: ControlKind,
         label: str,
         do: Callable[[], object] | None = None,
         *,

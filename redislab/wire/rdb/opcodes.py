@@ -78,7 +78,7 @@ MODULE_TYPES = frozenset({Type.MODULE, Type.MODULE_2})
 LENGTH_14_BITS = 0x40
 LENGTH_32_BITS = 0x80
 LENGTH_64_BITS = 0x81
-ENCODED = 0xC0  # not a length, but one of these special string encodings:
+ENCVAL_MASK = 0xC0  # not a length, but one of these special string encodings:
 STRING_INT8, STRING_INT16, STRING_INT32, STRING_LZF = 0xC0, 0xC1, 0xC2, 0xC3
 
 # A node of a list of type LIST_QUICKLIST_2.

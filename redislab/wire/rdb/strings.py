@@ -17,7 +17,7 @@ from redislab.wire.rdb.faults import INVALID_LZF, RdbError, unknown_length, unkn
 from redislab.wire.rdb.feed import NeedData
 from redislab.wire.rdb.lzf import decompress
 from redislab.wire.rdb.opcodes import (
-    ENCODED,
+    ENCVAL_MASK,
     LENGTH_14_BITS,
     LENGTH_32_BITS,
     LENGTH_64_BITS,
@@ -64,7 +64,7 @@ def read_length(data: bytes, at: int) -> tuple[int, int]:
         return first, at
     if first < LENGTH_32_BITS:
         return (first & 0x3F) << 8 | data[at], at + 1
-    if first >= ENCODED:
+    if first >= ENCVAL_MASK:
         return first & 0x3F, at
     if first > LENGTH_64_BITS:
         raise unknown_length(at)
@@ -81,7 +81,7 @@ def read_string(data: bytes, at: int) -> tuple[bytes, int]:
     elif first < LENGTH_32_BITS:
         end = ((first & 0x3F) << 8 | data[at + 1]) + at + 2
         at += 2
-    elif first < ENCODED:
+    elif first < ENCVAL_MASK:
         length, at = read_length(data, at)
         end = at + length
     else:

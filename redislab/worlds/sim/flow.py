@@ -23,7 +23,7 @@ from redislab.worlds.sim.faults import (
     RETRANSMISSION_SECONDS_MAX,
     RETRANSMISSION_SECONDS_MIN,
 )
-from redislab.worlds.sim.journal import Kind, Segment
+from redislab.worlds.sim.journal import Segment, SegmentKind
 
 if TYPE_CHECKING:
     from redislab.worlds.floating_ip import FloatingAddress
@@ -75,7 +75,7 @@ class Flow:
         self.unacknowledged = 0
         self.probes = 0
 
-    def send(self, kind: Kind, data: bytes) -> None:
+    def send(self, kind: SegmentKind, data: bytes) -> None:
         """Send a segment."""
         link = self.link
         segment = Segment(link.source.name, link.target.name, self.number, kind, data)

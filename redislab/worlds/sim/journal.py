@@ -18,7 +18,7 @@ from typing import Literal
 
 from redislab.worlds.base import Event
 
-Kind = Literal["open", "data", "fin", "rst", "datagram"]
+SegmentKind = Literal["open", "data", "fin", "rst", "datagram"]
 
 MESSAGES_MAX = 100_000
 BYTES_MAX = 64 * 1024 * 1024
@@ -45,7 +45,7 @@ class Message:
     source: str
     target: str
     connection: int
-    kind: Kind
+    kind: SegmentKind
     data: bytes
     lost: int
 
@@ -66,7 +66,9 @@ class Segment:
         "target",
     )
 
-    def __init__(self, source: str, target: str, connection: int, kind: Kind, data: bytes) -> None:
+    def __init__(
+        self, source: str, target: str, connection: int, kind: SegmentKind, data: bytes
+    ) -> None:
         self.source = source
         self.target = target
         self.connection = connection

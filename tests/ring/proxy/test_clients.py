@@ -163,7 +163,7 @@ def test_arguments_starting_with_type_markers_are_forwarded_intact(word: bytes) 
 @pytest.mark.parametrize(
     "end", [b"*", b"*2\r\n$3\r\nGE", b"*2", b"*2\r", b"*2\r\n$3\r\nGET\r\n$1\r\nz\r"]
 )
-def test_pipeline_may_be_split_after_any_byte(end: bytes) -> None:
+def test_pipeline_may_be_split_inside_a_request(end: bytes) -> None:
     """Even after a request's "*" marker, only complete requests are forwarded."""
 
     async def check() -> None:
