@@ -1,4 +1,4 @@
-"""Benchmark grading a synthetic class, from a Moodle roster and zip file to the gradebook.
+"""Benchmark grading the exercise sheets of a synthetic class, from Moodle files to gradebook.
 
 Every grade is known in advance, and the gradebook is checked against it. Only the command is timed.
 

@@ -2,7 +2,7 @@
 
 uhashring (extra `bench`) is an independent ring in pure Python. It has two kinds of ring, one of
 them compatible with ketama; ours is compared with the faster one. Lookups follow Zipf's law, as in
-a cache, and each round starts with a new ring that has seen no keys. Ours caches lookups, so two
+a cache. Ours caches lookups, so in the Zipf row our side starts each round with a new ring. Two
 more rows measure cached keys and keys that never repeat. For the latter it has to search like
 uhashring and should be about as fast: nearly half of such a search is FNV, which Python computes
 byte by byte while their hash is one C call, and a fifth is caching.

@@ -1,4 +1,4 @@
-"""Code completion for the cell editor, based on the variables that earlier cells defined."""
+"""Code completion for the website's cell editor, from the variables of earlier cells."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Request handlers for the page's web worker: the Python side of the in-browser labs.
+"""The Python side of the website's in-browser labs: request handlers for the web worker.
 
 The worker passes each request to `hear`, and `post` sends messages back, both as JSON.
 `REQUEST_HANDLERS` maps request names to handlers. To add a request type, register another handler:

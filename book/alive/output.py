@@ -1,4 +1,4 @@
-"""Send what one run of a cell prints and displays to the page, up to a limit.
+"""Send the output of a lesson's cell from the browser's web worker to the page, up to a limit.
 
 The limit is enforced here, in the worker, because a page that receives an endless stream of
 messages never gets to handle its Stop button.

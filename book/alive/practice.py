@@ -1,4 +1,4 @@
-"""Make practice sheets in the page's worker, and show their solutions.
+"""Make exercise sheets for practice in the reader's browser, and show their solutions.
 
 A practice sheet has a random seed instead of one that comes from a course key. The seed's prefix
 marks it, so editing the name on a graded sheet does not make the page solve that sheet.

@@ -1,4 +1,4 @@
-"""Expand the insert directives in the book's Markdown pages.
+"""Expand the directives that insert generated text into the book's Markdown pages.
 
 A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 

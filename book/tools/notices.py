@@ -1,4 +1,4 @@
-"""Add a notice below the title of a lesson that has failed or has not run yet.
+"""Website build: add a notice below the title of a lesson that has failed or has not run yet.
 
 A failing lesson affects only its own page, which shows the outputs up to the failing cell, and the
 remaining text and code without outputs. A lesson that has not run shows its text and code.

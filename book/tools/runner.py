@@ -1,4 +1,4 @@
-"""Run all out-of-date lessons, in parallel where possible, and report progress.
+"""Website build: run all out-of-date lessons, in parallel where possible, and report progress.
 
 Each lesson has its own thread and its own kernel. The main loop decides what to start after every
 event: a lesson has finished, or the pages have been updated.

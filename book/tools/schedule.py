@@ -1,4 +1,4 @@
-"""Choose which lessons to run next, and estimate the remaining build time."""
+"""Website build: choose which lessons to run next, and estimate the remaining build time."""
 
 import json
 from collections.abc import Iterable, Mapping, Sequence

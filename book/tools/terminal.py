@@ -1,4 +1,4 @@
-"""Console output of the build: permanent lines, plus an updating status line on a terminal.
+"""Console output of the website build: permanent lines, plus an updating status line on a terminal.
 
 If the output is not a terminal, only the permanent lines are written.
 """

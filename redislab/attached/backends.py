@@ -1,4 +1,4 @@
-"""The book's labs, adapted to monitor servers that they did not start.
+"""The lab classes, adapted for `redislab.attach` to monitor servers that they did not start.
 
 An attached lab holds one of these backends privately, and forwards only the calls that it lists
 (`labs.py`). The book's labs connect to a node's announced address, whereas these look it up in the

@@ -1,4 +1,4 @@
-"""Descriptors that forward individual attributes of an attached lab to its private backend."""
+"""Descriptors by which a lab from `redislab.attach` forwards attributes to the lab it wraps."""
 
 from __future__ import annotations
 

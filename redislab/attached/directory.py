@@ -1,4 +1,4 @@
-"""The directory of an attached lab's nodes, and the endpoints at which they are reachable.
+"""The nodes that `redislab.attach` has found, and the endpoints at which they are reachable.
 
 Servers announce addresses that are valid in their own network. Through a tunnel or a mapped port,
 such an address leads nowhere, or to an unrelated server. So announced addresses are only keys into

@@ -1,4 +1,4 @@
-"""Discover the nodes of a deployment, and verify each one before the lab uses it.
+"""Discover the nodes of a deployment, and verify each one before `redislab.attach` uses it.
 
 There is a finder for each kind of deployment. All follow the same rules: an address that the user
 gave wins over an announced one; a server at an announced address joins only if it has the expected

@@ -1,4 +1,4 @@
-"""Verify that the server on a new connection is still the one that the lab identified.
+"""Verify that the server on a new connection is still the one that `attach` identified.
 
 A tunnel or a DNS name can be repointed at any time, so an address proves nothing. An unchanged run
 ID is proof. A new run ID may mean a restart, a failover or an unrelated server, and

@@ -1,4 +1,4 @@
-"""Identify the server at an endpoint, or explain why that failed."""
+"""For `redislab.attach`: identify the server at an endpoint, or explain why that failed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The operations that an attached lab allows without `drills=True`. All others need drills."""
+"""The harmless operations that a lab from `redislab.attach` allows without `drills=True`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A snapshot of the roles of a lab's nodes, and the events between two snapshots."""
+"""The roles of the servers that a lab is attached to, and the events between two snapshots."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Derive the inputs for `redislab.choosing` from the servers' INFO statistics."""
+"""Estimate the workload of attached servers from INFO, for choosing a deployment mode."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The book's views, adapted for attached labs.
+"""The notebook widgets that show a lab, adapted for existing servers (`redislab.attach`).
 
 They draw the same pictures, without the destructive buttons. They sample after each change, and
 otherwise rarely enough to use at most a few tenths of a percent of one CPU.

@@ -1,4 +1,4 @@
-"""The world behind an attached lab: a loop, a journal and clients for external servers.
+"""The event loop, event log and clients of a lab on existing servers (`redislab.attach`).
 
 It is private to the lab. The events that Sentinels publish stand in for their logs.
 """

@@ -1,4 +1,4 @@
-"""The base class of both load loops: clients on one epoll, errors, windows and the result.
+"""The base class of the benchmark's closed and open loops: clients, errors and statistics.
 
 A broken connection ends the run, as in redis-benchmark. With `stop_on_error=False` it counts as an
 error and is reopened, which lets a lesson keep a load running through a failover.

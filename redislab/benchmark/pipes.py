@@ -1,4 +1,4 @@
-"""A pipe reader that can be selected together with sockets.
+"""The benchmark's pipe reader that can be selected together with sockets.
 
 On Unix that works natively. On Windows `select` accepts only sockets, so a thread reads the pipe
 and forwards the data through a socket pair.

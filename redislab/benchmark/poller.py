@@ -1,4 +1,4 @@
-"""Socket polling: epoll on Linux, select on Windows, poll elsewhere.
+"""Socket polling for the load generator: epoll on Linux, select on Windows, poll elsewhere.
 
 Python rounds epoll's timeout up to whole milliseconds, which is too coarse for a request that is
 due in 80 µs. But an epoll descriptor can itself be waited for, so `wait` blocks in select, which

@@ -1,4 +1,4 @@
-"""Detect when a batch of requests has been answered, with minimal parsing.
+"""Detect when a batch of benchmark requests has been answered, with minimal parsing.
 
 A benchmark repeats the same request, so the replies are mostly identical. The bytes of the last
 complete batch are cached, and an identical batch needs only a comparison. Integer replies vary

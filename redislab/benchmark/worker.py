@@ -1,4 +1,4 @@
-"""The generator's subprocess: reads settings from stdin, and writes results to stdout.
+"""The load generator's subprocess: reads settings from stdin, and writes results to stdout.
 
 Each message is one line of JSON. The settings come first; the worker then writes `{"window": ...}`
 for each window, and finally `{"result": ...}` or `{"error": [kind, message]}`. Further input or EOF

@@ -1,4 +1,4 @@
-"""A client that reads back acknowledged writes throughout a schedule.
+"""A chaos test client that reads back acknowledged writes while faults are injected.
 
 A value read from a master may be missing, because acknowledged writes can be lost, but it must
 never differ from what was written.

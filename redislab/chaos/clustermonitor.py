@@ -1,4 +1,4 @@
-"""Monitor a cluster's nodes in `sim` for violations in writes, deletions and elections.
+"""Chaos testing: check the writes, deletions and elections of simulated Cluster nodes.
 
 - A master accepts writes only for slots that it serves or imports, and no new key for a slot that
   it is migrating. It accepts no writes once it has been cut off from the majority of masters for

@@ -1,4 +1,4 @@
-"""Compare the outcomes of one schedule in two worlds.
+"""Chaos testing: compare the outcomes of the same faults in two worlds, such as `sim` and `redis`.
 
 In `sim` a seed has exactly one history. Real programs have a different one each time, because the
 machine decides who votes first and how far each replica has read when the master dies. So a

@@ -1,4 +1,4 @@
-"""Track every copy of every key in `sim`, and record why each copy disappears.
+"""Chaos testing: track every copy of every key in `sim`, and record why each copy disappears.
 
 The final state of a run cannot show this: a key that a master drops by mistake is missing after the
 next failover, just like one that was not replicated in time. So a copy may disappear only with

@@ -1,4 +1,4 @@
-"""Explain a lost write from the record of its own copies (`keytracking.py`).
+"""Chaos testing: explain a lost write from the recorded history of its copies on each node.
 
 A fault that merely happened nearby is not an explanation. A loss has a known cause only if a master
 held the write and that copy ended in one of these ways:

@@ -1,4 +1,4 @@
-"""Monitor the data servers of a lab in `sim`: what they store, delete and replicate.
+"""Chaos testing: monitor the data servers of a lab in `sim`: what they store, delete and replicate.
 
 The monitor reads the nodes' state directly and is called on each change of a key, so it sends no
 messages and does not alter the history. It feeds `keytracking.py`, and checks replication:

@@ -1,4 +1,4 @@
-"""Observe the state of Sentinels while a schedule runs.
+"""Chaos testing: observe the state of Sentinels while faults are injected.
 
 In `sim` their state is read directly, which sends no messages and shows what no reply exposes. In
 the real worlds it comes from their replies.

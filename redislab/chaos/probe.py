@@ -1,4 +1,4 @@
-"""A client in `sim` that writes to each master in turn and checks the reply to WAIT.
+"""A chaos test client in `sim` that writes to each master in turn and checks the reply to WAIT.
 
 It runs on the observer's host, which no fault cuts off. So it also writes to masters that the other
 clients cannot reach, which is where histories diverge and a minority must refuse writes.

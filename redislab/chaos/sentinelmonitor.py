@@ -1,4 +1,4 @@
-"""Monitor the Sentinels of a lab in `sim`, for each master that they monitor.
+"""Chaos testing: record what simulated Sentinels do about each master that they monitor.
 
 It applies the invariants of `checks.py`, and those that need all logs in their true order:
 

@@ -1,4 +1,4 @@
-"""Minimize a failing schedule by removing the actions that the failure does not need.
+"""Chaos testing: minimize a failing fault schedule by removing the actions it does not need.
 
 This is Zeller's delta debugging (https://www.debuggingbook.org/html/DeltaDebugger.html): remove
 halves, then quarters, and so on down to single actions. The result is short, but not always

@@ -1,4 +1,4 @@
-"""Run a fault schedule on the full stack, with clients writing through the virtual IP.
+"""Run a fault schedule on a `StackLab` (proxies, shards, Sentinels) while clients write.
 
 After the last fault, everything is repaired and the stack must recover within a time limit: every
 shard has one master that all Sentinels name and all proxies send to, one proxy holds the virtual

@@ -1,4 +1,4 @@
-"""Parse spreadsheet-style formulas into trees of plain data, and evaluate the trees.
+"""Parse and evaluate the spreadsheet-style formulas in the rules for choosing a deployment mode.
 
     parse_formula("max(3, data / room)")    ["max", 3, ["/", "data", "room"]]
 

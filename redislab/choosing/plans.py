@@ -1,4 +1,4 @@
-"""Compute a plan for each deployment mode: its figures, or the limit that rules it out.
+"""Size each Redis deployment mode for a workload, or name the limit that rules the mode out.
 
 `choose` takes needs and returns plain data. There is no weighting or scoring: a mode either stays
 within every limit or exceeds one.

@@ -1,4 +1,4 @@
-"""Load and validate the planning rules, from `rules.toml` or from a reader's own file.
+"""Load and validate the rules for choosing a Redis deployment mode, such as `rules.toml`.
 
 A rule is a dict with `is` (a number or a formula), `unit`, `explanation` and `lesson`. Assumptions
 are named as in the file ("lag_s"); a figure of one mode is prefixed with the mode

@@ -1,4 +1,4 @@
-"""Check that each request's keys are served by this node, and redirect the client if not.
+"""Cluster: check that each request's keys are served by this node, and redirect the client if not.
 
 See `routing.py` for the rules. As in Redis, the check runs right after the ACL check. Each command
 that a script calls is checked too, with different error messages. Follows `processCommand`,

@@ -1,4 +1,4 @@
-"""Route a request: serve it here, redirect it with MOVED or ASK, or reject it.
+"""Route a request in a cluster: serve it here, redirect it with MOVED or ASK, or reject it.
 
 All keys of a request must be in one slot, whose owner serves it. While the slot is migrating, the
 source serves the keys that it still has and redirects the others to the target (ASK), which serves

@@ -1,4 +1,4 @@
-"""Keep the names of earlier releases working.
+"""Backward compatibility: keep the module, class and function names of earlier releases working.
 
 `old_names.json` is the only place that knows an old name. It has two sections:
 

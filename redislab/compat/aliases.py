@@ -1,4 +1,4 @@
-"""Aliases for renamed module globals, class attributes and keyword arguments."""
+"""Backward-compatible aliases for renamed globals, class attributes and keyword arguments."""
 
 from __future__ import annotations
 

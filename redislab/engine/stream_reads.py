@@ -38,7 +38,7 @@ _NEW_ID_NEEDS_GROUP_ERROR = (
 
 @dataclass(frozen=True)
 class _XReadArgs:
-    """A request, taken apart; `after` are the ids to read after, as they were given."""
+    """The parsed arguments of XREAD or XREADGROUP; `after` holds the start IDs, still as given."""
 
     keys: tuple[bytes, ...] = ()
     after: tuple[bytes, ...] = ()

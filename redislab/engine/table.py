@@ -1,4 +1,4 @@
-"""The registry of commands, and what a command sees of its caller.
+"""The registry of data commands, and the interface through which they use the calling client.
 
 A command is a plain function `handler(c, args) -> bytes`: `c` is the client it runs for, `args` the
 whole request, the command's name first, and the result the encoded reply (`redislab.wire.resp`).

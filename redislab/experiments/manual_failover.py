@@ -1,4 +1,4 @@
-"""Manual failover: a client with a fixed server address, and the operator's steps.
+"""Manual failover experiment: a client with a fixed server address, and the operator's steps.
 
 The client writes numbered keys to one address, like an application whose configuration names a
 single server. When that server dies, writes fail until the operator points the client at another

@@ -1,4 +1,4 @@
-"""The base class of labs with automatic failover, whose nodes log its steps.
+"""The base class of labs with automatic failover (Sentinel, Cluster), whose nodes log its steps.
 
 `SentinelLab` and `ClusterLab` derive from it, each with its own writer class.
 """

@@ -1,4 +1,4 @@
-"""Bounded caches for the lookup results of frequent keys.
+"""Bounded caches that remember which shard owns a frequently used key.
 
 `KeyCache` is a dictionary that computes missing values. It is cleared when it is full. That costs a
 frequent key one extra search per hundred thousand, whereas LRU bookkeeping would slow down every

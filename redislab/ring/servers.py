@@ -1,4 +1,4 @@
-"""Pool servers: their nutcracker.yml syntax, the label that is hashed, and their order.
+"""The servers behind a proxy: their nutcracker.yml syntax, hashed label and order.
 
 Ketama hashes a server's label. That is the server's name in the file, or else its host and port as
 written there, omitting memcached's port 11211. Servers are sorted by label, shorter labels first,

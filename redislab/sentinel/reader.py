@@ -1,4 +1,4 @@
-"""An incremental RESP2 reply parser with limits on size and depth.
+"""Sentinel's incremental RESP2 reply parser with limits on size and depth.
 
 A monitored instance may send anything, so its input is untrusted: a reply that is longer, wider or
 deeper than any expected one closes the connection, as invalid RESP does. hiredis is not used,

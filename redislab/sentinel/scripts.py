@@ -1,4 +1,4 @@
-"""The queue of notification and client reconfiguration scripts.
+"""Sentinel's queue of notification and client reconfiguration scripts.
 
 It holds at most 256 scripts, of which 16 run at a time. A script that exits with code 1 or by a
 signal is retried after 30 seconds, then with doubling delays, up to ten attempts. A script that

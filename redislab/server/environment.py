@@ -1,4 +1,4 @@
-"""The interface between a node and its world: clocks, randomness, log, disk and process metrics.
+"""The interface between a server and its real or simulated host: clocks, randomness, log, disk.
 
 A node never accesses a clock, random source or file directly, so the same code runs in virtual and
 in real time. Apart from asyncio, `Environment` is its only link to the outside.

@@ -1,4 +1,4 @@
-"""The exception that makes a node exit."""
+"""The exception that makes a Redis server node exit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `Disk` implementation for the real file system (see `environment.py`).
+"""A server's access to the real file system: the `Disk` protocol of `environment.py`.
 
 fsync runs in the event loop's executor, like the background thread of Redis (`bio.c`), and uses the
 same system call per platform as `redis_fsync` in `config.h`.

@@ -3,8 +3,8 @@
 Python's cycle collector scans every container whenever their number has grown by a quarter. With a
 few hundred thousand lists and hashes, that stalls the node for a second. So the server collects
 manually: once a second it collects the young objects and freezes the survivors. Data is freed by
-reference counting, which is unaffected. Only a cycle that lives longer than a second could leak,
-and node code creates none.
+reference counting, which is unaffected. Any cycle that is alive at a collection is frozen too and
+leaks unless it is broken explicitly, so node code must not leave cycles behind.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Protocols between a node and the components built on it: Sentinel and Cluster.
+"""Python interfaces between a server and the components built on it: Sentinel and Cluster.
 
 The Sentinel and Cluster logic does not depend on `Node`. Each sees its node through its own
 protocol, which extends `Host`. In the other direction, a node sees the cluster as a `Router`.

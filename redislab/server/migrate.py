@@ -1,4 +1,4 @@
-"""The MIGRATE command, which moves keys so that each is always on one of the two nodes.
+"""The MIGRATE command, which moves keys so that each is always on one of the two servers.
 
 Redis blocks both ends while it moves keys, so a large key causes a long stall. A node here keeps
 reading but runs no command until the target replies. A key is deleted once the target confirms it.

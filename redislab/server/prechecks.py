@@ -1,4 +1,4 @@
-"""The checks that decide whether a client may run a command now.
+"""The checks before a server runs a client's command, such as permissions and memory limits.
 
 They follow `processCommand` (`src/server.c` of Redis 7.0) in the same order. `check` raises the
 error of the first check that fails. `allows_fast_path` reports whether all checks that depend only

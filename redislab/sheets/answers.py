@@ -1,4 +1,4 @@
-"""Decide which value counts when a notebook sets the variable of a question more than once.
+"""Exercise sheet grading: decide which answer counts when a notebook sets it more than once.
 
 The last answer counts. These are not answers, and so do not replace one:
 

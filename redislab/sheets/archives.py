@@ -1,4 +1,4 @@
-"""Read every submitted file from a folder, a zip file, or any mix of the two.
+"""Read the submitted exercise sheets from a folder, a zip file, or any mix of the two.
 
 A member of a zip file is extracted under a generated name, so its own name cannot point outside the
 temporary folder. That folder is deleted before any notebook runs.

@@ -1,4 +1,4 @@
-"""Translate the text of a notebook's cell into Python statements, without IPython.
+"""Exercise sheet grading: translate a notebook's cell into Python statements, without IPython.
 
 A magic that wraps Python (`%%time`, `%time x = ...`) is replaced by that Python. Help queries
 (`x?`) and automagics (`pip install x`) become `pass`. Any other magic or shell escape becomes a

@@ -1,4 +1,4 @@
-"""The child process that runs one submitted notebook under limits; `sandbox.py` starts it.
+"""The child process that runs one submitted exercise sheet under limits (see `sandbox.py`).
 
 It runs the cells from top to bottom, and reports each statement that it starts, each error, and
 each value that an answer's variable takes. It never receives the correct answers, so nothing that a

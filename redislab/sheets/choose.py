@@ -1,4 +1,4 @@
-"""Questions of sheet 6: choosing a Redis deployment mode that meets given requirements.
+"""Questions of exercise sheet 6: choosing a Redis deployment mode for given requirements.
 
 The answers come from the rules in `redislab.choosing`, which lesson 6.1 covers.
 """

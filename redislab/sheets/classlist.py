@@ -1,4 +1,4 @@
-"""Read a class list, either exported by a learning platform or saved by hand.
+"""Read the student roster for exercise sheets: a Canvas, Moodle or Blackboard export, or a list.
 
 The file has a row for each student, with a unique ID and optionally a name. Everything else varies:
 separators, encodings, the language of the headings, titles, totals and signatures. The `roster`

@@ -1,4 +1,4 @@
-"""Questions of sheet 4: Cluster slots, redirects and fault tolerance."""
+"""Questions of exercise sheet 4: Cluster slots, redirects and fault tolerance."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`redislab sheets grade`: turn submissions into a grade table, feedback and a gradebook."""
+"""`redislab sheets grade`: grade submitted exercise sheets; write grades, feedback, a gradebook."""
 
 from __future__ import annotations
 

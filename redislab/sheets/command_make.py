@@ -1,4 +1,4 @@
-"""`redislab sheets list`, `make` and `answers`: the commands for handing out sheets."""
+"""`redislab sheets list`, `make` and `answers`: the commands for handing out exercise sheets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Convert configuration files written by students into directives that a lab can run."""
+"""Convert the config files that students write in exercise sheets into directives for a lab."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Terminal output of `redislab sheets`."""
+"""Terminal output of `redislab sheets`, the command that makes and grades exercise sheets."""
 
 from __future__ import annotations
 

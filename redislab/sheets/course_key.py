@@ -1,4 +1,4 @@
-"""Load or create the course key, the secret from which each student's numbers are derived.
+"""Load or create the course key, the secret that determines each student's exercise sheet.
 
 The key is in the file `course.key` next to the sheets, or on the command line. Anyone who has it
 can generate every student's sheet, and sheets that were handed out cannot be graded without it.

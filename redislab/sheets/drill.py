@@ -1,4 +1,4 @@
-"""The drill of sheet 3: a timed manual failover.
+"""The practical task of exercise sheet 3 (Sentinel): a manual failover against the clock.
 
 The student uses the buttons of a view and submits the recorded steps as text:
 

@@ -1,4 +1,4 @@
-"""Render a student's grade as a page of feedback."""
+"""Render a student's grade for an exercise sheet as a page of feedback."""
 
 from __future__ import annotations
 

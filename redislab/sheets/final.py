@@ -1,4 +1,4 @@
-"""Questions of the final sheet, each of which draws on several chapters.
+"""Questions of the final exercise sheet, each of which draws on several chapters.
 
 `partition_outcome_question` is the question of sheet 3 with different numbers, since each sheet has
 its own seed.

@@ -1,4 +1,4 @@
-"""Run a student's function against a lab, in the same way in a notebook and in the grader.
+"""Run a function from a student's exercise sheet against a lab, in a notebook or in the grader.
 
 The function never gets the trial's own objects. It gets stand-ins (`standins.py`) that send
 requests to a `Host`, which alone touches the lab. In a notebook a request is a direct call. In the

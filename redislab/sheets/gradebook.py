@@ -1,4 +1,4 @@
-"""Write one sheet's points into a file that the class list's platform imports.
+"""Write exercise sheet points as a gradebook file for an LMS (Canvas, Moodle or Blackboard).
 
 The file has the columns that identify students and a single column of grades. The export's other
 grades are left out, because importing them would undo every change made since the download.

@@ -1,4 +1,4 @@
-"""Write the grade table for the instructor and a feedback page for each student."""
+"""Write the exercise sheet grades: a table for the instructor and a feedback page per student."""
 
 from __future__ import annotations
 
@@ -110,7 +110,10 @@ def as_text(cell: str) -> str:
 
 
 def write_pages(grades: Sequence[Grade], folder: Path) -> None:
-    """Write a feedback page for each student with a graded notebook or an override."""
+    """Write a feedback page for each student with a graded notebook or an override.
+
+    For any other student in `grades`, delete the page that an earlier run may have left.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     for grade in grades:
         path = folder / f"sheet-{grade.sheet}-{safe_filename(grade.student.id)}.html"

@@ -1,4 +1,4 @@
-"""Run submitted notebooks and score their answers.
+"""Run submitted exercise sheets (notebooks) and score their answers.
 
 Every student is judged by their own numbers, which come from the course key and not from the
 notebook. So a copied sheet earns points only where its answers happen to match.

@@ -1,4 +1,4 @@
-"""Execute a notebook's statements in one namespace, with replacements for Jupyter features.
+"""Execute a submitted exercise sheet's statements, with replacements for Jupyter features.
 
 IPython is never used, so a grade does not depend on whether it is installed. Anything that the
 grader cannot provide (a missing package, the output of a shell command) becomes an `Unavailable`,

@@ -1,4 +1,4 @@
-"""Match each handed-in sheet to a student, and flag what the instructor has to decide.
+"""Match each submitted exercise sheet to a student, and flag what the instructor has to decide.
 
 A file has two clues: its sender, from the name that the platform gave it (`uploaders.py`), and its
 owner, whose numbers are on the sheet. The sender gets the grade. The owner stands in only where the

@@ -1,4 +1,4 @@
-"""Questions of sheet 1: a single server's protocol, memory use and benchmarks."""
+"""Questions of exercise sheet 1: a single server's protocol, memory use and benchmarks."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Messages between a student's code and the grader: lines of JSON that hold only plain data."""
+"""Exercise sheet grading: the JSON messages between a student's code and the grader."""
 
 from __future__ import annotations
 

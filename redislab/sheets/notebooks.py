@@ -1,4 +1,4 @@
-"""Generate the student, instructor and print variants of a sheet from `notebooks/sheets/`.
+"""Generate the student, instructor and print variants of an exercise sheet's notebook.
 
 The source is the solved sheet of a sample student, so it can be read and run as it is. HTML
 comments, which a notebook does not display, mark the values that belong to that student:

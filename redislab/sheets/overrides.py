@@ -1,4 +1,4 @@
-"""Read the instructor's decisions from a CSV file, so that they survive regrading.
+"""Read the instructor's manual corrections to exercise sheet grades from a CSV file.
 
 student,sheet,question,points,file,reason
 4711,3,,20,,Oral exam                     sets the total

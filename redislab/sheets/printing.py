@@ -1,4 +1,4 @@
-"""Render a sheet for printing: as HTML, and as PDF if Chromium is installed."""
+"""Render an exercise sheet for printing: as HTML, and as PDF if Chromium is installed."""
 
 from __future__ import annotations
 

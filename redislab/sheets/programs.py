@@ -1,4 +1,4 @@
-"""Shared helpers and trials that run a student's function against a lab."""
+"""Exercise sheet grading: shared test cases that run a student's function against a lab."""
 
 from __future__ import annotations
 

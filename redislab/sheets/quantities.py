@@ -1,4 +1,4 @@
-"""Parse a number as students write it: "7,3 s", "about 1,250 writes", "13 seconds", "1.5 min"."""
+"""Parse a number in an exercise sheet's answer: "7,3 s", "about 1,250 writes", "1.5 min"."""
 
 from __future__ import annotations
 

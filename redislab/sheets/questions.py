@@ -1,4 +1,4 @@
-"""The `Question` type: numbers from a seed, a simulated solution, and common mistakes.
+"""An exercise sheet's `Question`: numbers from a seed, a simulated solution, common mistakes.
 
 A question is plain data and up to three plain functions:
 

@@ -1,4 +1,4 @@
-"""Data classes for grading: tasks, marks, grades and flags."""
+"""Data classes for grading exercise sheets: tasks, marks, grades and flags."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions of sheet 2: replication, link outages and persistence."""
+"""Questions of exercise sheet 2: replication, link outages and persistence."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The report that `redislab sheets grade` prints for the instructor."""
+"""The summary of graded exercise sheets that `redislab sheets grade` prints for the instructor."""
 
 from __future__ import annotations
 

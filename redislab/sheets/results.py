@@ -1,4 +1,4 @@
-"""Turn graded notebooks into one grade per student and sheet."""
+"""Turn graded notebooks into one grade per student and exercise sheet."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Run a submitted notebook in a separate process, and collect the values of its answers.
+"""Run a submitted exercise sheet in a separate process, and collect the values of its answers.
 
 A statement that hangs or kills the process costs only its own result, because the notebook is run
 again without it. The process stays alive while the answers are judged, since some are functions.

@@ -1,4 +1,4 @@
-"""Derive a student's seed and numbers from the course key, the sheet and the student ID.
+"""Derive the random numbers in a student's exercise sheet from the course's secret and their ID.
 
 The same three inputs always give the same seed, and nobody can compute a seed without the key. All
 numbers are drawn from the seed with SHA-256 rather than `random`, whose output may change between

@@ -1,4 +1,4 @@
-"""Questions of sheet 3: Sentinel failover.
+"""Questions of exercise sheet 3: Sentinel failover.
 
 Lessons 3.1 to 3.4 cover the material. Each `solve` and `trial` runs a lab for several virtual
 seconds, which takes a few tenths of a second.

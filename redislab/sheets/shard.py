@@ -1,4 +1,4 @@
-"""Questions of sheet 5: key placement, consistent hashing and the sharding proxy."""
+"""Questions of exercise sheet 5: key placement, consistent hashing and the sharding proxy."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `Sheet` object that a student's notebook uses to check and grade answers."""
+"""`Sheet`: the object with which a student's exercise sheet notebook checks and grades answers."""
 
 from __future__ import annotations
 

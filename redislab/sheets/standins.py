@@ -1,4 +1,4 @@
-"""The student's side of `function_host.run_program`: stand-ins for lab objects and the clock.
+"""Exercise sheet grading: proxy objects for the lab and clock in a student's sandboxed process.
 
 A client is a stock `redis.Redis` whose socket forwards bytes to the lab. So every method, pipeline,
 exception class and return type is redis-py's own. Nothing here needs threads or signals.

@@ -1,4 +1,4 @@
-"""Parse notebooks submitted by students.
+"""Parse the exercise sheet notebooks submitted by students.
 
 They come from Jupyter, Colab, VS Code and Windows, so their encodings, line endings and metadata
 differ. The code is what matters: the cell that creates the `Sheet` names the sheet and the student,

@@ -1,4 +1,4 @@
-"""Work out who uploaded a file, from the name that the learning platform gave it.
+"""Identify who uploaded an exercise sheet from its LMS file name (Canvas, Moodle, Blackboard).
 
     Moodle      Ada Okafor_501_assignsubmission_file/x.ipynb
                 Ada Okafor_501_assignsubmission_file_x.ipynb

@@ -1,4 +1,4 @@
-"""Views: live widgets in a notebook, and replays of recorded runs on a web page.
+"""Views: interactive displays of labs, live in a notebook or replayed on a web page.
 
 A view holds its own state, describes its controls as plain data, and draws a `Recording` with a
 small JavaScript module. Frames go out and commands come in as JSON, so the same view has three

@@ -1,4 +1,4 @@
-"""Findings: a lesson's claim about its run, and whether the run on the page supports it.
+"""Display a lesson's claim about an experiment, and whether the measured result supports it.
 
 A measured run can go wrong, and the text around it was written beforehand. So the lesson states the
 expected result as a condition, and the page reports whether it held.

@@ -1,4 +1,4 @@
-"""Predictions: the reader commits to an answer before a run and sees the result afterward.
+"""Prediction prompts in lessons: the reader answers before an experiment, then sees the result.
 
 In a notebook with a kernel, the answer is sent to Python and `check` compares it. On a page without
 a kernel, the same form runs in the browser, and the output of `check` waits for it there. If there

@@ -1,4 +1,4 @@
-"""Resume a recording as a live view, by replaying its scenario in a simulation.
+"""Turn a recorded lab run into an interactive widget again, by replaying it in a simulation.
 
 A resumable recording has its run in `meta["scenario"]`, as JSON. `resume_recording` replays that
 run up to the moment the reader is looking at, and the reader continues from there:

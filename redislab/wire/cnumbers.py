@@ -1,4 +1,4 @@
-"""Numbers read the way C reads them: from the start of a text, with 0 for none, and never an error.
+"""Parse numbers like C's `atoi` and `strtoll`: from the start of a text, with 0 for none.
 
 Redis uses these functions on configuration files, manifests and some command arguments. Python's
 `int` differs: it takes underscores and non-ASCII digits, and raises on more than 4,300 digits.

@@ -1,4 +1,4 @@
-"""The three worlds (backends) that run nodes: `sim`, `live` and `redis`.
+"""The backends that run a lab's servers: `sim`, `live` (real ports) and `redis` (real Redis).
 
 Read `base.py` first: it defines the interface that labs depend on. `common.py` has the code that
 all three share. `sim/` is the simulator, and `real/` has the two worlds that use real time and real

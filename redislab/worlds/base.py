@@ -1,4 +1,4 @@
-"""The `World` protocol that labs depend on, and the data types that it uses.
+"""`World`: the interface to a backend that runs a lab's servers (`sim`, `live` or `redis`).
 
 A world runs Redis nodes, controls their time and injects faults. The same node code runs in three
 worlds (`sim`, `live`, `redis`), and higher layers do not depend on which: labs use only the `World`

@@ -1,4 +1,4 @@
-"""Close the redis-py clients that a world owns: blocking, asyncio and cluster clients."""
+"""Close the redis-py clients that a lab has created: blocking, asyncio and cluster clients."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Put the modules `time` and `datetime` on another clock, for one thread.
+"""Put the modules `time` and `datetime` on a lab's clock, for one thread (`lab.clock()`).
 
 While any thread is inside `use_clock`, the functions of `time` are replaced by dispatchers, both in
 that module and wherever a module has imported them by name. A dispatcher uses the calling thread's

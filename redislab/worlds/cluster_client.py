@@ -1,4 +1,4 @@
-"""Stock redis-py cluster clients that use a world's connections.
+"""Stock redis-py cluster clients that connect through a lab's simulated or real network.
 
 The blocking client sleeps between retries, and moves shard channel subscriptions in a thread. In a
 simulation, sleeping would not advance virtual time, and the thread would run the loop concurrently

@@ -1,4 +1,4 @@
-"""The base class of all three worlds: node lookup, fault injection and client creation.
+"""The base class of the `sim`, `live` and `redis` worlds: node lookup, faults and clients.
 
 A client is a stock redis-py client with a different connection class. In `sim`, that class drives
 the simulation (`sim/client.py`); in the real worlds, it follows a route to the node

@@ -1,4 +1,4 @@
-"""Build a configuration file from a `NodeSpec` and, in `sim` and `live`, a redislab node."""
+"""Build a lab server's config file from its `NodeSpec` and, in `sim` and `live`, the server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Show a progress line during a long startup or run.
+"""Show a progress line during a lab's long startup or run.
 
 Slow code runs inside `with Progress(...)`, and the code doing the work calls `tick` periodically.
 Nothing is shown for the first few seconds, and the line is removed at the end. It only appears in

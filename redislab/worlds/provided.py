@@ -1,4 +1,4 @@
-"""Run a lab's Python functions as scripts for its nodes.
+"""Let Python functions stand in for the script files that a lab's nodes run, such as Sentinel's.
 
 Sentinel runs scripts on events. In a lab, such a script has to act on other nodes, so the lab
 implements it as a function. A redislab node calls the function directly. For a real node, the path

@@ -1,4 +1,4 @@
-"""Shared Redis deployments for the tests, and a resolver that never leaves this machine."""
+"""Shared Redis deployments for tests of `redislab.attach`, and a local-only DNS resolver."""
 
 import re
 import shutil

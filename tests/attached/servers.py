@@ -1,4 +1,4 @@
-"""Real servers on loopback, and a forwarder that stands in for tunnels and proxies."""
+"""Real servers for tests of `redislab.attach`, and a forwarder that imitates tunnels."""
 
 import socket
 import subprocess

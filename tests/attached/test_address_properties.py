@@ -1,4 +1,4 @@
-"""Properties of the address parser: round trips, its own errors only, and no leaked password."""
+"""Property tests of the redis:// URL parser: round trips, error types, and no leaked password."""
 
 from urllib.parse import quote
 

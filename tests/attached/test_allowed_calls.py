@@ -1,4 +1,4 @@
-"""An attached lab exposes a fixed list of calls, and without drills none of them is disruptive."""
+"""A lab from `redislab.attach` offers a fixed list of calls, all harmless unless `drills=True`."""
 
 import inspect
 import re

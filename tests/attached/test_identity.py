@@ -1,4 +1,4 @@
-"""Servers are recognized by their IDs, whatever addresses they announce."""
+"""`redislab.attach` recognizes servers by their IDs, whatever addresses they announce."""
 
 import pytest
 import redis

@@ -1,4 +1,4 @@
-"""What an attached lab refuses to change, and servers that it cannot verify."""
+"""What a lab from `redislab.attach` refuses to change, and servers that it cannot verify."""
 
 from types import SimpleNamespace
 

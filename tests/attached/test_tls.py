@@ -1,4 +1,4 @@
-"""Every kind of connection verifies a server's TLS certificate in the same way."""
+"""Every connection of an attached lab verifies a server's TLS certificate in the same way."""
 
 import os
 import shutil

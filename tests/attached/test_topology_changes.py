@@ -1,4 +1,4 @@
-"""The lab keeps recognizing its servers through failovers and restarts."""
+"""A lab from `redislab.attach` keeps recognizing its servers through failovers and restarts."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A node that the lab does not poll is not drawn as down."""
+"""The widget of a lab from `redislab.attach` does not draw an unpolled node as down."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""What crosses the boundary between the load generator's process and its caller."""
+"""Errors and secrets that pass between the load generator's subprocess and its caller."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Run the files of lesson 6.2 with the real programs, on loopback.
+"""Run the book's production config files (lesson 6.2) with the real programs, on loopback.
 
 Every host is a folder. It gets each file of the lesson at the path and with the mode that
 book/deploy-the-stack.md gives, and only addresses and paths are replaced. Two programs are

@@ -1,4 +1,4 @@
-"""Tests of the page's cell runner under CPython: output, errors, limits and completion."""
+"""Tests of the website's cell runner under CPython: output, errors, limits and completion."""
 
 import asyncio
 import re

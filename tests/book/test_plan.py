@@ -1,4 +1,4 @@
-"""Tests of `plan.mjs`, which chooses the cells to run before the one that a reader clicked."""
+"""Tests of `plan.mjs`, which picks the lesson cells that the website runs before a clicked one."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Failure tests of lesson 6.2's deployment files, with real servers, Sentinels and proxies."""
+"""Failure tests of the book's production config files, with real servers, Sentinels and proxies."""
 
 import contextlib
 import re

@@ -1,4 +1,4 @@
-"""The files of lesson 6.2 are valid, are all documented, and fit Debian's systemd units.
+"""The book's production config files are valid, documented, and fit Debian's systemd units.
 
 test_stack_failures.py runs them.
 """

@@ -1,4 +1,4 @@
-"""Tests that a failover explains a loss only if the write had not reached the successor."""
+"""Chaos testing blames a failover for a lost write only if the new master never received it."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Tests that generated schedules detect each planted bug, and pass without it."""
+"""Tests that chaos testing's random faults expose each planted bug, and pass without it."""
 
 import re
 import warnings

@@ -1,4 +1,4 @@
-"""The shrinking step of `redislab chaos`."""
+"""Tests of how `redislab chaos` reduces a failing fault schedule to a minimal one."""
 
 from types import SimpleNamespace
 

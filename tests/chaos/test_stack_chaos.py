@@ -1,4 +1,4 @@
-"""The whole stack under random faults: it recovers, and each lost write has a known cause."""
+"""A `StackLab` under random faults: it recovers, and each lost write has a known cause."""
 
 import pytest
 

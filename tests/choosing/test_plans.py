@@ -1,4 +1,4 @@
-"""Tests that plans agree with the lessons, and that the page's JavaScript computes the same."""
+"""Deployment sizing plans agree with the lessons and with the website's JavaScript."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Tests for reading and changing the planning rules, and for the lessons that they cite."""
+"""Tests of the rules for choosing a Redis deployment mode, and of the lessons that they cite."""
 
 import pytest
 import yaml

@@ -1,4 +1,4 @@
-"""The bus messages that a node, real or redislab, sends to fake peers."""
+"""The cluster bus messages that a node, real or redislab, sends to fake peers."""
 
 import sys
 from itertools import takewhile

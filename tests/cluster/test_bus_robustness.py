@@ -1,4 +1,4 @@
-"""Invalid bus input closes the link and is logged; a suspended node is replaced and recovers."""
+"""Invalid cluster bus input closes the link; a suspended node is replaced and recovers."""
 
 import asyncio
 from contextlib import suppress

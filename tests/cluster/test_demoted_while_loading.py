@@ -1,4 +1,4 @@
-"""A restarted master that learns of its successor while it is still loading its own files."""
+"""A restarted Cluster master that learns of its replacement while still loading its data."""
 
 from redislab.cluster.node import ClusterNode
 from tests.cluster.sim_cluster import SimCluster, keys_of

@@ -1,4 +1,4 @@
-"""A node that is replaying its append-only file while the cluster changes around it."""
+"""A Cluster node that is replaying its append-only file while the cluster changes around it."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The rows of `old_names.json` by kind, and checks that fail for a stale row."""
+"""Helpers that list and check the backward-compatible aliases in `old_names.json`."""
 
 import ast
 import sys

@@ -1,4 +1,4 @@
-"""No completer offers an old name of a module, a lab or a view."""
+"""Tab completion never offers a name that is kept only for backward compatibility."""
 
 import enum
 import inspect

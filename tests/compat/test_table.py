@@ -1,4 +1,4 @@
-"""Every row of `old_names.json` leads to something that exists, and no old name is in use."""
+"""Every backward-compatible alias in `old_names.json` has a target, and the project uses none."""
 
 import dataclasses
 import inspect

@@ -1,4 +1,4 @@
-"""Old names work in the ways that programs use names: imports, subclasses, patches and pickles."""
+"""Backward-compatible aliases of renamed code work in imports, subclasses, patches and pickles."""
 
 import asyncio
 import dataclasses

@@ -1,4 +1,4 @@
-"""The values that the fuzzer puts into the placeholders of its templates.
+"""The argument values that the differential fuzzer puts into its Redis command templates.
 
 They come from small pools: few keys, so that types collide; few elements, so that they recur; and
 boundary values for 64-bit integers, Redis's encodings and its command syntax.

@@ -1,4 +1,4 @@
-"""Every call in `calls/` accesses each key as often as it does in Redis.
+"""Every scripted command in `calls/` counts as many key accesses (LFU) as in real Redis.
 
 With a log factor of 0, the LFU counter counts every lookup, so OBJECT FREQ shows the accesses.
 """

@@ -1,4 +1,4 @@
-"""An engine with a clock of its own, and a caller for its commands: no node, no sockets."""
+"""Test helpers that run data commands directly on a keyspace, without a server or sockets."""
 
 from __future__ import annotations
 

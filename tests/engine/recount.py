@@ -1,4 +1,4 @@
-"""Count the memory of an engine from scratch, to check the running count against."""
+"""Count the memory of a keyspace from scratch, to check the running count against."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the cluster and stack labs reconstruct after a failover."""
+"""Tests of the failover history that `ClusterLab` and `StackLab` reconstruct."""
 
 import pytest
 

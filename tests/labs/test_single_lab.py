@@ -1,4 +1,4 @@
-"""`SingleLab` behaves the same in all three worlds."""
+"""`SingleLab` behaves the same in the `sim`, `live` and `redis` worlds."""
 
 import asyncio
 import shutil

@@ -1,4 +1,4 @@
-"""A restarted node recovers its data as configured, in all three worlds."""
+"""A restarted node recovers its data as configured, in the `sim`, `live` and `redis` worlds."""
 
 from __future__ import annotations
 

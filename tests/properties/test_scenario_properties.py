@@ -1,4 +1,4 @@
-"""Scenarios and fault schedules: round trips hold, and any JSON gives one or a `ValueError`."""
+"""Saved lab runs and fault schedules round-trip, and any JSON gives one or a `ValueError`."""
 
 import json
 from dataclasses import fields

@@ -1,4 +1,4 @@
-"""Tests of placement: server order and labels, tables, ejection, hash tags and caches."""
+"""Tests of the proxy's key placement: server order, labels, ejection, hash tags and caches."""
 
 from collections import Counter
 from random import Random

@@ -1,4 +1,4 @@
-"""Tests of `Ring`, the alternative sharding schemes, and the four measures."""
+"""Tests of the consistent hashing `Ring`, other sharding schemes, and their quality measures."""
 
 import math
 from collections import Counter

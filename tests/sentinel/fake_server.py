@@ -1,4 +1,4 @@
-"""A fake server for simulations, whose replies the test controls."""
+"""A fake Redis server for simulated Sentinel tests, whose replies the test controls."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Hello processing: new Sentinels, changed addresses, newer configurations and invalid input."""
+"""Sentinel hello messages: new peers, changed addresses, newer configurations and invalid input."""
 
 import pytest
 

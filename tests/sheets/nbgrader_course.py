@@ -1,4 +1,4 @@
-"""Install the real nbgrader in a separate folder, and run it on a test course.
+"""Install the real nbgrader in a separate folder, and run it on a test course of exercise sheets.
 
 nbgrader depends on a second notebook server and on server extensions, which should stay out of the
 book's environment. Without those dependencies, it needs only four small packages.

@@ -1,4 +1,4 @@
-"""Test helpers that create a student's sheet and run the answer cells of its notebook."""
+"""Test helpers that create a student's exercise sheet and run the answer cells of its notebook."""
 
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS, find_sheet

@@ -1,4 +1,4 @@
-"""Build submissions for matching tests: tiny notebooks, platform file names and zip files."""
+"""Build fake exercise sheet submissions: tiny notebooks, LMS file names and zip files."""
 
 import io
 import json

@@ -1,4 +1,4 @@
-"""Reading zip files: limits, damage, and the encodings of names."""
+"""Reading zip files of submitted exercise sheets: limits, damage, and the encodings of names."""
 
 import io
 import tempfile

@@ -1,4 +1,4 @@
-"""Cells as students write them: magics, missing packages, duplicates and reused variables."""
+"""Grading exercise sheet cells with magics, missing packages, duplicates and reused variables."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Parsing class lists in various encodings and formats, and deriving seeds."""
+"""Parsing student rosters in various formats, and deriving each student's exercise sheet seed."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""`redislab sheets`, from the class list to the grades."""
+"""End-to-end tests of `redislab sheets` (exercise sheets), from student roster to grades."""
 
 import json
 

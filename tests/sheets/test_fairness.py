@@ -1,4 +1,4 @@
-"""Fairness of the newest editions: guesses earn nothing, and more correct work earns more."""
+"""Exercise sheets are graded fairly: guesses earn nothing, and more correct work earns more."""
 
 from collections import Counter
 from functools import cache

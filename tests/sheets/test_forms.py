@@ -1,4 +1,4 @@
-"""Parsing answers as students type them."""
+"""Parsing exercise sheet answers as students type them."""
 
 from decimal import Decimal
 from fractions import Fraction

@@ -1,4 +1,4 @@
-"""Regression tests that sheets already handed out keep their numbers and answers.
+"""Regression tests that exercise sheets already handed out keep their numbers and answers.
 
 `kept/` has a solved sheet of each edition, with literal answers. If one loses points here, a change
 has altered that edition's numbers or answers: keep the old question, and put the new one into a new

@@ -1,4 +1,4 @@
-"""A student's function behaves the same in a notebook and in the grader's sandbox."""
+"""A function in a student's exercise sheet behaves the same in a notebook and in the grader."""
 
 import gc
 import inspect

@@ -1,4 +1,4 @@
-"""Gradebook files for import into Canvas, Moodle and Blackboard."""
+"""Gradebook files of exercise sheet points, for import into Canvas, Moodle and Blackboard."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The table of grades and the results per question."""
+"""The table of exercise sheet grades and the results per question."""
 
 import csv
 

@@ -1,4 +1,4 @@
-"""Grading submitted notebooks: solved, broken, hostile, and saved by other programs."""
+"""Grading submitted exercise sheets: solved, broken, hostile, and saved by other programs."""
 
 import json
 import socket

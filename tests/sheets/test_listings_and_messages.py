@@ -1,4 +1,4 @@
-"""The lists of sheets, the text that students see, and the helpers that read their notebooks."""
+"""The listings of exercise sheets, the text that students see, and the notebook-reading helpers."""
 
 import ast
 

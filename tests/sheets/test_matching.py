@@ -1,4 +1,4 @@
-"""Matching files to students: platform file names, namesakes, copies, outsiders and versions."""
+"""Matching submitted exercise sheets to students: LMS file names, namesakes, copies, versions."""
 
 import itertools
 import unicodedata

@@ -1,4 +1,4 @@
-"""The real nbgrader generates an assignment from each sheet and grades it like our grader."""
+"""The real nbgrader makes an assignment of each exercise sheet and grades it like our grader."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The instructor's overrides: points, assigned files, and bad rows."""
+"""The instructor's overrides of exercise sheet grades: points, assigned files, and bad rows."""
 
 from dataclasses import replace
 

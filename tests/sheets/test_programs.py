@@ -1,4 +1,4 @@
-"""Student functions: correct variants get full marks, and near misses get partial credit."""
+"""Functions in exercise sheets: correct variants get full marks, near misses partial credit."""
 
 import time
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""Platform exports, titles, footers and the choice of columns in class lists."""
+"""Student rosters: LMS exports (Canvas, Moodle, Blackboard), titles, footers and column choice."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""The source notebooks of the sheets, and the variants generated from them."""
+"""The source notebooks of the exercise sheets, and the variants generated from them."""
 
 import json
 import re

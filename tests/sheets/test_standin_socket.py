@@ -1,4 +1,4 @@
-"""The socket that a student's program uses to reach the lab in the grader's process."""
+"""The socket by which a student's exercise sheet code reaches the lab in the grader's process."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""Fifty students get distinct numbers, and the solutions are correct for all of them."""
+"""Fifty students get distinct exercise sheets, and the solutions are correct for all of them."""
 
 from itertools import combinations
 

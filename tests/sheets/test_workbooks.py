@@ -1,4 +1,4 @@
-"""Class lists in .xlsx workbooks."""
+"""Reading student rosters for exercise sheets from .xlsx workbooks."""
 
 import sys
 import zipfile

@@ -1,4 +1,4 @@
-"""Only the adapter uses redis-py's internals, and the contract lists all that it uses."""
+"""Only `redis_adapter.py` uses redis-py's internals, and `contract.py` lists all that it uses."""
 
 import ast
 import re

@@ -1,4 +1,4 @@
-"""Browser fixtures for replay tests: Debian's Chromium, with local pages and no network."""
+"""Browser fixtures for tests of lab widgets: Debian's Chromium, with local pages and no network."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""A monkey tester for views that detects exceptions, leaked Python wording and a stuck clock.
+"""Press a lab widget's controls at random; detect exceptions, raw Python errors, a stuck clock.
 
 It talks to the view through a `Channel`, as a page does. `test_random_controls.py` runs a few seeds
 on every kind of view. To run more, or the recordings of a built website:

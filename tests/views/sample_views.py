@@ -1,4 +1,4 @@
-"""Factories for a small instance of every kind of view, for tests that cover all views.
+"""Factories for a small instance of every view (lab widget), for tests that cover them all.
 
 Each factory takes `keep`, which registers a lab to be closed later and returns it, and a seed.
 """

@@ -1,4 +1,4 @@
-"""Tests that the server, RESP and benchmark views behave the same in every world."""
+"""The server, RESP and benchmark widgets behave the same in `sim`, `live` and `redis`."""
 
 import asyncio
 import threading

@@ -1,4 +1,4 @@
-"""Tests for predictions, findings and tables, including runs without a reader."""
+"""Tests of the lessons' prediction prompts, checked claims and tables, also in unattended runs."""
 
 import pytest
 

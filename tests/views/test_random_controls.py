@@ -1,4 +1,4 @@
-"""Monkey tests of every view's controls: no exception, leaked Python wording or stuck clock."""
+"""Random use of any lab widget's controls causes no exception, raw error or stuck clock."""
 
 import pkgutil
 from contextlib import ExitStack

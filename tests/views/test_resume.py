@@ -1,4 +1,4 @@
-"""Tests for resuming a simulation's recording as a live view at any of its moments."""
+"""Tests of turning a recorded simulation into an interactive widget again, at any moment."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Actions of watches and views that no button of the sample views performs."""
+"""Tests of lab widgets: resuming a paused node, delaying a link, and displaying a control."""
 
 import pytest
 

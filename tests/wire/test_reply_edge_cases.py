@@ -1,4 +1,4 @@
-"""Incomplete replies, and the layout of nested maps."""
+"""RESP reply edge cases: incomplete replies, and the layout of nested maps."""
 
 from redislab.wire.clitext import format_reply
 from redislab.wire.replies import ReplyParser

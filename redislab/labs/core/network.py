@@ -1,4 +1,4 @@
-"""`NetworkLab`: network partitions, and a record of the active cuts and delays for views."""
+"""`NetworkLab`: the base class that lets a lab partition its network and list the active faults."""
 
 # ruff: noqa: D102 - an override inherits its docstring
 

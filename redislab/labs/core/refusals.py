@@ -1,4 +1,4 @@
-"""Mark an exception as an expected refusal, with a user-facing message for views.
+"""Mark an exception as a lab's refusal of an action, with a message to show in the lab's widget.
 
 The exception keeps its type and its message, which are for programmers and may name methods:
 

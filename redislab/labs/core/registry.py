@@ -1,4 +1,4 @@
-"""Track the labs and views of each notebook cell, and close them when the cell runs again.
+"""Track the labs and widgets of each notebook cell, and close them when the cell runs again.
 
 When a reader runs a cell twice, the first lab stays alive through a variable or IPython's output
 history. So a lab or view from a new run of a cell closes those from earlier runs of that cell. Labs

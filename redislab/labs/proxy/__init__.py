@@ -1,1 +1,1 @@
-"""The base of labs with twemproxy proxies, and `RingLab`, which puts them before plain shards."""
+"""Labs with twemproxy-style proxies: their base class, and `RingLab` (shards without replicas)."""

@@ -1,4 +1,4 @@
-"""A writer with a fixed server address, like an application that is configured for one server."""
+"""A `ReplicationLab` client that keeps writing to one fixed address, even after a failover."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Record and replay the bytes that a cell's own redis-py clients send.
+"""Record and replay the bytes that a user's own redis-py clients send to a lab.
 
 The client gets a connection class that reports everything that it sends. Raw bytes are recorded, so
 pipelines, transactions and redis-py's handshake need no special handling. Sending them again at the

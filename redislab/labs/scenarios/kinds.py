@@ -1,4 +1,4 @@
-"""The lab types that scenarios support, and the serialization of their arguments.
+"""The lab types that a scenario (a saved lab run) supports, and how their arguments are stored.
 
 A `LabKind` describes a type of lab: its name in scenario files, its initial nodes, and the actions
 that it supports beyond the common ones. Argument names and types come from the lab's constructor;

@@ -1,4 +1,4 @@
-"""Check the `options` of a scenario's actions against what the lab's methods take."""
+"""Check the `options` of the actions in a scenario (a saved lab run) against the lab's methods."""
 
 from __future__ import annotations
 

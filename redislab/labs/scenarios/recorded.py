@@ -1,4 +1,4 @@
-"""`RecordedLab`: a lab that records every action from a cell or a button, with its time.
+"""`RecordedLab`: the base class that records each action on a lab, with its time, for replay.
 
 The seed and these actions are all that a replay needs (`scenario.py`). In "sim", the replay is
 byte-identical if the lab's own polls are repeated too, because each poll sends messages and takes

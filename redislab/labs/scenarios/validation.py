@@ -1,4 +1,4 @@
-"""Parse and validate the actions in a scenario file, which may be handwritten.
+"""Parse and validate the actions in a scenario file (a saved lab run), which may be handwritten.
 
 Every error message describes the problem in one line.
 """

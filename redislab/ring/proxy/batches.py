@@ -1,4 +1,4 @@
-"""Request batches, which put the servers' replies back into the client's request order.
+"""The proxy's request batches, which put the servers' replies back into the client's request order.
 
 A `Batch` holds the requests from one chunk of client input, with a reply slot for each. Different
 servers reply in any order. The server connection records each request's position in the batch, so

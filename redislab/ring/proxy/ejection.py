@@ -1,4 +1,4 @@
-"""The state machine that temporarily ejects a failing server from its pool.
+"""The state machine that temporarily ejects a failing server from a proxy's pool.
 
 With `auto_eject_hosts`, every closed server connection counts as a failure, whatever the cause:
 connection refused, a request exceeding `timeout`, a close by the server, or an invalid reply. After

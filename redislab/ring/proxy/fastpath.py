@@ -1,4 +1,4 @@
-"""The routing fast path: map the raw bytes of a plain request to a server index.
+"""The proxy's routing fast path: map the raw bytes of a plain request to a server index.
 
 A plain request, as nearly all are, has its key as the first argument and is forwarded unchanged.
 Routing it needs no full parse: the name and key can be looked up with their length prefixes

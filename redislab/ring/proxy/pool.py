@@ -1,4 +1,4 @@
-"""A server pool: a listen address, the servers behind it, and the placement of keys on them.
+"""A proxy's server pool: a listen address, the servers behind it, and the placement of keys.
 
 `WriteBatch` collects the writes of one event loop iteration for all pools of a proxy, so that many
 clients' requests become one write to a server and many replies become one write to a client.

@@ -1,4 +1,4 @@
-"""Error replies that explain why a command is refused, for pools with `explain_refusals`.
+"""The proxy's error replies that explain why a command is refused (`explain_refusals`).
 
 The servers of a pool know nothing of each other, and all clients share the connections to them.
 Nearly every refusal follows from one of these two facts. The rest are commands that would work but

@@ -1,4 +1,4 @@
-"""Split a server's byte stream into replies, without decoding them, for forwarding.
+"""The proxy's reply parser: split a server's byte stream into replies without decoding them.
 
 A reply is stored without its final CRLF, so that many can be joined in one operation. Small chunks
 of complete lines and bulk strings, by far the most common case, are split at their line ends.

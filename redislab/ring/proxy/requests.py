@@ -1,4 +1,4 @@
-"""Parse client requests into arguments for routing, keeping the raw bytes for forwarding.
+"""The proxy's request parser: extract arguments for routing, and keep the bytes to forward.
 
 As in twemproxy, only arrays of bulk strings are accepted, not inline commands. Lengths must be in
 canonical form, and empty requests are rejected. A forwarded request shares its connection with

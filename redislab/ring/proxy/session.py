@@ -1,4 +1,4 @@
-"""A client session: route requests to their keys' servers and return the replies in order.
+"""A proxy's client session: route requests to their keys' servers, and reply in order.
 
 This file is the hot path. A single plain request with nothing ahead of it, the most common case,
 takes the fast path: its bytes go straight to the server and the reply straight back. Otherwise a

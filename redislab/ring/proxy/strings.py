@@ -1,4 +1,4 @@
-r"""Helpers for length-prefixed RESP bulk strings without their "$" marker: `3\r\nGET`.
+r"""Proxy helpers for length-prefixed RESP bulk strings without their "$" marker: `3\r\nGET`.
 
 Splitting requests or replies before each bulk string leaves pieces in this form.
 """

@@ -1,4 +1,4 @@
-"""The request timeout of a server connection, designed not to blame a healthy server.
+"""The proxy's request timeout, which checks for a waiting reply before it fails a server.
 
 The timeout starts when the proxy hands a request to the connection, not when the client sent it,
 because parsing a large request can take longer than the timeout. When the timer fires, pending

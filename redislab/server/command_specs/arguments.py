@@ -1,4 +1,4 @@
-"""The parser for the notation that the spec tables use for command arguments.
+"""The parser for the notation that the Redis command spec tables use for command arguments.
 
 The notation resembles the syntax in the Redis documentation, plus what COMMAND DOCS needs:
 

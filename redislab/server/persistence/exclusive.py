@@ -1,4 +1,4 @@
-"""Work that blocks all clients, such as SAVE, without blocking the event loop.
+"""Persistence work that blocks all clients, such as SAVE, without blocking the event loop.
 
 Redis does such work synchronously, so its clients simply wait. Here the work is a coroutine that
 yields to the loop regularly, while the node serves no clients, as under DEBUG SLEEP. A transaction

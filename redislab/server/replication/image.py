@@ -1,4 +1,4 @@
-"""Create the RDB snapshot for a full sync, and load the one received from a master."""
+"""Replication: create the RDB snapshot for a full sync, and load the one received from a master."""
 
 from __future__ import annotations
 

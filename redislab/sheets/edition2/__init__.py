@@ -1,4 +1,4 @@
-"""The second edition of the sheets. Each module imports the questions that have not changed.
+"""The second edition of the exercise sheets; unchanged questions are imported from the first.
 
 Every question here follows four rules, which `tests/sheets/test_fairness.py` checks:
 

@@ -1,4 +1,4 @@
-"""Questions of sheet 6 (choosing a mode), edition 2: even odds, and no points for oversizing."""
+"""Questions of exercise sheet 6 (choosing a Redis deployment mode), second edition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 4 (Cluster) questions, edition 2: personal keys, wider ranges, and partial credit."""
+"""Questions of exercise sheet 4 (Redis Cluster), second edition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sheet 3's manual failover drill, edition 2: three replicas, so a guess is usually wrong."""
+"""The timed manual failover task of exercise sheet 3 (Sentinel), second edition."""
 
 from __future__ import annotations
 

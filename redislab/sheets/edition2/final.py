@@ -1,4 +1,4 @@
-"""Final sheet's retry and durability questions, edition 2: both give partial credit."""
+"""Questions of the final exercise sheet (retries and durability), second edition."""
 
 from __future__ import annotations
 

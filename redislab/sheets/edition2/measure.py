@@ -1,4 +1,4 @@
-"""Questions of sheet 1 (one server), edition 2: the cache config is scored by requirement."""
+"""Questions of exercise sheet 1 (a single Redis server), second edition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions of sheet 2 (replication), edition 2: guesses earn nothing; writes must reach Redis."""
+"""Questions of exercise sheet 2 (replication and persistence), second edition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Score a configuration file by the requirements that it meets."""
+"""Score a configuration file from a student's exercise sheet by the requirements that it meets."""
 
 from __future__ import annotations
 

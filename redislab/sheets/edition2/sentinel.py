@@ -1,4 +1,4 @@
-"""Questions of sheet 3 (Sentinel), edition 2: wider ranges, trials as worded, partial credit."""
+"""Questions of exercise sheet 3 (Sentinel failover), second edition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions of sheet 5 (sharding), edition 2: wider ranges, no ring ties, partial credit."""
+"""Questions of exercise sheet 5 (sharding and consistent hashing), second edition."""
 
 from __future__ import annotations
 

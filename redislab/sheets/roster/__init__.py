@@ -1,4 +1,4 @@
-"""The steps that `classlist.py` takes to read a class list.
+"""Parse a course's student roster (CSV or .xlsx), for making and grading exercise sheets.
 
 `table.py` turns delimited text into rows, and `workbook.py` does the same for .xlsx files.
 `headings.py` knows the headings and finds their row, `platforms.py` recognizes the exports of

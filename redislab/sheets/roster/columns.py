@@ -1,4 +1,4 @@
-"""Choose the columns of a class list that hold IDs, names and other identifiers."""
+"""Choose the columns of a student roster that hold IDs, names and other identifiers."""
 
 from __future__ import annotations
 

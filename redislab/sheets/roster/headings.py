@@ -1,4 +1,4 @@
-"""Recognize the headings of a class list, in many languages, and find the row they are in."""
+"""Recognize the headings of a student roster, in many languages, and find the row they are in."""
 
 from __future__ import annotations
 

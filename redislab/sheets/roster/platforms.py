@@ -1,4 +1,4 @@
-"""Recognize the exports of Canvas, Moodle and Blackboard, and the rows they add to a class."""
+"""Recognize student rosters from an LMS (Canvas, Moodle, Blackboard), and their extra rows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Distinguish student rows from the titles, totals, signatures and notes around them.
+"""Distinguish the students in a course roster from titles, totals, signatures and notes.
 
 A row is skipped only if it has no plausible ID, because a missing student is worse than a spare
 sheet. The caller reports every skipped row.

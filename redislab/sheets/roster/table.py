@@ -1,4 +1,4 @@
-"""Decode delimited text into rows of cells, whatever its encoding and separator.
+"""Decode a student roster's CSV text into rows of cells, whatever its encoding and separator.
 
 Every cell stays text, so student numbers keep their leading zeros.
 """

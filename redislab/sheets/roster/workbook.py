@@ -1,4 +1,4 @@
-"""Read the worksheets of an .xlsx file as rows of text, as a spreadsheet would show them."""
+"""Read a student roster's .xlsx worksheets as rows of text, as a spreadsheet would show them."""
 
 from __future__ import annotations
 

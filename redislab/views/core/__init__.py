@@ -1,1 +1,1 @@
-"""The framework that all views share. Start with `recording.py`, then `display.py`."""
+"""The framework of all views (widgets that show a lab). Start with `recording.py`, `display.py`."""

@@ -1,4 +1,4 @@
-"""Load the JavaScript and CSS of the views as text.
+"""Load the JavaScript and CSS of the views (the widgets that show a lab) as text.
 
 `static/` holds one core module (`redislab-view.js`: player, theme, helpers), one module for each
 kind of view (`kind-server.js` ...), one for the player bar and the events under a drawing

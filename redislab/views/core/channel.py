@@ -1,4 +1,4 @@
-"""The message channel between a view and its front end: frames go out, commands come in.
+"""The message channel between a lab's widget and its JavaScript: frames go out, commands come in.
 
 A view holds its own state and knows nothing about what draws it. A channel carries everything as
 plain data that `json.dumps` accepts. The notebook's channel is in `widget.py`; a page's worker

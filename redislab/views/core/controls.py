@@ -1,4 +1,4 @@
-"""The controls of a view as plain data: buttons, fields, and their error line.
+"""The controls of a lab's widget as plain data: buttons, fields, and their error line.
 
 A view declares its controls in `rows` and holds their values. Nothing here draws them. A notebook
 turns them into ipywidgets (`widget.py`), and a page receives them as JSON (`channel.py`). Both are

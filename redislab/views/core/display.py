@@ -1,4 +1,4 @@
-"""The `View` base class: display a view in a notebook and keep its saved output up to date.
+"""`View`, the base class of the widgets that show a lab in a notebook and save their output.
 
 A view is displayed as one MIME bundle: a live widget for readers with a kernel, HTML that replays
 the recording for everyone else, and a line of text for a terminal. The HTML is generated when the

@@ -1,4 +1,4 @@
-"""Turn an exception into a sentence for a reader who presses buttons.
+"""Turn an exception into a plain sentence for the error line of a lab's widget.
 
 These exceptions are expected: a refusal (`redislab.labs.core.refusals`), a `WorldError`, an error
 reply from Redis, and a server that cannot be reached. Anything else is a bug in this package. The

@@ -1,4 +1,4 @@
-"""Static HTML fallbacks for views on pages without scripts: tables and line charts.
+"""Static HTML fallbacks for lab widgets on pages without scripts: tables and line charts.
 
 GitHub and nbconvert strip scripts and most styles, so this is plain HTML. Each kind of recording
 may register its own renderer; a kind without one shows the scalars of its last frame.

@@ -1,4 +1,4 @@
-"""Base classes for the views of multi-node labs.
+"""Base classes for the views (notebook widgets) of multi-node labs.
 
 `LabWatch` is the logic: it samples frames of a lab as time passes, and applies the buttons' actions
 to nodes and links, all through the lab. `LabView` shows a watch's recorder in a notebook, with

@@ -1,4 +1,4 @@
-"""Recordings: the frames and events of one run, as plain data.
+"""The recording of a lab's run that a widget replays: frames and events, as plain data.
 
 A recording is a list of frames (a time and the state that a view draws at that time) and a list of
 events (what happened, where and when). A static page replays it and a live widget extends it while

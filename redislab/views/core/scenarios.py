@@ -1,4 +1,4 @@
-"""Base classes for views that can rewind, fork, export and import their lab's scenario.
+"""Base classes for lab widgets that can rewind, fork, export and import the lab's run.
 
 Such a view can return to any moment of the run, which it reproduces from the seed and the recorded
 actions, and continue from there in a new lab with the same history. The reader can export the run

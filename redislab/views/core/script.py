@@ -1,4 +1,4 @@
-"""Record and replay the steps of views that have their own logic.
+"""Record and replay the steps of lesson views (widgets) that have logic of their own.
 
 A manual failover, a partition, a hash ring or the gossip model has more state than a lab and its
 actions. Such a view records its own steps: each call of a `@scripted` method is one step. The same

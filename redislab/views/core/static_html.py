@@ -1,4 +1,4 @@
-"""Render recordings as standalone HTML, for the website, executed notebooks and files.
+"""Render recorded lab runs as standalone HTML, for the website, executed notebooks and files.
 
 A fragment has three layers, and a page uses the best one that it can:
 

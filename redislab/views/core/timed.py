@@ -1,4 +1,4 @@
-"""The base class for views with a playback clock: play and pause, speed, and time steps.
+"""The base class for lab widgets with a playback clock: play and pause, speed, and time steps.
 
 In `sim`, time is frozen between cells unless the reader starts playback. The drawing in the
 reader's browser then drives the clock: it requests a step ten times per second, and the kernel

@@ -1,4 +1,4 @@
-"""The notebook front end of a view: ipywidgets for its controls, anywidget for its drawing.
+"""The notebook front end of a lab view: ipywidgets for its controls, anywidget for its drawing.
 
 The drawing uses the same JavaScript that replays recordings. The widget's state holds the
 recording, so a notebook saved with its widgets still replays without a kernel. With a kernel,

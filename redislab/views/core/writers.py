@@ -1,4 +1,4 @@
-"""Base classes for views of labs whose clients track the outcome of every write."""
+"""Base classes for the widgets of labs whose clients track the outcome of every write."""
 
 from __future__ import annotations
 

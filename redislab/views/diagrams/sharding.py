@@ -1,4 +1,4 @@
-"""Charts for chapter 5: the cost of cluster gossip, and how evenly keys are distributed.
+"""Charts for the lessons: the cost of cluster gossip, and how evenly keys are distributed.
 
 They use the style of `redislab.views.diagrams.figures`, and each has alternative text.
 """

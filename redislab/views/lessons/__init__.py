@@ -1,1 +1,1 @@
-"""Interactive views that each belong to one lesson."""
+"""Interactive views (notebook widgets) that each belong to one lesson."""

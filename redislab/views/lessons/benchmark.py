@@ -1,4 +1,4 @@
-"""The benchmark dashboard: live runs side by side, and their recording.
+"""The benchmark dashboard widget, which shows running benchmarks side by side and records them.
 
 `RunsRecorder` turns the windows of `redislab.benchmark` into frames and needs no notebook.
 `runs_recording` builds a replay from existing results. `BenchmarkDashboard` adds the controls:

@@ -1,4 +1,4 @@
-"""The view for choosing a deployment mode: a slider per need and a column per mode.
+"""A lesson widget for choosing a Redis deployment mode: sliders for needs, a column per mode.
 
 The page computes the plans itself from the rules as data, so it also works without Python. In a
 notebook, the reader's values are sent back and the result is available as `view.choice`.

@@ -1,4 +1,4 @@
-"""The durability view: how far writes have been persisted, and what survives a crash.
+"""A lesson widget on durability: how far writes have been persisted, and what survives a crash.
 
 A write is acknowledged when it is in the server's memory. It survives a process crash once it is in
 the operating system's page cache, and a power failure once it is on disk. The view shows how far

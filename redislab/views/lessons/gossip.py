@@ -1,4 +1,4 @@
-"""The cluster gossip view: pings between nodes, and each node's latest pong from the others.
+"""A lesson widget on Cluster gossip: pings between nodes, and each node's latest pongs.
 
 `GossipView` advances a `Bus` (`experiments/gossip/model.py`, the model that the charts also use).
 Each frame records the messages sent and, for each pair of nodes, the age of the last known pong:

@@ -1,4 +1,4 @@
-"""The hash ring view: compare consistent hashing with modulo hashing as nodes change.
+"""The hash ring widget: compare consistent hashing with modulo hashing as nodes change.
 
 `RingView` replaces its `Ring` on each change by the reader and records one frame per change: the
 positions of the points, the owner of each arc, each node's share of a large key sample, and which

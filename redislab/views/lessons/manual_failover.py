@@ -1,4 +1,4 @@
-"""The manual failover view: servers, a client with a fixed address, and a running clock.
+"""The manual failover widget: servers, a client with a fixed address, and a running clock.
 
 `ManualFailoverWatch` is the logic. It stages an incident (one replica falls behind, then the master
 dies while a client writes), performs the operator's steps one at a time, and finally counts the

@@ -1,4 +1,4 @@
-"""The network partition view: the reader assigns sides, predicts the result, and checks it.
+"""A lesson widget on network partitions: the reader splits the hosts and predicts the result.
 
 The reader puts every server, Sentinel and client on side A or side B, answers four questions, cuts
 the network, and heals it. `expected_answers` derives the right answers from the sides alone. The

@@ -1,4 +1,4 @@
-"""The RESP view: every byte of a request and its reply, explained.
+"""A lesson widget on the RESP protocol: every byte of a request and its reply, explained.
 
 `explain` splits the bytes received so far into segments, without interpreting the command. It
 follows the RESP2 and RESP3 specifications, and the inline commands that Redis also accepts.

@@ -1,4 +1,4 @@
-"""The stale-read meter: what share of a replica's reads are out of date, and by how much.
+"""A lesson widget that shows what share of a replica's reads are stale, and by how much.
 
 The experiment is in `redislab.experiments.stale_reads`. The meter injects the lag, shows the
 results as they arrive, and keeps all runs in sequence. The predicted share is shown beside the

@@ -10,7 +10,7 @@ export default function create({ html }) {
     ? guess === meta.answer
     : Math.abs(guess - meta.answer) <= Math.abs(meta.answer) * meta.tolerance);
 
-  // "1 byte": as `_of_one` in predictions.py has it.
+  // "1 byte": as `_singular` in predictions.py has it.
   const withUnit = (guess, unit) => `${guess} ${guess === 1 ? unit.replace(/^(\S{3,})s(?=\s|$)/, "$1") : unit}`;
 
   return {

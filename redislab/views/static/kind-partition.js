@@ -10,7 +10,7 @@
 
 const SIDES = ["A", "B"];
 
-// What a partition brings, from who is on which side alone. `foretell` in partition.py has the same rules.
+// The outcome of a partition, from the sides alone. `expected_answers` in partition.py has the same rules.
 export function foretell(hosts, sides, master, { voters, quorum, min_replicas: least }) {
   const [a, b] = SIDES.map((side) => {
     const here = hosts.filter(({ name }) => sides[name] === side);

@@ -1,1 +1,1 @@
-"""The view of each kind of lab, which `lab.view()` returns."""
+"""The notebook widget for each kind of lab, which `lab.view()` returns."""

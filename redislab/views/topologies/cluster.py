@@ -1,4 +1,4 @@
-"""The Redis Cluster view: slot ownership, failure detection, and a client's slot map.
+"""The Redis Cluster widget: slot ownership, failure detection, and a client's slot map.
 
 `ClusterWatch` is the logic. It turns snapshots of a `ClusterLab` into the frames of a recording and
 performs the buttons' actions, all through the lab, so it works in every world, including real

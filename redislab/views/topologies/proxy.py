@@ -1,4 +1,4 @@
-"""The twemproxy view: request routing, ejected shards, and the results that clients see.
+"""The twemproxy widget: request routing, ejected shards, and the results that clients see.
 
 `ProxyWatch` is the logic. It turns snapshots of a `RingLab` into the frames of a recording and
 performs the buttons' actions, all through the lab, so it works in every world, including with the

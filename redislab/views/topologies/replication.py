@@ -1,4 +1,4 @@
-"""The replication views: the topology of a master and its replicas, and the backlog.
+"""The replication widgets: the topology of a master and its replicas, and the backlog.
 
 `ReplicationWatch` is the logic. It turns snapshots of a `ReplicationLab` into the frames of two
 recordings and performs the buttons' actions, all through the lab, so it works in every world,

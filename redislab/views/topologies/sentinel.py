@@ -1,4 +1,4 @@
-"""The Sentinel view: a master, its replicas, each Sentinel's state, and a timeline.
+"""The Sentinel widget: a master, its replicas, each Sentinel's state, and a timeline.
 
 `SentinelWatch` is the logic. It turns snapshots of a `SentinelLab` into the frames of a recording
 and performs the buttons' actions, all through the lab, so it works in every world, including real

@@ -1,4 +1,4 @@
-"""The single-server view: clients, keys, memory and throughput over time, from INFO.
+"""The single-server widget: clients, keys, memory and throughput over time, from INFO.
 
 `ServerWatch` is the logic. It turns a node's INFO reply into the state of a frame and performs the
 buttons' actions, all through the lab, so it works in every world and against any Redis.

@@ -1,4 +1,4 @@
-"""The full-stack view: the proxy view in which each shard is a master with replicas.
+"""The notebook widget of `StackLab`: proxies in front of shards, each a master with replicas.
 
 A frame extends a frame of `proxy.py`. Each proxy also has `router`, its keepalived state, and
 `holds`, whether it has the virtual IP. Each shard has `servers` (name, state, role). The Sentinels

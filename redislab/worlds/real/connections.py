@@ -1,4 +1,4 @@
-"""redis-py connection classes for the real worlds, which follow their host's route to a node.
+"""redis-py connections for the `live` and `redis` worlds, subject to the lab's network faults.
 
 The routes are defined in `routes.py`.
 """

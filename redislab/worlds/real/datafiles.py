@@ -1,4 +1,4 @@
-"""Read and wipe a node's data files in a real world, while the node may still be using them."""
+"""Read and wipe the data files of a possibly running server in the `live` and `redis` worlds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Create the right kind of node for a spec. Every real world can mix real and redislab nodes."""
+"""Create a lab's node in the `live` and `redis` worlds: a redislab server or the real program."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A redislab node that runs in this process, on the world's background thread.
+"""A redislab server that runs on a background thread of this process, as in the `live` world.
 
 A node is not a process here. Killing it drops its connections, timers and tasks. Pausing it stops
 its timers and reads, while the kernel keeps accepting connections and data for it; a coroutine in

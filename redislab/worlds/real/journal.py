@@ -1,4 +1,4 @@
-"""The event journal of the real worlds."""
+"""The log of a lab's events in the `live` and `redis` worlds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The background thread and event loop of the real worlds.
+"""The background thread and event loop of the `live` and `redis` worlds.
 
 The loop is uvloop's if installed, otherwise asyncio's. It is extended so that one of several nodes
 in the loop can be paused or killed like a process: every connection, timer and task is tracked by

@@ -1,4 +1,4 @@
-"""The base class of a real world's nodes: their configuration, directory and life cycle."""
+"""The base class of nodes in the `live` and `redis` worlds: config, directory and life cycle."""
 
 from __future__ import annotations
 

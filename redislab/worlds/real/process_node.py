@@ -1,4 +1,4 @@
-"""A node that runs as a subprocess: a real program, or a `redislab` command.
+"""A lab's node that runs as a subprocess: a real program, or a `redislab` command.
 
 Each node has its own directory under one temporary directory, with its configuration file and log.
 The processes and the directory are removed when the world is closed, or by a watchdog

@@ -1,4 +1,4 @@
-"""The worlds whose nodes are processes: `redis`, and `live` with `own_process=True`."""
+"""Run a lab's servers as processes: the `redis` world, and `live` with `own_process=True`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Route connections in the real worlds, so that faults can be injected between any two hosts.
+"""Route connections in the `live` and `redis` worlds, to inject faults between any two hosts.
 
 Everything runs on one machine's loopback interface, where hosts are indistinguishable. Three
 designs were considered:

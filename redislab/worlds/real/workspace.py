@@ -1,4 +1,4 @@
-"""A real world's temporary directory, and the watchdog that removes it if this process dies.
+"""A lab's temporary directory in the `live` and `redis` worlds, removed even after a crash.
 
 Both are created lazily, for the first node's configuration file. The path is chosen earlier,
 because a node's `dir` depends on it.

@@ -1,4 +1,4 @@
-"""The base class of the real worlds, which run in real time on real sockets.
+"""The base class of the `live` and `redis` worlds, which run in real time on real sockets.
 
 `RealWorld` owns what they share: addresses and routing (`routes.py`), one background thread
 (`loop_thread.py`), a directory for files (`workspace.py`), clients and events. Each subclass

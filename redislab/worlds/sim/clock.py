@@ -1,4 +1,4 @@
-"""The simulation's clock as a user's own code sees it; `worlds/clock.py` installs it."""
+"""The simulation's virtual time, as the user's own code sees it inside `lab.clock()`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""connect() on the simulated network.
+"""Open a TCP connection on the simulated network: the equivalent of connect().
 
 It follows Linux: a SYN that finds no listener is answered with RST (connection refused). A SYN that
 is lost, or dropped by a full backlog, is retransmitted after 1, 3, 7 ... seconds, and connect()

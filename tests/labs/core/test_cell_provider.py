@@ -1,4 +1,4 @@
-"""Without IPython, a provider tells the registry which cell is running."""
+"""Without IPython, a callback tells the registry of open labs which notebook cell is running."""
 
 import pytest
 

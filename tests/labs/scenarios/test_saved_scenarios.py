@@ -1,4 +1,4 @@
-"""Scenarios saved by the first release still load completely and replay."""
+"""Scenarios (recorded lab runs) saved by the first release still load completely and replay."""
 
 from pathlib import Path
 

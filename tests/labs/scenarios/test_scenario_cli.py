@@ -1,4 +1,4 @@
-"""Every lab records `cli` commands, so every lab must replay them from a scenario."""
+"""Every lab replays the `lab.cli` commands in a scenario (a recorded lab run)."""
 
 import pytest
 

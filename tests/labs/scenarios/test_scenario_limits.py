@@ -1,4 +1,4 @@
-"""A scenario or fault schedule beyond a limit is refused while it is read, naming the limit."""
+"""A saved lab run or fault schedule beyond a size limit is refused on loading, naming the limit."""
 
 import base64
 import json

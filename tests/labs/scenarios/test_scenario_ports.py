@@ -1,4 +1,4 @@
-"""Scenarios replay correctly although port-based server names differ between runs."""
+"""Recorded lab runs replay correctly although port-based server names differ between runs."""
 
 import pytest
 

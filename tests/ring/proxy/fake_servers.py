@@ -1,4 +1,4 @@
-"""Fake servers that misbehave like real ones that die, hang or are still loading."""
+"""Fake Redis servers for proxy tests, which die, hang or are still loading."""
 
 from __future__ import annotations
 

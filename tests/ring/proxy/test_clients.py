@@ -1,4 +1,4 @@
-"""Tests that heavy, slow, disconnecting or half-closing clients do not affect other clients."""
+"""Tests that heavy, slow, disconnecting or half-closing proxy clients do not affect the others."""
 
 from __future__ import annotations
 

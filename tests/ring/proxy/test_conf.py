@@ -1,4 +1,4 @@
-"""Tests that config files are accepted or rejected like nutcracker, with the same messages."""
+"""Tests that the proxy accepts or rejects config files like nutcracker, with the same messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests of server connections: races within one loop iteration, and cleanup after a close."""
+"""Tests of the proxy's server connections: races within one loop iteration, and cleanup."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that the ejection state machine is complete and that `Health` follows it."""
+"""Tests of the state machine by which the proxy ejects a failing server from its pool."""
 
 from __future__ import annotations
 

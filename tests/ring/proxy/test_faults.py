@@ -1,4 +1,4 @@
-"""Tests of what clients see when servers are down, hang, die mid-reply or send garbage.
+"""Tests of what proxy clients see when servers are down, hang, die mid-reply or send garbage.
 
 Our proxy and real nutcracker use the same servers and must give the same replies.
 """

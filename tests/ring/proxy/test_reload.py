@@ -1,4 +1,4 @@
-"""Tests that reloading the configuration is atomic and keeps clients connected."""
+"""Tests that reloading the proxy's configuration is atomic and keeps clients connected."""
 
 from __future__ import annotations
 

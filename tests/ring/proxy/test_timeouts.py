@@ -1,4 +1,4 @@
-"""Tests that a request times out only after the proxy has checked for the reply."""
+"""Tests that a proxied request times out only after the proxy has checked for the reply."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How a router is displayed in a notebook or a debugger."""
+"""How a VRRP (virtual IP) router is displayed in a notebook or a debugger."""
 
 from unittest.mock import Mock
 

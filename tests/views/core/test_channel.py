@@ -1,4 +1,4 @@
-"""Tests for the JSON channel between a view and its front end: frames out, commands in."""
+"""Tests of the JSON channel between a lab widget and its JavaScript: frames out, commands in."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Tests for a view's output in a terminal, in a notebook, and without widget packages."""
+"""Tests for a lab widget's output in a terminal, in a notebook, and without widget packages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tests that exceptions become sentences for readers but keep their types and messages."""
+"""Tests that lab widgets show exceptions as plain sentences, without changing the exceptions."""
 
 import pytest
 import redis

@@ -1,4 +1,4 @@
-"""Tests for recordings: JSON round trips, frame limits, and HTML output."""
+"""Tests for recordings of lab runs: JSON round trips, frame limits, and HTML output."""
 
 import pytest
 

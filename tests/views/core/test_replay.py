@@ -1,4 +1,4 @@
-"""Tests for the replay player in Debian's Chromium, loaded from a file without a network."""
+"""Tests of the web player for recorded lab runs, in Chromium, from a file without a network."""
 
 import shutil
 

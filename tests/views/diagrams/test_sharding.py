@@ -1,4 +1,4 @@
-"""Tests for the data and the alternative text of the charts in chapter 5."""
+"""Tests for the data and the alternative text of the sharding and gossip charts."""
 
 import pytest
 

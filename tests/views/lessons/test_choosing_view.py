@@ -1,4 +1,4 @@
-"""Tests for `ChoosingView`, which plans in the page and sends the reader's needs to Python."""
+"""Tests of `ChoosingView`, the lesson widget for choosing a Redis deployment mode."""
 
 import shutil
 

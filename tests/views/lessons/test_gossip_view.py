@@ -1,4 +1,4 @@
-"""Tests for the gossip view: its frames, its buttons, and the rendered page."""
+"""Tests for the Cluster gossip widget: its frames, its buttons, and the rendered page."""
 
 import shutil
 

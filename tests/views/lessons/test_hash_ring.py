@@ -1,4 +1,4 @@
-"""Tests for the hash ring view: key movement as nodes change, and the rendered page."""
+"""Tests for the hash ring widget: key movement as nodes change, and the rendered page."""
 
 import shutil
 from bisect import bisect_left

@@ -1,4 +1,4 @@
-"""Tests for manual failover: the fixed-address client, the view, and its buttons."""
+"""Tests for manual failover: the fixed-address client, the lesson's widget, and its buttons."""
 
 import shutil
 

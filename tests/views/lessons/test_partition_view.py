@@ -1,4 +1,4 @@
-"""Tests for the partition view: expected outcomes match the lab, and are hidden until answered."""
+"""Tests of the network partition widget: its answers match the lab, and are hidden at first."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Tests for the cluster view: the slot map, failure flags, and the client's slot map."""
+"""Tests for the Cluster widget: the slot map, failure flags, and the client's slot map."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Tests for the proxy view's fork, export and import controls."""
+"""Tests of the proxy lab widget's controls to fork, export and import a run."""
 
 import json
 import shutil

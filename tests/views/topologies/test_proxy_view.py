@@ -1,4 +1,4 @@
-"""Tests for the proxy view: its frames, its buttons, and the rendered page."""
+"""Tests for the proxy lab's widget: its frames, its buttons, and the rendered page."""
 
 import shutil
 

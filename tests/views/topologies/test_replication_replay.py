@@ -1,4 +1,4 @@
-"""Browser tests for the replication views in Debian's Chromium, at phone and desktop widths."""
+"""Browser tests for the replication widgets in Debian's Chromium, at phone and desktop widths."""
 
 import shutil
 

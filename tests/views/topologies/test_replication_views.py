@@ -1,4 +1,4 @@
-"""Tests for the topology and backlog views, in every world, live and as a replay."""
+"""Tests of the replication topology and backlog widgets, in a running lab and as a replay."""
 
 import pytest
 

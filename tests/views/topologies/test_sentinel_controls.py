@@ -1,4 +1,4 @@
-"""Tests for the Sentinel view's playback, fork, export and import controls."""
+"""Tests for the Sentinel widget's playback, fork, export and import controls."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""Tests for the Sentinel view and the failover state diagram: live, replayed and as fallback."""
+"""Tests of the Sentinel widget and the failover state diagram: live, replayed and static."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Tests for the full-stack view: frames with masters, replicas, Sentinels and the virtual IP."""
+"""Tests for the `StackLab` widget: frames with masters, replicas, Sentinels and the virtual IP."""
 
 import json
 

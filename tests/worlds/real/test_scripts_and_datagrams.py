@@ -1,4 +1,4 @@
-"""The scripts and datagrams that a stack needs from a world on real ports."""
+"""Running scripts and sending datagrams on real ports, as `StackLab` needs for its failovers."""
 
 import subprocess
 
