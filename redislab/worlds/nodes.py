@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -17,6 +18,25 @@ if TYPE_CHECKING:
 LOG_LINES_MAX = 100_000
 LOG_TAIL_MAX = 2000  # characters
 _QUOTED_EMPTY_STRING = '""'
+_NEEDS_QUOTES = re.compile(r"""[\x00-\x20"']""")
+_NEEDS_ESCAPE = re.compile(r'[\x00-\x1f"\\]')
+
+
+class Word(str):
+    """A directive's value that is one argument, such as a password, and is quoted if necessary.
+
+    Other values are written to the file as they are, because they may hold several arguments.
+    """
+
+    __slots__ = ()
+
+
+def quote(word: str) -> str:
+    """Return a word in the form that a Redis configuration file reads as one argument."""
+    if word and not _NEEDS_QUOTES.search(word):
+        return str(word)
+    escaped = _NEEDS_ESCAPE.sub(lambda match: f"\\x{ord(match[0]):02x}", word)
+    return f'"{escaped}"'
 
 
 class Reloadable(Protocol):
@@ -202,11 +222,15 @@ def check_program(spec: NodeSpec) -> None:
 
 
 def directives(spec: NodeSpec) -> Directives:
-    """Return the spec's directives with lowercase names."""
+    """Return the spec's directives with lowercase names, and with each `Word` quoted."""
     return {
-        name.lower(): value if isinstance(value, tuple) else str(value)
+        name.lower(): value if isinstance(value, tuple) else _file_text(value)
         for name, value in spec.config.items()
     }
+
+
+def _file_text(value: object) -> str:
+    return quote(value) if isinstance(value, Word) else str(value)
 
 
 def merge_directives(first: Directives, second: Directives) -> Directives:

@@ -20,7 +20,7 @@ import redis
 
 import redislab
 import redislab.labs
-from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SingleLab
+from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.attached import labs as attached
 from redislab.labs.proxy.load import Load
 from redislab.labs.scenarios.scenario import Scenario
@@ -31,6 +31,7 @@ ATTACHED = [getattr(attached, name) for name in attached.__all__ if name.startsw
 SMALL = {"replicas": 1, "shards": 2, "proxies": 1}
 WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 PASSWORD = "open-sesame"
+AWKWARD_PASSWORD = 'it\'s "a" \\n #: \né'
 
 every_lab = pytest.mark.parametrize("lab_class", LABS, ids=lambda each: each.__name__)
 
@@ -87,6 +88,24 @@ def test_password(lab_class, world):
         lab.wait_until(lambda _: getattr(writer, succeeded), 10)
         writer.stop()
         assert not writer.failed
+
+
+@every_lab
+@pytest.mark.parametrize(
+    ("world", "password"),
+    [
+        *(("sim", each) for each in ["two words", 'a"b', '"quoted"', AWKWARD_PASSWORD, ""]),
+        pytest.param("redis", AWKWARD_PASSWORD, marks=pytest.mark.redis),
+    ],
+)
+def test_password_is_taken_literally(lab_class, world, password):
+    options = {"sentinel_password": password} if lab_class is SentinelLab else {}
+    with start(lab_class, world, password=password, **options) as lab:
+        assert lab.client().set("city", "Paris")
+        owner = lab.client(lab.owner("city"), decode_responses=True)
+        assert owner.config_get("requirepass") == {"requirepass": password}
+        if lab_class not in {SingleLab, RingLab}:
+            lab.wait_until(lambda _: owner.info()["connected_slaves"] == 1, 10)
 
 
 @pytest.mark.parametrize("world", WORLDS)

@@ -25,6 +25,7 @@ from redislab.labs.scenarios.kinds import CLUSTER
 from redislab.labs.scenarios.validation import require_number
 from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
 from redislab.worlds.cluster_client import async_cluster_client, cluster_client
+from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
     from redislab.labs.core.lost_writes import MasterTerm
@@ -113,8 +114,8 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             "cluster-node-timeout": str(node_timeout_ms),
             "repl-diskless-sync-delay": "0",
         }
-        if password is not None:
-            directives |= {"requirepass": password, "masterauth": password}
+        if password:
+            directives |= {"requirepass": Word(password), "masterauth": Word(password)}
         self._directives = directives | dict(config or {})
         with self._starting_up():
             check_nodes(masters * (1 + replicas), MAX_CLUSTER_NODES)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
 from redislab.labs.core.limits import check_config
 from redislab.worlds import WORLDS, options_of
+from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
     from redislab.labs.core.lab import Lab
@@ -194,6 +195,8 @@ def config_directives(
         raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {directives!r}")
     check_config(directives)
     texts = {str(name): str(value) for name, value in directives.items()}
-    if password is not None and texts.setdefault("requirepass", password) != password:
-        raise ValueError("password= and requirepass in config differ: pass only one of them")
+    if password:
+        if texts.get("requirepass", password) != password:
+            raise ValueError("password= and requirepass in config differ: pass only one of them")
+        texts["requirepass"] = Word(password)
     return texts

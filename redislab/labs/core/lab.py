@@ -91,7 +91,7 @@ class Lab(TimedLab):
         registry.register(self)
         self.__world = self._make_world(world, seed=seed, relayed=self._relayed, **options)
         self.seed = seed
-        self._password = password
+        self._password = password or None
         self._origin = ForkGuard()
         # A fork copies the whole simulation, so the child can safely close its copy.
         close = self.__world.close

@@ -26,6 +26,7 @@ from redislab.labs.proxy.snapshot import RingSnapshot, shard_state
 from redislab.labs.scenarios.kinds import RING
 from redislab.ring.servers import Server
 from redislab.worlds.base import NodeHandle, NodeSpec
+from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
     from redislab.views.topologies.proxy import ProxyView
@@ -127,8 +128,8 @@ class RingLab(ProxyLab):
         self._is_named = named
         self._shard_numbers = count(1)
         self._directives = config_directives(config)
-        if password is not None:
-            self._directives["requirepass"] = password
+        if password:
+            self._directives["requirepass"] = Word(password)
         with self._starting_up():
             shard_weights = list(weights) or [1] * shards
             if len(shard_weights) != shards:

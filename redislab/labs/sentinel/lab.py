@@ -36,6 +36,7 @@ from redislab.worlds.base import (
     NodeHandle,
     NodeSpec,
 )
+from redislab.worlds.nodes import Word, quote
 
 if TYPE_CHECKING:
     from redislab.views.topologies.sentinel import SentinelView
@@ -133,7 +134,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             )
         check_writable(config, replicas)
         self.service = service
-        self._sentinel_password = sentinel_password
+        self._sentinel_password = sentinel_password or None
         # Sentinel IDs by name, and names by ID. A Sentinel keeps its ID across restarts.
         self._ids: dict[str, str] = {}
         self._names: dict[str, str] = {}
@@ -141,8 +142,8 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         self._reported_masters: dict[str, tuple[str, str]] = {}
         # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives: dict[str, Any] = {"repl-diskless-sync-delay": "0"}
-        if password is not None:
-            directives |= {"requirepass": password, "masterauth": password}
+        if password:
+            directives |= {"requirepass": Word(password), "masterauth": Word(password)}
         # Applied last, because replicas may use their own user and password.
         directives |= config or {}
         with self._starting_up():
@@ -177,9 +178,9 @@ class SentinelLab(FailoverLab[SentinelWriter]):
                 failover_timeout=failover_timeout_ms,
                 parallel_syncs=parallel_syncs,
             )
-            if sentinel_password is not None:
-                sentinel_directives["requirepass"] = sentinel_password
-                lines.append(f"sentinel-pass {sentinel_password}")
+            if sentinel_password:
+                sentinel_directives["requirepass"] = Word(sentinel_password)
+                lines.append(f"sentinel-pass {quote(sentinel_password)}")
             sentinel_directives["sentinel"] = (*lines, *sentinel_directives.get("sentinel", ()))
             for index in range(sentinels):
                 real = is_real(real_sentinels, index)
@@ -461,7 +462,7 @@ def monitor_directives(
     """
     lines = [f"monitor {service} {master.host} {master.port} {quorum}"]
     lines += [f"{name.replace('_', '-')} {service} {value}" for name, value in settings.items()]
-    return lines if password is None else [*lines, f"auth-pass {service} {password}"]
+    return [*lines, f"auth-pass {service} {quote(password)}"] if password else lines
 
 
 def _linked_replicas(now: SentinelSnapshot) -> int:

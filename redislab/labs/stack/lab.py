@@ -45,6 +45,7 @@ from redislab.labs.stack.snapshot import (
 from redislab.labs.stack.virtual_ip import VIRTUAL_IP_NAME, VirtualIp
 from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
+from redislab.worlds.nodes import Word
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
 if TYPE_CHECKING:
@@ -194,7 +195,7 @@ class StackLab(ProxyLab):
             self._virtual_ip = VirtualIp(
                 self._world,
                 list(self._pools),
-                {**CLIENT_OPTIONS, "password": password, "retry": self._no_retry()},
+                {**CLIENT_OPTIONS, "password": self._password, "retry": self._no_retry()},
                 preempts=preempt,
                 checks=check,
                 refresh=garp_refresh_s,
@@ -395,7 +396,7 @@ class StackLab(ProxyLab):
         # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives = {"repl-diskless-sync-delay": "0"}
         if self._password is not None:
-            directives |= {"requirepass": self._password, "masterauth": self._password}
+            directives |= {"requirepass": Word(self._password), "masterauth": Word(self._password)}
         directives |= config
         number = 0
         for _ in range(1 + replicas):
