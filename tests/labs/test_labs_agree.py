@@ -136,6 +136,33 @@ def test_writer_is_listed_and_replayed(lab_class):
             assert [repr(each) for each in replayed.writers] == [repr(writer)]
 
 
+async def read_with_new_client(lab, key):
+    return await read(lab.async_client(), key)
+
+
+@every_lab
+def test_async_client_needs_no_node_inside_a_coroutine(lab_class):
+    with start(lab_class) as lab:
+        lab.client().set("city", "Paris")
+        assert lab.run(read_with_new_client(lab, "city")) == b"Paris"
+
+
+@pytest.mark.parametrize("old_master", ["killed", "demoted"])
+def test_async_client_inside_a_coroutine_finds_a_promoted_master(old_master):
+    async def write(lab):
+        return await lab.async_client().set("city", "Paris")
+
+    with ReplicationLab(replicas=1) as lab:
+        master, replica = lab.master, lab.replicas[0]
+        if old_master == "killed":
+            lab.kill(master)
+        lab.promote(replica)
+        if old_master == "demoted":
+            lab.follow(master, replica)
+        assert lab.run(write(lab))
+        assert lab.client(replica).get("city") == b"Paris"
+
+
 @every_lab
 def test_ready_false_does_not_wait(lab_class):
     with start(lab_class) as waited, start(lab_class, ready=False) as lab:

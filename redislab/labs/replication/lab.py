@@ -11,6 +11,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
+import redis.asyncio
 
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, config_directives
 from redislab.labs.core.lab import NodeRef
@@ -163,6 +164,8 @@ class ReplicationLab(WriterLab[MasterWriter]):
     """
 
     _kind = REPLICATION
+    # The master as last seen. Empty until then, which means the first server.
+    _known_master = ""
 
     def __init__(
         self,
@@ -251,6 +254,8 @@ class ReplicationLab(WriterLab[MasterWriter]):
         """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
         with self._record_before("promote", self.find(node).name):
             self._admin_command(node, "REPLICAOF", "NO", "ONE")
+        if self._world.state(self._last_known_master()) != "running":
+            self._known_master = self.find(node).name
 
     def follow(self, node: NodeRef, master: NodeRef) -> None:
         """Make a server a replica of another one with `REPLICAOF`."""
@@ -258,6 +263,8 @@ class ReplicationLab(WriterLab[MasterWriter]):
         check_can_replicate(self, node, handle)
         with self._record_before("follow", self.find(node).name, b=handle.name):
             self._admin_command(node, "REPLICAOF", handle.host, str(handle.port))
+        if self.find(node).name == self._last_known_master():
+            self._known_master = handle.name
 
     def _admin_command(self, node: NodeRef, *words: str) -> None:
         """Send a command from the observer host, which injected faults do not affect."""
@@ -278,6 +285,21 @@ class ReplicationLab(WriterLab[MasterWriter]):
         """
         server = self.master if node is None else node
         return self._record_traffic(super().client(server, at=at, **options), server, at)
+
+    def async_client(
+        self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.Redis:
+        """Return an asyncio redis-py client for a server; the arguments are those of `client`.
+
+        In "sim", use it only in coroutines that you pass to `run`. Inside such a coroutine the lab
+        cannot query its servers, so the default node is the last known master.
+        """
+        if node is None:
+            try:
+                self._world.check_idle()
+            except RuntimeError:
+                node = self._last_known_master()
+        return super().async_client(node, at=at, **options)
 
     def router(self, **options: Any) -> Router:
         """Return a client that writes to the master and reads from the replicas, round-robin."""
@@ -436,10 +458,12 @@ class ReplicationLab(WriterLab[MasterWriter]):
         followers = tuple(
             replica_status(each, by_address) for each in nodes if each.role == "slave"
         )
+        master = _master_of(nodes, followers)
+        self._known_master = master or self._known_master
         return ReplicationSnapshot(
             self.now,
             nodes,
-            _master_of(nodes, followers),
+            master,
             followers,
             self.cuts,
             self.delays,
@@ -449,6 +473,9 @@ class ReplicationLab(WriterLab[MasterWriter]):
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         return self._node_name(self.master if node is None else node)
+
+    def _last_known_master(self) -> str:
+        return self._known_master or next(iter(self.nodes))
 
     def _new_writer(self, name: str, **options: Any) -> MasterWriter:
         return MasterWriter(self, self.master, name=name, **options)
