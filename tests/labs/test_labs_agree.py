@@ -164,6 +164,14 @@ def test_async_client_inside_a_coroutine_finds_a_promoted_master(old_master):
 
 
 @every_lab
+def test_writer_rejects_an_unknown_option(lab_class):
+    with start(lab_class) as lab:
+        with pytest.raises(TypeError, match="rte"):
+            lab.writer(rte=100)
+        assert lab.writers == ()
+
+
+@every_lab
 def test_ready_false_does_not_wait(lab_class):
     with start(lab_class) as waited, start(lab_class, ready=False) as lab:
         assert lab.now < waited.now or lab_class in {SingleLab, RingLab}
