@@ -22,7 +22,6 @@ import redislab
 import redislab.labs
 from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.attached import labs as attached
-from redislab.labs.proxy.load import Load
 from redislab.labs.scenarios.scenario import Scenario
 
 EXPORTED = [getattr(redislab, name) for name in redislab.__all__ if name.endswith("Lab")]
@@ -84,8 +83,7 @@ def test_password(lab_class, world):
         if lab_class not in {SingleLab, RingLab}:
             lab.wait_until(lambda _: lab.client(owner).info()["connected_slaves"] == 1, 10)
         writer = lab.writer(rate=100)
-        succeeded = "answered" if isinstance(writer, Load) else "acknowledged"
-        lab.wait_until(lambda _: getattr(writer, succeeded), 10)
+        lab.wait_until(lambda _: writer.acknowledged, 10)
         writer.stop()
         assert not writer.failed
 
@@ -169,6 +167,18 @@ def test_writer_rejects_an_unknown_option(lab_class):
         with pytest.raises(TypeError, match="rte"):
             lab.writer(rte=100)
         assert lab.writers == ()
+
+
+@every_lab
+def test_writer_tells_acknowledged_writes_from_failed_ones(lab_class):
+    with start(lab_class) as lab:
+        writer = lab.writer(rate=20)
+        lab.wait_until(lambda _: writer.acknowledged, 10)
+        for name in lab.nodes:
+            lab.kill(name)
+        lab.wait_until(lambda _: writer.failed, 60)
+        ended = [each for each in writer.writes if each.ended is not None]
+        assert writer.acknowledged + writer.failed == ended
 
 
 @every_lab

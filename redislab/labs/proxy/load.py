@@ -163,6 +163,16 @@ class Load:
         return [request for request in self.requests if request.ok]
 
     @property
+    def writes(self) -> list[Request]:
+        """All writes so far, in order. Empty unless `kind` is "set", as it is for `writer`."""
+        return list(self.requests) if self.kind == "set" else []
+
+    @property
+    def acknowledged(self) -> list[Request]:
+        """The `writes` that a server has acknowledged."""
+        return [write for write in self.writes if write.ok]
+
+    @property
     def failed(self) -> list[Request]:
         """The requests that ended in an error."""
         return [each for each in self.requests if each.ended is not None and not each.ok]
