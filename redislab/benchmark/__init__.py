@@ -68,3 +68,8 @@ def __getattr__(name: str) -> object:
 
         return getattr(process, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def __dir__() -> list[str]:
+    """List the public names, imported or not."""
+    return sorted({*globals(), *__all__})

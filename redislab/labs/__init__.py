@@ -18,7 +18,9 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from redislab.labs.caches import CacheLab
     from redislab.labs.cluster.lab import ClusterLab
-    from redislab.labs.core.arguments import WorldOptions
+    from redislab.labs.core.arguments import WorldName, WorldOptions
+    from redislab.labs.core.lab import Lab, NodeRef
+    from redislab.labs.core.network import RealNodes
     from redislab.labs.proxy.ring_lab import RingLab
     from redislab.labs.replication.lab import ReplicationLab
     from redislab.labs.sentinel.lab import SentinelLab
@@ -28,28 +30,41 @@ if TYPE_CHECKING:
 __all__ = [
     "CacheLab",
     "ClusterLab",
+    "Lab",
+    "NodeRef",
+    "RealNodes",
     "ReplicationLab",
     "RingLab",
     "SentinelLab",
     "SingleLab",
     "StackLab",
+    "WorldName",
     "WorldOptions",
 ]
 
 _MODULE_BY_EXPORT = {
     "CacheLab": "caches",
     "ClusterLab": "cluster.lab",
+    "Lab": "core.lab",
+    "NodeRef": "core.lab",
+    "RealNodes": "core.network",
     "ReplicationLab": "replication.lab",
     "RingLab": "proxy.ring_lab",
     "SentinelLab": "sentinel.lab",
     "SingleLab": "single",
     "StackLab": "stack.lab",
+    "WorldName": "core.arguments",
     "WorldOptions": "core.arguments",
 }
 
 
 def __getattr__(name: str) -> Any:
-    """Import an exported class on first use; raise AttributeError for any other name."""
+    """Import a public name on first use; raise AttributeError for any other name."""
     if name not in _MODULE_BY_EXPORT:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"{__name__}.{_MODULE_BY_EXPORT[name]}"), name)
+
+
+def __dir__() -> list[str]:
+    """List the public names, imported or not."""
+    return sorted({*globals(), *__all__})

@@ -156,6 +156,11 @@ def __getattr__(name: str) -> Any:
     return getattr(import_module(f"redislab.views.{module_name}"), name)
 
 
+def __dir__() -> list[str]:
+    """List the public names, imported or not."""
+    return sorted({*globals(), *__all__})
+
+
 class _Package(ModuleType):
     """Keeps an imported submodule from replacing the public function of the same name."""
 

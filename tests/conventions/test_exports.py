@@ -92,6 +92,25 @@ def test_star_import_binds_every_declared_name(package):
     assert set(import_module(package).__all__) <= set(namespace)
 
 
+def test_tab_completion_offers_every_public_name_and_no_old_one():
+    # In a new process, where no lazy name has been imported yet.
+    printed = run_python("""
+        from importlib import import_module
+        from book.tools.public import PACKAGES
+        from redislab import compat
+
+        for package in PACKAGES:
+            module = import_module(package)
+            offered, declared = set(dir(module)), set(module.__all__)
+            old = set(compat.table().names.get(package, {})) - declared
+            for name in sorted((declared - offered) | (old & offered)):
+                print(package, name)
+            for name in declared:
+                getattr(module, name)
+    """)
+    assert printed == ""
+
+
 def test_star_import_works_without_ipython():
     printed = run_python("""
         import sys
