@@ -70,7 +70,7 @@ sphinx:
     nitpick_ignore_regex: [["py:class", ".*"]]
     add_module_names: false
     maximum_signature_line_length: 1  # book/tools/reference.py marks those that fit one line
-    toc_object_entries: false
+    toc_object_entries_show_parents: hide
     html_domain_indices: false
     suppress_warnings: ["myst.domains"]
     myst_heading_anchors: 3

@@ -34,7 +34,7 @@ def help_text(words: list[str]) -> str:
     output = io.StringIO()
     # argparse wraps at the terminal's width, which must not change the page.
     with (
-        mock.patch.dict(os.environ, COLUMNS="80", NO_COLOR="1"),
+        mock.patch.dict(os.environ, COLUMNS="78", NO_COLOR="1"),
         contextlib.redirect_stdout(output),
     ):
         try:

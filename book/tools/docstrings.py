@@ -10,6 +10,13 @@ _SECTION = re.compile(
 )
 _ITEM = re.compile(r"(?m)^(\S[^:\n]*):\s+(.*(?:\n +.*)*)")
 _CODE = re.compile(r"(?ms:^```.*?^```$)|(?<=\n\n)( {4}.*(?:\n+ {4}.*)*)")
+# Sphinx would curl the quotes of a literal, and turn the hyphens of an option into a dash.
+_LITERAL = re.compile(
+    r"""(`[^`]*`)
+    | \{[^{}`]*"[^{}`]*\} | \w*[\[(]"[^"`]*"(?:,\s+"[^"`]*")*[\])]
+    | (?:\w+=)?b?"[^"`]*" | (?<![\w`)])'[^'`]*'(?!\w) | (?<![\w-])--\w[\w-]*""",
+    re.VERBOSE,
+)
 _TITLES = {"Args": "Parameters"}
 
 
@@ -63,5 +70,6 @@ def _fenced(indented: str) -> str:
 
 
 def _escape(text: str) -> str:
-    """Escape what MyST would take for HTML, math, emphasis or a substitution, except in code."""
+    """Mark literals as code, and escape what else MyST would take for markup."""
+    text = _LITERAL.sub(lambda match: match[1] or f"`{match[0]}`", text)
     return re.sub(r"(`[^`]*`)|[<$*{\\]", lambda match: match[1] or f"\\{match[0]}", text)

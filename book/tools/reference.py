@@ -38,6 +38,15 @@ modules that define them are not."""
 _FIRST = ("SingleLab", "ReplicationLab", "SentinelLab", "ClusterLab", "RingLab", "StackLab")
 _COLUMNS_MAX = 72
 
+# Signatures link to these type aliases of `redislab.labs`.
+_TYPE_ALIASES = {
+    "NodeRef": 'A node: its handle, such as `lab.master`, or its name, such as `"redis-1"`.',
+    "RealNodes": "The nodes that run real programs: all (`True`), none (`False`), those at these "
+    "indexes, or the default (`None`).",
+    "WorldName": "The world that a lab runs in: a simulation, redislab's servers in real time, or "
+    "real Redis servers.",
+}
+
 
 @cache
 def reference_pages() -> dict[str, str]:
@@ -105,7 +114,8 @@ class _Writer:
         if elsewhere:
             yield f"These names can also be imported from `{module}`: {', '.join(elsewhere)}."
         if constants:
-            yield from ["### Constants", *constants]
+            title = "Type aliases" if module == "redislab.labs" else "Constants"
+            yield from [f"### {title}", *constants]
 
     def _class(self, module: str, name: str, cls: type) -> str:
         described = {
@@ -187,6 +197,8 @@ class _Writer:
         """Qualify the documented classes in an annotation, so that Sphinx links to them."""
 
         def qualify(name: str) -> str:
+            if name in _TYPE_ALIASES:
+                return f"~redislab.labs.{name}"
             cls = public.class_named(module, name) if module.startswith("redislab") else None
             return f"~{self._targets[id(cls)]}" if cls and id(cls) in self._targets else name
 
@@ -234,7 +246,7 @@ def _constant(module: str, name: str) -> str:
                 text = f"{lines.pop()[2:]} {text}"
     value = ast.unparse(node.value)
     options = [f":value: {value if len(value) <= _COLUMNS_MAX else '...'}"]
-    return _directive("data", name, options, docstrings.to_myst(text))
+    return _directive("data", name, options, docstrings.to_myst(_TYPE_ALIASES.get(name, text)))
 
 
 def _directive(
@@ -242,4 +254,7 @@ def _directive(
 ) -> str:
     """Return a directive. Its fence is longer than those of the `depth` levels inside it."""
     fence = "`" * (3 + depth)
+    # A page's contents list has the members; classes and functions are there by their headings.
+    if kind in {"class", "function", "data", "module"}:
+        options = [*(options or ()), ":no-contents-entry:"]
     return "\n".join([f"{fence}{{py:{kind}}} {argument}", *(options or ()), "", text, fence])

@@ -143,6 +143,21 @@ def test_no_old_name_appears(entries, objects):
     assert "_old_names" not in text
 
 
+@pytest.mark.parametrize("name", ["NodeRef", "RealNodes", "WorldName"])
+def test_signatures_link_to_a_described_type_alias(name, entries):
+    assert entries["redislab.labs", name].partition("\n\n")[2].strip()
+    assert any(f"~redislab.labs.{name}" in entry for entry in entries.values())
+
+
+def test_no_literal_is_left_in_prose_where_sphinx_would_curl_its_quotes():
+    found = []
+    for text in reference.reference_pages().values():
+        prose = re.sub(r"(?ms)^```\w+$.*?^```$|^(?:````|:[\w-]+:)[^\n]*", "", text)
+        found += re.findall(r'.*(?:"|--\w).*', re.sub(r"`[^`]*`", "", prose))
+    assert found == []
+    assert docstrings.to_myst('As {"maxmemory": "10mb"}.') == 'As `{"maxmemory": "10mb"}`.'
+
+
 def test_the_first_page_lists_the_public_packages():
     text = (ROOT / "book" / "api.md").read_text(encoding="utf-8")
     assert tuple(re.findall(r"(?m)^\| \{py:mod\}`(\S+)`", text)) == public.PACKAGES
