@@ -245,8 +245,11 @@ def _constant(module: str, name: str) -> str:
             while lines[-1].startswith("# "):
                 text = f"{lines.pop()[2:]} {text}"
     value = ast.unparse(node.value)
+    if name in _TYPE_ALIASES:
+        # Sphinx links an annotation only to a class.
+        return _directive("class", name, text=f"Alias of `{value}`. {_TYPE_ALIASES[name]}")
     options = [f":value: {value if len(value) <= _COLUMNS_MAX else '...'}"]
-    return _directive("data", name, options, docstrings.to_myst(_TYPE_ALIASES.get(name, text)))
+    return _directive("data", name, options, docstrings.to_myst(text))
 
 
 def _directive(

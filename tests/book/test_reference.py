@@ -146,6 +146,7 @@ def test_no_old_name_appears(entries, objects):
 @pytest.mark.parametrize("name", ["NodeRef", "RealNodes", "WorldName"])
 def test_signatures_link_to_a_described_type_alias(name, entries):
     assert entries["redislab.labs", name].partition("\n\n")[2].strip()
+    assert f"{{py:class}} {name}\n" in reference.reference_pages()["book/api-labs"]
     assert any(f"~redislab.labs.{name}" in entry for entry in entries.values())
 
 
