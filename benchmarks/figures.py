@@ -53,7 +53,14 @@ def main() -> int:
 
 
 def load_reports(folder: Path) -> list[Report]:
-    return [json.loads(file.read_text(encoding="utf-8")) for file in sorted(folder.glob("*.json"))]
+    """Read the result files. If several have the same suite, the last by name counts."""
+    files = sorted(folder.glob("*.json"))
+    reports = [json.loads(file.read_text(encoding="utf-8")) for file in files]
+    latest = {name: report for report in reports for name in report.get("suites", ())}
+    for report in reports:
+        for name in [name for name in report.get("suites", ()) if latest[name] is not report]:
+            del report["suites"][name]
+    return reports
 
 
 def render(page: str, reports: Sequence[Report]) -> str:
