@@ -90,7 +90,7 @@ def checked_files(root: Path) -> list[str]:
 
 
 def environment(name: str, text: str) -> str:
-    """Return the key of ENVIRONMENTS for the file with this path and content."""
+    """Return the key of `JS_ENVIRONMENTS` for the file with this path and content."""
     if declared := re.search(rf"(?m)^// environment: ({'|'.join(JS_ENVIRONMENTS)})\b", text):
         return declared[1]
     if name.endswith(".cjs") or re.search(r"""(?:from |import\(?\s*)["']node:""", text):

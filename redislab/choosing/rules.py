@@ -1,8 +1,9 @@
 """Load and validate the rules for choosing a Redis deployment mode, such as `rules.toml`.
 
-A rule is a dict with `is` (a number or a formula), `unit`, `explanation` and `lesson`. Assumptions
-are named as in the file ("lag_s"); a figure of one mode is prefixed with the mode
-("sentinel.down_s").
+The file defines the user's inputs (section `needs`), constants (`assume`) and derived values
+(`figures`). Each rule is a dict with the keys "is" (a number or a formula), "unit", "why" (an
+explanation) and "lesson". Constants are named as in the file ("lag_s"); a derived value of one mode
+is prefixed with the mode ("sentinel.down_s").
 """
 
 from __future__ import annotations

@@ -307,16 +307,16 @@ def _remove(values: ListValue, element: bytes, limit: int) -> int:
 def lmove(c: Caller, args: list[bytes]) -> Reply:
     """LMOVE source destination LEFT|RIGHT LEFT|RIGHT."""
     from_left, to_left = parse_end(args[3]), parse_end(args[4])
-    return _move_now(c, args, from_left=from_left, to_left=to_left)
+    return _move_nonblocking(c, args, from_left=from_left, to_left=to_left)
 
 
 @command("rpoplpush")
 def rpoplpush(c: Caller, args: list[bytes]) -> Reply:
     """RPOPLPUSH source destination."""
-    return _move_now(c, args, from_left=False, to_left=True)
+    return _move_nonblocking(c, args, from_left=False, to_left=True)
 
 
-def _move_now(c: Caller, args: list[bytes], *, from_left: bool, to_left: bool) -> bytes:
+def _move_nonblocking(c: Caller, args: list[bytes], *, from_left: bool, to_left: bool) -> bytes:
     values = c.db.typed(args[1], ListValue)
     if values is None:
         return NULL[c.resp]

@@ -224,8 +224,8 @@ def false_alarms(
         sentinels: The number of Sentinels.
         stalls: The number of pauses of the master, or of cuts per link: one in every
             `STALL_INTERVAL_SECONDS`.
-        stall_seconds: Their mean duration. Durations are exponential: 14% exceed twice the mean,
-            and 2% exceed four times the mean.
+        stall_seconds: Their mean duration. Durations are exponential, so 14% exceed twice the mean,
+            but none is longer than half the interval.
         seed: The random seed. The same seed produces the same faults for all settings.
         setup: Additional arguments for `SentinelLab`.
     """
@@ -363,6 +363,9 @@ def measure_replica_resync(
         copy_seconds: The time that the network needs to transfer the data set once.
         watch_seconds: The maximum time to sample. Sampling stops when the failover ends.
         seed: The random seed.
+
+    Raises:
+        TimeoutError: The failover did not end within `watch_seconds`.
     """
     values, size = 200, 1000
     config = {**_LOW_OVERHEAD_OPTIONS["config"], "replica-serve-stale-data": "no"}
@@ -383,6 +386,8 @@ def measure_replica_resync(
             lab.run_for(2 * _POLL_SECONDS)
             done = [each.time - began for each in lab.log_events() if each.kind == "+failover-end"]
         writer.stop()
+    if not done:
+        raise TimeoutError(f"the failover did not end within watch_seconds={watch_seconds:g}")
     return ReplicaResync(parallel_syncs, round(done[0], 3), tuple(times), tuple(away))
 
 

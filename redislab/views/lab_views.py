@@ -1,7 +1,7 @@
 """The registry that maps each lab class to the notebook widgets that `lab.view()` shows.
 
 To add a view of a lab, add an entry here. Each listed view has a classmethod `of` that creates it
-from a lab. Views of the same lab that show the same data share one watch.
+from a lab. Views of the same lab that show the same data share the object that polls it.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ def shrink(runner: Runner, sequence: Plan, difference: Difference) -> Finding:
         best = Finding(candidate, *found)
         return True
 
-    _shrink_atoms(lambda atoms: still_fails(replace(sequence, atoms=atoms)), sequence.atoms)
+    _shrink_step_groups(lambda atoms: still_fails(replace(sequence, atoms=atoms)), sequence.atoms)
     for name in list(sequence.settings):
         settings = {key: value for key, value in best.plan.settings.items() if key != name}
         still_fails(replace(best.plan, settings=settings))
@@ -97,7 +97,7 @@ def shrink(runner: Runner, sequence: Plan, difference: Difference) -> Finding:
     return best
 
 
-def _shrink_atoms(
+def _shrink_step_groups(
     still_fails: Callable[[tuple[StepGroup, ...]], bool], atoms: tuple[StepGroup, ...]
 ) -> None:
     """Remove halves, quarters, eighths and so on, as long as the difference remains."""

@@ -253,7 +253,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     def add_master(self, *, real: bool | None = None) -> NodeHandle:
         """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
-        with self._record_after("add_master", **_recorded_real(real)):
+        with self._record_after("add_master", **_real_option_if_set(real)):
             handle = self._add_to_cluster(self.topology(), real=real)
             formation.wait_until_serving(self, handle.name)
         return handle
@@ -261,7 +261,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def add_replica(self, master: NodeRef, *, real: bool | None = None) -> NodeHandle:
         """Add a replica, like `redis-cli --cluster add-node --cluster-slave`."""
         name = self.find(master).name
-        with self._record_after("add_replica", name, **_recorded_real(real)):
+        with self._record_after("add_replica", name, **_real_option_if_set(real)):
             now = self.topology()
             plans.check_master(now, name, "get a replica")
             handle = self._add_to_cluster(now, real=real)
@@ -581,6 +581,6 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             return None
 
 
-def _recorded_real(real: bool | None) -> dict[str, Any]:
+def _real_option_if_set(real: bool | None) -> dict[str, Any]:
     """Return `real=` as the options of an action. A scenario omits default values."""
     return {} if real is None else {"real": real}

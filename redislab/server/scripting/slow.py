@@ -37,7 +37,7 @@ except ImportError:
 TICK_S = 0.001  # the nominal duration of INSTRUCTIONS_PER_TICK instructions
 RUN_TIME_LIMIT_S = 10.0
 _CALLS_PER_TICK = 200  # command calls are counted too, because they cost more than instructions
-_CALL_TICK_S = 0.0002
+_CALL_BATCH_S = 0.0002
 _SLICE_S = 0.01  # the time slice of a slow script
 _LOAD_LIMIT_S = 0.5
 
@@ -200,7 +200,7 @@ class SlowScripts:
         """
         self._calls += 1
         if self._calls % _CALLS_PER_TICK == 0:
-            message = self._add_run_time(_CALL_TICK_S)
+            message = self._add_run_time(_CALL_BATCH_S)
             if message is not None:
                 raise UncountedError(message)
 

@@ -36,7 +36,7 @@ def test_keys_are_plotted_at_their_hash_and_grouped_by_server():
     assert {row for points in drawn.values() for _, row in points} == {"md5"}
 
 
-def test_messages_are_drawn_for_each_timeout_and_for_real_clusters():
+def test_bus_traffic_chart_plots_model_and_measurements():
     model = [analysis.traffic(nodes, 1.0, seconds=1) for nodes in (3, 6)]
     drawn = trace_points(sharding.bus_messages({1.0: model}, measured=model[:1]))
     assert drawn["1 s"] == [(one.nodes, round(one.messages_per_node, 1)) for one in model]
