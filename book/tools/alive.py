@@ -168,7 +168,10 @@ _PYODIDE_PARTS = ("script", "wasm", "library", "charts")
 def _is_needed_at_startup(file: str, modules: set[str]) -> bool:
     name = file.removesuffix(".pyc").removesuffix("/__init__").replace("/", ".")
     return (
-        name in modules or name.partition(".")[0] in STARTUP_PACKAGES or file.endswith("METADATA")
+        name in modules
+        or name.partition(".")[0] in STARTUP_PACKAGES
+        or file.endswith("METADATA")
+        or file == "redislab/compat/old_names.json"  # `import redislab` reads it
     )
 
 

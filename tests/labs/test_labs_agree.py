@@ -24,7 +24,9 @@ from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SentinelLab,
 from redislab.attached import labs as attached
 from redislab.labs.scenarios.scenario import Scenario
 
-EXPORTED = [getattr(redislab, name) for name in redislab.__all__ if name.removesuffix("Lab") not in {"", name}]
+EXPORTED = [
+    getattr(redislab, name) for name in redislab.__all__ if name.endswith("Lab") and name != "Lab"
+]
 LABS = [each for each in EXPORTED if each is not CacheLab]
 ATTACHED = [getattr(attached, name) for name in attached.__all__ if name.startswith("Attached")]
 SMALL = {"replicas": 1, "shards": 2, "proxies": 1}
@@ -49,7 +51,7 @@ async def read(client, key):
 
 def test_all_labs_are_exported():
     assert len(LABS) == 6
-    names = [name for name in redislab.labs.__all__ if name.removesuffix("Lab") not in {"", name}]
+    names = [name for name in redislab.labs.__all__ if name.endswith("Lab") and name != "Lab"]
     assert {getattr(redislab.labs, name) for name in names} == set(EXPORTED)
 
 
