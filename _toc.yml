@@ -46,6 +46,7 @@ parts:
   - caption: Run it yourself
     chapters:
       - file: book/how-to-run
+      - file: book/your-own-code
       - file: book/deploy-the-stack
       - file: book/your-own-servers
   - caption: Practice and teach
