@@ -42,6 +42,8 @@ dependencies:
       - pytest==9.2.0
       - PyYAML==6.0.3
       - Sphinx==7.4.7
+      # Binder preinstalls a notebook that requires an older jupyterlab
+      - notebook==7.6.5
       # every package under these, at the version it was tested with
       - --constraint constraints.txt
       # the package itself

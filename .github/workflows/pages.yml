@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: apt-get update && apt-get install --yes --no-install-recommends redis-server redis-sentinel nutcracker
       - run: make site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: _build/html
 
@@ -35,5 +35,5 @@ jobs:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5
         id: deploy

@@ -53,7 +53,7 @@ def conda_pip_lines():
 
 def test_conda_and_binder_install_the_versions_of_the_project():
     extras = read_pyproject()["optional-dependencies"]
-    expected = {name: constraints()[name] for name in runtime_requirements()}
+    expected = {name: constraints()[name] for name in (*runtime_requirements(), "notebook")}
     for extra in BOOK_EXTRAS:
         expected |= pins(extras[extra])
     lines = [line for line in conda_pip_lines() if not line.startswith("--")]
@@ -62,6 +62,11 @@ def test_conda_and_binder_install_the_versions_of_the_project():
 
 def test_conda_and_binder_install_the_package_itself_under_the_constraints():
     assert conda_pip_lines()[-2:] == ["--constraint constraints.txt", "--editable ."]
+
+
+def test_binder_gets_the_notebook_series_that_accepts_our_jupyterlab():
+    # Notebook 7.N requires JupyterLab 4.N.
+    assert constraints()["notebook"].split(".")[1] == constraints()["jupyterlab"].split(".")[1]
 
 
 def test_conda_installs_redis_7_0():
