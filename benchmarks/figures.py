@@ -35,14 +35,14 @@ BLOCK_GROUPS = {
     "application": ("application",),
     "browser": ("page",),
 }
-# The rows that README repeats, each with its description there.
+# The rows that README repeats, each with its description there. Ratios without pipelining are left
+# out, because they measure the client and the system calls rather than the programs.
 HEADLINES = {
-    "server, get": "Server throughput relative to Redis, `GET` (limited by the client)",
-    "server, get, -P 16": "The same with pipelines of 16",
-    "proxy, get": "Proxy throughput relative to twemproxy, `GET`",
-    "generator, get, -P 1": "Load generator relative to `redis-benchmark`, `GET`",
+    "server, get, -P 16": "Server throughput relative to Redis, `GET` in pipelines of 16",
     "a failover in sim, 30 s down-after": "Simulating a failover with a 30-second timeout",
+    "cache-aside, one server": "Simulating an application with a cache and a database",
     "page, first visit: click to live frame": "Starting a lab in the browser, without the download",
+    "page, download for the first lab": "Download for the lab on the welcome page",
 }
 # The test counts in a suite's result, in column order; "known" is known failures.
 COUNTS = ("passed", "known", "failed", "skipped")
@@ -80,6 +80,8 @@ def render(page: str, reports: Sequence[Report]) -> str:
         name = found[1]
         if name == "headline":
             text = _render_headline_table(reports)
+        elif name == "sources":
+            text = _render_sources(reports)
         elif name == "suites":
             text = _render_suite_results(reports)
         else:
@@ -96,15 +98,15 @@ def _render_headline_table(reports: Sequence[Report]) -> str:
         for row_name, text in HEADLINES.items()
         if row_name in rows
     ]
-    if rows:
-        reached = sum(bool(row["reached"]) for row in rows.values())
-        lines.append(("Benchmarks that meet our own target", f"{reached} of {len(rows)}"))
     if suites := [each for report in reports for each in report.get("suites", {}).values()]:
         results = [result for each in suites for result in each["results"]]
         passed, known, failed, skipped = _totals(results)
         files = f"{_files(_finished(results))} of {sum(each['files'] for each in suites)} files"
         counts = f"{passed:,} passed, {known + failed:,} failed, {skipped:,} skipped"
         lines.append((f"Redis's own tests, {files}", counts))
+    if rows:
+        reached = sum(bool(row["reached"]) for row in rows.values())
+        lines.append(("Benchmarks that meet our own target", f"{reached} of {len(rows)}"))
     if not lines:
         return ""
     hardware = "; ".join(dict.fromkeys(report["hardware"] for report in reports))
@@ -120,13 +122,31 @@ def _render_benchmark_tables(reports: Sequence[Report], groups: Sequence[str]) -
             if row["group"] in groups
         ]
         if lines:
-            parts += [_table(("benchmark", "measured", "target", "detail"), lines), _origin(report)]
+            parts.append(_table(("benchmark", "measured", "target", "detail"), lines))
         parts += [
             f"`{group}` was not measured: {reason}."
             for group, reason in report.get("not_measured", {}).items()
             if group in groups
         ]
     return "\n\n".join(parts)
+
+
+def _render_sources(reports: Sequence[Report]) -> str:
+    """Describe the runs behind the benchmark tables, stating what they have in common only once."""
+    reports = [report for report in reports if report.get("rows")]
+    if not reports:
+        return ""
+    setups = [[report["hardware"], *_software(report)] for report in reports]
+    common = [part for part in setups[0] if all(part in setup for setup in setups)]
+    lines = []
+    for report, setup in zip(reports, setups, strict=True):
+        groups = {row["group"] for row in report["rows"]}
+        blocks = [name for name, shown in BLOCK_GROUPS.items() if groups.intersection(shown)]
+        own = [part for part in setup if part not in common]
+        run = ", ".join([report["date"], f"commit {report['commit']}", *own])
+        lines.append((", ".join(blocks), f"`{report['command']}`", run))
+    table = _table(("tables", "command", "run"), lines)
+    return f"{table}\n\nAll runs used {', '.join(common)}." if common else table
 
 
 def _render_suite_results(reports: Sequence[Report]) -> str:
@@ -183,11 +203,15 @@ def _quantity(number: str, unit: str) -> str:
 
 def _origin(report: Report) -> str:
     """Describe the command, date, commit, hardware and software that produced a report."""
-    versions = ", ".join(f"{name} {version}" for name, version in report["versions"].items())
     return (
         f"From `{report['command']}`, on {report['date']} at commit {report['commit']}."
-        f" Hardware: {report['hardware']}. Software: {versions}."
+        f" Hardware: {report['hardware']}. Software: {', '.join(_software(report))}."
     )
+
+
+def _software(report: Report) -> list[str]:
+    """Return the name and version of each program that a report was measured with."""
+    return [f"{name} {version}" for name, version in report["versions"].items()]
 
 
 def _table(header: Sequence[str], lines: Iterable[Sequence[str]]) -> str:

@@ -23,7 +23,7 @@ RUN = {
 # A sample measurement in a benchmark report.
 ROW = {
     "group": "server",
-    "what": "server, get",
+    "what": "server, get, -P 16",
     "measured": 0.4321,
     "bound": 0.9,
     "sense": "at least",
@@ -55,6 +55,14 @@ def test_a_row_that_was_measured_again_is_shown_once(tmp_path):
     for name, rows in {"a": [ROW, other], "b": [ROW]}.items():
         (tmp_path / f"{name}.json").write_text(json.dumps(RUN | {"rows": rows}))
     assert [report["rows"] for report in figures.load_reports(tmp_path)] == [[other], [ROW]]
+
+
+def test_the_page_states_each_command_and_the_shared_hardware_once():
+    first = RUN | {"rows": [ROW, ROW | {"group": "proxy", "what": "proxy, get"}]}
+    second = RUN | {"command": "later", "versions": {"CPython": "3.12"}, "rows": [ROW]}
+    page = figures.render(text_of("book/figures.md"), [first, second])
+    assert page.count(RUN["command"]) == page.count(RUN["hardware"]) == 1
+    assert "| server | `later` | 2026-01-02, commit abc1234, CPython 3.12 |" in page
 
 
 def test_both_pages_show_a_missed_target_and_the_hardware():
