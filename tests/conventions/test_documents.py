@@ -1,5 +1,6 @@
-"""The paths, Python names and make targets that the Markdown documents quote exist."""
+"""The links, paths, Python names and make targets in the Markdown documents lead somewhere."""
 
+import json
 import pkgutil
 import re
 from functools import cache
@@ -9,7 +10,14 @@ import pytest
 from redislab import compat
 from tests.conventions.source_files import ROOT, project_files, relative_name
 
-DOCUMENTS = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "book").glob("*.md"))]
+DOCUMENTS = [
+    ROOT / "README.md",
+    ROOT / "CONTRIBUTING.md",
+    ROOT / "notebooks" / "writing-a-lesson.md",
+    ROOT / "tests" / "README.md",
+    *sorted((ROOT / "book").glob("*.md")),
+]
+FENCED_CODE = re.compile(r"(?ms)^```.*?^```")
 SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf")
 # Matches inline code that looks like the path of a project file or folder.
 PATH = re.compile(
@@ -70,7 +78,7 @@ def is_current_name(dotted):
 def missing_references(text):
     """Yield everything in the inline code of a Markdown text that the project doesn't have."""
     targets = re.findall(r"(?m)^([a-z-]+):", (ROOT / "Makefile").read_text(encoding="utf-8"))
-    for code in re.findall(r"`([^`]+)`", re.sub(r"(?ms)^```.*?^```", "", text)):
+    for code in re.findall(r"`([^`]+)`", FENCED_CODE.sub("", text)):
         if PATH.fullmatch(code):
             if not any(f"/{code.rstrip('/')}/" in path for path in project_paths()):
                 yield code
@@ -85,6 +93,40 @@ def missing_references(text):
         for target in re.findall(r"^make ([a-z-]+)", code):
             if target not in targets:
                 yield f"make {target}"
+
+
+def anchors(path):
+    """Return the anchors that GitHub gives a Markdown file or a notebook."""
+    text = path.read_text(encoding="utf-8")
+    if path.suffix == ".ipynb":
+        cells = [cell for cell in json.loads(text)["cells"] if cell["cell_type"] == "markdown"]
+        text = "\n".join("".join(cell["source"]) for cell in cells)
+    headings = re.findall(r"(?m)^#+ (.+)", FENCED_CODE.sub("", text))
+    slugs = {re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings}
+    return slugs | set(re.findall(r'<a id="([^"]+)"', text))
+
+
+def dead_links(text, path):
+    """Yield the relative links of a document that lead nowhere in the repository."""
+    for link in re.findall(r'(?:\]\(|\b(?:src|href)=")([^)"\s]+)', FENCED_CODE.sub("", text)):
+        if re.match(r"[a-z]+:", link):
+            continue
+        name, _, anchor = link.partition("#")
+        target = path.parent / name if name else path
+        if not target.exists() or (anchor and anchor not in anchors(target)):
+            yield link
+
+
+def test_each_kind_of_dead_link_is_detected():
+    dead = ["api-testing.md", "about", "/notebooks/07-caching/locks", "about.md#no", "#nothing"]
+    alive = ["about.md#three-worlds", "../README.md", "#what-is-public", "https://redis.io"]
+    text = " ".join(f"[text]({link})" for link in dead + alive)
+    assert list(dead_links(text, ROOT / "book" / "api.md")) == dead
+
+
+@pytest.mark.parametrize("path", [*DOCUMENTS, ROOT / "CHANGELOG.md"], ids=relative_name)
+def test_relative_links_work_in_the_repository(path):
+    assert list(dead_links(path.read_text(encoding="utf-8"), path)) == []
 
 
 def test_each_kind_of_stale_reference_is_detected():
