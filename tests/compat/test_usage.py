@@ -4,8 +4,10 @@ import asyncio
 import dataclasses
 import inspect
 import pickle
+import pkgutil
 import subprocess
 import sys
+from typing import Literal
 from unittest import mock
 
 import pytest
@@ -198,3 +200,38 @@ def test_listeners_are_notified_of_every_kind_of_old_name(monkeypatch):
         lab.power_off(lab.node, kept=0)
     assert {"redislab.labs.base", "redislab.labs.core.lab.Named", "Lab.place"} <= set(used)
     assert used[-1].endswith("power_off(kept=)")
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("attached.finding:Kind", Literal["servers", "sentinel", "cluster"]),
+        ("attached.labs:CALM", {"clients": 1, "pipeline": 1, "duration_s": 5, "payload": 100_000}),
+        ("attached.labs:KEYS_EXPIRE_SECONDS", 3600),
+        ("attached.labs:PAUSE_SECONDS_MAX", 30),
+        ("attached.watcher:ANSWER_SECONDS", 2),
+        ("sheets.wires:LINE_MAX", 8_000_000),
+    ],
+)
+def test_constant_that_moved_to_another_module_has_its_released_value(name, value):
+    assert pkgutil.resolve_name(f"redislab.{name}") == value
+
+
+@pytest.mark.parametrize(
+    ("old", "current"),
+    [
+        ("attached.finding:changes", "attached.topology:changes"),
+        ("attached.talk:SecureTalk", "attached.connections:NodeCliSession"),
+        ("sheets.final:partition", "sheets.sentinel:partition_outcome_question"),
+        ("sheets.sentinel:drill", "sheets.drill:failover_drill_question"),
+        ("sheets.child:OutOfTimeError", "sheets.messages:LimitExceededError"),
+    ],
+)
+def test_definition_keeps_its_released_name(old, current):
+    assert pkgutil.resolve_name(f"redislab.{old}") is pkgutil.resolve_name(f"redislab.{current}")
+
+
+@pytest.mark.parametrize("lab_class", [SentinelLab, redislab.RingLab])
+def test_watch_of_a_lab_is_the_one_that_its_view_uses(lab_class):
+    with lab_class() as lab:
+        assert lab.watch.recorder is lab.view().recorder

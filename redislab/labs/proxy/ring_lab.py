@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from importlib import import_module
 from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any, Unpack, cast
@@ -269,6 +270,11 @@ class RingLab(ProxyLab):
             )
 
     # -- internals -------------------------------------------------------------------------------
+
+    @property
+    def _watch(self) -> Any:
+        """The object that polls the lab for its views. It was released as `watch`."""
+        return import_module("redislab.views.topologies.proxy").ProxyWatch.of(self)
 
     def _start_shard(
         self, start: Callable[[NodeSpec], NodeHandle], weight: int

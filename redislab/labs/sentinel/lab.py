@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cached_property
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
@@ -359,6 +360,11 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             return SentinelSnapshot(self.now, (), (), self._sentinel_statuses())
 
     # -- internals -------------------------------------------------------------------------------
+
+    @property
+    def _watch(self) -> Any:
+        """The object that polls the lab for its views. It was released as `watch`."""
+        return import_module("redislab.views.topologies.sentinel").SentinelWatch.of(self)
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the master if `node` is None."""
