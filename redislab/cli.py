@@ -6,13 +6,11 @@ program accept that program's options.
 
 from __future__ import annotations
 
-import gc
 import re
 import sys
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from importlib import import_module
-from typing import Any
 
 from redislab import __version__
 from redislab.wire.plaintext import find_smart_quotes, with_code_point
@@ -69,7 +67,7 @@ def main(argv: list[str] | None = None) -> int:
         return 2
     for hint in typographic_hints(args[1:]):
         print(f"redislab: {hint}", file=sys.stderr)
-    run: Callable[[list[str]], int] = _import_command(chosen[0]).main
+    run: Callable[[list[str]], int] = import_module(chosen[0]).main
     code = run(args[1:])
     if code and name in {"server", "sentinel"}:
         for hint in option_syntax_hints(args[1:]):
@@ -112,24 +110,6 @@ def option_syntax_hints(args: list[str]) -> Iterator[str]:
             yield f"the file comes first: redislab server {after} --sentinel"
         elif equals and name.startswith("--"):
             yield f"use a space instead of '=': {name} {value}"
-
-
-def _import_command(name: str) -> Any:
-    """Import a subcommand's module with as little startup time as possible.
-
-    Importing creates no garbage, so the collector is paused. numpy is blocked unless it is already
-    loaded, because fakeredis imports it only for a data type that is not used here.
-    """
-    is_without_numpy = "numpy" not in sys.modules
-    gc.disable()
-    if is_without_numpy:
-        sys.modules["numpy"] = None  # type: ignore[assignment]  # makes the import fail
-    try:
-        return import_module(name)
-    finally:
-        gc.enable()
-        if is_without_numpy:
-            del sys.modules["numpy"]
 
 
 def _usage() -> str:
