@@ -52,6 +52,25 @@ class NodeRecord(Protocol):
     state: State
 
 
+class Links(Protocol):
+    """The links between a world's hosts, into which faults are injected."""
+
+    def cut(self, source: str, target: str) -> None:
+        """Block traffic from `source` to `target`."""
+
+    def delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
+        """Delay traffic from `source` to `target`."""
+
+    def drop(self, a: str, b: str) -> None:
+        """Discard in-flight data between two hosts and break their connections."""
+
+    def heal(self) -> None:
+        """Undo every cut and delay."""
+
+    def heal_one(self, source: str, target: str) -> None:
+        """Remove the cut and the delay from `source` to `target`."""
+
+
 NodeT = TypeVar("NodeT", bound=NodeRecord)
 
 
@@ -111,7 +130,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Block traffic between two hosts."""
         self._check_link(a, b)
         for source, target in directions(a, b, direction):
-            self._cut(source, target)
+            self._links.cut(source, target)
             self._event_sink.event("", "cut", f"{source} -> {target}")
 
     def partition(self, sides: Sequence[Sequence[str]]) -> None:
@@ -119,7 +138,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._check_hosts(*(host for side in sides for host in side))
         for one, other in permutations(sides, 2):
             for source, target in product(one, other):
-                self._cut(source, target)
+                self._links.cut(source, target)
         largest = max(sides, key=len, default=())
         named = [", ".join(side) for side in sides if side and side is not largest]
         self._event_sink.event("", "partition", " | ".join([*named, "the others"]))
@@ -130,7 +149,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         check_seconds(seconds)
         check_seconds(jitter, "jitter")
         for source, target in directions(a, b, BOTH):
-            self._delay(source, target, seconds, jitter)
+            self._links.delay(source, target, seconds, jitter)
         more = f", up to {jitter:g} s more" if jitter else ""
         self._event_sink.event("", "delay", f"{a} - {b}: {seconds:g} s one way{more}")
 
@@ -138,18 +157,18 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Discard in-flight data between two hosts and break their connections."""
         self._check_link(a, b)
         self._event_sink.event("", "drop", f"{a} - {b}")
-        self._drop(a, b)
+        self._links.drop(a, b)
 
     def heal(self, a: str | None = None, b: str | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts."""
         if a is None or b is None:
             both_or_none(a, b)
-            self._heal()
+            self._links.heal()
             self._event_sink.event("", "heal")
             return
         self._check_link(a, b)
         for source, target in directions(a, b, BOTH):
-            self._heal_one(source, target)
+            self._links.heal_one(source, target)
         self._event_sink.event("", "heal", f"{a} - {b}")
 
     # -- floating addresses -------------------------------------------------------------------
@@ -243,25 +262,10 @@ class CommonWorld(ABC, Generic[NodeT]):
     def _create_floating_address(self, name: str, handles: Sequence[NodeHandle]) -> FloatingAddress:
         """Create an unassigned floating address for the given nodes."""
 
+    @property
     @abstractmethod
-    def _cut(self, source: str, target: str) -> None:
-        """Block traffic from `source` to `target`."""
-
-    @abstractmethod
-    def _delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
-        """Delay traffic from `source` to `target`."""
-
-    @abstractmethod
-    def _drop(self, a: str, b: str) -> None:
-        """Discard in-flight data between two hosts and break their connections."""
-
-    @abstractmethod
-    def _heal(self) -> None:
-        """Undo every cut and delay."""
-
-    @abstractmethod
-    def _heal_one(self, source: str, target: str) -> None:
-        """Remove the cut and the delay from `source` to `target`."""
+    def _links(self) -> Links:
+        """The links between the hosts."""
 
     @abstractmethod
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:

@@ -1,4 +1,4 @@
-"""Cancel asyncio tasks reliably.
+"""Pace asyncio tasks, and cancel them reliably.
 
 A task can miss a cancellation: in Python 3.11, `asyncio.wait_for` swallows it if the result arrives
 at the same moment. redis-py wraps each write in `wait_for`, so a client's loop can keep running
@@ -8,10 +8,21 @@ after `cancel`, and code that waits for it would hang.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from typing import Any
 
 # The interval between repeated cancellations.
 CANCEL_INTERVAL_SECONDS = 0.05
+
+
+async def repeat(action: Callable[[], Awaitable[None]], interval: float) -> None:
+    """Run an action every `interval` seconds until canceled, without catching up after a delay."""
+    loop = asyncio.get_running_loop()
+    due = loop.time()
+    while True:
+        await action()
+        due = max(due + interval, loop.time())
+        await asyncio.sleep(due - loop.time())
 
 
 async def cancel_task(task: asyncio.Task[Any]) -> None:

@@ -16,7 +16,7 @@ from typing import Any
 import redis
 
 from redislab.labs.core.lab import Lab
-from redislab.worlds.tasks import cancel_task
+from redislab.worlds.tasks import cancel_task, repeat
 
 _MGET_BATCH_SIZE = 500
 
@@ -129,12 +129,7 @@ class NumberedWriter(ABC):
 
     async def _run(self) -> None:
         """Write at the configured rate until canceled."""
-        loop = asyncio.get_running_loop()
-        due = loop.time()
-        while True:
-            await self._write()
-            due = max(due + 1 / self._rate, loop.time())
-            await asyncio.sleep(due - loop.time())
+        await repeat(self._write, 1 / self._rate)
 
     async def _write(self) -> None:
         """Write the next numbered key and record the outcome."""

@@ -20,7 +20,7 @@ import redis
 from redislab.labs.core.limits import MAX_KEYS
 from redislab.labs.core.writer import mget_in_batches
 from redislab.worlds.base import CLIENT
-from redislab.worlds.tasks import cancel_task
+from redislab.worlds.tasks import cancel_task, repeat
 
 if TYPE_CHECKING:
     from redislab.labs.proxy.base import ProxyLab
@@ -276,13 +276,8 @@ class Load:
 
     async def _run(self, client: Any, interval: float, start_delay: float) -> None:
         """Send a request on one client every `interval` seconds until canceled."""
-        loop = asyncio.get_running_loop()
         await asyncio.sleep(start_delay)
-        due = loop.time()
-        while True:
-            await self._send_request(client)
-            due = max(due + interval, loop.time())
-            await asyncio.sleep(due - loop.time())
+        await repeat(lambda: self._send_request(client), interval)
 
     async def _send_request(self, client: Any) -> None:
         key = self._next_key() or f"{self.name}:{len(self.requests)}"

@@ -38,7 +38,7 @@ from redislab.worlds.base import (
     host_name,
 )
 from redislab.worlds.client_cleanup import close_client
-from redislab.worlds.common import CommonWorld
+from redislab.worlds.common import CommonWorld, Links
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.nodes import (
     check_program,
@@ -429,20 +429,9 @@ class RealWorld(CommonWorld[RealNode]):
     def _hosts(self) -> list[str]:
         return [*self._client_hosts, *self._nodes]
 
-    def _cut(self, source: str, target: str) -> None:
-        self._routes.cut(source, target)
-
-    def _delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
-        self._routes.delay(source, target, seconds, jitter)
-
-    def _drop(self, a: str, b: str) -> None:
-        self._routes.drop(a, b)
-
-    def _heal(self) -> None:
-        self._routes.heal()
-
-    def _heal_one(self, source: str, target: str) -> None:
-        self._routes.heal_one(source, target)
+    @property
+    def _links(self) -> Links:
+        return self._routes
 
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""

@@ -32,7 +32,7 @@ from redislab.worlds.base import (
     host_name,
 )
 from redislab.worlds.client_cleanup import aclose_client
-from redislab.worlds.common import CommonWorld
+from redislab.worlds.common import CommonWorld, Links
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.nodes import (
     Directives,
@@ -520,25 +520,9 @@ class SimWorld(CommonWorld[_SimNode]):
     def _hosts(self) -> Iterable[str]:
         return self.network.hosts
 
-    def _cut(self, source: str, target: str) -> None:
-        """Block network traffic from `source` to `target`."""
-        self.network.cut(source, target)
-
-    def _delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
-        """Add latency and jitter to network traffic from `source` to `target`."""
-        self.network.delay(source, target, seconds, jitter)
-
-    def _drop(self, a: str, b: str) -> None:
-        """Reset the open connections between two hosts."""
-        self.network.drop(a, b)
-
-    def _heal(self) -> None:
-        """Remove the faults from all network links."""
-        self.network.heal()
-
-    def _heal_one(self, source: str, target: str) -> None:
-        """Remove the faults from the link from `source` to `target`."""
-        self.network.heal_one(source, target)
+    @property
+    def _links(self) -> Links:
+        return self.network
 
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
