@@ -51,6 +51,10 @@ _LONG_WAIT_SECONDS = 60.0
 # A timeout longer than a year is treated as no timeout.
 _ENDLESS_SECONDS = 365 * 24 * 3600.0
 _OUTSIDE_LOOP_MESSAGE = (
+    "in a simulation, an asyncio client can connect only inside lab.run; run your coroutine with"
+    " `lab.run(main())` instead of `asyncio.run` or a top-level `await`"
+)
+_OTHER_THREAD_MESSAGE = (
     "in a simulation, an asyncio client can connect only inside lab.run; RedisCluster starts a"
     " transaction in a separate thread unless you call `await client.initialize()` first"
 )
@@ -382,16 +386,18 @@ def asyncio_connections(
 class _ConfinedConnection(redis_adapter.AsyncConnection):
     """An asyncio connection that only connects on a `SimLoop`, so it cannot reach real ports."""
 
+    sim_driver: Driver
+
     async def open_stream(self) -> None:
         if not isinstance(asyncio.get_running_loop(), SimLoop):
-            raise RuntimeError(_OUTSIDE_LOOP_MESSAGE)  # noqa: TRY004 - this is not an argument type error
+            # If the simulation is running, the caller did use `lab.run`, and this is a thread.
+            is_thread = self.sim_driver.loop.is_running()
+            raise RuntimeError(_OTHER_THREAD_MESSAGE if is_thread else _OUTSIDE_LOOP_MESSAGE)  # noqa: TRY004 - this is not an argument type error
         await super().open_stream()
 
 
 class _AsyncConnection(_ConfinedConnection):
     """An asyncio connection that originates from its driver's host, not the caller's."""
-
-    sim_driver: Driver
 
     async def open_stream(self) -> None:
         process = self.sim_driver.context()[CURRENT_PROCESS]

@@ -205,11 +205,17 @@ def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
     monkeypatch.setattr(socket.socket, "connect", Mock(side_effect=OSError("a real socket")))
     with ClusterLab(replicas=0) as lab:
         client = lab.async_client()
-        with pytest.raises(RedisClusterException, match="only inside"):
+        with pytest.raises(RedisClusterException, match=r"only inside.*instead of `asyncio.run`"):
             asyncio.run(client.get("b"))
         for at in ("client", "elsewhere"):
             with pytest.raises(redis.ConnectionError, match="only inside"):
                 asyncio.run(lab.async_client("redis-1", at=at).get("b"))
+
+        async def increment_without_initializing():
+            return await client.pipeline(transaction=True).incr("b").execute()
+
+        with pytest.raises(RedisClusterException, match=r"await client\.initialize"):
+            lab.run(increment_without_initializing())
 
         async def increment_in_transaction():
             await client.initialize()
