@@ -153,7 +153,7 @@ class OnCallWatch(ApplicationWatch):
 
     def _end(self, outcome: str) -> None:
         self.outcome, self._ended_at = outcome, self.lab.now
-        recent = self.app.report(self.lab.now - self.site.settings["ttl"]).requests
+        recent = self.app.report(self.lab.now - self.site.settings["ttl"])
         story = debrief(
             self.site.changes,
             self.paged_at or 0.0,

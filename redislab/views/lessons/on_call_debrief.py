@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from itertools import takewhile
 
+from redislab.caching.report import Report
 from redislab.caching.requests import Request
 from redislab.experiments.on_call import QUERY_SECONDS, TIMEOUT_SECONDS, WORKERS, Change
 from redislab.views.core.recording import Json
@@ -16,8 +17,7 @@ EFFECT_SECONDS = 15
 _CAPACITY = WORKERS / QUERY_SECONDS
 _QUEUE_IN_TIME = round((TIMEOUT_SECONDS - QUERY_SECONDS) * _CAPACITY)
 _CURE_SHARE_MIN = 0.25  # of the keys that were cached under any limit
-# Each limit's initial value, and a part of the error of a request that it turns away.
-_LIMITS = {"admit": (100, "UnavailableError"), "queue": (100, "queue is full")}
+_INITIAL_LIMITS = {"admit": 100, "queue": 100}
 
 _RESTART_NOTES = {
     "cache": "Redis was healthy, and the restart threw away the few keys that it had.",
@@ -57,7 +57,7 @@ def explain(change: Change, admitted_before: int) -> str:
     return "More requests bring more misses, which can fill a long queue again."
 
 
-def find_cures(changes: Sequence[Change], requests: Sequence[Request]) -> list[Change]:
+def find_cures(changes: Sequence[Change], report: Report) -> list[Change]:
     """Return the changes that refilled the cache: at most one for each kind of limit.
 
     A key that reached the cache is credited to the limit that turned away the most requests at
@@ -65,27 +65,27 @@ def find_cures(changes: Sequence[Change], requests: Sequence[Request]) -> list[C
 
     Args:
         changes: What the operator did.
-        requests: The requests that are recent enough for their keys to still be cached.
+        report: The traffic that is recent enough for its keys to still be cached.
     """
     in_force: dict[str, Change] = {}
     keys: Counter[Change] = Counter()
     for index, change in enumerate(changes):
         if change.target == "cache":
             keys.clear()
-        elif change.target in _LIMITS:
+        elif change.target in _INITIAL_LIMITS:
             in_force[change.target] = change
         until = changes[index + 1].time if index + 1 < len(changes) else math.inf
-        ended = [each for each in requests if change.time < (each.ended or 0) <= until]
+        ended = {each for each in report.requests if change.time < (each.ended or 0) <= until}
         refusals = Counter(
             limit
             for name, limit in in_force.items()
-            for each in ended
-            if (limit.value or 0) < _LIMITS[name][0] and _LIMITS[name][1] in str(each.failure)
+            if (limit.value or 0) < _INITIAL_LIMITS[name]
+            for _ in ended.intersection(_turned_away(limit, report))
         )
         for limit, _ in refusals.most_common(1):
             keys[limit] += sum(not each.is_hit and not each.failure for each in ended)
     cures = []
-    for name in _LIMITS:
+    for name in _INITIAL_LIMITS:
         own = {limit: count for limit, count in keys.items() if limit.target == name}
         if sum(own.values()) >= max(_CURE_SHARE_MIN * keys.total(), 1):
             # Of a limit that was raised in steps, the first step that worked gets the credit.
@@ -159,3 +159,12 @@ def debrief(
         "parallel": parallel(changes, cures),
         "incidents": [{"source": source, "text": text} for source, text in _INCIDENTS.items()],
     }
+
+
+def _turned_away(limit: Change, report: Report) -> list[Request | None]:
+    """Return the requests that a limit has refused."""
+    if limit.target == "admit":  # they fail before their first call
+        return [each for each in report.requests if each.failure and not each.steps]
+    # A restart refuses queries too, but not because they found the queue at its limit.
+    refused = [each for each in report.queries if each.is_refused and each.sent >= limit.time]
+    return [each.request for each in refused if each.queue_length >= (limit.value or 0)]
