@@ -16,7 +16,9 @@ LINE_LENGTH_MAX = 2**24
 """The longest line, in characters. A line of MONITOR output can include a large value."""
 UNPACKED_BYTES_MAX = 2**32
 """The most data that is read from one file, after decompression."""
-CONTROL_SEPARATOR = re.compile(r"[\0-\x08\v\f\x0e-\x19\x1c-\x1f\u2028\u2029]")
+# A sign of binary data. White space, Ctrl-Z and Escape are left out, because text has them too.
+_CONTROL_CHARACTER = re.compile(r"[\0-\x08\x0e-\x19\x1c-\x1f]")
+CONTROL_SEPARATOR = re.compile(rf"{_CONTROL_CHARACTER.pattern}|[\v\f\u2028\u2029]")
 """An invisible character that programs put between keys or columns, such as Hive's Ctrl-A."""
 
 _HEAD_BYTES = 2**16
@@ -48,7 +50,6 @@ _BOMS = {
     codecs.BOM_UTF16_BE: "utf-16",
     codecs.BOM_UTF8: "utf-8-sig",
 }
-_CONTROL_CHARACTER = re.compile(r"[\0-\x08\x0e-\x19\x1c-\x1f]")
 _CONTROL_SHARE_MAX = 0.01  # in text; a tenth of random bytes are control characters
 _SEPARATORS_MAX = 4  # different control characters in text; binary keys soon have them all
 _ASCII_SHARE_MIN = 0.7  # in 8-bit text; half of random bytes are ASCII
