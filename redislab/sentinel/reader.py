@@ -2,7 +2,8 @@
 
 A monitored instance may send anything, so its input is untrusted: a reply that is longer, wider or
 deeper than any expected one closes the connection, as invalid RESP does. hiredis is not used,
-because it allocates as many elements as a peer announces.
+because it allocates as many elements as a peer announces. Converting the typed values of
+`wire.replies` would take twice as long, and a simulated Sentinel reads replies all the time.
 """
 
 from __future__ import annotations
