@@ -85,16 +85,27 @@ def call(
         _rebind_captured(function, namespace)
         try:
             sys.settrace(run.trace)
-            entry_point(*arguments)
-        except KeyboardInterrupt:
-            raise
-        except BaseException as failure:
-            return run.stopped or describe_error(failure)
-        else:
-            return run.stopped or None
+            [failure] = _failure_of(entry_point, arguments)
         finally:
             sys.settrace(run.outer_trace)
             run.finished = True
+    if isinstance(failure, KeyboardInterrupt):
+        raise failure
+    return run.stopped or (None if failure is None else describe_error(failure))
+
+
+def _failure_of(function: Callable[..., Any], arguments: Any) -> Iterator[BaseException | None]:
+    """Call a function, and yield its exception or None.
+
+    If a trace function raises at the start of an exception handler, Python goes on treating the
+    exception as being handled, and chains every later one to it. A generator confines that state.
+    """
+    try:
+        function(*arguments)
+    except BaseException as failure:
+        yield failure
+    else:
+        yield None
 
 
 def _is_student_code(names: dict[str, Any], namespace: dict[str, Any]) -> bool:
