@@ -76,7 +76,7 @@ def public_modules() -> dict[str, dict[str, Any]]:
     def visit(path: str) -> None:
         module = import_module(path)
         is_package = hasattr(module, "__path__")
-        names = module.__all__ if is_package else definitions(path)
+        names = vars(module)["__all__"] if is_package else definitions(path)
         found[path] = {}
         for name in names:
             if name in compat.table().names.get(path, {}):

@@ -63,14 +63,17 @@ def _alias_globals(module: ModuleType, renamed: Mapping[str, str]) -> None:
             starred.append(old)
         elif old not in namespace.get("__all__", ()):
             members[old] = _SubmoduleAlias(old, current)
-    if "__all__" in namespace:
-        namespace["__all__"] = _StarNames(namespace["__all__"], starred)
-    elif starred:
-        members["__all__"] = property(
-            lambda _: _StarNames([name for name in namespace if name[0] != "_"], starred)
-        )
+    if starred:
+        # `import *` binds the old names too. The module's own `__all__` stays in its namespace.
+        members["__all__"] = property(lambda _: [*_public_names(namespace), *starred])
     subclass: Any = HidesOldNames("module", (type(module),), members)
     module.__class__ = subclass
+
+
+def _public_names(namespace: Mapping[str, Any]) -> Iterable[str]:
+    """Return the names that `import *` would bind without the aliases."""
+    names: Iterable[str] = namespace.get("__all__", (name for name in namespace if name[0] != "_"))
+    return names
 
 
 class _GlobalAlias:
@@ -103,22 +106,6 @@ class _SubmoduleAlias(_GlobalAlias):
 
     def __set__(self, module: ModuleType, value: object) -> None:
         """Ignore the assignment that follows an import, which would add the name to `dir()`."""
-
-
-class _StarNames(list[str]):
-    """An `__all__` that lists the current names, while `import *` also binds the old ones.
-
-    `import *` reads by index until IndexError. Completers and documentation tools iterate.
-    """
-
-    def __init__(self, current: Iterable[str], old: list[str]) -> None:
-        super().__init__(current)
-        self._old = old
-
-    def __getitem__(self, index: Any) -> Any:
-        if isinstance(index, int) and index >= len(self):
-            return self._old[index - len(self)]
-        return super().__getitem__(index)
 
 
 class _Alias:

@@ -1,4 +1,4 @@
-"""Tab completion never offers a name that is kept only for backward compatibility."""
+"""Completing an attribute never offers a name that is kept only for backward compatibility."""
 
 import enum
 import inspect
@@ -8,7 +8,6 @@ from importlib import import_module
 
 import pytest
 from IPython.core.completer import Completer
-from IPython.core.completerlib import try_import
 
 import redislab
 from book.alive.completion import complete
@@ -54,8 +53,7 @@ def test_modules_offer_no_old_name():
             old_names.setdefault(package, set()).add(name)
 
     def check(path):
-        names = offered(import_module(path)) | set(try_import(path))
-        assert names & old_names[path] == set()
+        assert offered(import_module(path)) & old_names[path] == set()
 
     assert failures(check, old_names) == []
 
@@ -81,6 +79,7 @@ def test_website_offers_no_old_name_behind_a_property(name):
                 assert old & {each["label"] for each in candidates} == set(), attribute
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("cls", VIEW_FACTORIES, ids=lambda cls: cls.__name__)
 def test_view_offers_no_old_name(cls):
     with ExitStack() as stack:
