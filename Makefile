@@ -23,14 +23,10 @@ TESTS ?= tests
 # How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so it pays to run more of them than there are cores.
 JOBS  ?= 4
-# Tests wait more than notebooks do: run three for every two notebooks.
+# Integration tests wait more than notebooks do: run three for every two notebooks.
 TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
-# The commit number that selects the rotating slow tests; `commit` means the current one. `TURN=`
-# runs all of them, and so does setting TESTS.
-TURN  ?= $(if $(filter tests,$(TESTS)),commit)
-# How many times rarer than their marks say the rotating tests run. With 1, CI on two cores comes
-# too close to its time limit.
-STRETCH ?= 2
+# Unit tests hardly wait, and each worker spends seconds on collecting them.
+UNIT_JOBS ?= $(if $(filter file,$(origin TEST_JOBS)),auto,$(TEST_JOBS))
 # TIMES=1 reports the slowest tests.
 TIMES ?=
 # Which fault schedules `make chaos` runs, and how long each is.
@@ -50,11 +46,16 @@ INSTALL := $(PY) -m book.tools.install
 # Runs a command with the machine's Node.js, or with one that it installs into .venv.
 WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick $(if $(WORLD),--world $(WORLD))
+# A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
+PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@.tsv)
+BY_FILE := --dist loadfile
+SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
-.PHONY: help book site serve lab test test-website test-all coverage lint format notebooks bench chaos servers venv venv-test clean
+.PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
+.PHONY: coverage lint format notebooks bench chaos servers venv venv-test clean
 
 help: ## list these commands
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  Settings: PORT=8000 (a free one if it is taken)  WORLD=sim|live|redis (for the notebooks)"
 	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=6  TIMES=1"
@@ -72,23 +73,40 @@ serve: venv ## serve the website that was built last
 lab: venv ## open JupyterLab, at the first lesson
 	@exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/notebooks/01-measure/first-server.ipynb
 
-test: lint ## run the linters, the notebooks and the tests, except test-website; the slowest tests rotate
+test: lint ## run the linters and the unit tests, which need no other program (5 minutes)
+ifeq ($(TESTS),tests)
+	@echo "Running the unit tests"
+	@$(PY) $(PYTEST) -n $(UNIT_JOBS) $(BY_FILE) --tier unit
+else
+	@$(if $(filter tests/website% tests/book%,$(TESTS)),$(QUICK_SITE))
+	@echo "Running every test in $(TESTS)"
+	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) $(TESTS)
+endif
+
+test-integration: venv-test ## test with real servers, run every notebook, and test the website in a browser
 	@$(QUICK_SITE)
-	@echo "Running the tests"
-	@$(WITH_NODE) $(PY) -m pytest -q -n $(TEST_JOBS) --dist loadgroup --no-loadscope-reorder \
-		--again $(if $(TURN),--turn $(TURN) --turn-stretch $(STRETCH)) $(if $(TIMES),--times _build/times.tsv) \
-		$(if $(findstring tests/website,$(TESTS)),,--ignore=tests/website) $(TESTS)
+	@echo "Running the integration tests"
+	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) --tier integration --ignore=tests/website $(TESTS)
+	@$(if $(filter tests,$(TESTS)),$(MAKE) --no-print-directory test-website)
 
 # Each of these tests keeps a browser and a processor busy, so two workers take them one by one.
-test-website: venv-test ## test the website in Chromium: every lesson, behind nginx, and offline
+test-website: venv-test ## only the website's part of test-integration: every lesson, behind nginx, and offline
 	@$(QUICK_SITE)
 	@echo "Testing the website"
-	@$(WITH_NODE) $(PY) -m pytest -q -n 2 --dist load --maxschedchunk 1 \
-		--again $(if $(TIMES),--times _build/times-website.tsv) tests/website
+	@$(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load --maxschedchunk 1 --tier integration tests/website
+
+test-sweeps: venv-test ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
+	@$(QUICK_SITE)
+	@$(WITH_NODE) $(PY) $(PYTEST) -n $(UNIT_JOBS) --tier exhaustive $(SUITE_TESTS:%=--ignore=%) $(TESTS)
+
+# One at a time, because two of their clusters starve each other into unexpected failovers.
+test-suites: venv-test ## run Redis's own test suites against our programs (over an hour)
+	@$(PY) $(PYTEST) --tier exhaustive $(SUITE_TESTS)
 
 # This takes hours, so a stage that fails doesn't stop the later ones. The summary comes last.
-STAGES := notebooks servers "test TURN=" test-website "chaos LAB=sentinel" "chaos LAB=cluster" "chaos LAB=stack"
-test-all: ## run everything: all tests, the website, every world, every server, long chaos runs (hours)
+STAGES := test notebooks test-integration test-sweeps test-suites servers \
+	"chaos LAB=sentinel" "chaos LAB=cluster" "chaos LAB=stack"
+test-all: ## run everything: also the sweeps, Redis's suites, every server, and long chaos runs (hours)
 	@summary=""; status=0; \
 	for stage in $(STAGES); do \
 		echo "== make $$stage"; began=$$(date +%s); \
@@ -98,21 +116,19 @@ test-all: ## run everything: all tests, the website, every world, every server, 
 	printf "\n%b" "$$summary"; exit $$status
 
 # Use Python 3.12 or newer if you can: there, tracing through sys.monitoring costs almost no time.
-coverage: venv-test ## run the tests, and report the package's line coverage
-	@$(QUICK_SITE)
+coverage: venv-test ## run the tests of `make test`, and report the package's line coverage
 	@rm -rf _build/coverage && mkdir -p _build/coverage
 	@export COVERAGE_CORE=$$($(PY) -c 'import sys; print("sysmon" if sys.version_info >= (3, 12) else "ctrace")'); \
-	$(WITH_NODE) $(BIN)/coverage run -m pytest -q -n $(TEST_JOBS) --dist loadgroup --no-loadscope-reorder \
-		$(if $(TURN),--turn $(TURN)) --ignore=tests/website $(TESTS); status=$$?; \
+	$(BIN)/coverage run $(PYTEST) -n $(UNIT_JOBS) $(BY_FILE) $(if $(filter tests,$(TESTS)),--tier unit) $(TESTS); status=$$?; \
 	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet && $(BIN)/coverage report && exit $$status
 
 lint: venv-test ## ruff, mypy and import-linter for Python, ESLint and tsc for JavaScript
 	@echo "Checking the code"
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --quiet --check .
-	@$(BIN)/mypy --no-error-summary
 	@$(BIN)/lint-imports
-	@$(PY) -m book.tools.jslint
+	@$(PY) -m book.tools.jslint & javascript=$$!; \
+	$(BIN)/mypy --no-error-summary; python=$$?; wait $$javascript && exit $$python
 
 format: venv-test ## format the code with ruff
 	@$(BIN)/ruff check --quiet --fix .

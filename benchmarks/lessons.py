@@ -2,7 +2,7 @@
 
 That runs every cell and every solution above it. Each lesson gets a new browser profile, so the
 time includes loading and starting Python from the loopback interface. Build the site with `make
-site` first, because `make test` builds it with `--quick`, which shortens the lessons' experiments.
+site` first, because the tests build it with `--quick`, which shortens the lessons' experiments.
 
 Measured with `python -m benchmarks lessons --rounds 1` on two quiet cores, in Chromium 156:
 

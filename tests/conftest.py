@@ -1,12 +1,6 @@
-"""Root pytest configuration: test order and grouping under xdist, timeouts, and Hypothesis.
+"""Root pytest configuration: plugins, shared servers, timeouts, and Hypothesis.
 
-Tests marked as slow start first, so that no worker is left with a long test at the end. The rest
-are shuffled to interleave CPU-bound tests with those that wait for servers, browsers and clocks,
-since tests in one file tend to be of the same kind. Tests that share a module-scoped fixture, such
-as a pair of servers, go to one worker, which sets it up once. So do all browser tests, and tests
-with the same `xdist_group`. Without `-n`, tests run in file order.
-
-Timeouts scale with the machine's speed (`waiting.py`).
+Timeouts scale with the machine's speed (`waiting.py`). `README.md` explains the tiers of tests.
 """
 
 from __future__ import annotations
@@ -16,23 +10,20 @@ import re
 import signal
 import sysconfig
 import traceback
-import zlib
 from collections.abc import Iterator
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 from redislab import compat
+from tests.servers import Address, our_server, real_server
 from tests.waiting import TIMEOUT_SCALE
-
-BROWSER_FIXTURES = {"browser", "chromium"}
-"""Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
 # Stack frames in these files are skipped when finding the code that used an old name.
 _SKIPPED_FRAME_FILES = re.compile(r"redislab.compat|importlib|tests.conftest")
 _STDLIB = sysconfig.get_path("stdlib")
 
-pytest_plugins = ["pytester", "tests.rerun", "tests.timing", "tests.rotation"]
+pytest_plugins = ["pytester", "tests.stored_replies", "tests.tiers", "tests.timing"]
 
 # Property-based tests draw the same examples on every run, and a slow machine doesn't fail them.
 # `--hypothesis-profile=thorough` draws many new ones instead.
@@ -69,78 +60,41 @@ def pytest_runtest_makereport() -> Iterator[None]:
             gc.enable()
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
-    """Use the scheduler in `xdist_scheduler.py` for `--dist loadgroup`."""
-    from tests.xdist_scheduler import CrashTolerantScheduling
-
-    return CrashTolerantScheduling(config, log) if config.getoption("dist") == "loadgroup" else None
-
-
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Scale timeouts, group tests that share fixtures, and order slow tests first."""
+    """Scale the timeouts."""
     for item in items:
         mark = item.get_closest_marker("timeout")
         seconds = mark.args[0] if mark else config.getoption("timeout") or config.getini("timeout")
         item.add_marker(pytest.mark.timeout(float(seconds or 0) * TIMEOUT_SCALE), append=False)
-    if not hasattr(config, "workerinput"):
-        return
-    for item in items:
-        # Slow tests stay ungrouped, because each one costs more than its module's setup.
-        if is_slow(item) or xdist_group_of(item) is not None:
-            continue
-        if BROWSER_FIXTURES.intersection(item.fixturenames):
-            item.add_marker(pytest.mark.xdist_group("browser"))
-        elif uses_module_fixture(item):
-            item.add_marker(pytest.mark.xdist_group(f"{item.path.parent.name}/{item.path.stem}"))
-    items.sort(key=sort_key)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_collection_finish(session: pytest.Session) -> Iterator[None]:
-    """Append each test's group to its node ID while xdist reports the collection.
-
-    The controller reads the group from that suffix. xdist 3.8 tries to add it itself, but writes to
-    a field that pytest 9.2 no longer has. The original IDs are restored afterward, so that they can
-    be used to run the tests.
-    """
-    ids = [(item, item._id) for item in session.items]
-    if hasattr(session.config, "workerinput"):
-        for item, original_id in ids:
-            if xdist_group_of(item) is not None:
-                item._id = type(original_id).parse(f"{original_id}@{xdist_group_of(item)}")
-    yield
-    for item, original_id in ids:
-        item._id = original_id
+def pytest_collection_finish() -> None:
     # Modules and tests live until exit, and each scan of them takes the collector half a second.
     gc.collect()
     gc.freeze()
 
 
-def xdist_group_of(item: pytest.Item) -> str | None:
-    mark = item.get_closest_marker("xdist_group")
-    return mark.args[0] if mark else None
+@pytest.fixture(scope="module", autouse=True)
+def _short_collections() -> Iterator[None]:
+    """Keep the collector from rescanning what earlier files have left, such as cached sheets."""
+    yield
+    gc.collect()
+    gc.freeze()
 
 
-def sort_key(item: pytest.Item) -> tuple[int, int]:
-    """Return a sort key: slow tests first, then groups (which also take long), then the rest.
-
-    The second element is a hash that shuffles the tests. It is the same in every worker and for all
-    tests of a group.
-    """
-    priority = 0 if is_slow(item) else 2 if xdist_group_of(item) is None else 1
-    return priority, zlib.crc32((xdist_group_of(item) or item.nodeid).encode())
+@pytest.fixture(scope="module")
+def real_redis() -> Iterator[Address]:
+    """Run a real Redis server for the tests of one file."""
+    with real_server() as address:
+        yield address
 
 
-def is_slow(item: pytest.Item) -> bool:
-    return item.get_closest_marker("slow") is not None
-
-
-def uses_module_fixture(item: pytest.Item) -> bool:
-    """Return whether the test uses a module-scoped fixture."""
-    known = item._fixtureinfo.name2fixturedefs.values()
-    return any(definitions[-1].scope == "module" for definitions in known)
+@pytest.fixture(scope="module")
+def our_redis() -> Iterator[Address]:
+    """Run our server for the tests of one file."""
+    with our_server() as address:
+        yield address
 
 
 @pytest.fixture(autouse=True)

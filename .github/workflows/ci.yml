@@ -18,8 +18,6 @@ jobs:
       options: --init --shm-size=2g --privileged
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # the number of commits selects the rotating tests
       - run: git config --global --add safe.directory "$PWD"
       # GitHub sets CI everywhere, but .ci/run decides itself where a skipped test is a failure.
       - run: env -u CI .ci/run

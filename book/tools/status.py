@@ -41,7 +41,7 @@ A dash means that the lesson did not run in that world for this build. `make not
 every lesson in every world that it allows."""
 
 QUICK_BUILD_WARNING = """\
-`make test` built these pages. The lessons measured only for a short time, while other lessons
+The tests built these pages. The lessons measured only for a short time, while other lessons
 ran, so do not trust their figures. `make book` measures again."""
 
 MACHINE_NOTE = """\

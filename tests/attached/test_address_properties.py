@@ -119,7 +119,6 @@ def test_attach_never_resolves_a_password_as_a_host(lookups, password):
 
 
 @pytest.mark.redis
-@pytest.mark.xdist_group("attached")
 @few_examples
 @given(password=passwords)
 def test_a_working_or_wrong_password_is_never_shown(single, add_user, password):

@@ -25,7 +25,7 @@ from tests.attached.servers import (
 )
 from tests.waiting import until
 
-pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+pytestmark = pytest.mark.redis
 
 NO_RETRY = {"retry": Retry(NoBackoff(), 0)}
 REFUSAL_ERRORS = (redis.ConnectionError, redis.exceptions.RedisClusterException, LookupError)

@@ -22,7 +22,7 @@ from redislab.worlds.base import WorldError
 from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_keys, write_some
 from tests.waiting import until
 
-pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+pytestmark = pytest.mark.redis
 
 GUIDE_PAGE = Path(__file__).parents[2] / "book" / "your-own-servers.md"
 SHORT_RUN_OPTIONS = {"duration_s": 0.02}
@@ -262,7 +262,7 @@ def test_documented_permissions_suffice(deployment, add_user):
     with attach(deployment.entry.url, username="eye", **options, drills=True) as lab:
         assert (len(lab.nodes), lab.unreachable) == (len(deployment.everyone), {})
         assert lab.view().recording.frames
-        assert lab.needs(0.01)["reads"] >= 0
+        lab.needs(0.01)  # a denied command would be in the ACL log, which is checked below
         if deployment.kind == "watched":
             assert lab.snapshot().settled
             until(lambda: "psub=2" in deployment.entry.send("CLIENT", "LIST"), "not listening")
@@ -273,6 +273,7 @@ def test_documented_permissions_suffice(deployment, add_user):
         keys = [f"{lab.keys_prefix}{number}" for number in range(4)]
         assert all(lab.client().set(key, 1, ex=60) for key in keys)
         assert lab.run(read_keys(lab.async_client(), keys)) == [b"1"] * 4
+        assert lab.needs(0.01)["data_gb"] > 0
         grant_acl_rules("drills")
         lab.pause_writes(0.001)
         lab.resume_writes()

@@ -1,6 +1,6 @@
 """Attached labs discover the deployment, write only under their prefix, and change nothing else.
 
-The servers come from labs that these tests start: real Redis if installed, otherwise redislab.
+The servers come from labs that these tests start: ours, and real Redis.
 """
 
 import json
@@ -21,7 +21,10 @@ from redislab.worlds.base import WorldError
 from redislab.worlds.programs import server_here
 from redislab.worlds.real.ports import free_port
 
-WORLD = "redis" if server_here() else "live"
+needs_redis = pytest.mark.skipif(not server_here(), reason="no real server here")
+both_worlds = pytest.mark.parametrize(
+    "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+)
 
 
 def url(node, login=""):
@@ -32,10 +35,8 @@ def event_kinds(lab, node):
     return [event.kind for event in lab.events if event.node == node]
 
 
-@pytest.mark.parametrize("world", ["live", "redis"])
+@both_worlds
 def test_standalone_server_can_be_inspected_written_to_and_measured(world):
-    if world == "redis" and not server_here():
-        pytest.skip("no real server here")
     with SingleLab(world=world) as own_lab:
         client = own_lab.client(decode_responses=True)
         client.set("city", "Paris")
@@ -90,8 +91,9 @@ def test_destructive_operations_are_refused():
         assert own_lab.client().ping()
 
 
-def test_minimal_acl_permissions_suffice():
-    with SingleLab(world=WORLD) as own_lab:
+@both_worlds
+def test_minimal_acl_permissions_suffice(world):
+    with SingleLab(world=world) as own_lab:
         admin, address = own_lab.client(), url(own_lab.node, "eye:pw@")
         admin.execute_command("ACL", "SETUSER", "eye", "on", ">pw", "+ping")
         with pytest.raises(ConnectionError, match=r"it needs \+ping and \+info"):
@@ -108,8 +110,9 @@ def test_minimal_acl_permissions_suffice():
             assert writer.missing() == []
 
 
-def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected():
-    with ReplicationLab(WORLD, replicas=2, config={"requirepass": "s3cret"}) as own_lab:
+@both_worlds
+def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected(world):
+    with ReplicationLab(world, replicas=2, config={"requirepass": "s3cret"}) as own_lab:
         master, replica, _ = own_lab.nodes.values()
         with pytest.raises(ConnectionError, match="requires a password"):
             attach(url(master))
@@ -150,10 +153,11 @@ def test_unrelated_servers_are_not_combined():
                 assert lab.node.port == one.node.port
 
 
-def test_sentinel_discovers_all_nodes_and_failover_needs_drills():
+@both_worlds
+def test_sentinel_discovers_all_nodes_and_failover_needs_drills(world):
     options = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
     with SentinelLab(
-        world=WORLD, password="s3cret", sentinel_password="guard", **options
+        world=world, password="s3cret", sentinel_password="guard", **options
     ) as own_lab:
         sentinel = own_lab.sentinels[1]
         with pytest.raises(ConnectionError, match=r"the Sentinels respond, but .* not accept"):
@@ -187,10 +191,8 @@ def test_sentinel_discovers_all_nodes_and_failover_needs_drills():
             assert "guard" not in str(lab.events) + repr(lab)
 
 
-@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.turns(4))])
+@both_worlds
 def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world):
-    if world == "redis" and not server_here():
-        pytest.skip("no real server here")
     with ClusterLab(world=world, node_timeout_ms=1000) as own_lab:
         nodes = list(own_lab.nodes.values())
         with attach(url(nodes[4])) as lab:

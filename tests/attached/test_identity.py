@@ -16,7 +16,7 @@ from tests.attached.servers import (
 )
 from tests.waiting import until
 
-pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+pytestmark = pytest.mark.redis
 
 
 def node_ports(lab):

@@ -14,7 +14,7 @@ from redislab.attached.backends import _same_replication_id
 from redislab.worlds.base import WorldError
 from tests.attached.servers import PASSWORD, url, write_some
 
-pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+pytestmark = pytest.mark.redis
 
 
 def test_key_prefix_can_be_set_but_the_nodes_cannot(start):

@@ -21,7 +21,6 @@ from tests.attached.servers import (
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.xdist_group("attached"),
     pytest.mark.skipif(not shutil.which("openssl"), reason="no openssl here"),
 ]
 KEY_PASSWORD = "key-Secret"

@@ -18,7 +18,7 @@ from tests.attached.servers import write_some
 from tests.views.conftest import browser, show  # noqa: F401
 from tests.waiting import until
 
-pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+pytestmark = pytest.mark.redis
 
 ATTACHED_LABS = {
     "single": AttachedServer,

@@ -44,7 +44,6 @@ def running_build(command):
 
 
 @pytest.mark.notebook
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_site_is_served_while_lessons_run_and_a_failed_lesson_is_reported(tmp_path):
     books = {

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 from book.tools import bundle
 from tests.conventions.source_files import ROOT
 
@@ -28,6 +30,7 @@ def test_bundle_contains_all_tracked_package_and_lesson_data_files():
     assert tracked <= bundle.own_files(ROOT).keys()
 
 
+@pytest.mark.integration
 def test_the_bundle_runs_without_site_packages(tmp_path):
     names = bundle.distributions()
     if sys.version_info < (3, 11, 3):  # redis-py needs it there, but not in the browser's Python

@@ -39,6 +39,7 @@ EXPECTED_OUTPUT = {
 }
 
 
+@pytest.mark.integration
 def test_the_examples_of_the_readme_run():
     blocks = python_blocks("README.md")
     assert blocks

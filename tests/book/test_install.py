@@ -12,6 +12,7 @@ import pytest
 
 from book.tools.optimized_python import optimized_python
 from tests.conventions.source_files import ROOT
+from tests.tiers import TIERS
 
 BUILD_BACKEND_SOURCE = '''
 """A build backend for an empty package. It leaves a file behind that says it ran."""
@@ -94,8 +95,7 @@ def install(tmp_path):
     return run_installer
 
 
-@pytest.mark.turns(6)
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_packages_without_wheels_are_never_compiled(install, tmp_path):
     refused = install("required")
     assert refused.returncode == 1
@@ -123,6 +123,7 @@ def dry_run(*arguments, path=None):
 needs_make = pytest.mark.skipif(shutil.which("make") is None, reason="make is not installed")
 
 
+@pytest.mark.integration
 @needs_make
 @pytest.mark.parametrize(
     ("pythons", "chosen"),
@@ -144,6 +145,7 @@ def test_make_prefers_a_python_that_has_all_wheels(tmp_path, pythons, chosen):
     assert f'if [ -z "{chosen}" ]' in commands
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "on_path", "exit_code", "replaced"),
     [
@@ -166,6 +168,7 @@ def test_an_unoptimized_python_is_replaced_by_the_systems(
     assert optimized_python(tmp_path, search_path, options) == (python if replaced else None)
 
 
+@pytest.mark.integration
 @needs_make
 def test_make_uses_the_optimized_python(tmp_path):
     python = tmp_path / "python3"
@@ -175,14 +178,34 @@ def test_make_uses_the_optimized_python(tmp_path):
 
 
 @needs_make
-def test_the_website_tests_have_a_target_of_their_own():
-    assert "--ignore=tests/website" in dry_run("test", "PYTHON=python3")
-    assert "--ignore" not in dry_run("test", "PYTHON=python3", "TESTS=tests/website")
-    for target in ("test-website", "test-all"):
-        [command] = re.findall(
-            r"pytest .*\\\n.* tests/website\n", dry_run(target, "PYTHON=python3")
-        )
-        assert "--turn" not in command
+def test_make_test_runs_the_unit_tier_and_builds_no_website():
+    commands = dry_run("test", "PYTHON=python3")
+    assert re.findall(r"pytest .*--tier (\w+)", commands) == ["unit"]
+    assert "book.tools.build" not in commands
+    assert "book.tools.build" not in dry_run("test", "PYTHON=python3", "TESTS=tests/wire")
+
+
+@needs_make
+def test_make_test_runs_all_tests_that_are_named():
+    commands = dry_run("test", "PYTHON=python3", "TESTS=tests/website")
+    assert "book.tools.build" in commands
+    assert not re.search("--ignore|--tier", commands)
+
+
+@needs_make
+def test_test_all_runs_each_tier_of_each_file_exactly_once():
+    lines = dry_run("test-all", "PYTHON=python3").splitlines()
+    runs = [line.split() for line in lines if " -m pytest " in line]
+
+    def runs_file(words, file):
+        named = tuple(word for word in words if word.startswith("tests")) or ("tests",)
+        ignored = tuple(word.partition("=")[2] for word in words if word.startswith("--ignore="))
+        return file.startswith(named) and not file.startswith(ignored)
+
+    for path in (ROOT / "tests").rglob("test_*.py"):
+        file = path.relative_to(ROOT).as_posix()
+        tiers = [words[words.index("--tier") + 1] for words in runs if runs_file(words, file)]
+        assert sorted(tiers) == sorted(TIERS), file
 
 
 @needs_make

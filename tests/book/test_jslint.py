@@ -45,14 +45,12 @@ def run_jslint(folder, sources):
 
 
 @pytest.mark.node
-@pytest.mark.xdist_group("jslint")
 def test_correct_files_pass_in_every_environment(tmp_path):
     done = run_jslint(tmp_path, VALID_FILES)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.node
-@pytest.mark.xdist_group("jslint")
 def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
     done = run_jslint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})
     assert done.returncode == 1

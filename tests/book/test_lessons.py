@@ -142,9 +142,7 @@ def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
     assert all(cell.metadata.jupyter.outputs_hidden for cell in folded)
 
 
-@pytest.mark.turns(3)
 @pytest.mark.redis
-@pytest.mark.slow
 @pytest.mark.parametrize("commands", shell_sessions())
 def test_lesson_shell_commands_work_with_real_redis(commands, tmp_path):
     if shutil.which("redis-server") is None or shutil.which("redis-benchmark") is None:
@@ -196,6 +194,7 @@ def kill_daemons(folder):
             process.wait()
 
 
+@pytest.mark.integration
 def test_daemons_of_an_aborted_shell_session_are_killed(tmp_path):
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server is not installed (apt install redis-server)")
@@ -217,6 +216,7 @@ def configuration_files():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("text", configuration_files())
 def test_our_server_and_sentinel_accept_lesson_config_files(text, tmp_path):
     for folder in re.findall(r"(?m)^dir (\S+)$", text):
@@ -242,6 +242,7 @@ def proxy_config_files():
     ]
 
 
+@pytest.mark.nutcracker
 @pytest.mark.parametrize("text", proxy_config_files())
 def test_our_proxy_and_nutcracker_accept_lesson_config_files(text, tmp_path):
     (tmp_path / "nutcracker.yml").write_text(text, encoding="utf-8")

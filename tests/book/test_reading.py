@@ -4,22 +4,29 @@ import pytest
 
 from book.tools.lessons import lessons, pages
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT
+from tests.tiers import sweep
 
-pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
+pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 PAGES = [f"{page}.html" for page in pages(ROOT)]
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 TIMED_LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
+SAMPLE_LESSON = "notebooks/03-sentinel/automatic-failover.html"
 PAGE_HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
 
 
-@pytest.mark.turns(5)
 @pytest.mark.parametrize(
     ("size", "themes"),
     [(LAPTOP_SIZE, ("light", "dark")), (PHONE_SIZE, ("dark", "light"))],
     ids=["laptop", "phone"],
 )
-@pytest.mark.parametrize("page", [*PAGES, "index.html", "search.html", "genindex.html"])
+@pytest.mark.parametrize(
+    "page",
+    sweep(
+        [*PAGES, "index.html", "search.html", "genindex.html"],
+        always=[SAMPLE_LESSON, "book/welcome.html", "book/api-labs.html", "search.html"],
+    ),
+)
 def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):
     """Open the page in a preselected theme, then switch to the other with the theme button."""
     reader.open(page, size, themes[0])
@@ -93,8 +100,7 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 """Returns the controls that have no accessible name for screen readers."""
 
 
-@pytest.mark.turns(7)
-@pytest.mark.parametrize("page", LESSONS)
+@pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON]))
 def test_replays_play_pause_change_speed_and_seek(reader, page):
     reader.open(page)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
@@ -146,8 +152,7 @@ def test_replays_play_pause_change_speed_and_seek(reader, page):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.turns(7)
-@pytest.mark.parametrize("page", LESSONS)
+@pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON]))
 def test_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader, page):
     covers = "return [...document.querySelectorAll('.lab-cover')].length"
     reader.open(page)

@@ -115,7 +115,6 @@ class TestConfiguration:
                 client.set("key", "value")
 
 
-@pytest.mark.slow
 def test_failover_updates_one_proxy_immediately_and_the_other_when_it_returns(hosts):
     def replicas_online(server):
         info = hosts.ask(server, "INFO", "replication")

@@ -73,6 +73,7 @@ def test_every_file_with_a_password_is_listed_and_not_world_readable():
     assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o640}
 
 
+@pytest.mark.integration
 def test_shellcheck_accepts_every_script():
     done = run_command(
         find_program_or_skip("shellcheck"),
@@ -101,6 +102,7 @@ def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
     assert ">>> 'maxmemory \"lots\"'" in done.stderr
 
 
+@pytest.mark.integration
 def test_keepalived_accepts_its_file(tmp_path):
     keepalived = find_program_or_skip("keepalived")
     interface = next(name for _, name in reversed(socket.if_nameindex()) if name != "lo")
@@ -113,8 +115,7 @@ def test_keepalived_accepts_its_file(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.slow
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
     if reason := skip_reason():
         pytest.skip(reason)
@@ -138,6 +139,7 @@ def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_pa
         segment.wait_for(first, 150)
 
 
+@pytest.mark.integration
 def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
     assert "\nNoExecPaths=/\n" in debian_unit("redis-sentinel")
     lines = re.findall(r"(?m)^ExecPaths=(.*)", stack_file_text("redis-sentinel.override.conf"))
@@ -179,6 +181,7 @@ def test_debians_unit_for_nutcracker_lacks_what_the_drop_in_adds():
     assert command.replace(" --stats-addr=127.0.0.1", "") in text.splitlines()
 
 
+@pytest.mark.integration
 def test_systemd_accepts_every_unit_and_drop_in(tmp_path):
     analyze = find_program_or_skip("systemd-analyze")
     units = []

@@ -187,12 +187,11 @@ def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project)
         [run] = LessonRunner(folder, 1, Terminal(output), quick=quick).run([(lesson, "live")])
         assert (run.error, run.brief) == (None, is_brief)
         assert output.getvalue().startswith(first_line)
-    warning = "`make test` built these pages"
+    warning = "The tests built these pages"
     assert warning in status_page([lesson], [replace(run, brief=True)])
     assert warning not in status_page([lesson], [run])
 
 
-@pytest.mark.turns(3)
 @pytest.mark.notebook
 @pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):

@@ -27,9 +27,7 @@ CONTROLS_NOTEBOOK = "controls.ipynb"
 
 pytestmark = [
     pytest.mark.browser,
-    pytest.mark.slow,
     pytest.mark.timeout(240),
-    pytest.mark.xdist_group("jupyterlab"),
 ]
 
 
@@ -110,7 +108,6 @@ def workbench(browser, jupyterlab):
     assert driver.browser_errors() == []
 
 
-@pytest.mark.turns(5)
 def test_lesson_1_runs_and_its_widgets_respond(workbench):
     workbench.open(FIRST_SERVER_LESSON)
     # Submit a prediction before running the rest, so that its check sees the answer.
@@ -184,7 +181,7 @@ def test_rerunning_a_cell_replaces_its_lab_and_its_view(workbench):
     assert workbench.python(callback_count) == before
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     workbench, jupyterlab
 ):
@@ -241,7 +238,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     assert workbench.python(names).count("redislab-view") == 1
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(READ_WRITE_SPLIT_LESSON)
     view = workbench.choose("view = stage.view()")
@@ -294,7 +291,7 @@ def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     assert 0.5 < share < 0.75
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbench, jupyterlab):
     workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     view = workbench.choose("view = lab.view()")
@@ -359,7 +356,7 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     workbench.wait_for_text(view, ".rl-clock", "12.3 s · paused")
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_forking_before_a_kill_leaves_the_shard_running(workbench):
     workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     source = "from redislab import RingLab\nlab = RingLab(seed=7, hash='md5')"

@@ -16,10 +16,7 @@ from tests.differential.harness import read_cases
 
 pytestmark = [
     pytest.mark.node,
-    pytest.mark.slow,
     pytest.mark.timeout(300),
-    pytest.mark.turns(3),
-    pytest.mark.xdist_group("lua"),
 ]
 
 HERE = Path(__file__).parent

@@ -16,9 +16,7 @@ DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
 pytestmark = [
     pytest.mark.node,
-    pytest.mark.slow,
     pytest.mark.timeout(300),
-    pytest.mark.turns(10),  # the website's tests run every lesson in Pyodide on every commit
 ]
 
 
@@ -66,6 +64,7 @@ def run_command(*command, cwd=None):
     return done.stdout
 
 
+@pytest.mark.exhaustive
 def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     here = Path(__file__).parent
     program = here / "pyodide_lab.py"

@@ -44,7 +44,6 @@ def test_expired_lock_cannot_release_or_renew_the_next_holders_key(world):
         assert client.pttl("lock") > 30_000
 
 
-@pytest.mark.turns(3)
 def test_lock_has_two_holders_after_a_sentinel_failover(world):
     with SentinelLab(world, replicas=1, sentinels=1, quorum=1, down_after_ms=500) as lab:
         old, new = (lab.client().lock("lock", timeout=600) for _ in range(2))

@@ -30,6 +30,7 @@ def run_javascript(tmp_path, file, expression, data):
     return json.loads(result.stdout)
 
 
+@pytest.mark.node
 @pytest.mark.parametrize("rules", [RULES, PRODUCTION_RULES], ids=["simple", "production"])
 def test_javascript_computes_the_same_plans(tmp_path, rules):
     site = {"data_gb": 40_000, "reads": 18e6, "writes": 2e6, "budget": 1e6, "lost_writes": ANY}
@@ -53,6 +54,7 @@ def test_javascript_computes_the_same_plans(tmp_path, rules):
             assert {name: float(other["figures"][name]) for name in plan.figures} == plan.figures
 
 
+@pytest.mark.node
 def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):
     def outcome(*args):
         try:

@@ -9,7 +9,7 @@ from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab, StackLa
 from redislab.choosing import recommend
 
 SHOP = recommend()
-REAL_FAILOVER = [pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(3)]
+REAL_FAILOVER = [pytest.mark.redis]
 
 
 def sentinel_lab(plan, lab_class=SentinelLab, **options):
@@ -56,6 +56,7 @@ def test_killing_the_shops_master_costs_what_the_plan_promised(world):
         assert world != "sim" or lost > promised.lost / 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=REAL_FAILOVER)])
 def test_partitioning_the_shops_master_costs_what_the_plan_promised(world):
     plan = SHOP.best

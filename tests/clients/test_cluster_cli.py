@@ -102,7 +102,6 @@ def test_rebalance_plan_matches_redis_cli(lab, weights):
     ]
 
 
-@pytest.mark.turns(3)
 def test_reshard_and_rebalance(lab):
     source, target = lab.find("redis-1"), lab.find("redis-2")
     ends = ("--cluster-from", lab.id_of(source), "--cluster-to", lab.id_of(target))
@@ -138,7 +137,6 @@ def test_fix_repairs_an_interrupted_migration(lab):
     assert client.get("foo") == b"bar"
 
 
-@pytest.mark.turns(3)
 def test_nodes_are_added_and_deleted(lab):
     first = lab.find("redis-1")
     new = lab._start_node(real=None)

@@ -8,10 +8,9 @@ from redislab.labs.cluster.lab import ClusterLab
 from tests.clients.conftest import IOREDIS_WRITER
 
 # One xdist group, so that ioredis is installed only once.
-pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
+pytestmark = [pytest.mark.node, pytest.mark.timeout(180)]
 
 
-@pytest.mark.turns(2)
 @pytest.mark.usefixtures("ioredis")
 def test_ioredis_follows_slots_and_a_failover():
     program = IOREDIS_WRITER.with_name("cluster.cjs")
@@ -30,7 +29,6 @@ def test_ioredis_follows_slots_and_a_failover():
             writer.lost()
 
 
-@pytest.mark.turns(2)
 @pytest.mark.usefixtures("ioredis")
 def test_both_libraries_hide_resharding_but_not_a_failover():
     redis_py, ioredis = compare_clients(IOREDIS_WRITER.with_name("cluster.cjs"), seed=1)

@@ -121,11 +121,8 @@ def failed_on_client_end(writer: ExternalWriter, write: Write) -> bool:
     return write.error == "Connection is closed." and "end" in kinds
 
 
-@pytest.mark.turns(3)
-@pytest.mark.slow
 @pytest.mark.timeout(180)
 @pytest.mark.node
-@pytest.mark.xdist_group("ioredis")
 @pytest.mark.parametrize("where", DEPLOYMENTS)
 def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
     with SentinelLab(seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS, **where) as lab:
@@ -165,9 +162,7 @@ def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
             assert failed_on_client_end(writers["alert"], write)
 
 
-@pytest.mark.slow
 @pytest.mark.node
-@pytest.mark.xdist_group("ioredis")
 def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
     """ioredis waits for a reply forever, unless it subscribes to the Sentinels."""
     with SentinelLab(world="live", seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS) as lab:
@@ -189,6 +184,7 @@ def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
         assert "reconnecting" in {event.kind for event in alert.events}
 
 
+@pytest.mark.node
 def test_external_writer_reports_missing_dependencies(tmp_path: Path) -> None:
     script = tmp_path / "writer.cjs"
     script.touch()
@@ -275,7 +271,6 @@ class AsyncCaller(Caller):
             await each.aclose()
 
 
-@pytest.mark.slow
 @pytest.mark.redis
 @needs_redis
 def test_retries_go_to_the_old_master_address():

@@ -66,6 +66,7 @@ def test_link_is_freed_when_its_send_buffer_exceeds_the_limit():
         assert f"Freeing cluster link(to node {lab.ids['cache-2']}" in lab.log("cache-1")
 
 
+@pytest.mark.integration
 def test_bus_presents_a_new_certificate_after_config_set(tmp_path):
     def files(name):
         folder = tmp_path / name

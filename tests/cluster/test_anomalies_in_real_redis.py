@@ -7,7 +7,6 @@ from redislab import ClusterLab
 from redislab.chaos.clusterrun import cluster_fix
 
 pytestmark = [
-    pytest.mark.turns(2),
     pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)]),
 ]
 

@@ -1,9 +1,12 @@
 """A simulated redislab cluster: failover, slot migration and partitions."""
 
+from types import SimpleNamespace
+
 import pytest
 import redis
 
-from redislab.wire.bus import Flag
+from redislab.cluster.votes import denial_reason
+from redislab.wire.bus import Flag, Header
 from tests.cluster.sim_cluster import NODE_TIMEOUT_MS, SimCluster, keys_of
 
 USER_SLOT = 3443  # of {user1000}
@@ -30,6 +33,23 @@ def test_replica_replaces_failed_master_which_rejoins_as_replica():
         assert client.get(keys[0]) == "1"
         with pytest.raises(redis.exceptions.MovedError):
             client.set(keys[0], 2)
+
+
+def test_master_waits_two_timeouts_before_it_votes_about_the_same_master_again():
+    with SimCluster() as lab:
+        voter = lab.node("cache-2").cluster
+        failed = voter.members[lab.ids["cache-1"]]
+        lab.kill("cache-1")
+        lab.until(lambda: voter.last_vote_epoch)
+        # Another replica asks in a new epoch, so only the pause after a vote can stop it.
+        loser = SimpleNamespace(is_master=False, master=failed)
+        voter.current_epoch += 1
+        request = Header("", Flag.REPLICA, current_epoch=voter.current_epoch)
+        now = lab.node("cache-2").now_ms()
+        reason = denial_reason(voter, loser, request, timeout=NODE_TIMEOUT_MS, now=now)
+        assert reason.startswith("can't vote about this master before")
+        later = now + 2 * NODE_TIMEOUT_MS
+        assert denial_reason(voter, loser, request, timeout=NODE_TIMEOUT_MS, now=later) is None
 
 
 def test_slot_is_served_during_migration():

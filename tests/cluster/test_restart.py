@@ -15,7 +15,7 @@ SLOW_LOAD_CONFIG = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskles
     [
         ("sim", "master"),
         ("sim", "replica"),
-        pytest.param("redis", "master", marks=[pytest.mark.redis, pytest.mark.slow]),
+        pytest.param("redis", "master", marks=pytest.mark.redis),
     ],
 )
 def test_no_command_is_applied_twice_if_the_shard_has_a_new_master(world, restarted):

@@ -22,7 +22,6 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return make_certificates(tmp_path_factory.mktemp("certificates"))
 
 
-@pytest.mark.turns(3)
 def test_tls_only_cluster(certificates: Path) -> None:
     programs = (REAL_COMMAND, OUR_COMMAND, OUR_COMMAND, OUR_COMMAND, REAL_COMMAND, REAL_COMMAND)
     timeout = ("--cluster-node-timeout", "5000")

@@ -14,6 +14,7 @@ import pytest
 from book.tools.execute import executed_path, run_notebook
 from book.tools.lessons import read_lesson
 from redislab.sheets import Sheet
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.old_names
 
@@ -40,10 +41,8 @@ def test_archive_has_every_lesson_and_sheet():
 
 
 @pytest.mark.notebook
-@pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.turns(20)
-@pytest.mark.parametrize("name", LESSONS)
+@pytest.mark.parametrize("name", sweep(LESSONS, always=LESSONS[:1]))
 def test_released_lesson_runs_without_errors(name, tmp_path):
     notebook = run_released(tmp_path, name)
     outputs = [output for cell in notebook.cells for output in cell.get("outputs", ())]
@@ -54,8 +53,7 @@ def test_released_lesson_runs_without_errors(name, tmp_path):
 
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
-@pytest.mark.turns(7)
-@pytest.mark.parametrize("name", SHEETS)
+@pytest.mark.parametrize("name", sweep(SHEETS, always=SHEETS[:1]))
 def test_solutions_of_released_sheet_earn_full_points(name, tmp_path):
     notebook = run_released(tmp_path, name)
     earned, possible = {}, {}

@@ -77,7 +77,7 @@ def test_both_pages_show_a_missed_target_and_the_hardware():
     assert "| 0 of 1 |" in readme
 
 
-@pytest.mark.turns(5)
+@pytest.mark.integration
 def test_the_page_shows_the_application_benchmark_for_every_topology(monkeypatch):
     labs = {getattr(redislab, name) for name in redislab.__all__ if name.endswith("Lab")}
     assert set(caching.TOPOLOGIES.values()) == labs - {redislab.CacheLab}  # separate servers

@@ -12,11 +12,9 @@ import pytest
 
 from tests.conventions.source_files import ROOT, project_files, relative_name, syntax_tree
 
-pytestmark = pytest.mark.xdist_group("source")  # so that one worker parses the sources once
-
 DETERMINISTIC_PACKAGES = (
     *("redislab/wire", "redislab/engine", "redislab/server"),
-    *("redislab/ring", "redislab/worlds/sim"),
+    *("redislab/sentinel", "redislab/cluster", "redislab/ring", "redislab/worlds/sim"),
 )
 
 ALLOWED_CLOCKS = {

@@ -1,8 +1,7 @@
-"""Differential test harness: send scripted calls to real Redis and our server, and compare.
+"""Differential test harness: send scripted calls to a server, and write down its replies.
 
 Each text file in `calls/` has one call per line, quoted as in redis-cli. A line that starts with
-`# ` begins a case: both servers are flushed and get new connections. A call can have
-prefixes:
+`# ` begins a case: the server is flushed and gets a new connection. A call can have prefixes:
 
 | prefix | meaning |
 | --- | --- |
@@ -11,7 +10,8 @@ prefixes:
 | `@2`, `@3` | only run with that RESP version |
 | `!` | a setup call: the replies are ignored |
 
-Replies are compared including their RESP types, and error messages must match exactly.
+Replies are compared including their RESP types, and error messages must match exactly. After you
+change a call file, record real Redis's replies again (`tests/stored_replies.py`).
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from redislab.wire.requests import split_words
 from tests.servers import Address, Wire
 
 CALLS_FOLDER = Path(__file__).parent / "calls"
+CALL_SHOWN_BYTES = 80
 
 
 @dataclass(frozen=True)
@@ -86,58 +87,57 @@ def _read_call(path: Path, number: int, line: bytes) -> Call:
     )
 
 
-def differences(case: Case, protocol: int, real: Address, ours: Address) -> list[str]:
-    """Run a case on both servers, and describe each call whose replies differ."""
-    found = []
-    with Wire(real, protocol) as theirs, Wire(ours, protocol) as mine:
-        for wire in (theirs, mine):
-            wire.call(b"FLUSHALL")
-        for call in case.calls:
-            if call.protocol not in {None, protocol}:
-                continue
-            expected, got = (_reply_or_error(wire, call) for wire in (theirs, mine))
-            if call.unchecked or _replies_match(expected, got, call):
-                continue
-            shown = b" ".join(call.words).decode("utf-8", "backslashreplace")
-            found.append(
-                f"{case.family}.txt:{call.line} (RESP{protocol}) {shown}\n"
-                f"  real: {show(expected)}\n  ours: {show(got)}"
-            )
-    return found
+def transcript(case: Case, server: Address) -> list[str]:
+    """Run a case in RESP2 and in RESP3, and return a line for each checked call with its reply.
+
+    A call whose reply depends on the protocol has a line for each one, marked `@2` and `@3`.
+    """
+    by_protocol = {protocol: _replies(case, protocol, server) for protocol in (2, 3)}
+    lines = []
+    for call in case.calls:
+        shown = b" ".join(call.words)[:CALL_SHOWN_BYTES].decode("utf-8", "backslashreplace")
+        replies = {
+            protocol: found[call] for protocol, found in by_protocol.items() if call in found
+        }
+        if len(replies) == 2 and replies[2] == replies[3]:
+            lines.append(f"{shown} -> {replies[2]}")
+        else:
+            lines += [f"@{protocol} {shown} -> {reply}" for protocol, reply in replies.items()]
+    return lines
 
 
-def _reply_or_error(wire: Wire, call: Call) -> Reply | str:
+def _replies(case: Case, protocol: int, server: Address) -> dict[Call, str]:
+    with Wire(server, protocol) as wire:
+        wire.call(b"FLUSHALL")
+        calls = [call for call in case.calls if call.protocol in {None, protocol}]
+        replies = {call: _comparable_reply(wire, call) for call in calls}
+    return {call: reply for call, reply in replies.items() if not call.unchecked}
+
+
+def _comparable_reply(wire: Wire, call: Call) -> str:
+    """Send a call, and format the part of its reply that every server must match."""
     try:
-        return wire.call(*call.words)
+        reply = wire.call(*call.words)
     except (OSError, ValueError) as broken:
         return f"{type(broken).__name__}: {broken}"
-
-
-def _replies_match(expected: Reply | str, got: Reply | str, call: Call) -> bool:
-    if isinstance(expected, str) or isinstance(got, str):
-        return expected == got
     if call.shape_only:
-        return _reply_shape(expected) == _reply_shape(got)
-    if call.unordered:
-        return _sorted_reply(expected) == _sorted_reply(got)
-    return expected == got
+        return _show_shape(reply)
+    return _show_sorted(reply) if call.unordered else show(reply)
 
 
-def _reply_shape(reply: Reply) -> object:
+def _show_shape(reply: Reply) -> str:
     if reply.items is not None:
-        return reply.kind, len(reply.items), [_reply_shape(item) for item in reply.items]
-    return reply.kind, reply.is_null, reply.text if reply.is_error else None
+        return f"{reply.kind}[{', '.join(map(_show_shape, reply.items))}]"
+    return show(reply) if reply.is_null or reply.is_error else f"{reply.kind}..."
 
 
-def _sorted_reply(reply: Reply) -> object:
+def _show_sorted(reply: Reply) -> str:
     if reply.items is None:
-        return reply.kind, reply.text
+        return show(reply)
+    items = [_show_sorted(item) for item in reply.items]
     if reply.kind in "%|":
-        pairs = zip(reply.items[::2], reply.items[1::2], strict=True)
-        return reply.kind, sorted(
-            (repr(_sorted_reply(k)), repr(_sorted_reply(v))) for k, v in pairs
-        )
-    return reply.kind, sorted(repr(_sorted_reply(item)) for item in reply.items)
+        items = [f"{key}: {value}" for key, value in zip(items[::2], items[1::2], strict=True)]
+    return f"{reply.kind}[{', '.join(sorted(items))}]"
 
 
 def show(reply: Reply | str) -> str:

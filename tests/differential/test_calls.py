@@ -2,36 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
-from tests.differential.harness import Case, differences, read_cases
-from tests.servers import Address, our_server, real_server
+from tests.differential.harness import Case, read_cases, transcript
+from tests.servers import Address
 
 CALL_CASES = list(read_cases())
 DISTINCT_CALLS_MIN = 800
 
 
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
-
-
-@pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("case", CALL_CASES, ids=str)
-def test_replies_match_real_redis(
-    case: Case, protocol: int, real_redis: Address, our_redis: Address
-) -> None:
-    found = differences(case, protocol, real_redis, our_redis)
-    assert not found, "\n".join(found)
+def test_replies_match_real_redis(case: Case, either_server: Address, check_replies) -> None:
+    check_replies(str(case), transcript(case, either_server))
 
 
 def test_call_files_have_enough_distinct_calls() -> None:

@@ -9,28 +9,15 @@ import select
 import shutil
 import subprocess
 import termios
-from collections.abc import Iterator
 
 import pytest
 
-from tests.servers import Address, Wire, our_server, real_server
+from tests.servers import Address, Wire
 
 pytestmark = pytest.mark.redis
 
 TERMINAL_WAIT_S = 5.0
 _ANSI_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
-
-
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
 
 
 def redis_cli_path() -> str:

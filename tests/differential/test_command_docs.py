@@ -9,7 +9,6 @@ specs. The tests only check that each is present, and the version that it refers
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from itertools import product
 from types import SimpleNamespace
 
@@ -21,7 +20,7 @@ from redislab.server.command_specs import COMMANDS
 from redislab.server.commands import Command
 from redislab.wire.replies import ARRAY, MAP, Reply, ReplyParser
 from tests.differential.harness import show
-from tests.servers import Address, Wire, our_server, real_server
+from tests.servers import Address, Wire
 
 PROSE_FIELDS = frozenset({"summary", "complexity", "replaced_by", "notes"})
 
@@ -64,18 +63,6 @@ hset k f v|hset k|xsetid k 1-1|zrangestore d s 0 1|command getkeys get a|command
 client kill a|acl getuser x|cluster keyslot k|slowlog get|GET a|Set a b GeT|XREAD STREAMS a 0
 SORT k STORE d|OBJECT ENCODING k|mEmOrY uSaGe k
 """
-
-
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
 
 
 class AllCommands:

@@ -203,7 +203,6 @@ def test_command_line_is_parsed_like_redis(argv: list[str], tmp_path: Path) -> N
     compare_start(tmp_path, {}, argv)
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("value", ["abc", "-1", "99999999999999999999"])
 def test_invalid_values_in_files_are_rejected_like_redis(value: str, tmp_path: Path) -> None:
     for directive in ALL_DIRECTIVES:

@@ -11,6 +11,7 @@ from tests.differential import fuzz
 from tests.differential.fuzz_generator import TEMPLATES_BY_FAMILY, Step, plan
 from tests.differential.fuzz_runner import Runner
 from tests.servers import our_server, real_server
+from tests.tiers import sweep
 
 SEED_COUNT = 300
 BATCH_COUNT = 10
@@ -24,9 +25,8 @@ def runner() -> Iterator[Runner]:
         runner.close()
 
 
-@pytest.mark.turns(2)
 @pytest.mark.redis
-@pytest.mark.parametrize("part", range(BATCH_COUNT))
+@pytest.mark.parametrize("part", sweep(range(BATCH_COUNT), always=[0, 1, 2]))
 def test_random_sequences_match_real_redis(part: int, runner: Runner) -> None:
     found = [fuzz.search(runner, plan(seed)) for seed in range(part, SEED_COUNT, BATCH_COUNT)]
     assert not [str(finding) for finding in found if finding is not None]

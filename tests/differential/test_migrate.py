@@ -125,6 +125,7 @@ def test_migrate_matches_migration_between_real_servers(servers, real_redis_resu
     assert results == real_redis_results
 
 
+@pytest.mark.redis
 def test_migrate_blocks_other_clients(servers):
     """As in Redis, a node that waits for the target runs nothing else."""
     with socket.create_server(("127.0.0.1", 0)) as silent:

@@ -18,8 +18,8 @@ from redislab.wire.rdb.streams import GroupData, StreamData, write_node, write_s
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux
 from tests.differential.rdb_files import LUA_LIBRARY_TEMPLATE, run_check_rdb
-from tests.rotation import rotating_subset
 from tests.servers import free_port
+from tests.tiers import sweep
 from tests.wire.rdb.handmade import Recorder, blob, file_of, key_of
 from tests.wire.rdb.test_reader import CORRUPT_FILE_CASES, SAMPLE_STREAM, STREAM_BODY
 
@@ -60,9 +60,10 @@ SMALL_RDB = file_of(
 )
 
 
-def test_check_report_matches_redis_for_every_truncation(tmp_path):
+@pytest.mark.parametrize("step", sweep([8, 1], always=[8]))
+def test_check_report_matches_redis_for_every_truncation(step, tmp_path):
     different = []
-    for cut in rotating_subset(range(len(SMALL_RDB))):
+    for cut in range(0, len(SMALL_RDB), step):
         expected, ours = run_check_rdb(tmp_path, SMALL_RDB[:cut]), report(SMALL_RDB[:cut])
         if expected != ours:
             different.append((cut, expected, ours))

@@ -19,6 +19,17 @@ def test_a_key_lives_through_its_last_millisecond() -> None:
     assert c.engine.expired_keys == 1
 
 
+@pytest.mark.parametrize(
+    ("condition", "later_ms", "changes"),
+    [("GT", -1, 0), ("GT", 0, 0), ("GT", 1, 1), ("LT", -1, 1), ("LT", 0, 0), ("LT", 1, 0)],
+)
+def test_gt_and_lt_need_a_different_time(condition: str, later_ms: int, changes: int) -> None:
+    c = TestCaller()
+    c("PSETEX", "k", 100, "v")
+    assert c("PEXPIRE", "k", 100 + later_ms, condition) == b":%d\r\n" % changes
+    assert c("PTTL", "k") == b":%d\r\n" % (100 + later_ms * changes)
+
+
 def test_set_over_an_expired_key_fires_expired_and_set() -> None:
     c = TestCaller()
     c("PSETEX", "k", 100, "v")

@@ -10,7 +10,7 @@ from tests.servers import WORLDS
 REAL_TIME_WORLDS = [world for world in WORLDS if world != "sim"]
 
 
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @pytest.mark.parametrize("world", REAL_TIME_WORLDS)
 def test_large_key_migration_blocks_clients_of_both_servers(world):
     # Large enough that a migration takes longer than the interval between two pings.

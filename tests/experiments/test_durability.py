@@ -21,7 +21,7 @@ REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_red
 PERSISTENCE_MODES = {mode.name: mode for mode in persistence_modes()}
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PERSISTENCE_MODES)
 @pytest.mark.parametrize("fault", ["kill -9", "power failure"])
 def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):

@@ -30,7 +30,7 @@ def test_failover_milestones_are_in_order():
     assert found == sweep_failover_times((1000, 4000), (1, 2))
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 def test_hung_master_is_detected_up_to_a_second_later_than_a_killed_one():
     killed = sweep_failover_times((2000,), range(4))
     hung = sweep_failover_times((2000,), range(4), hangs=True)
@@ -60,7 +60,7 @@ def test_stall_schedule_is_deterministic_and_exponentially_distributed():
     assert sum(length > 2 for length in lengths) == pytest.approx(200 * 0.135, abs=1)
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 def test_detected_stall_rate_matches_the_formula():
     for setting in (1000, 2000):
         seen = false_alarms("stalls", down_after_ms=setting, quorum=3, stalls=20, seed=5)
@@ -75,7 +75,7 @@ def test_no_faults_cause_no_alarms():
     assert seen.seconds == pytest.approx(36)
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 def test_quorum_filters_single_link_faults_but_not_master_stalls():
     alone, together = (false_alarms("one link", quorum=quorum) for quorum in (1, 2))
     assert alone.switches > 0

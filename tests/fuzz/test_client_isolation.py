@@ -28,12 +28,6 @@ LEAKED_MB_MAX = 20
 TIMEOUT_S = 60.0
 
 
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
-
-
 def connect(address: Address) -> socket.socket:
     connection = socket.create_connection((address.host, address.port), 30)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -68,6 +62,7 @@ def sending(connection: socket.socket, data: bytes) -> Iterator[None]:
     sender.join()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("head", "piece", "times", "answer"),
     [
@@ -113,7 +108,7 @@ def test_byte_by_byte_requests_do_not_block_others(our_redis: Address) -> None:
         sender.close()
 
 
-@pytest.mark.turns(4)
+@pytest.mark.exhaustive
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_ten_thousand_connections_leak_no_descriptors_or_memory(our_redis: Address) -> None:
     with Wire(our_redis) as other:
@@ -154,6 +149,7 @@ def _leave_in_odd_state(connection: socket.socket, number: int) -> None:
             pass
 
 
+@pytest.mark.integration
 def test_unauthenticated_client_that_never_reads_is_disconnected() -> None:
     with our_server("--requirepass", "s") as guarded, Wire(guarded) as other:
         assert other.call(b"AUTH", b"s").text == b"OK"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from random import Random
 
@@ -14,18 +13,6 @@ from tests.servers import Address, Wire, our_server, real_server
 
 SEED_COUNT = 600
 BATCH_COUNT = 6
-
-
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
 
 
 @pytest.mark.redis
@@ -98,7 +85,6 @@ def test_lines_at_the_length_limit_match_redis(
     assert raw_reply(our_redis, [data]) == raw_reply(real_redis, [data])
 
 
-@pytest.mark.turns(2)
 @pytest.mark.redis
 @pytest.mark.parametrize(
     "data",

@@ -9,6 +9,7 @@ import pytest
 from redislab.wire import requests
 from redislab.wire.requests import ProtocolError, RequestParser
 from tests.fuzz.raw_requests import chunks, corrupted_requests
+from tests.tiers import sweep
 
 SEEDS_PER_BATCH = 2000
 
@@ -24,9 +25,8 @@ def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]],
     return commands, None
 
 
-@pytest.mark.turns(5)
 @pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
-@pytest.mark.parametrize("part", range(5))
+@pytest.mark.parametrize("part", sweep(range(5), always=[0]))
 def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
     for seed in range(part * SEEDS_PER_BATCH, (part + 1) * SEEDS_PER_BATCH):
         random = Random(seed)

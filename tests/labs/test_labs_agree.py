@@ -70,7 +70,7 @@ def test_clients_and_cli_need_no_node(lab_class):
         assert lab.cli("ROLE", lab.owner("city")).startswith('1) "master"')
 
 
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @every_lab
 @pytest.mark.parametrize("world", WORLDS)
 def test_clients_and_benchmarks_use_the_lab_password_but_cli_needs_it_passed(lab_class, world):
@@ -96,7 +96,7 @@ def test_clients_and_benchmarks_use_the_lab_password_but_cli_needs_it_passed(lab
         assert not writer.failed
 
 
-@pytest.mark.turns(5)
+@pytest.mark.integration
 @every_lab
 @pytest.mark.parametrize(
     ("world", "password"),

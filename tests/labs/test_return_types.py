@@ -38,6 +38,7 @@ def expected_types() -> dict[str, str]:
     return types
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(300)  # without the cache of `make lint`, mypy reads the whole package
 def test_mypy_reveals_real_types(tmp_path: Path) -> None:
     expected = expected_types()

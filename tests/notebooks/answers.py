@@ -24,10 +24,10 @@ _EMBEDDED_RECORDING = re.compile(
 )
 
 
-def expected_answers(name: str) -> dict[str, str | float] | None:
-    """Return a lesson's expected answers by prediction, or None if it has no answers file."""
+def expected_answers(name: str) -> dict[str, str | float]:
+    """Return a lesson's expected answers by prediction."""
     path = ANSWERS_FOLDER / f"{Path(name).name}.yml"
-    return yaml.safe_load(path.read_text(encoding="utf-8")) if path.exists() else None
+    return yaml.safe_load(path.read_text(encoding="utf-8"))
 
 
 def checks(notebook: Any) -> Iterator[tuple[str, Any]]:

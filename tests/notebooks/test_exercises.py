@@ -68,8 +68,7 @@ class Page:
         return feedback
 
 
-@pytest.mark.turns(3)  # the website's tests check every exercise on every commit
-@pytest.mark.slow
+@pytest.mark.integration
 @pytest.mark.parametrize(("lesson", "number"), EXERCISES)
 def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, monkeypatch):
     monkeypatch.chdir(lesson.path.parent)

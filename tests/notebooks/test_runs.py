@@ -1,9 +1,9 @@
 """Every lesson runs from top to bottom in every world that it allows, and its answers are right.
 
 The tests share the website build's cache: a run with the same notebook, package and versions is
-reused. Otherwise the lesson is run with shortened measurements. `make test` always checks the world
-that the website shows, and each other world on every 11th commit (see `tests/rotation.py`).
-`make notebooks` runs all of them in full.
+reused. Otherwise the lesson is run with shortened measurements. The integration tier checks the
+world that the website shows, and the exhaustive tier the other worlds. `make notebooks` runs all of
+them in full.
 """
 
 import json
@@ -23,7 +23,7 @@ LESSON_WORLD_PARAMS = [
     pytest.param(
         *(lesson, world),
         id=f"{lesson.name}-{world}",
-        marks=() if world == lesson.world else pytest.mark.turns(11),
+        marks=() if world == lesson.world else pytest.mark.exhaustive,
     )
     for lesson in LESSONS
     for world in available_worlds(lesson)
@@ -31,14 +31,11 @@ LESSON_WORLD_PARAMS = [
 
 
 @pytest.mark.notebook
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("lesson", "world"), LESSON_WORLD_PARAMS)
 def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     assert execute(ROOT, lesson, world, brief=True).error is None
     answers = expected_answers(lesson.name)
-    if answers is None:
-        return
     results = check_results(executed_path(ROOT, lesson.name, world))
     assert {name: check["answer"] for name, check in results.items()} == answers
     # Stored answers are migrated by variable name and position. If a lesson drops a question on
@@ -52,8 +49,6 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
 def test_every_check_has_an_expected_answer(lesson):
     answers = expected_answers(lesson.name)
-    if answers is None:
-        pytest.xfail("this lesson has no answers file yet")
     notebook = nbformat.read(lesson.path, as_version=4)
     assert set(answers) == {name for name, _ in checks(notebook)}
 

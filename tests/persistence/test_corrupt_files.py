@@ -116,7 +116,6 @@ def failed_start(
         return code, log_lines(instance), left
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("name", REJECTED_FILE_CASES)
 def test_corrupt_files_are_rejected_like_redis(name: str, tmp_path: Path) -> None:
     files, options = REJECTED_FILE_CASES[name]

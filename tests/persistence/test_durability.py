@@ -16,6 +16,7 @@ import redis
 
 from redislab import SingleLab
 from tests.persistence.crashlab import CrashLab, crash_lab
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -46,8 +47,7 @@ def write_randomly(
             return
 
 
-@pytest.mark.turns(12)
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", sweep(range(6), always=[0]))
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 @pytest.mark.parametrize("policy", FSYNC_POLICIES)
 def test_data_loss_stays_within_the_appendfsync_guarantee(
@@ -94,8 +94,8 @@ DISK_FAULTS = {
 }
 
 
-@pytest.mark.turns(9)
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", sweep(range(2), always=[0]))
 @pytest.mark.parametrize("fault", DISK_FAULTS)
 @pytest.mark.parametrize("policy", FSYNC_POLICIES)
 def test_recovery_after_disk_faults(policy: str, fault: str, seed: int) -> None:

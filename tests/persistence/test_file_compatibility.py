@@ -44,7 +44,6 @@ def digest_and_description(instance: Server) -> tuple[str, list[str]]:
         return instance.debug_digest(), describe_dataset(wire)
 
 
-@pytest.mark.turns(7)
 @pytest.mark.parametrize("form", PERSISTENCE_OPTIONS)
 @pytest.mark.parametrize("reader", SERVER_KINDS)
 @pytest.mark.parametrize("writer", SERVER_KINDS)
@@ -87,7 +86,6 @@ def run_checker(name: str, path: Path) -> str:
     return done.stdout + done.stderr
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("reader", SERVER_KINDS)
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 def test_legacy_single_file_aof_is_upgraded(

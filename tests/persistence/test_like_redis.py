@@ -181,7 +181,6 @@ SCENARIOS: dict[str, tuple[Scenario, tuple[str, ...]]] = {
 }
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_persistence_scenario_matches_redis(name: str, tmp_path: Path) -> None:
     scenario, options = SCENARIOS[name]

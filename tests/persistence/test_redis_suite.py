@@ -21,10 +21,7 @@ from tests.waiting import TIMEOUT_SCALE
 
 TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
-pytestmark = [
-    *(pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(5)),
-    pytest.mark.timeout(360),
-]
+pytestmark = [pytest.mark.redis, pytest.mark.exhaustive, pytest.mark.timeout(360)]
 
 # By unit, the tests that cannot pass without a child process.
 SKIPPED_TESTS_BY_UNIT: dict[str, tuple[str, ...]] = {

@@ -15,6 +15,7 @@ import pytest
 from redislab.server.persistence.records import select
 from tests.persistence.crashlab import CrashLab, crash_lab
 from tests.persistence.server_process import server
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -63,8 +64,7 @@ def is_undetectable_truncation(name: str, data: bytes, size: int) -> bool:
     return ".base." in name and data[:size] in {b"", data[: len(select(0))]}
 
 
-@pytest.mark.turns(5)
-@pytest.mark.parametrize("form", PERSISTENCE_CONFIGS)
+@pytest.mark.parametrize("form", sweep(PERSISTENCE_CONFIGS, always=["rdb"]))
 def test_each_file_truncated_at_each_byte(form: str) -> None:
     outcomes: dict[tuple[str, bool], int] = {}
     with crash_lab(PERSISTENCE_CONFIGS[form]) as crash:
@@ -119,7 +119,6 @@ def test_large_files_truncated_at_random_offsets() -> None:
 
 
 @pytest.mark.redis
-@pytest.mark.slow
 @pytest.mark.parametrize("form", PERSISTENCE_CONFIGS)
 def test_truncation_recovery_matches_redis(form: str, tmp_path: Path) -> None:
     random = Random(form)

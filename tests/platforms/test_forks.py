@@ -54,6 +54,7 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", ["sim", "live", "plain", "redis"])
 def test_forked_child_exits_and_the_parents_lab_keeps_working(world: str):
     if world == "redis" and shutil.which("redis-server") is None:

@@ -118,6 +118,7 @@ print(json.dumps(found))
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", ["sim", "live"])
 def test_labs_work_on_windows(world: str):
     done = run_subprocess("-c", LABS_PROGRAM, world)
@@ -132,6 +133,7 @@ def test_labs_work_on_windows(world: str):
     assert found["ring"] is True
 
 
+@pytest.mark.integration
 def test_server_and_benchmark_work_on_windows(tmp_path: Path):
     port = str(free_port())
     server = start_redislab("server", "--port", port, "--dir", str(tmp_path), "--save", "3600 1")
@@ -167,6 +169,7 @@ def test_server_and_benchmark_work_on_windows(tmp_path: Path):
     assert (tmp_path / "dump.rdb").read_bytes().startswith(b"REDIS")
 
 
+@pytest.mark.integration
 def test_sentinel_and_proxy_work_on_windows(tmp_path: Path):
     port = free_port()
     conf = tmp_path / "sentinel.conf"
@@ -204,6 +207,7 @@ def test_unix_sockets_are_rejected_without_a_traceback(tmp_path: Path):
     assert "Traceback" not in done.stderr
 
 
+@pytest.mark.integration
 def test_chaos_command_works_on_windows():
     done = run_subprocess(
         "-m", "redislab", "chaos", "--seeds", "1..2", "--minutes", "0.05", "--jobs", "2"
@@ -212,8 +216,7 @@ def test_chaos_command_works_on_windows():
     assert "2 schedules, 0 failed" in done.stdout
 
 
-@pytest.mark.turns(4)
-@pytest.mark.slow
+@pytest.mark.integration
 @pytest.mark.timeout(TIMEOUT_SECONDS)
 def test_book_builds_on_windows(tmp_path: Path):
     lesson = notebook(

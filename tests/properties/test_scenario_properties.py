@@ -88,6 +88,7 @@ def test_json_round_trips(original):
     assert type(original).from_json(original.to_json()) == original
 
 
+@pytest.mark.integration
 @given(scenarios() | schedules(), st.data())
 def test_any_value_in_any_field_is_read_or_refused(original, data):
     document = json.loads(original.to_json())
@@ -127,6 +128,7 @@ def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
             )
 
 
+@pytest.mark.integration
 @given(st.data())
 def test_any_bytes_are_read_or_refused(data):
     original = data.draw(scenarios() | schedules())

@@ -8,14 +8,14 @@ import pytest
 
 from redislab.labs.replication.lab import ReplicationLab
 from tests.replication.chaos import NODE_CONFIG, SETTLE_S, Chaos, options, run
+from tests.tiers import sweep
 
 SEED_COUNT = 60
 # The number of parametrized tests that the seeds are divided among.
 BATCH_COUNT = 4
 
 
-@pytest.mark.turns(4)
-@pytest.mark.parametrize("part", range(BATCH_COUNT))
+@pytest.mark.parametrize("part", sweep(range(BATCH_COUNT), always=[0]))
 def test_nodes_converge_after_faults_stop(part: int) -> None:
     reports = [run("sim", seed) for seed in range(part, SEED_COUNT, BATCH_COUNT)]
     assert not [str(report) for report in reports if not report.agrees]
@@ -39,7 +39,6 @@ def test_same_seed_reproduces_the_run(seed: int) -> None:
 
 
 @pytest.mark.redis
-@pytest.mark.slow
 @pytest.mark.parametrize("real", [1, 2])
 def test_mixed_real_and_redislab_nodes_converge_after_faults_stop(real: int) -> None:
     report = run("live", 100 + real, nodes=4, steps=10, writes=12, real=real)

@@ -13,6 +13,7 @@ from tests.differential.fuzz_runner import MismatchError
 from tests.replication.raw_peers import Command, RawReplica
 from tests.replication.stream_fuzzer import SERVER_OPTIONS, StreamRunner, same_streams, writing_plan
 from tests.servers import Wire, our_server, real_server
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.redis
 
@@ -259,8 +260,7 @@ def runner() -> Iterator[StreamRunner]:
         runner.close()
 
 
-@pytest.mark.turns(4)
-@pytest.mark.parametrize("part", range(BATCH_COUNT))
+@pytest.mark.parametrize("part", sweep(range(BATCH_COUNT), always=[0]))
 def test_random_commands_propagate_like_redis(part: int, runner: StreamRunner) -> None:
     found = [
         fuzz.search(runner, writing_plan(seed)) for seed in range(part, SEED_COUNT, BATCH_COUNT)

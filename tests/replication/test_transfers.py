@@ -158,7 +158,6 @@ def test_replica_waits_for_a_running_bgsave() -> None:
     compare_both(scenario)
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("load", ["disabled", "on-empty-db", "swapdb"])
 @pytest.mark.parametrize("diskless", ["yes", "no"])
 def test_all_diskless_sync_and_load_modes(diskless: str, load: str) -> None:

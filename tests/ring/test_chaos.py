@@ -9,12 +9,12 @@ from __future__ import annotations
 import pytest
 
 from tests.ring.chaos import run
+from tests.tiers import sweep
 
 RUN_SECONDS = 40.0
 
 
-@pytest.mark.turns(4)
-@pytest.mark.parametrize("seed", [1, 2, 5, 8])
+@pytest.mark.parametrize("seed", sweep([1, 2, 5, 8], always=[1]))
 def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     report = run(seed, RUN_SECONDS)
     assert report.violations == []
@@ -24,6 +24,6 @@ def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     assert report.checked > 1000
 
 
-@pytest.mark.turns(4)
+@pytest.mark.exhaustive
 def test_same_seed_gives_same_run() -> None:
     assert run(3, 15.0) == run(3, 15.0)

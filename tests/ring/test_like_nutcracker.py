@@ -18,6 +18,7 @@ from tests.ring.nutcracker import (
     run_nutcracker,
 )
 from tests.ring.placements import KEY_COUNT, SERVER_SETS, find_differences, sample_keys
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.nutcracker
 
@@ -27,7 +28,6 @@ def _require_nutcracker():
     nutcracker_path()
 
 
-@pytest.mark.turns(4)
 @pytest.mark.parametrize("name", SERVER_SETS)
 def test_placement_matches_nutcracker(name, tmp_path):
     count, found = find_differences(name, tmp_path)
@@ -35,8 +35,7 @@ def test_placement_matches_nutcracker(name, tmp_path):
     assert found == []
 
 
-@pytest.mark.turns(2)
-@pytest.mark.parametrize("seed", [1, 6])
+@pytest.mark.parametrize("seed", sweep([1, 6], always=[1]))
 def test_placement_in_random_pools_matches_nutcracker(seed, tmp_path):
     count, found = fuzz_placements(seed, tmp_path, keys_each=100)
     assert count == 12 * 2 * 100 * 2

@@ -22,6 +22,7 @@ from redislab.sentinel import replica_selection
 from redislab.sentinel.node import SentinelNode
 from redislab.worlds.base import LogLine
 from tests.sentinel.fake_host import FakeHost
+from tests.tiers import sweep
 
 needs_redis = pytest.mark.skipif(
     not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
@@ -310,16 +311,13 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
 # -- complete runs ---------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
-@pytest.mark.turns(20)
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("first", range(1, 41, 2))
-def test_random_schedules_pass_all_checks(first):
-    for seed in range(first, first + 2):
-        report = run_schedule(generate_schedule(seed, 60 * SCHEDULE_MINUTES))
-        assert report.is_good, f"{report.line()}\n{report.failures}"
-        assert report.acknowledged > report.writes / 2
-        assert report.reads
+@pytest.mark.parametrize("seed", sweep(range(1, 41), always=[1]))
+def test_random_schedules_pass_all_checks(seed):
+    report = run_schedule(generate_schedule(seed, 60 * SCHEDULE_MINUTES))
+    assert report.is_good, f"{report.line()}\n{report.failures}"
+    assert report.acknowledged > report.writes / 2
+    assert report.reads
 
 
 def test_clock_set_back_delays_fsync_and_losses_are_attributed_to_power_failure():
@@ -349,7 +347,6 @@ def selects_ineligible_replica(monkeypatch):
     monkeypatch.setattr(replica_selection, "ineligibility_reason", lambda *_: "")
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize(
     ("bug", "replicas", "actions", "found"),
     [
@@ -382,7 +379,7 @@ def test_injected_sentinel_bug_is_detected(monkeypatch, bug, replicas, actions, 
     assert any(found in failure.what for failure in failures), failures
 
 
-@pytest.mark.turns(2)
+@pytest.mark.exhaustive
 def test_same_seed_reproduces_the_history():
     def run_and_get_history():
         run = SentinelRun(generate_schedule(13, 60.0), keep_journal=True)
@@ -415,8 +412,7 @@ def test_leader_killed_after_promotion_remembers_the_new_master():
         assert lab.snapshot().sentinel(ended[0]).master == promoted
 
 
-@pytest.mark.turns(3)
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.redis
 @needs_redis
 def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):

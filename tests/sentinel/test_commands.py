@@ -13,12 +13,10 @@ import pytest
 
 from redislab.server.command_specs import SENTINEL_COMMANDS
 from redislab.wire.replies import Reply
-from tests.differential.harness import Case, differences, read_cases
+from tests.differential.harness import Case, read_cases, transcript
 from tests.differential.test_command_docs import comparable, reply_fields, reply_text
 from tests.sentinel.processes import OUR_SENTINEL, Sentinel, real_sentinel, sentinel
 from tests.servers import Wire
-
-pytestmark = pytest.mark.redis
 
 CALL_CASES = list(read_cases(Path(__file__).parent / "calls"))
 MIN_DISTINCT_CALLS = 240
@@ -36,20 +34,22 @@ def our_sentinel_address() -> Iterator[Sentinel]:
         yield address
 
 
-@pytest.mark.parametrize("protocol", [2, 3])
+@pytest.fixture(scope="module")
+def either_sentinel(implementation: str) -> Iterator[Sentinel]:
+    with sentinel(real_sentinel() if implementation == "real" else OUR_SENTINEL) as address:
+        yield address
+
+
 @pytest.mark.parametrize("case", CALL_CASES, ids=str)
-def test_same_replies(
-    case: Case, protocol: int, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
-) -> None:
-    """Our Sentinel replies to each case's calls as the real one does."""
-    found = differences(case, protocol, real_sentinel_address, our_sentinel_address)
-    assert not found, "\n".join(found)
+def test_same_replies(case: Case, either_sentinel: Sentinel, check_replies) -> None:
+    check_replies(str(case), transcript(case, either_sentinel))
 
 
 def test_cases_contain_the_minimum_number_of_distinct_calls() -> None:
     assert len({call.words for case in CALL_CASES for call in case.calls}) >= MIN_DISTINCT_CALLS
 
 
+@pytest.mark.redis
 def test_command_docs_match_redis_in_structure_but_not_in_wording(
     real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
@@ -73,6 +73,7 @@ def syntax_lines(reply: Reply) -> list[bytes]:
     ]
 
 
+@pytest.mark.redis
 def test_help_lists_the_same_subcommands_as_redis(
     real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
 ) -> None:
@@ -84,6 +85,7 @@ def test_help_lists_the_same_subcommands_as_redis(
     assert len(got) > 20
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("sections", ["", "all", "everything", "default", "server sentinel", "cpu"])
 def test_info_has_the_sections_and_fields_of_redis(
     sections: str, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel
@@ -97,6 +99,7 @@ def test_info_has_the_sections_and_fields_of_redis(
     assert replies[0].kind == replies[1].kind
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("protocol", [b"2", b"3"])
 def test_hello_reports_sentinel_mode(
     protocol: bytes, real_sentinel_address: Sentinel, our_sentinel_address: Sentinel

@@ -13,6 +13,7 @@ from tests.servers import HOST, Wire, real_server
 from tests.waiting import until
 
 
+@pytest.mark.redis
 def test_script_is_killed_after_its_maximum_runtime(tmp_path):
     script, log = tmp_path / "notify.sh", tmp_path / "log"
     # It ends by itself if the Sentinel exits first.

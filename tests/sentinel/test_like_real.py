@@ -12,7 +12,6 @@ from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.slow,
     pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
 ]
 _RUN_ID_PATTERN = re.compile(r"\b[0-9a-f]{40}\b")

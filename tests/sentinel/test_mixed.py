@@ -10,7 +10,6 @@ from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.slow,
     pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
 ]
 

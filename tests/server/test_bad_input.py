@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Iterator
 
 import pytest
 
-from tests.servers import Address, Wire, our_server, real_server
+from tests.servers import Address, Wire
 from tests.waiting import until
 
 MALFORMED_REQUESTS = {
@@ -27,18 +26,6 @@ MALFORMED_REQUESTS = {
     "unknown binary command": b"*2\r\n$3\r\n\xff\x00\x01\r\n$2\r\n\r\n\r\n",
     "HTTP request": b"POST / HTTP/1.1\r\nHost: a\r\n\r\n",
 }
-
-
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
 
 
 def reply_to(address: Address, data: bytes) -> bytes:
@@ -62,12 +49,11 @@ def read_all(wire: Wire, count: int) -> None:
         wire.read()
 
 
-@pytest.mark.redis
-@pytest.mark.parametrize("data", MALFORMED_REQUESTS.values(), ids=MALFORMED_REQUESTS.keys())
+@pytest.mark.parametrize("name", MALFORMED_REQUESTS)
 def test_malformed_request_reply_matches_redis(
-    data: bytes, real_redis: Address, our_redis: Address
+    name: str, either_server: Address, check_replies
 ) -> None:
-    assert reply_to(our_redis, data) == reply_to(real_redis, data)
+    check_replies(name, [repr(reply_to(either_server, MALFORMED_REQUESTS[name]))])
 
 
 def test_malformed_requests_do_not_affect_other_clients(our_redis: Address) -> None:
@@ -85,6 +71,7 @@ def test_partial_command_waits_for_remaining_bytes(our_redis: Address) -> None:
         assert half.read().text == b"hello"
 
 
+@pytest.mark.integration
 def test_command_with_a_million_arguments_is_accepted(our_redis: Address) -> None:
     with Wire(our_redis, timeout_s=60) as wire:
         wire.send(b"RPUSH", b"long", *[b"x"] * 1_000_000)

@@ -6,26 +6,15 @@ deterministic by polling the number of blocked clients, not by sleeping.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from contextlib import closing
 from typing import Any
 
 import pytest
 
-from tests.servers import Address, Wire, our_server, real_server
-
-pytestmark = pytest.mark.redis
-
-
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
+from redislab.wire.replies import Reply
+from tests.differential.harness import show
+from tests.servers import Address, Wire
 
 
 class Harness:
@@ -89,16 +78,12 @@ def register_scenario(play: Scenario) -> Scenario:
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("play", SCENARIOS, ids=lambda play: play.__name__)
 def test_blocking_scenario_matches_redis(
-    play: Scenario, protocol: int, real_redis: Address, our_redis: Address
+    play: Scenario, protocol: int, either_server: Address, check_replies
 ) -> None:
-    replies = []
-    for address in (real_redis, our_redis):
-        harness = Harness(address, protocol)
-        try:
-            replies.append(play(harness))
-        finally:
-            harness.close()
-    assert replies[1] == replies[0]
+    with closing(Harness(either_server, protocol)) as harness:
+        replies = play(harness)
+    shown = [show(each) if isinstance(each, Reply) else repr(each) for each in replies]
+    check_replies(f"{play.__name__}, RESP{protocol}", shown)
 
 
 @register_scenario

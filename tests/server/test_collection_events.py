@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
-from tests.servers import Address, Wire, our_server, real_server
-
-pytestmark = pytest.mark.redis
+from tests.servers import Address, Wire
 
 END_MARKER_CHANNEL = b"__keyevent@0__:set"
 
@@ -108,18 +104,6 @@ COMMANDS_BY_TYPE: dict[str, list[str]] = {
 }
 
 
-@pytest.fixture(scope="module")
-def real_redis() -> Iterator[Address]:
-    with real_server() as address:
-        yield address
-
-
-@pytest.fixture(scope="module")
-def our_redis() -> Iterator[Address]:
-    with our_server() as address:
-        yield address
-
-
 def collect_events(address: Address, lines: list[str]) -> list[str]:
     """Run commands and return the keyspace events they publish, one line per event."""
     with Wire(address) as actor, Wire(address) as listener:
@@ -143,7 +127,5 @@ def collect_events(address: Address, lines: list[str]) -> list[str]:
 
 
 @pytest.mark.parametrize("family", COMMANDS_BY_TYPE)
-def test_keyspace_events_match_redis(family: str, real_redis: Address, our_redis: Address) -> None:
-    assert collect_events(our_redis, COMMANDS_BY_TYPE[family]) == collect_events(
-        real_redis, COMMANDS_BY_TYPE[family]
-    )
+def test_keyspace_events_match_redis(family: str, either_server: Address, check_replies) -> None:
+    check_replies(family, collect_events(either_server, COMMANDS_BY_TYPE[family]))

@@ -16,6 +16,7 @@ from redislab.sheets.sandbox import Limits
 from redislab.sheets.submission import Submission
 from tests.sheets.cache_answers import CACHE_ASIDE, CORRECT, DELETE, FLAWED, WORTHLESS, answer
 from tests.sheets.students import sheet_of
+from tests.tiers import sweep
 
 FUNCTION_QUESTIONS = ("races", "stampede", "missing")
 STUDENT_COUNT = 12
@@ -33,16 +34,14 @@ def judge(sheet, question, code):
     return sheet.judge(question, names[question])
 
 
-@pytest.mark.turns(2 * STUDENT_COUNT)
-@pytest.mark.parametrize("student", range(STUDENT_COUNT))
+@pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize("name", CORRECT)
 def test_every_correct_technique_earns_full_points(name, student):
     verdict = judge(sheet_of("7", student), *CORRECT[name])
     assert verdict.share == 1, verdict.words
 
 
-@pytest.mark.turns(2 * STUDENT_COUNT)
-@pytest.mark.parametrize("student", range(STUDENT_COUNT))
+@pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize("name", FLAWED)
 def test_a_flaw_costs_its_requirement_and_is_named(name, student):
     question, code, share, pattern = FLAWED[name]
@@ -51,8 +50,7 @@ def test_a_flaw_costs_its_requirement_and_is_named(name, student):
     assert re.search(pattern, verdict.words), verdict.words
 
 
-@pytest.mark.turns(2 * len(FUNCTION_QUESTIONS))
-@pytest.mark.parametrize("question", FUNCTION_QUESTIONS)
+@pytest.mark.parametrize("question", sweep(FUNCTION_QUESTIONS, always=["races"]))
 @pytest.mark.parametrize("name", WORTHLESS)
 def test_cheats_and_broken_code_earn_nothing(name, question):
     code, pattern = WORTHLESS[name]
@@ -81,6 +79,7 @@ HIDING_PLACES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("place", HIDING_PLACES)
 def test_the_servers_share_no_state_of_the_students(place):
     top, rows = HIDING_PLACES[place]
@@ -93,6 +92,7 @@ def test_the_servers_share_no_state_of_the_students(place):
     assert "which is stale" in verdict.words
 
 
+@pytest.mark.integration
 def test_a_blocked_thread_costs_one_question_and_needs_no_review():
     sheet = sheet_of("7", 0)
     blocks = answer("threading.Event().wait()", top="import threading")
@@ -111,6 +111,7 @@ def test_global_locks_survive_a_second_check():
     assert [sheet.judge("stampede", names["stampede"]).share for _ in range(2)] == [1, 1]
 
 
+@pytest.mark.integration
 def test_the_grader_judges_outside_the_notebook_and_a_hang_costs_one_question():
     sheet = sheet_of("7", 0)
     forgery = (

@@ -105,6 +105,7 @@ def test_magics_and_missing_packages_do_not_cost_an_answer():
     assert [cases[name] for name in cases if last[name] != [7]] == []
 
 
+@pytest.mark.integration
 @given(st.text(st.sampled_from("%!?=\\\n '\"([)#xa@:"), max_size=30) | st.text(max_size=30))
 def test_any_text_is_parsed_or_has_a_syntax_error(text):
     parsed = parse(text)
@@ -187,6 +188,7 @@ def test_function_still_works_after_its_module_name_is_rebound():
     assert marks["basket"].answer.startswith("def pause():")
 
 
+@pytest.mark.integration
 def test_an_endless_loop_that_ends_the_process_costs_only_its_question():
     code = "def basket(*_):\n    sum(range(10**15))  # <b>"
     grade, marks = grade_of(code, correct_waiting_cell(), limits=Limits(cell_seconds=0.5))
@@ -248,6 +250,7 @@ class WorkerKiller(str):
         return exit_at_once, ()
 
 
+@pytest.mark.integration
 def test_workers_that_die_are_flagged_and_grading_ends():
     task = Task(submission_of([], sheet="2"), Student("1"), WorkerKiller())
     tasks = [task, replace(task, student=Student("2"))]

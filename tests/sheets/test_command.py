@@ -28,6 +28,7 @@ def run_sheets_command(capsys, *args):
     return code, captured.out + captured.err
 
 
+@pytest.mark.integration
 def test_a_class_gets_sheets_and_grades(folder, capsys):
     assert (
         run_sheets_command(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0]
@@ -73,6 +74,7 @@ def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
     )
 
 
+@pytest.mark.browser
 def test_a_sheet_can_be_printed(folder, capsys):
     assert run_sheets_command(capsys, "make", "1", "--student", "7", "--print")[0] == 0
     page = (folder / "sheet-1-7.html").read_text(encoding="utf-8")

@@ -27,7 +27,7 @@ def frozen_sheet_path(name, edition):
     return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_earns_full_points(name, edition):
     work = read(frozen_sheet_path(name, edition))
@@ -41,7 +41,6 @@ def test_frozen_sheet_still_earns_full_points(name, edition):
     assert shares == dict.fromkeys(shares, 1.0)
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_shows_the_same_numbers(name, edition):
     frozen = json.loads(frozen_sheet_path(name, edition).read_text(encoding="utf-8"))

@@ -179,8 +179,10 @@ def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
 
     with pytest.raises(GraderError, match="a bug in the trial"):
         run_program(program_catching_failure, buggy_lab_call, sleep=lambda _: None)
+    assert sys.exception() is None, "later exceptions would be chained to this one"
 
 
+@pytest.mark.integration
 def test_trial_warnings_logs_and_prints_stay_off_stderr(capsys):
     async def never_awaited():
         pass

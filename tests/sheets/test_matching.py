@@ -188,6 +188,18 @@ def test_a_damaged_file_of_unknown_origin_holds_everyone_without_a_sheet(tmp_pat
     }
 
 
+@pytest.mark.parametrize(("worth", "entered"), [(0, None), (1, 1)])
+@pytest.mark.parametrize("other_file", [b"{", notebook_json("4712")], ids=["lost", "conflict"])
+def test_a_zero_is_held_if_another_file_is_lost_or_in_conflict(
+    tmp_path, other_file, worth, entered
+):
+    files = {
+        moodle_path("Ada Okafor", 1, "a.ipynb"): notebook_json("4711", f"worth {worth}"),
+        moodle_path("Ada Okafor", 1, "b.ipynb"): other_file,
+    }
+    assert gradebook(match_and_grade(write_files(tmp_path, files), ROSTER)[1])["4711"] == entered
+
+
 def test_a_sheet_of_an_unknown_student_is_listed(tmp_path):
     write_files(tmp_path, {"a.ipynb": notebook_json("4711"), "who.ipynb": notebook_json("99")})
     assert "no student '99'" in match_submissions(tmp_path, COURSE_KEY, ROSTER).strays["who.ipynb"]

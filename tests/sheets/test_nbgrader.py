@@ -6,6 +6,7 @@ from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Program
 from tests.sheets.nbgrader_course import Course, install
+from tests.tiers import sweep
 
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"
@@ -33,10 +34,9 @@ def solved_noisily(entry):
     return notebook
 
 
-@pytest.mark.slow
+@pytest.mark.notebook
 @pytest.mark.timeout(900)
-@pytest.mark.turns(len(SHEETS) * 4)
-@pytest.mark.parametrize("name", SHEETS)
+@pytest.mark.parametrize("name", sweep(SHEETS, always=["1"]))
 def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     if failed := install():
         pytest.skip(f"nbgrader cannot be installed: {failed}")

@@ -137,7 +137,7 @@ FLAWED_PROGRAMS = {
 }
 
 
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.parametrize("case", CORRECT_PROGRAMS)
 def test_a_correct_variant_gets_full_marks(case, edition):

@@ -1,9 +1,9 @@
 """Run Redis's own Tcl tests of Cluster against redislab's nodes.
 
 Redis has two sets of them. Its separate cluster suite starts twenty nodes, which saturate a
-two-core machine for minutes, so `make test` runs each group of its units (test files) only on every
-60th commit (see `tests/rotation.py`). The cluster units of its main suite start two to five nodes,
-and one of them runs on every commit. Both sets start, stop, kill and restart the nodes themselves.
+two-core machine for minutes. Two such clusters at once starve each other into failovers that the
+suite doesn't expect, so `make test-suites` runs one test at a time. The cluster units of its main
+suite start two to five nodes. Both sets start, stop, kill and restart the nodes themselves.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import pytest
 
 from tests.tcl.suite import OUR_PROGRAM, run_cluster_units, run_unit_with_program
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(2000)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(2000)]
 
 # Groups of units that share their nodes, with the minimum number of tests in each. Redis itself
 # disables units 20 and 21.
@@ -47,9 +47,7 @@ TEST_COUNT_BY_UNIT = {
 TIMEOUT_S = 1800.0
 
 
-# Two such clusters at once starve each other into failovers that the suite doesn't expect.
-@pytest.mark.xdist_group("twenty-nodes")
-@pytest.mark.turns(60)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("units", MIN_PASSES_BY_UNIT_GROUP, ids=" ".join)
 def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) -> None:
     outcome = run_cluster_units(source, units, OUR_PROGRAM, TIMEOUT_S)
@@ -58,7 +56,7 @@ def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) 
     assert len(outcome.passed) >= MIN_PASSES_BY_UNIT_GROUP[units], outcome.passed
 
 
-@pytest.mark.turns(6)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
 def test_our_nodes_pass_the_cluster_units_of_the_main_suite(unit: str, source: Path) -> None:
     outcome = run_unit_with_program(source, f"unit/{unit}", OUR_PROGRAM, TIMEOUT_S)

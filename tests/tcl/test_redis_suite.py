@@ -29,7 +29,7 @@ from tests.tcl.suite import (
 )
 from tests.waiting import TIMEOUT_SCALE
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(360)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(360)]
 
 SUITE_UNITS = (
     "unit/type/list",
@@ -63,7 +63,7 @@ UNITS_THAT_START_SERVERS = ("unit/acl", "unit/acl-v2", "unit/info")
 UNIT_TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", SUITE_UNITS)
 def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     with ExitStack() as stack:
@@ -77,7 +77,7 @@ def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     check_against_baseline(unit, real, ours)
 
 
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", UNITS_THAT_START_SERVERS)
 def test_our_server_passes_what_redis_passes_when_the_suite_starts_it(
     unit: str, source: Path

@@ -1,7 +1,6 @@
 """Run Redis's own replication tests against our servers, which the suite starts, stops and kills.
 
-Every test must pass, except those in `known_failures.py`. `make test` runs each unit (Tcl test
-file) on every 6th commit, or on every 14th if it takes a minute or more (see `tests/rotation.py`).
+Every test must pass, except those in `known_failures.py`.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ import pytest
 from tests.tcl.known_failures import unexpected_outcomes
 from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(1000)]
 
 # The minimum number of distinct test names in each unit.
 MIN_TESTS_BY_UNIT = {
@@ -36,13 +35,8 @@ MIN_TESTS_BY_SLOW_UNIT = {
 UNIT_TIMEOUT_S = 900.0
 
 
-@pytest.mark.parametrize(
-    "unit",
-    [
-        *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in MIN_TESTS_BY_UNIT),
-        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in MIN_TESTS_BY_SLOW_UNIT),
-    ],
-)
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("unit", MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT)
 def test_our_servers_pass_the_replication_units(unit: str, source: Path) -> None:
     minimum_counts = MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT
     name = f"integration/{unit}"

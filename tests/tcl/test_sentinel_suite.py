@@ -23,7 +23,7 @@ from tests.tcl.suite import (
     run_sentinel_units,
 )
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(1000)]
 
 # The Sentinel program, and the server program that it monitors.
 COMBINATIONS = {
@@ -58,16 +58,14 @@ def check_unit_passes(source: Path, combination: str, unit: str) -> None:
     )
 
 
-@pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.turns(18)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
 @pytest.mark.parametrize("combination", COMBINATIONS)
 def test_every_combination_passes_the_core_units(combination: str, unit: str, source: Path) -> None:
     check_unit_passes(source, combination, unit)
 
 
-@pytest.mark.xdist_group("sentinel-suite")
-@pytest.mark.turns(20)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("unit", TEST_COUNT_BY_EXTRA_UNIT)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
     check_unit_passes(source, "our Sentinels over real servers", unit)

@@ -89,7 +89,7 @@ def test_traffic_continues_during_a_failover(application, failover):
     "world",
     [
         "sim",
-        pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(5)]),
+        pytest.param("redis", marks=pytest.mark.redis),
     ],
 )
 def test_faults_have_their_documented_effects(project, world):

@@ -95,7 +95,7 @@ def test_seeds_multiply_only_tests_that_have_not_chosen_theirs(project):
         project.runpytest(*words[words.index("pytest") + 1 :]).assert_outcomes(failed=1)
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 def test_a_failure_in_an_xdist_worker_is_reported(project):
     project.makepyfile(test_it="def test_it(lab_seed): assert lab_seed != 1")
     result = project.runpytest_subprocess(
@@ -106,8 +106,7 @@ def test_a_failure_in_an_xdist_worker_is_reported(project):
     assert command.startswith("python -m pytest 'test_it.py::test_it[seed1]' --redislab-seed=1 ")
 
 
-@pytest.mark.slow
-@pytest.mark.turns(10)
+@pytest.mark.exhaustive
 def test_the_plugin_works_from_an_installed_wheel(project, tmp_path, monkeypatch):
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "-q"]
     installed = project.run(*pip, "install", "--no-deps", "--no-compile", "-t", tmp_path, ROOT)

@@ -18,7 +18,7 @@ from tests.waiting import until
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(MIXED_CLUSTER_SERVERS)).split()
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(600)]
 
 
 @pytest.fixture(params=SERVER_NAMES)
@@ -33,7 +33,7 @@ def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
     return request.param
 
 
-@pytest.mark.turns(6)
+@pytest.mark.exhaustive
 def test_newer_servers_and_our_nodes_fail_over_and_migrate_slots_to_each_other(server: str) -> None:
     # The masters are real, ours, real; each has a replica of the other kind.
     real_indexes = [0, 2, 4]

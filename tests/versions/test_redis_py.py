@@ -99,6 +99,7 @@ def python(request):
     return run_python
 
 
+@pytest.mark.integration
 def test_every_example_of_the_readme_runs(python):
     assert len(README_EXAMPLES) == README.count("```py") > 0
     for example in README_EXAMPLES:
@@ -107,12 +108,14 @@ def test_every_example_of_the_readme_runs(python):
         assert done.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_clients_behave_the_same(python, name):
     done = python(PROGRAMS[name])
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.integration
 def test_the_contract_of_the_adapter_holds(python):
     done = python("import runpy; runpy.run_module('tests.versions.contract', run_name='__main__')")
     assert (done.returncode, done.stderr) == (0, "")

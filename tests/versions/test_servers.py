@@ -30,7 +30,6 @@ def server(request, monkeypatch):
     return found
 
 
-@pytest.mark.slow
 def test_failover_is_logged_and_lost_writes_are_explained(server):
     with SentinelLab(world="redis", down_after_ms=2000, failover_timeout_ms=6000) as lab:
         assert str(lab.server) == str(server) in repr(lab)

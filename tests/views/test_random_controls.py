@@ -21,7 +21,7 @@ from redislab.views.core.scripted_lab import ScriptedLabView
 from redislab.views.core.timed import TimedView
 from redislab.views.core.writers import WriterView
 from redislab.views.topologies.replication import _ReplicationView
-from tests.rotation import rotating_subset
+from tests.tiers import sweep
 from tests.views.monkey import Monkey, exercise
 from tests.views.sample_views import VIEW_FACTORIES
 
@@ -75,14 +75,14 @@ def test_every_view_class_has_a_factory():
     assert view_classes() == set(VIEW_FACTORIES)
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", sweep([1, 2], always=[1]))
 @pytest.mark.parametrize("kind", VIEW_FACTORIES, ids=name_of)
-def test_random_controls(kind):
-    in_real_time = kind.__module__ == _SafeControlsView.__module__
-    for seed in (1,) if in_real_time else rotating_subset((1, 2), every=2):
-        assert type(exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT).view) is kind
+def test_random_controls(kind, seed):
+    assert type(exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT).view) is kind
 
 
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @pytest.mark.parametrize("button", ["kill -9", "pause"])
 @pytest.mark.parametrize("kind", VIEWS_WITH_NODE_BUTTONS, ids=name_of)
 def test_time_passes_with_every_node_down(kind, button):

@@ -107,7 +107,7 @@ VIEW_FACTORIES = {
 }
 
 
-@pytest.mark.turns(3)
+@pytest.mark.integration
 @pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_any_frame(name):
     """The resumed view has the same state as the recording."""

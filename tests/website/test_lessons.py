@@ -163,7 +163,6 @@ def test_the_site_has_every_lesson_of_the_table_of_contents(site):
     assert {lesson.name for lesson in LESSONS} == listed == with_cells
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
 def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesson, tmp_path):

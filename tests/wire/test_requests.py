@@ -63,7 +63,6 @@ def test_chunking_and_parser_choice_do_not_change_the_commands(seed):
     assert outcome(RequestParser(), [data[i : i + 1] for i in range(len(data))]) == expected
 
 
-@pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(20))
 def test_large_pipeline_is_parsed_in_chunks(seed):
     random = Random(seed)
@@ -172,7 +171,6 @@ def random_parts(random: Random) -> bytes:
     )
 
 
-@pytest.mark.turns(4)
 @pytest.mark.parametrize("seed", range(4))
 def test_random_resp_values_match_the_python_parser(seed):
     random = Random(seed)

@@ -136,6 +136,7 @@ def test_redislab_server_version_matches_info(world):
         assert f"in {world} with redislab " in repr(lab)
 
 
+@pytest.mark.redis
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
 def test_lab_reports_the_servers_that_it_runs():
     with SingleLab(world="redis") as lab:

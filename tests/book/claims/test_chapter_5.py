@@ -28,7 +28,6 @@ def lab():
         yield started
 
 
-@pytest.mark.slow
 def test_gossip_saves_pings_and_the_bitmap_fills_a_small_clusters_messages():
     nodes, timeout = 12, 6.0
     with BusLab(nodes, timeout, metered=True) as bus:

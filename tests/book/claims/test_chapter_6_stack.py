@@ -8,7 +8,6 @@ from redislab import StackLab, server_here
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.slow,
     pytest.mark.skipif(
         not (server_here() and shutil.which("nutcracker")),
         reason="redis-server or nutcracker is not installed",

@@ -68,8 +68,7 @@ def test_search_catches_broken_strategy(lesson, get, update, expect, options):
     assert not result.passed
 
 
-@pytest.mark.turns(5)
-@pytest.mark.slow
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("get", "update", "expect", "options"), CORRECT, ids=str)
 def test_search_passes_correct_strategy_for_100_seeds(lesson, get, update, expect, options):
     result = find_stale_read(lesson[get], lesson[update], expect=expect, seeds=100, **options)
@@ -102,7 +101,6 @@ def test_interleaving_has_the_same_outcome_on_real_redis(lesson, get, update, la
 
 
 @pytest.mark.redis
-@pytest.mark.turns(5)
 def test_search_tells_plain_reads_from_leases_on_real_redis(lesson):
     search = partial(find_stale_read, lab=partial(SingleLab, "redis"), shrink=False)
     race = search(lesson["get"], lesson["write_then_delete"])

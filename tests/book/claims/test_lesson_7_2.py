@@ -80,15 +80,12 @@ def test_every_strategy_in_the_lesson_has_a_verdict():
     assert strategies - helpers == {strategy for _, strategy, _, _ in VERDICTS.values()}
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("case", VERDICTS)
 def test_broken_strategy_is_caught_and_correct_one_passes(case):
     assert_verdict(case, seed=0)
 
 
-# A seed takes up to a CPU second, so each commit runs only ten seeds of one case.
-@pytest.mark.slow
-@pytest.mark.turns(10 * len(VERDICTS))
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("case", VERDICTS)
 @pytest.mark.parametrize("first_seed", range(1, 101, 10))
 def test_verdict_holds_for_100_seeds(case, first_seed):
@@ -117,6 +114,7 @@ def test_opening_lab_runs_the_strategies_that_the_cells_show(name, cell):
     assert history(named_strategy(name, lesson.TTL).get) == history(getattr(lesson, cell))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("rate", "query_seconds"), [(10, 3.0), (100, 0.2), (400, 0.05)])
 def test_stampede_size_is_rate_times_recompute_time(rate, query_seconds):
     # The first miss is followed by a Poisson number of others, whose variance equals their mean.
@@ -147,8 +145,7 @@ def test_xfetch_probability_matches_the_formula(gap, delta, beta, monkeypatch):
     assert measured == pytest.approx(expected, abs=SIGMAS * deviation)
 
 
-@pytest.mark.slow
-@pytest.mark.turns(10)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rate", [75, 300])
 def test_xfetch_takes_e_queries_per_refresh_at_any_rate(rate):
     # The size is geometric, with a mean of e and a variance of e * (e - 1).
@@ -166,7 +163,7 @@ def test_strategy_that_needs_an_old_value_stampedes_on_a_cold_key(strategy):
 
 
 # The rows are from the documentation of BF.RESERVE.
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("expected", "bits_per_key", "hashes"), [(0.01, 9.585, 7), (0.001, 14.378, 10)]
 )
@@ -187,7 +184,6 @@ def test_bloom_filter_error_rate_matches_the_table(expected, bits_per_key, hashe
 
 
 @pytest.mark.redis
-@pytest.mark.slow
 def test_one_query_replaces_the_stampede_on_real_redis():
     plain, locked, stale = (
         run_stampede(get, "redis", seconds=4)
@@ -198,8 +194,6 @@ def test_one_query_replaces_the_stampede_on_real_redis():
 
 
 @pytest.mark.redis
-@pytest.mark.slow
-@pytest.mark.turns(4)
 def test_xfetch_refreshes_before_the_expiry_on_real_redis():
     outcome = run_stampede(lesson.xfetch, "redis")
     assert outcome.mean_burst < 10
@@ -207,8 +201,6 @@ def test_xfetch_refreshes_before_the_expiry_on_real_redis():
 
 
 @pytest.mark.redis
-@pytest.mark.slow
-@pytest.mark.turns(2)
 def test_only_the_bloom_filter_stops_a_scraper_on_real_redis():
     dead_links = run_penetration(lesson.negative_caching, "redis", seconds=2)
     scraped = run_penetration(lesson.negative_caching, "redis", seconds=2, missing_keys=SCRAPER)
@@ -221,8 +213,6 @@ def test_only_the_bloom_filter_stops_a_scraper_on_real_redis():
 
 
 @pytest.mark.redis
-@pytest.mark.slow
-@pytest.mark.turns(2)
 def test_jitter_prevents_the_avalanche_on_real_redis():
     plain, spread = (
         run_avalanche(get, "redis", seconds=5) for get in (lesson.cache_aside, lesson.ttl_jitter)

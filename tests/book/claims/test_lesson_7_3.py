@@ -38,7 +38,6 @@ def test_scan_evicts_popular_keys_under_lru_but_not_under_lfu(lab, policy, survi
     assert sum(result.outcomes[-50:]) in survivors
 
 
-@pytest.mark.turns(3)
 def test_approximated_lru_loses_less_than_three_points(lab):
     trace = zipf_trace(6000, 5000, seed=1)
     assert replay_trace(lab, trace, 500).hit_rate > lru_hits(trace, 500) / 6000 - 0.03

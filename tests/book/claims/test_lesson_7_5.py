@@ -8,7 +8,7 @@ from tests.caching import lock_lesson
 pytestmark = pytest.mark.redis
 
 # A trial takes up to ten seconds of real time, nearly all of it idle.
-ROTATING = [
+TRIALS = [
     ("simple", "crash"),
     ("careful", "late release"),
     ("standard", "late release"),
@@ -43,7 +43,6 @@ def test_tokens_from_the_database_protect_the_data_through_a_failover():
     assert (first.outcome, second.outcome) == ("refused", "written")
 
 
-@pytest.mark.turns(7)
-@pytest.mark.parametrize(("name", "fault"), ROTATING)
+@pytest.mark.parametrize(("name", "fault"), TRIALS)
 def test_outcome_on_real_redis_is_the_one_in_the_lesson(name, fault):
     assert_claim_holds(name, fault)

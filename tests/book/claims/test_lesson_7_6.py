@@ -6,12 +6,10 @@ from redislab import SingleLab
 from redislab.experiments.on_call import RESTART_SECONDS, Site
 from redislab.views.lessons.on_call import TIME_LIMIT_SECONDS
 
-# Each run takes about a second of CPU time, so most of them rotate.
-REAL = (pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(8))
 WORLDS = [
-    ("sim", 1),
-    *(pytest.param("sim", seed, marks=pytest.mark.turns(12)) for seed in (2, 3, 4, 5)),
-    pytest.param("redis", 1, marks=REAL),
+    pytest.param("sim", 1, marks=pytest.mark.integration),
+    *(pytest.param("sim", seed, marks=pytest.mark.exhaustive) for seed in (2, 3, 4, 5)),
+    pytest.param("redis", 1, marks=[pytest.mark.redis, pytest.mark.exhaustive]),
 ]
 REAL_SPEED = 4
 

@@ -29,8 +29,6 @@ def first_with(name, steps):
 
 
 @pytest.mark.redis
-@pytest.mark.slow
-@pytest.mark.turns(3)
 def test_real_redis_loses_the_delete_that_fakeredis_keeps_and_a_ttl_bounds_it():
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server is not installed (apt install redis-server)")
@@ -47,11 +45,12 @@ def test_real_redis_loses_the_delete_that_fakeredis_keeps_and_a_ttl_bounds_it():
     assert int(fixed.output.partition("The user waited ")[2].split()[0]) > 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "world",
     [
         "sim",
-        pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.slow, pytest.mark.turns(3)]),
+        pytest.param("redis", marks=pytest.mark.redis),
     ],
 )
 def test_the_failover_test_rejects_a_ttl_that_is_one_second_too_long(world):
@@ -65,6 +64,7 @@ def test_the_failover_test_rejects_a_ttl_that_is_one_second_too_long(world):
     assert run.failed == {"test_failover": "assert '10' == '12'"}
 
 
+@pytest.mark.integration
 def test_the_cold_cache_fails_with_the_seeds_that_the_text_names():
     test = first_with("test_cold_cache", definitions())["test_cold_cache"]
     run = run_pytest(test, "--redislab-seeds=7")

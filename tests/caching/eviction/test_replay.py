@@ -22,8 +22,8 @@ def replay(world, *arguments, **options):
         return replay_trace(lab, *arguments, **options)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.redis
-@pytest.mark.turns(20)
 @pytest.mark.parametrize("policy", ["allkeys-lru", "allkeys-lfu"])
 def test_hit_rate_on_the_real_trace_is_within_a_point_of_real_redis(web07, policy):
     theirs = replay("redis", web07, 1200, policy, rate=4000)
@@ -33,6 +33,7 @@ def test_hit_rate_on_the_real_trace_is_within_a_point_of_real_redis(web07, polic
     assert ours.hit_rate == pytest.approx(theirs.hit_rate, abs=0.01)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("samples", "kept_by_redis"), [(3, 0.27), (5, 0.17), (10, 0.09)])
 def test_share_of_old_keys_that_survive_is_within_five_points_of_redis(samples, kept_by_redis):
     # One run varies by a point. With 3 samples we keep about 4 points fewer (book/differences.md).
@@ -47,7 +48,7 @@ def test_share_of_old_keys_that_survive_is_within_five_points_of_redis(samples, 
 @pytest.mark.parametrize(
     ("factor", "hits", "expected"),
     [
-        pytest.param(factor, hits, counter, marks=[pytest.mark.turns(20)] * (hits > 1000))
+        pytest.param(factor, hits, counter, marks=[pytest.mark.exhaustive] * (hits > 1000))
         for factor, counters in LFU_COUNTERS.items()
         for hits, counter in zip(LFU_HITS, counters, strict=True)
     ],

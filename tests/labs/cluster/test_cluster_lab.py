@@ -34,6 +34,7 @@ def fail_over(lab, key):
     return dead
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", WORLDS)
 def test_failover_and_reshard_work_in_every_world(world):
     with ClusterLab(node_timeout_ms=NODE_TIMEOUT_MS[world], world=world, seed=1) as lab:
@@ -111,7 +112,6 @@ def test_slot_client_reloads_its_slot_map_after_five_moved_redirects():
         assert (client.redirects.moved, client.redirects.refreshed) == (5, 2)
 
 
-@pytest.mark.turns(2)
 def test_nodes_can_be_added_and_removed():
     with ClusterLab(node_timeout_ms=1000, seed=2) as lab:
         lab.client().set("city", "Paris")
@@ -147,6 +147,7 @@ def test_cluster_scenario_replays_identically():
             assert list(replayed.events) == list(lab.events)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", WORLDS)
 def test_a_refused_connection_does_not_start_the_timeout(world):
     """Only a ping starts it, and with such a long timeout each node sends one per second."""
@@ -163,6 +164,7 @@ def test_a_refused_connection_does_not_start_the_timeout(world):
         assert pending_ping_times()[2] - pending_ping_times()[0] > 1500
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", WORLDS)
 def test_asyncio_client_follows_redirects_and_is_affected_by_cuts_of_its_host(world):
     with ClusterLab(replicas=0, world=world, password="secret") as lab:

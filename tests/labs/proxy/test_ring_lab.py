@@ -57,7 +57,6 @@ POOL_VARIANTS = {
 }
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("pool", POOL_VARIANTS)
 @pytest.mark.parametrize("where", WORLDS)
 def test_key_maps_to_the_same_single_shard_in_every_world(where, pool, expected):
@@ -154,6 +153,7 @@ def test_a_real_proxy_leaves_nothing_behind():
         os.kill(process, 0)
 
 
+@pytest.mark.integration
 def test_redislab_proxy_runs_in_its_own_process():
     with RingLab(world="live", seed=7, own_process=True, shards=2) as lab:
         assert lab.client().set("city", "Paris")

@@ -10,13 +10,16 @@ from tests.labs.proxy.test_ring_lab import KEYS, real_programs_param, shards_hol
 WORLDS = [
     pytest.param({"world": "sim"}, id="sim"),
     pytest.param({"world": "live"}, id="live"),
-    pytest.param({"world": "live", "own_process": True, "relayed": False}, id="own-process"),
+    pytest.param(
+        {"world": "live", "own_process": True, "relayed": False},
+        id="own-process",
+        marks=pytest.mark.integration,
+    ),
     real_programs_param("redis", world="redis"),
     real_programs_param("mixed", world="redis", real_proxies=[0]),
 ]
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("where", WORLDS)
 def test_adding_and_removing_shards_remaps_keys_as_the_lab_predicts(where):
     with RingLab(seed=7, hash="md5", proxies=2, **where) as lab:
@@ -90,7 +93,6 @@ def test_weights_without_names_are_refused():
         lab.reload(weights=[1, 2, 3])
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("where", WORLDS)
 def test_paused_or_killed_proxy_gets_the_new_config_when_it_comes_back(where):
     with RingLab(seed=7, proxies=2, **where) as lab:

@@ -160,7 +160,6 @@ def test_outage_ends_unnoticed_or_with_a_partial_or_full_resync(seconds, rate, v
 
 @pytest.mark.redis
 @needs_redis
-@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "verdict"), [(10_000, "partial"), (60_000, "full")])
 def test_real_redis_resyncs_after_an_outage_like_redislab(rate, verdict):
     with ReplicationLab("redis", replicas=1, config=SHORT_TIMEOUT_CONFIG) as lab:

@@ -37,7 +37,6 @@ WORLDS = [
 FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
-@pytest.mark.turns(2)
 @pytest.mark.parametrize("where", WORLDS)
 def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
     # A busy machine can stall a node, and a Sentinel that stalls for 2 s enters TILT for 30 s.
@@ -223,6 +222,7 @@ def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
         assert 0 < max(each.acknowledged for each in writer.lost()) - cut_at < 2 + 1
 
 
+@pytest.mark.integration
 def test_asyncio_client_follows_a_forced_failover():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
 
@@ -244,6 +244,7 @@ def test_asyncio_client_follows_a_forced_failover():
         assert lab.client(decode_responses=True).get("counter") == "20"
 
 
+@pytest.mark.integration
 def test_the_same_seed_has_the_same_history():
     def failover_history():
         with SentinelLab(seed=7, **FAST_FAILOVER) as lab:

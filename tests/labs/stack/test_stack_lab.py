@@ -81,7 +81,6 @@ def test_virtual_ip_fails_over_when_a_proxy_or_its_host_dies(lab_with_writer):
     assert lab.holders == ["proxy-1"]
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("late", [False, True])
 def test_virtual_ip_split_brain_can_cause_an_outage_after_healing(lab_with_writer, late):
     lab, load = lab_with_writer
@@ -116,7 +115,7 @@ needs_programs = pytest.mark.skipif(
 )
 
 
-@pytest.mark.turns(4)
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_programs])]
 )

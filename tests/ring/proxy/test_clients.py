@@ -44,6 +44,7 @@ def _echo_key(connection: FakeConnection, words: list[bytes]) -> None:
     connection.send(b"$%d\r\n%b\r\n" % (len(words[1]), words[1]))
 
 
+@pytest.mark.integration
 def test_client_that_never_reads_uses_bounded_memory_and_blocks_no_one() -> None:
     """The client requests 20,000 values of 20 kB (400 MB), but at most about 25 MB are fetched."""
 
@@ -216,6 +217,7 @@ def test_large_requests_and_replies_go_through() -> None:
     asyncio.run(check())
 
 
+@pytest.mark.nutcracker
 def test_half_closed_client_still_gets_all_replies() -> None:
     """`redis-cli --pipe` half-closes its connection. Real nutcracker behaves the same."""
 

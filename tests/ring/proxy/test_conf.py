@@ -49,6 +49,7 @@ async def _run_nutcracker(folder: Path, number: int, text: str) -> tuple[int | N
     return code, [line for line in lines if not line.startswith(_UNRELATED_PREFIXES)]
 
 
+@pytest.mark.nutcracker
 def test_invalid_configs_are_rejected_with_nutcrackers_messages(tmp_path: Path) -> None:
     """Our message appends the YAML parser's description and the location."""
 

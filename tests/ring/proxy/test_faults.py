@@ -7,7 +7,8 @@ and ejection. Tests that run both our proxy and real nutcracker expect the same 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 import pytest
 
@@ -65,13 +66,16 @@ SERVER_COUNTERS = ("server_eof", "server_err", "server_timedout")
 SERVER_COUNTERS += ("requests", "request_bytes", "responses", "response_bytes")
 
 
-@pytest.fixture(autouse=True)
-def require_nutcracker() -> Iterator[None]:
-    """Skip the test if nutcracker is not installed."""
-    from tests.ring.nutcracker import nutcracker_path
+@asynccontextmanager
+async def only_our_proxy(*arguments) -> AsyncIterator[tuple[Proxy]]:
+    async with our_proxy(*arguments) as proxy:
+        yield (proxy,)
 
-    nutcracker_path()
-    return
+
+# For tests that state what they expect, so that they are of use without nutcracker too.
+alone_and_beside_nutcracker = pytest.mark.parametrize(
+    "start_proxies", [only_our_proxy, pytest.param(both_proxies, marks=pytest.mark.nutcracker)]
+)
 
 
 def timeout_directive(behavior: str) -> str:
@@ -88,6 +92,7 @@ async def _counters(proxy: Proxy) -> list[object]:
     return [pool["forward_error"], *(server[name] for name in SERVER_COUNTERS)]
 
 
+@pytest.mark.nutcracker
 def test_server_faults_give_the_same_replies_and_stats_as_nutcracker() -> None:
     gate = asyncio.Semaphore(PARALLEL_CASES)
 
@@ -111,23 +116,25 @@ def test_server_faults_give_the_same_replies_and_stats_as_nutcracker() -> None:
     asyncio.run(compare_all())
 
 
-def test_connection_refused_is_reported_immediately() -> None:
+@alone_and_beside_nutcracker
+def test_connection_refused_is_reported_immediately(start_proxies) -> None:
     """This also holds for the fragments of a split request."""
 
     async def compare() -> None:
-        async with both_proxies([free_port(), free_port()], "timeout: 5000") as proxies:
+        async with start_proxies([free_port(), free_port()], "timeout: 5000") as proxies:
             for proxy in proxies:
                 for words in ([b"GET", b"a"], [b"DEL", b"a", b"b", b"c", b"d"]):
                     received = await asyncio.wait_for(call(proxy, *words), 1 * TIMEOUT_SCALE)
                     assert received == b"-ERR Connection refused\r\n"
             # One error per request, not per fragment.
             counted = [await _counters(proxy) for proxy in proxies]
-            assert counted[0] == counted[1]
+            assert counted[0] == counted[-1]
             assert counted[0][0] == 2
 
     asyncio.run(compare())
 
 
+@pytest.mark.nutcracker
 @pytest.mark.parametrize("host", ["no.such.host.invalid", "a" * 80, "..."])
 def test_unresolvable_host_is_reported_immediately(host: str) -> None:
     async def compare() -> None:
@@ -139,10 +146,11 @@ def test_unresolvable_host_is_reported_immediately(host: str) -> None:
     asyncio.run(compare())
 
 
-def test_restarted_server_is_used_immediately() -> None:
+@alone_and_beside_nutcracker
+def test_restarted_server_is_used_immediately(start_proxies) -> None:
     async def compare() -> None:
         port = free_port()
-        async with both_proxies([port]) as proxies:
+        async with start_proxies([port]) as proxies:
             for proxy in proxies:
                 assert await call(proxy, b"GET", b"a") == b"-ERR Connection refused\r\n"
             async with fake_shard(replies_ok, port):
@@ -176,7 +184,8 @@ SPLIT_REQUESTS = [
 
 
 @pytest.mark.parametrize("name", ["is healthy", "hangs up", "never replies", "refuses"])
-def test_split_request_replies_are_merged(name: str) -> None:
+@alone_and_beside_nutcracker
+def test_split_request_replies_are_merged(name: str, start_proxies) -> None:
     """If one fragment fails, the whole request fails. Both proxies send the same fragments."""
     behavior = {
         **FAULTY_SERVER_BEHAVIORS,
@@ -188,7 +197,7 @@ def test_split_request_replies_are_merged(name: str) -> None:
         async with (
             fake_shard(_answer_fragments) as good,
             fake_shard(behavior) as other,
-            both_proxies([good.port, other.port], timeout_directive(name)) as proxies,
+            start_proxies([good.port, other.port], timeout_directive(name)) as proxies,
         ):
             outcomes = []
             for proxy in proxies:
@@ -197,7 +206,7 @@ def test_split_request_replies_are_merged(name: str) -> None:
                 received = [await call(proxy, *words) for words in SPLIT_REQUESTS]
                 errors, *_ = await _counters(proxy)
                 outcomes.append((received, good.commands, other.commands, errors))
-            assert outcomes[0] == outcomes[1]
+            assert outcomes[0] == outcomes[-1]
             names = [words[0].lower() for words in SPLIT_REQUESTS]
             forwarded = [[words[0] for words in commands] for commands in outcomes[0][1:3]]
             assert forwarded == [names] * 2
@@ -208,11 +217,12 @@ def test_split_request_replies_are_merged(name: str) -> None:
 AUTH_DIRECTIVE = "redis_auth: secret"
 
 
-def test_redis_auth_is_required_from_clients_and_sent_to_servers() -> None:
+@alone_and_beside_nutcracker
+def test_redis_auth_is_required_from_clients_and_sent_to_servers(start_proxies) -> None:
     async def compare() -> None:
         async with (
             fake_shard(replies_ok) as server,
-            both_proxies([server.port], AUTH_DIRECTIVE) as proxies,
+            start_proxies([server.port], AUTH_DIRECTIVE) as proxies,
         ):
             outcomes = []
             for proxy in proxies:
@@ -221,19 +231,20 @@ def test_redis_auth_is_required_from_clients_and_sent_to_servers() -> None:
                 calls += ["AUTH bad", "PING", "GET a"]
                 sent = b"".join(request(*words.encode().split()) for words in calls)
                 outcomes.append((await exchange(proxy, sent, lines=len(calls)), server.commands))
-            assert outcomes[0] == outcomes[1]
+            assert outcomes[0] == outcomes[-1]
             assert outcomes[0][1] == [[b"AUTH", b"secret"], [b"SET", b"b", b"x"]]
             # The proxy's own AUTH does not count as a client request.
-            assert await _counters(proxies[0]) == await _counters(proxies[1])
+            assert await _counters(proxies[0]) == await _counters(proxies[-1])
 
     asyncio.run(compare())
 
 
-def test_redis_db_is_selected_on_each_connection() -> None:
+@alone_and_beside_nutcracker
+def test_redis_db_is_selected_on_each_connection(start_proxies) -> None:
     async def compare() -> None:
         async with (
             fake_shard(replies_ok) as server,
-            both_proxies([server.port], "redis_db: 3") as proxies,
+            start_proxies([server.port], "redis_db: 3") as proxies,
         ):
             for proxy in proxies:
                 server.connections.clear()
@@ -257,6 +268,7 @@ def test_auth_is_sent_before_select() -> None:
     asyncio.run(check())
 
 
+@pytest.mark.nutcracker
 @pytest.mark.parametrize("more", ["preconnect: true", "server_connections: 3", ""])
 def test_server_connection_count_matches_nutcracker(more: str) -> None:
     """Connections are counted before any request and after four clients' requests."""
@@ -287,6 +299,7 @@ EJECTION_DIRECTIVES = (
 )
 
 
+@pytest.mark.nutcracker
 def test_a_server_is_ejected_and_comes_back() -> None:
     """Its keys go to the other server meanwhile. Both proxies return the same errors."""
 
@@ -322,13 +335,14 @@ def test_a_server_is_ejected_and_comes_back() -> None:
 
 
 @pytest.mark.parametrize("limit", [1, 0])
-def test_requests_fail_promptly_when_all_servers_are_ejected(limit: int) -> None:
+@alone_and_beside_nutcracker
+def test_requests_fail_promptly_when_all_servers_are_ejected(limit: int, start_proxies) -> None:
     """A limit of 0 ejects at the first failure, too."""
 
     async def compare() -> None:
         more = f"auto_eject_hosts: true\nserver_failure_limit: {limit}\n"
         more += "server_retry_timeout: 30000"
-        async with both_proxies([free_port(), free_port()], more) as proxies:
+        async with start_proxies([free_port(), free_port()], more) as proxies:
             for proxy in proxies:
                 for key in KEYS:
                     received = await asyncio.wait_for(call(proxy, b"GET", key), 1 * TIMEOUT_SCALE)
@@ -342,6 +356,7 @@ def test_requests_fail_promptly_when_all_servers_are_ejected(limit: int) -> None
     asyncio.run(compare())
 
 
+@pytest.mark.nutcracker
 def test_slow_server_does_not_block_other_clients() -> None:
     """The client waiting for it gets its earlier replies, and other clients get all of theirs."""
 

@@ -192,12 +192,13 @@ def test_reply_splitting_is_independent_of_chunking(seed: int) -> None:
 # -- against nutcracker ----------------------------------------------------------------------------
 
 
-@pytest.mark.turns(2)
+@pytest.mark.nutcracker
 def test_random_input_gets_the_same_replies_as_from_nutcracker() -> None:
     found, summary = asyncio.run(search(seed=1, calls=3000))
     assert not found, summary
 
 
+@pytest.mark.nutcracker
 def test_fuzzer_finds_and_shrinks_an_injected_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "_PONG", b"+PONK")
     (finding,), _ = asyncio.run(search(seed=1, calls=3000))

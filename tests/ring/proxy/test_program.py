@@ -62,6 +62,7 @@ def written_pid(file: Path) -> int:
 # -- options that exit immediately -----------------------------------------------------------------
 
 
+@pytest.mark.nutcracker
 def test_conf_option_validates_the_file_like_nutcracker(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -82,6 +83,7 @@ def test_conf_option_validates_the_file_like_nutcracker(
     assert "No such file or directory" in text
 
 
+@pytest.mark.nutcracker
 @pytest.mark.parametrize(
     "argv",
     [
@@ -128,6 +130,7 @@ def test_options_are_parsed_like_getopt() -> None:
         read_options(["--explain"])
 
 
+@pytest.mark.nutcracker
 def test_describe_stats_matches_nutcracker(capsys: pytest.CaptureFixture[str]) -> None:
     code, text = run_ours_stdout(capsys, "-D")
     real_code, real_text = run_nutcracker("-D")
@@ -135,6 +138,7 @@ def test_describe_stats_matches_nutcracker(capsys: pytest.CaptureFixture[str]) -
     assert text.partition("\n\n")[2] == real_text.partition("\n\n")[2]
 
 
+@pytest.mark.nutcracker
 def test_version_and_help_are_printed(capsys: pytest.CaptureFixture[str]) -> None:
     code, text = run_ours_stdout(capsys, "-V")
     assert (code, run_nutcracker("-V")[0]) == (0, 0)
@@ -214,6 +218,7 @@ def _stats(port: int) -> bytes:
         return b"".join(iter(lambda: client.recv(65536), b""))
 
 
+@pytest.mark.nutcracker
 def test_the_stats_have_the_same_fields_in_the_same_order(tmp_path: Path) -> None:
     all_stats = []
     for name, program in (("real", (nutcracker_path(),)), ("ours", OUR_COMMAND)):
@@ -273,6 +278,7 @@ def test_signals_reload_change_log_level_and_stop_the_proxy(tmp_path: Path) -> N
         assert not (tmp_path / "pid").exists()
 
 
+@pytest.mark.nutcracker
 def test_sigint_exits_with_code_1_like_nutcracker(tmp_path: Path) -> None:
     for name, program in (("real", (nutcracker_path(),)), ("ours", OUR_COMMAND)):
         (tmp_path / name).mkdir()

@@ -56,8 +56,7 @@ def measure_lab_takeover():
 PROXY_IPS = {"proxy-1": FIRST_PROXY_IP, "proxy-2": SECOND_PROXY_IP}
 
 
-@pytest.mark.slow
-@pytest.mark.turns(5)
+@pytest.mark.exhaustive
 def test_failover_timing_matches_keepalived(tmp_path: Path):
     reason = skip_reason()
     if reason:

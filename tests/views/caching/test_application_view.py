@@ -51,7 +51,7 @@ LABS = {
     CacheLab: ({"caches": 1}, {"master"}),
     BusLab: ({"nodes": 1}, {"master"}),
 }
-_REAL_ONLY = [pytest.mark.redis, pytest.mark.turns(5)]
+_REAL_ONLY = [pytest.mark.redis]
 
 
 def test_every_class_that_an_application_accepts_is_tested():

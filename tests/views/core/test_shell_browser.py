@@ -371,7 +371,6 @@ def test_a_field_that_changes_the_lab_starts_time(browser, tmp_path):
         assert view.watch.strategy == "no cache"
 
 
-@pytest.mark.turns(5)
 def test_a_field_that_only_selects_leaves_time_alone(open_view):
     page = open_view()
     page.find(".rl-more-button").click()
@@ -380,7 +379,6 @@ def test_a_field_that_only_selects_leaves_time_alone(open_view):
     assert page.view.greeting()["turn"] is None
 
 
-@pytest.mark.turns(5)
 def test_the_clock_can_leave_out_the_setup(show):
     with SingleLab() as lab:
         lab.run_for(5)
@@ -391,7 +389,6 @@ def test_the_clock_can_leave_out_the_setup(show):
     assert driver.find_element("css selector", ".rl-clock").text == "0.0 s / 2.0 s"
 
 
-@pytest.mark.turns(5)
 @pytest.mark.parametrize(("p50", "p99"), [(1.5, 9.87), (9.12, 9.87), (0.101, 0.102)])
 def test_the_labels_of_a_histogram_stay_apart_and_in_the_picture(show, p50, p99):
     with SingleLab(work=Work()) as lab:

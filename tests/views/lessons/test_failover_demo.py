@@ -70,6 +70,7 @@ def test_verdicts_match_the_data(crash, partition):
     assert assert_verdict_matches_data(resume_recording(partition)) > 300
 
 
+@pytest.mark.integration
 def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     view = resume_recording(crash)
     view.take({"type": "press", "control": CUT_BUTTON_LABEL})

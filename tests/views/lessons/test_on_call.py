@@ -114,7 +114,6 @@ RUNS = {
 }
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize("name", RUNS)
 def test_the_debrief_credits_the_change_that_refilled_the_cache(game, name):
     script, (setting, words) = RUNS[name]

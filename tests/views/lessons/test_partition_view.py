@@ -82,7 +82,6 @@ def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
         assert len(set(lab.snapshot().masters)) == 2
 
 
-@pytest.mark.turns(3)
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
@@ -225,6 +224,7 @@ def recording():
         return view.recording
 
 
+@pytest.mark.integration
 def test_recording_round_trips_through_json_and_has_a_fallback(recording):
     assert Recording.from_json(recording.to_json()).to_json() == recording.to_json()
     page = fallback_html(recording)

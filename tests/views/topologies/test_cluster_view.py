@@ -183,7 +183,7 @@ def test_opening_cluster_of_lesson_4_1_can_be_resumed(building):
         assert [node.name for node in replayed.masters] == ["redis-1", "redis-2", "redis-3"]
 
 
-@pytest.mark.turns(2)
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("own_commands", "commands_needed"),
     [

@@ -117,6 +117,7 @@ def test_failed_step_pauses_playback_and_shows_an_error(caplog):
         assert 'role="alert"' in status.value
 
 
+@pytest.mark.integration
 def test_fork_continues_from_the_slider_time(played_view):
     with SentinelLab.from_scenario(played_view.watch.lab.scenario()) as lab:
         view = lab.view()

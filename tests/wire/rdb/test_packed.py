@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from redislab.wire.rdb import lzf, packed, packing
-from tests.rotation import rotating_subset
+from tests.tiers import sweep
 from tests.wire.rdb import handmade
 
 BOUNDARY_INTEGERS = sorted(
@@ -181,11 +181,12 @@ def test_lzf_garbage_raises_nothing(decompress):
         assert found is None or type(found) is bytes
 
 
-def test_lzf_in_c_matches_lzf_in_python():
+@pytest.mark.parametrize("step", sweep([8, 1], always=[8]))
+def test_lzf_in_c_matches_lzf_in_python(step):
     if lzf.decompress is lzf.decompress_in_python:
         pytest.skip("python-neo-lzf is not installed (extra fast)")
     valid = 0
-    seeds = rotating_subset(range(20_000))
+    seeds = range(0, 20_000, step)
     for seed in seeds:
         random = Random(seed)
         alphabet_size = random.choice((4, 64, 256))

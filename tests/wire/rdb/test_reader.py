@@ -18,7 +18,7 @@ from redislab.wire.rdb.streams import (
 )
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux, database_head, key_head
-from tests.rotation import rotating_subset
+from tests.tiers import sweep
 from tests.wire.rdb.handmade import OLD_ENCODINGS, Recorder, blob, file_of, intset, key_of, read
 
 EXPIRE_AT_MS = 1_700_000_000_000
@@ -121,9 +121,10 @@ def test_chunk_size_does_not_change_the_result(piece, sink_calls):
     assert [item[:4] for item in read(FULL_FILE, piece).calls] == [item[:4] for item in sink_calls]
 
 
-def test_truncation_at_any_offset_is_reported_as_truncated():
+@pytest.mark.parametrize("step", sweep([7, 1], always=[7]))
+def test_truncation_at_any_offset_is_reported_as_truncated(step):
     wrong = []
-    for cut in rotating_subset(range(len(FULL_FILE))):
+    for cut in range(0, len(FULL_FILE), step):
         for piece in (1 << 16, 13):
             with pytest.raises(RdbError) as caught:
                 read(FULL_FILE[:cut], piece)
@@ -149,9 +150,10 @@ def test_bytes_after_the_end_are_kept_in_rest():
     assert reader.rest == b"*1\r\n$4\r\nPING\r\n"
 
 
-def test_flipped_bit_is_detected():
+@pytest.mark.parametrize("step", sweep([7, 1], always=[7]))
+def test_flipped_bit_is_detected(step):
     missed = []
-    for index in rotating_subset(range(9, len(FULL_FILE) - 8)):
+    for index in range(9, len(FULL_FILE) - 8, step):
         damaged = bytearray(FULL_FILE)
         damaged[index] ^= 1 << index % 8
         try:
@@ -162,8 +164,9 @@ def test_flipped_bit_is_detected():
     assert missed == []
 
 
-def test_corruption_without_checksum_raises_only_rdb_error():
-    seeds = rotating_subset(range(4000))
+@pytest.mark.parametrize("step", sweep([7, 1], always=[7]))
+def test_corruption_without_checksum_raises_only_rdb_error(step):
+    seeds = range(0, 4000, step)
     offsets = []
     for seed in seeds:
         random = Random(seed)

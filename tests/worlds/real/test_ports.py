@@ -56,6 +56,7 @@ def ephemeral_ports():
     return range(32_768, 65_536)
 
 
+@pytest.mark.integration
 def test_concurrent_processes_never_allocate_the_same_port():
     started = [
         subprocess.Popen(

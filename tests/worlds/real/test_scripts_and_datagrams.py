@@ -78,6 +78,7 @@ def test_reannouncing_the_virtual_ip_keeps_open_connections(lab):
     assert client.connection._sock is connection
 
 
+@pytest.mark.integration
 def test_sentinel_runs_the_script_that_repoints_the_proxies():
     with StackLab(
         world="live", shards=1, replicas=1, sentinels=1, quorum=1, down_after_ms=500
