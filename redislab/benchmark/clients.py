@@ -6,7 +6,6 @@ error and is reopened, which lets a lesson keep a load running through a failove
 
 from __future__ import annotations
 
-import gc
 import heapq
 import socket
 from abc import ABC, abstractmethod
@@ -118,20 +117,16 @@ class LoadLoop(ABC):
 
     def run(self) -> Result:
         """Connect, send, measure, disconnect."""
-        collecting = gc.isenabled()
         try:
             for index in range(self.settings.clients):
                 self._register(self._new_client(index))
             if self._control is not None:
                 self._poller.register(self._control, IN)
-            gc.disable()  # nothing below makes cycles, and a pause would count as latency
             self._begin = self._window_begin = perf_counter_ns()
             self._window_end = self._begin + int(self.settings.window_s * NS_PER_SECOND)
             self._loop()
             return self._result()
         finally:
-            if collecting:
-                gc.enable()
             for client in self._clients.values():
                 client.sock.close()
             self._poller.close()

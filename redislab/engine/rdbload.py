@@ -5,14 +5,13 @@ Loaded keys fire no keyspace events and wake no blocked clients.
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Callable
 from typing import Any
 
 from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.rdbfastpath import parsers
 from redislab.engine.rdbvalues import decode
-from redislab.wire.rdb.faults import RdbError, duplicated_key
+from redislab.wire.rdb.faults import duplicated_key
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.reader import RdbReader
 from redislab.wire.rdb.report import leading_integer
@@ -62,7 +61,6 @@ class RdbLoader:
         self.libraries: list[bytes] = []
         self.parsers = parsers(engine.limits)
         self.reader = RdbReader(self, checksum=checksum, databases=len(engine.databases), bulk=self)
-        self._collector: _CollectorPause | None = None
         self._replace = replace
         self._on_library = on_library
         self._on_aux = on_aux
@@ -78,15 +76,7 @@ class RdbLoader:
         Raises:
             RdbError: The data is corrupt. Keys loaded earlier stay in the engine.
         """
-        if self._collector is None and not self.reader.done:
-            self._collector = _CollectorPause()
-        try:
-            self.reader.feed(data)
-        except RdbError:
-            self._collector = None
-            raise
-        if self.reader.done:
-            self._collector = None
+        self.reader.feed(data)
 
     def finish(self) -> None:
         """Signal the end of the input.
@@ -94,16 +84,10 @@ class RdbLoader:
         Raises:
             RdbError: The file is truncated.
         """
-        self._collector = None
         self.reader.finish()
 
     def abandon(self) -> None:
-        """Abandon the load without an error, and resume garbage collection.
-
-        Otherwise the collector would stay off for good: the loader and its reader form a reference
-        cycle, which only the collector could free.
-        """
-        self._collector = None
+        """Do nothing, because an unfinished load holds nothing to release."""
 
     @property
     def loaded(self) -> int:
@@ -202,27 +186,3 @@ class RdbLoader:
             return self._on_library(source)
         self.libraries.append(source)
         return None
-
-
-class _CollectorPause:
-    """A guard that disables Python's garbage collector for as long as it is referenced.
-
-    A load creates no garbage, but the collector would scan the growing data repeatedly, which takes
-    a quarter of the load time or more.
-    """
-
-    pauses = 0
-    was_enabled = False
-
-    def __init__(self) -> None:
-        kind = _CollectorPause
-        if not kind.pauses:
-            kind.was_enabled = gc.isenabled()
-            gc.disable()
-        kind.pauses += 1
-
-    def __del__(self) -> None:
-        kind = _CollectorPause
-        kind.pauses -= 1
-        if not kind.pauses and kind.was_enabled:
-            gc.enable()

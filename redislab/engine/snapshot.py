@@ -9,16 +9,12 @@ engine pauses briefly at the start, and afterward at most for the shallow copy o
 
 from __future__ import annotations
 
-import gc
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from redislab.engine import fake
 from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
-
-# From this many keys on, a snapshot is worth hiding from the garbage collector.
-_GC_FREEZE_KEYS_MIN = 10_000
 
 
 class SavedKey(NamedTuple):
@@ -120,7 +116,6 @@ class Snapshot:
         self.keys_total = sum(part.keys for part in self.databases)
         for part in self.databases:
             part.database.snapshots = (*(part.database.snapshots or ()), part)
-        self._gc_freeze = _GcFreeze(self.keys_total)
 
     @property
     def keys_done(self) -> int:
@@ -134,7 +129,6 @@ class Snapshot:
 
     def close(self) -> None:
         """Release the snapshot. This is idempotent."""
-        self._gc_freeze.end()
         for part in self.databases:
             part.close()
         own_ids, self.databases = set(map(id, self.databases)), []
@@ -144,32 +138,6 @@ class Snapshot:
 
     def __del__(self) -> None:
         self.close()
-
-
-class _GcFreeze:
-    """A guard that hides all current objects from the garbage collector until `end`.
-
-    The collector scans new objects periodically, and scanning a snapshot's large new containers
-    would take as long as creating them, every time. Small snapshots skip the freeze: unfreezing
-    moves all garbage to the oldest generation without counting it, so a process that takes many
-    small snapshots would never collect it.
-    """
-
-    count = 0
-
-    def __init__(self, keys: int) -> None:
-        self._is_open = keys >= _GC_FREEZE_KEYS_MIN
-        if self._is_open:
-            _GcFreeze.count += 1
-            gc.freeze()
-
-    def end(self) -> None:
-        """Return all objects to the collector. This is idempotent."""
-        if self._is_open:
-            self._is_open = False
-            _GcFreeze.count -= 1
-            if not _GcFreeze.count:
-                gc.unfreeze()
 
 
 def frozen(value: Any) -> Any:

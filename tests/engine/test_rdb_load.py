@@ -76,32 +76,7 @@ def test_library_load_failure_raises_rdb_error():
     assert caught.value.log_before.startswith("Failed loading library, no such engine\n")
 
 
-def test_garbage_collector_is_paused_during_a_load():
-    data = sample_rdb()
-    assert gc.isenabled()
-    whole, cut, damaged = (RdbLoader(new_engine(), keep_expired=True) for _ in range(3))
-    whole.feed(data[:30])
-    assert not gc.isenabled()
-    cut.feed(data[:20])
-    whole.feed(data[30:])
-    assert not gc.isenabled()
-    with pytest.raises(RdbError):
-        damaged.feed(b"RUBBISH!!!")
-    assert not gc.isenabled()
-    with pytest.raises(RdbError):
-        cut.finish()
-    assert gc.isenabled()
-    forgotten = RdbLoader(new_engine(), keep_expired=True)
-    forgotten.feed(data[:30])
-    assert not gc.isenabled()
-    del forgotten
-    gc.collect()
-    assert gc.isenabled()
-
-
-def test_abandoned_load_resumes_the_garbage_collector():
-    given_up = RdbLoader(new_engine(), keep_expired=True)
-    given_up.feed(sample_rdb()[:30])
-    assert not gc.isenabled()
-    given_up.abandon()
+def test_unfinished_load_leaves_the_garbage_collector_on():
+    loader = RdbLoader(new_engine(), keep_expired=True)
+    loader.feed(sample_rdb()[:30])
     assert gc.isenabled()

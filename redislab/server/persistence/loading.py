@@ -358,7 +358,6 @@ class Loading:
                 return None
             raise ExitError(1) from None
         finally:
-            rdb_loader.abandon()
             self.keys_loaded, self.keys_expired = rdb_loader.loaded, rdb_loader.expired
             self.aux_fields = rdb_loader.aux_fields
             self.used_memory = leading_integer(rdb_loader.aux_fields.get(b"used-mem", b""))
