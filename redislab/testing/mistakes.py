@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import ast
 import inspect
-import sys
 import textwrap
 from collections.abc import Callable
-from types import FrameType
 from typing import Any
 
 from redislab.caching.guard import Guard
@@ -22,35 +20,23 @@ _AWAITED_CALL = {
 
 
 def call_and_locate(lab: Lab, function: Callable[..., Any], *arguments: object) -> tuple[Any, str]:
-    """Call a function, and return its result and words such as "f() returned 1 in line 3".
+    """Call a function, and return its result and words such as "f() in line 3 returned 1".
 
     If the lab is simulated, an endless loop is interrupted with an exception.
 
     Raises:
         TypeError: The function doesn't accept the arguments.
     """
-    code, place = getattr(function, "__code__", None), ""
-    name = getattr(function, "__name__", "function")
-
+    code = getattr(function, "__code__", None)
+    line = f" in line {code.co_firstlineno}" if code else ""
+    place = f"{getattr(function, '__name__', 'function')}(){line}"
     try:
         inspect.signature(function).bind(*arguments)
     except TypeError:
-        line = f" in line {code.co_firstlineno}" if code else ""
-        raise TypeError(f"{name}(){line} must take {len(arguments)} arguments") from None
-
-    def note_return(frame: FrameType, event: str, _value: object) -> None:
-        nonlocal place
-        if event == "return" and frame.f_code is code:
-            place = f" in line {frame.f_lineno}"
-
-    outer = sys.getprofile()
+        raise TypeError(f"{place} must take {len(arguments)} arguments") from None
     with Guard(lab, [function]).simulating():
-        sys.setprofile(note_return)
-        try:
-            result = function(*arguments)
-        finally:
-            sys.setprofile(outer)
-    return result, f"{name}() returned {result!r:.60}{place}"
+        result = function(*arguments)
+    return result, f"{place} returned {result!r:.60}"
 
 
 def missing_await(function: Callable[..., Any]) -> str:

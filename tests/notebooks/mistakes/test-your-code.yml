@@ -63,7 +63,7 @@
           return price
 
       check_safe_price(safe_price)
-    says: safe_price() returned None in line 5
+    says: safe_price() in line 1 returned None
 2:
   - code: |
       # The line is counted from the top of the cell.
