@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from redislab.worlds.any_thread import any_thread
+
 if TYPE_CHECKING:
     from redislab.caching.application import Application
     from redislab.labs.core.lab import Lab
@@ -30,6 +32,7 @@ VIEWS: Mapping[str, Mapping[str, tuple[str, str]]] = {
 """The module and class of each lab's views, by name. The first view is the default."""
 
 
+@any_thread()
 def view_of(lab: Lab, name: str = "") -> View:
     """Create a view of a lab.
 
@@ -52,6 +55,7 @@ def view_of(lab: Lab, name: str = "") -> View:
     return found
 
 
+@any_thread()
 def view_of_application(app: Application) -> ApplicationView:
     """Create the view that `app.view()` shows. Its module imports the application's."""
     view: ApplicationView = import_module("redislab.views.caching.view").ApplicationView(app)

@@ -11,7 +11,7 @@ scripts that Sentinel runs, and `floating_ip.py` models a floating IP address.
 `cluster_client.py`, `retries.py` and `client_cleanup.py` create, configure and close redis-py
 clients. `clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py`
 reports the progress of long runs. `forks.py` keeps forked children away from a lab, and `tasks.py`
-cancels asyncio tasks.
+cancels asyncio tasks. `any_thread.py` marks the calls that any thread may make on a simulation.
 """
 
 from __future__ import annotations

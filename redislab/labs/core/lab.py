@@ -1,8 +1,9 @@
 """The `Lab` base class: a set of nodes with the same API in `sim`, `live` and `redis`.
 
 A lab is a context manager. Without `with`, it closes when you call `close`, rerun the notebook cell
-that created it, or drop the last reference. It queries its nodes over the Redis protocol, from an
-observer host that injected faults do not affect.
+that created it, or drop the last reference; a running writer or application is such a reference.
+It queries its nodes over the Redis protocol, from an observer host that injected faults do not
+affect.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
 from redislab.labs.core.timing import POLL_SECONDS as POLL_SECONDS  # noqa: PLC0414
 from redislab.labs.core.timing import TimedLab
 from redislab.worlds import make_world, progress
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import (
     BOTH,
     CLIENT,
@@ -106,6 +108,7 @@ class Lab(TimedLab):
 
     # -- lifecycle -----------------------------------------------------------------------------
 
+    @any_thread()
     def __enter__(self) -> Self:
         self._world.check_idle()
         return self
@@ -113,6 +116,7 @@ class Lab(TimedLab):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
+    @any_thread()
     def close(self) -> None:
         """Stop all nodes and release all processes, ports and threads.
 
@@ -460,7 +464,7 @@ class Lab(TimedLab):
     def _starting_up(self) -> Iterator[None]:
         """Show progress while the nodes start, and close the lab if startup fails."""
         try:
-            with progress.Progress(self._describe_start):
+            with any_thread(), progress.Progress(self._describe_start):
                 yield
         except BaseException:
             self.close()

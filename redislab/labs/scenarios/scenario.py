@@ -59,6 +59,7 @@ from redislab.labs.scenarios.validation import (
     require_duration,
 )
 from redislab.worlds import progress
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
@@ -153,6 +154,7 @@ class Scenario:
         lab: RecordedLab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
         return lab
 
+    @any_thread()
     def play(self, until: float | None = None, *, world: str | None = None) -> RecordedLab:
         """Create the lab, replay the scenario on it, and return it still running.
 

@@ -27,6 +27,7 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.script import Script, replay_script, scripted
 from redislab.views.core.scripted_lab import ScriptedLabView, ScriptedLabWatch
 from redislab.views.core.traffic import Traffic
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import OBSERVER, Event
 
 TTL_MS = 2000
@@ -151,6 +152,7 @@ class LockWatch(ScriptedLabWatch):
             self.lab.run_until(min(self.lab.now + step, moment))
             self.sample()
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         self.workers.raise_error()

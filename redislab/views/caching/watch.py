@@ -31,6 +31,7 @@ from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, lab_of, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
 from redislab.wire.requests import split_words
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT, Event
 
 DATABASE_SETTINGS = ("workers", "latency", "queue_limit", "replica_lag")
@@ -142,6 +143,7 @@ class ApplicationWatch(ScriptedLabWatch):
         """Whether the lab started the servers. Otherwise, they may hold other people's data."""
         return owns_its_servers(self.lab)
 
+    @any_thread()
     def close(self) -> None:
         """Stop polling the nodes. The application keeps running."""
         self._nodes.close()
@@ -282,6 +284,7 @@ class ApplicationWatch(ScriptedLabWatch):
         """Advance time to the next frame."""
         self.app.advance(seconds)
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -24,6 +24,7 @@ from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.static_html import recording_html
+from redislab.worlds.any_thread import any_thread
 
 if TYPE_CHECKING:
     from redislab.views.core.channel import Channel
@@ -168,6 +169,7 @@ class View(metaclass=HidesOldNames):
         for channel in list(self.channels):
             channel.send_controls()
 
+    @any_thread()
     def run_action(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
         """Run a control's action, and show any error to the reader instead of raising it.
 
@@ -194,7 +196,12 @@ class View(metaclass=HidesOldNames):
 
     def take(self, command: Mapping[str, Any]) -> None:
         """Handle a command from a front end; `channel.py` lists the commands."""
-        self.dispatch_call(lambda: self._handle_command(dict(command)))
+
+        @any_thread()
+        def handle() -> None:
+            self._handle_command(dict(command))
+
+        self.dispatch_call(handle)
 
     def _handle_command(self, command: dict[str, Any]) -> None:
         if command.get("type") in {"press", "set"}:
@@ -344,6 +351,7 @@ class View(metaclass=HidesOldNames):
     def refresh(self) -> None:
         """Record what a cell has changed, before the view is sent again."""
 
+    @any_thread()
     def _after_cell(self, _result: object = None) -> None:
         """Refresh the view and its displayed output after a notebook cell has run."""
         self.refresh()

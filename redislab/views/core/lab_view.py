@@ -22,6 +22,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.fault_view import SAMPLE_SECONDS, FaultView
 from redislab.views.core.prompt import Prompt
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event
 
 SAMPLES_MAX = 240  # per `run_for`: a long wait is sampled more coarsely
@@ -43,6 +44,7 @@ class LabWatch(ABC):
         self._lock = RLock()  # both the sampling thread and the cell thread record frames
 
     @classmethod
+    @any_thread()
     def of(cls, lab: Any) -> Self:
         """Return the lab's shared watch of this class, creating it on first use."""
         if cls.__name__ not in lab._attachments:
@@ -90,6 +92,7 @@ class LabWatch(ABC):
         """Undo the cuts and delays between two hosts."""
         self.do(lambda: self.lab.heal(a, b))
 
+    @any_thread()
     def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
         """Advance by one playback step, in one to four equal parts with a frame after each.
 
@@ -110,6 +113,7 @@ class LabWatch(ABC):
             if time.perf_counter() - began > TICK_WORK_SECONDS:
                 break
 
+    @any_thread()
     def advance_time(self, seconds: float) -> None:
         """Advance the lab's clock, recording frames along the way."""
         steps = max(1, min(SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
@@ -121,6 +125,7 @@ class LabWatch(ABC):
         """Advance time to the next frame."""
         self.lab.run_for(seconds)
 
+    @any_thread()
     def do(self, action: Callable[[], object]) -> None:
         """Run an action on the lab, recording a frame before and after it."""
         self.sample()
@@ -166,6 +171,7 @@ class LabView(FaultView):
             Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
 
     @classmethod
+    @any_thread()
     def of(cls, lab: Any) -> Self:
         """Return a view of a lab."""
         make: Any = cls

@@ -25,6 +25,7 @@ from redislab.views.core.errors import describe
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX, LabView, LabWatch
 from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import WorldError
 
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
@@ -47,6 +48,7 @@ class Rewindable:
     lab: Any
     recorder: Recorder
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         raise NotImplementedError

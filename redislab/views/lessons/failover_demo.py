@@ -33,6 +33,7 @@ from redislab.views.topologies.sentinel import (
     KILL_MASTER_LABEL,
     SentinelWatch,
 )
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
 DOWN_AFTER_SECONDS = 2
@@ -115,6 +116,7 @@ class FailoverWatch(SentinelWatch):
         """The name of the server that the Sentinels consider the master."""
         return self.lab.snapshot().master_name
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -36,6 +36,7 @@ from redislab.views.core.tables import Table
 from redislab.views.core.traffic import Traffic
 from redislab.views.core.writers import WriteSpan, write_spans
 from redislab.views.topologies.replication import NodeState, node_states
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT, Event
 
 FRAMES_MAX = 240
@@ -338,6 +339,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
 
     # -- recording -----------------------------------------------------------------------------
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -30,6 +30,7 @@ from redislab.views.lessons.partition_rules import (
     side_choice,
 )
 from redislab.views.topologies.sentinel import SentinelWatch
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import OBSERVER
 
 FRAMES_MAX = 200
@@ -270,6 +271,7 @@ class PartitionWatch(ScriptedLabWatch):
 
     # -- recording ---------------------------------------------------------------------------------
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -33,6 +33,7 @@ from redislab.views.topologies.cluster_changes import (
     next_steps,
 )
 from redislab.views.topologies.sentinel import SLOW_MOTION_STEP_SECONDS_MAX
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event
 
 FRAMES_MAX = 240
@@ -154,6 +155,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             frames_max=FRAMES_MAX,
         )
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

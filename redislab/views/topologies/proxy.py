@@ -28,6 +28,7 @@ from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
 from redislab.views.topologies.proxy_traffic import FLIGHT_SECONDS, ProxyTraffic
+from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of one proxy and three shards is about 900 bytes of JSON
 RATE_SECONDS = 1.0  # the window for request rates, because statistics update in steps
@@ -108,6 +109,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             frames_max=FRAMES_MAX,
         )
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -33,6 +33,7 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
 from redislab.views.core.traffic import Traffic
 from redislab.views.topologies.replication_timers import ReplicaTimers
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
 FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
@@ -214,6 +215,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self.topology = self._make_recorder("replication", "A master and its replicas")
         self.backlog = self._make_recorder("backlog", "The master's replication backlog")
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame of both recordings now."""
         with self._lock:

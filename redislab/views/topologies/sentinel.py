@@ -32,6 +32,7 @@ from redislab.views.topologies.sentinel_timers import (
     timer_from_poll,
     timer_from_query,
 )
+from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
 KILL_MASTER_LABEL = "kill the master"
@@ -117,6 +118,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             frames_max=FRAMES_MAX,
         )
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

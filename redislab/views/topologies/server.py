@@ -22,6 +22,7 @@ from redislab.views.core.fault_view import FaultView
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.scenarios import Rewindable
 from redislab.views.core.traffic import Traffic
+from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT, Event
 
 SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
@@ -131,6 +132,7 @@ class ServerWatch(Rewindable):
             late_meta=self.export_scenario,
         )
 
+    @any_thread()
     def sample(self) -> None:
         """Record a frame now."""
         with self._lock:

@@ -13,15 +13,14 @@ from contextlib import contextmanager
 from threading import RLock, Thread, current_thread
 from types import FrameType
 
+from redislab.worlds.any_thread import is_exempt
+
 THREADS_ADVICE = "For code with threads, use world='live'."
 _SECOND_THREAD_MESSAGE = (
     "another thread is using this simulation. The world 'sim' runs in one thread at a time, because"
     " a blocking client advances the shared clock. Use asyncio clients in `lab.run(...)`, or"
     f" `lab.after(...)`, for concurrency. {THREADS_ADVICE}"
 )
-# Any thread may create or close a lab. Views are called in whichever thread the kernel chooses.
-_LIFECYCLE_METHODS = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")
-_VIEWS_MODULE_PREFIX = "redislab.views."
 # A warning points at the first caller outside these packages.
 _LIBRARIES = frozenset({"redislab", "redis", "contextlib"})
 
@@ -65,9 +64,9 @@ class SingleThreadGuard:
         thread = current_thread()
         on_clock = self._on_clock[:1]
         if on_clock:
-            if on_clock[0] is not thread and not _is_caller_exempt():
+            if on_clock[0] is not thread and not is_exempt():
                 raise RuntimeError(_SECOND_THREAD_MESSAGE)
-        elif thread is not self._first and not self._warned and not _is_caller_exempt():
+        elif thread is not self._first and not self._warned and not is_exempt():
             self._first = self._first or thread
             if thread is not self._first:
                 _warn_second_thread()
@@ -91,17 +90,6 @@ def _callers() -> Iterator[tuple[str, FrameType]]:
     while frame is not None:
         yield str(frame.f_globals.get("__name__")), frame
         frame = frame.f_back
-
-
-def _is_caller_exempt() -> bool:
-    """Return whether the caller is a view or a lifecycle method, which any thread may run."""
-    return any(
-        module.startswith(_VIEWS_MODULE_PREFIX)
-        or (
-            module.startswith("redislab.") and frame.f_code.co_qualname.endswith(_LIFECYCLE_METHODS)
-        )
-        for module, frame in _callers()
-    )
 
 
 def _warn_second_thread() -> None:
