@@ -1,9 +1,13 @@
-"""Put the modules `time` and `datetime` on a lab's clock, for one thread (`lab.clock()`).
+"""Put `time` and `datetime` on a lab's clock, for one thread (`lab.clock()`).
 
-While any thread is inside `use_clock`, the functions of `time` are replaced by dispatchers, both in
-that module and wherever a module has imported them by name. A dispatcher uses the calling thread's
-clock, and the real function if the thread has none. So a reference that outlives the block is
-harmless.
+While any thread is inside `use_clock`, names are bound to stand-ins, as `unittest.mock.patch` would
+do it. A stand-in uses the calling thread's clock, and the real one if the thread has none, so a
+reference that outlives the block is harmless.
+
+- The functions of `time` are replaced in that module, and where they were imported by name.
+- The module `datetime` and its classes are replaced only in the user's own modules. Replacing them
+  everywhere would break pickle, extension modules and each library's `type(x) is datetime`.
+  An import inside one of their functions gets the stand-ins from a wrapper of `__import__`.
 
 freezegun and time-machine don't fit here: both change the clock of every thread, which breaks a
 `live` lab or a Jupyter kernel in the same process, and neither replaces `time.sleep`.
@@ -11,16 +15,32 @@ freezegun and time-machine don't fit here: both change the clock of every thread
 
 from __future__ import annotations
 
+import builtins
+import copyreg
 import datetime as dt
-import gc
+import pkgutil
 import sched
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from types import FrameType, ModuleType
-from typing import Any, Protocol
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FrameType,
+    FunctionType,
+    MemberDescriptorType,
+    ModuleType,
+)
+from typing import Any, Protocol, Self, TypeAlias
+
+Slot: TypeAlias = tuple[object, MemberDescriptorType]
+"""An instance, and the descriptor of one of its `__slots__`."""
+
+Holder: TypeAlias = dict[Any, Any] | list[Any] | type | FunctionType | CellType | Slot
+"""An object in which a reference can be replaced. For a function, that is a default argument."""
 
 # Packages that keep the real clock in every thread.
 _REAL_TIME_PACKAGES = frozenset(
@@ -35,6 +55,7 @@ _REAL_TIME_PACKAGES = frozenset(
         *("fakeredis", "redis", "redislab"),
     }
 )
+_UNPATCHED_PACKAGES = _REAL_TIME_PACKAGES | sys.stdlib_module_names
 
 
 class Clock(Protocol):
@@ -50,50 +71,72 @@ class Clock(Protocol):
         """Let time pass."""
 
 
-class _ThreadClock(threading.local):
-    """Thread-local storage for the clock that `use_clock` has installed, if any."""
-
-    clock: Clock | None = None
-
-
-_thread_clock = _ThreadClock()
-_lock = threading.Lock()
-_active_block_count = 0  # the number of active `use_clock` blocks in all threads
-
-
-@contextmanager
-def use_clock(clock: Clock, namespace: dict[str, Any]) -> Iterator[None]:
+def use_clock(
+    clock: Clock, *namespaces: dict[str, Any], holders: Iterable[Holder] = ()
+) -> AbstractContextManager[None]:
     """Run this thread on `clock`.
 
     Args:
-        clock: the clock.
-        namespace: the caller's globals, which in a notebook or a doctest may belong to no module.
+        clock: The clock.
+        namespaces: The globals of the user's code. In a notebook they may belong to no module, and
+            their package counts as the user's own even if it is installed.
+        holders: Other objects that have stored a clock function; see `holds_clock_function`.
     """
-    global _active_block_count  # noqa: PLW0603 - the modules that it guards are global too
-    outer = _thread_clock.clock
+    return _using(clock, lambda: _patches.apply(namespaces, holders))
+
+
+def use_sleep(
+    clock: Clock, *namespaces: dict[str, Any], holders: Iterable[Holder] = ()
+) -> AbstractContextManager[None]:
+    """Like `use_clock`, but replace only `time.sleep`, for a clock that tells the real time."""
+    return _using(clock, lambda: _patches.apply(namespaces, holders, only_sleep=True))
+
+
+def holds_clock_function(values: Iterable[object]) -> bool:
+    """Return whether a value is a function such as `time.time` or `datetime.now`.
+
+    Its stand-in counts too, because a holder may be searched while another block is open.
+    """
+    return not _CLOCK_FUNCTION_IDS.isdisjoint(map(_stored_id, values))
+
+
+class _ThreadClocks(threading.local):
+    """The clocks of each thread's open blocks. The last one applies."""
+
+    def __init__(self) -> None:
+        self.clocks: list[Clock] = []
+
+
+_thread = _ThreadClocks()
+
+
+@contextmanager
+def _using(clock: Clock, patch: Callable[[], None]) -> Iterator[None]:
+    clocks = _thread.clocks
+    clocks.append(clock)
     try:
-        with _lock:
-            _active_block_count += 1
-            _rebind(_DISPATCHER_BY_REAL_ID, namespace)
-            _set_datetime_methods(_DATETIME_DISPATCHERS)
-        _thread_clock.clock = clock
+        with _patches.lock:
+            _patches.users += 1
+            patch()
         yield
     finally:
-        _thread_clock.clock = outer
-        with _lock:
-            _active_block_count -= 1
-            if not _active_block_count:
-                _rebind(_REAL_BY_DISPATCHER_ID, namespace)
-                _set_datetime_methods(_REAL_DATETIME_METHODS)
+        clocks.remove(clock)  # tasks on one event loop may leave their blocks in any order
+        with _patches.lock:
+            _patches.users -= 1
+            if not _patches.users:
+                _patches.undo()
 
 
 def _clock_for(caller: FrameType | None) -> Clock | None:
     """Return the clock that a call from this frame uses; None is the real one."""
-    clock = _thread_clock.clock
-    if clock is None or caller is None:
+    clocks = _thread.clocks
+    if not clocks or caller is None or _package_of(caller.f_globals) in _REAL_TIME_PACKAGES:
         return None
-    package = str(caller.f_globals.get("__name__")).partition(".")[0]
-    return None if package in _REAL_TIME_PACKAGES else clock
+    return clocks[-1]
+
+
+def _package_of(namespace: Mapping[str, Any]) -> str:
+    return str(namespace.get("__name__")).partition(".")[0]
 
 
 # -- time ----------------------------------------------------------------------------------------
@@ -112,6 +155,16 @@ class _Dispatcher:
         clock = _clock_for(sys._getframe().f_back)
         return self.real(*args) if clock is None else self._virtual(clock, *args)
 
+    def __reduce__(self) -> Any:
+        return _reduce_builtin(self.real)
+
+
+def _reduce_builtin(function: Any) -> Any:
+    """Pickle a function of `time`, which pickle refuses if its name is bound to another object."""
+    if id(function) in _TIME_STAND_INS:
+        return pkgutil.resolve_name, (f"time:{function.__name__}",)
+    return function.__reduce__()
+
 
 def _formatter(name: str) -> _Dispatcher:
     """Wrap a function whose one argument defaults to the current time."""
@@ -129,9 +182,9 @@ def _struct_formatter(name: str, required: int) -> _Dispatcher:
     return _Dispatcher(name, call_with_virtual_time)
 
 
-# The stand-ins for the functions of the `time` module.
+_SLEEP = _Dispatcher("sleep", lambda clock, seconds: clock.sleep(seconds))
 _DISPATCHERS = (
-    _Dispatcher("sleep", lambda clock, seconds: clock.sleep(seconds)),
+    _SLEEP,
     _Dispatcher("time", lambda clock: clock.time()),
     _Dispatcher("time_ns", lambda clock: round(clock.time() * 1e6) * 1000),
     _Dispatcher("monotonic", lambda clock: clock.monotonic()),
@@ -142,85 +195,232 @@ _DISPATCHERS = (
     _struct_formatter("asctime", 0),
     _struct_formatter("strftime", 1),
 )
-# By id, because a module's attributes may be unhashable.
-_DISPATCHER_BY_REAL_ID = {id(each.real): each for each in _DISPATCHERS}
-_REAL_BY_DISPATCHER_ID = {id(each): each.real for each in _DISPATCHERS}
-
-
-def _rebind(replacements: dict[int, Any], namespace: dict[str, Any]) -> None:
-    """Replace objects wherever they are a global of a module, or in `namespace`.
-
-    Default arguments are replaced only for `sched`: finding them all means scanning the heap.
-    """
-    # Neither isinstance nor vars: they would make a lazily imported module load.
-    namespaces = [
-        object.__getattribute__(module, "__dict__")
-        for module in list(sys.modules.values())
-        if issubclass(type(module), ModuleType)
-    ]
-    for names in (*namespaces, namespace):
-        for name, value in names.copy().items():
-            if id(value) in replacements:
-                names[name] = replacements[id(value)]
-    init = sched.scheduler.__init__
-    init.__defaults__ = tuple(replacements.get(id(each), each) for each in init.__defaults__ or ())
 
 
 # -- datetime ------------------------------------------------------------------------------------
 
-_REAL_DATETIME_METHODS: dict[tuple[type, str], Any] = {
-    (owner, name): vars(owner)[name]
-    for owner, name in [
-        (dt.datetime, "now"),
-        (dt.datetime, "utcnow"),
-        (dt.date, "today"),
-    ]
-}
 
+class _StandInType(type):
+    """Makes a subclass pass for its base: it creates and recognizes instances of the base.
 
-def _dispatching_classmethod(owner: type, name: str, virtual: Callable[..., Any]) -> Any:
-    """Return a classmethod that calls `virtual` on a lab's clock, and the original otherwise."""
-    real = _REAL_DATETIME_METHODS[owner, name]
-
-    def dispatch(cls: type, *args: Any, **kwargs: Any) -> Any:
-        clock = _clock_for(sys._getframe().f_back)
-        if clock is None:
-            return real.__get__(None, cls)(*args, **kwargs)
-        return virtual(cls, clock.time(), *args, **kwargs)
-
-    dispatch.__name__ = name
-    return classmethod(dispatch)
-
-
-def _now(cls: type[dt.datetime], at: float, tz: dt.tzinfo | None = None) -> dt.datetime:
-    return cls.fromtimestamp(at, tz)
-
-
-def _utcnow(cls: type[dt.datetime], at: float) -> dt.datetime:
-    return cls.fromtimestamp(at, dt.UTC).replace(tzinfo=None)
-
-
-def _today(cls: type[dt.date], at: float) -> dt.date:
-    return cls.fromtimestamp(at)
-
-
-# The stand-ins for the `datetime` methods that read the clock, by class and method name.
-_DATETIME_DISPATCHERS = {
-    (dt.datetime, "now"): _dispatching_classmethod(dt.datetime, "now", _now),
-    (dt.datetime, "utcnow"): _dispatching_classmethod(dt.datetime, "utcnow", _utcnow),
-    (dt.date, "today"): _dispatching_classmethod(dt.date, "today", _today),
-}
-
-
-def _set_datetime_methods(methods: dict[tuple[Any, str], Any]) -> None:
-    """Set methods of the built-in classes, which `setattr` refuses.
-
-    Swapping in a subclass instead would break pickle, `type(x) is datetime` and extension modules
-    that are imported meanwhile, in every thread, and would miss a class imported in a function.
+    A class that the user derives from a stand-in behaves like any other.
     """
-    import ctypes
 
-    for (owner, name), method in methods.items():
-        [attributes] = gc.get_referents(vars(owner))
-        attributes[name] = method
-        ctypes.pythonapi.PyType_Modified(ctypes.py_object(owner))
+    def __call__(cls, *args: Any, **kwargs: Any) -> Any:
+        return type.__call__(_real(cls), *args, **kwargs)
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        return type.__instancecheck__(_real(cls), instance)
+
+    def __subclasscheck__(cls, subclass: type) -> bool:
+        return type.__subclasscheck__(_real(cls), subclass)
+
+    def __eq__(cls, other: object) -> bool:
+        return _real(cls) is _real(other)
+
+    def __hash__(cls) -> int:
+        return type.__hash__(_real(cls))
+
+
+def _real(stand_in: Any) -> Any:
+    return _ORIGINALS.get(id(stand_in), stand_in)
+
+
+def _timestamp() -> float:
+    """Return the time for the code that has called a method of a stand-in."""
+    return (_clock_for(sys._getframe(2)) or time).time()
+
+
+class _Date(dt.date, metaclass=_StandInType):
+    """The stand-in for `datetime.date`."""
+
+    @classmethod
+    def today(cls) -> Self:
+        return cls.fromtimestamp(_timestamp())
+
+
+class _Datetime(dt.datetime, metaclass=_StandInType):
+    """The stand-in for `datetime.datetime`."""
+
+    @classmethod
+    def now(cls, tz: dt.tzinfo | None = None) -> Self:
+        return cls.fromtimestamp(_timestamp(), tz)
+
+    @classmethod
+    def today(cls) -> Self:
+        return cls.fromtimestamp(_timestamp())
+
+    @classmethod
+    def utcnow(cls) -> Self:
+        return cls.fromtimestamp(_timestamp(), dt.UTC).replace(tzinfo=None)
+
+
+class _DatetimeModule(ModuleType):
+    """The stand-in for the module `datetime`."""
+
+    def __getattr__(self, name: str) -> Any:
+        value = getattr(dt, name)
+        return _ALL_STAND_INS.get(id(value), value)
+
+
+# -- replacing references ------------------------------------------------------------------------
+
+# By id, because the values that are looked up may be unhashable.
+_TIME_STAND_INS: dict[int, Any] = {id(each.real): each for each in _DISPATCHERS}
+_METHOD_PAIRS = (
+    (dt.date.today, _Date.today),
+    *(
+        (getattr(dt.datetime, name), getattr(_Datetime, name))
+        for name in ("now", "today", "utcnow")
+    ),
+)
+_METHOD_IDS = {real: id(real) for real, _ in _METHOD_PAIRS}
+_FUNCTION_PAIRS = (*((each.real, each) for each in _DISPATCHERS), *_METHOD_PAIRS)
+_FUNCTION_STAND_INS: dict[int, Any] = {id(real): stand_in for real, stand_in in _FUNCTION_PAIRS}
+_CLOCK_FUNCTION_IDS = frozenset(id(each) for pair in _FUNCTION_PAIRS for each in pair)
+_PAIRS = (
+    *_FUNCTION_PAIRS,
+    (dt.date, _Date),
+    (dt.datetime, _Datetime),
+    (dt, _DatetimeModule("datetime")),
+)
+_ALL_STAND_INS: dict[int, Any] = {id(real): stand_in for real, stand_in in _PAIRS}
+_ORIGINALS: dict[int, Any] = {id(stand_in): real for real, stand_in in _PAIRS}
+_STANDARD_HOLDERS: tuple[Any, ...] = (vars(time), sched.scheduler.__init__)
+
+
+class _Patches:
+    """The replacements that the open blocks of all threads share.
+
+    Attributes:
+        lock: Guards everything here.
+        users: The number of open blocks.
+    """
+
+    def __init__(self) -> None:
+        self.lock = threading.RLock()
+        self.users = 0
+        self._holders: dict[int, Holder] = {}
+        # The libraries that have nothing to replace. Skipping them makes a block cheap.
+        self._skipped = {__name__}
+        self._importer: partial[Any] | None = None
+
+    def apply(
+        self,
+        namespaces: tuple[dict[str, Any], ...],
+        holders: Iterable[Holder],
+        *,
+        only_sleep: bool = False,
+    ) -> None:
+        """Put the stand-ins in place."""
+        for_libraries = {id(_SLEEP.real): _SLEEP} if only_sleep else _TIME_STAND_INS
+        for_user = for_libraries if only_sleep else _ALL_STAND_INS
+        for_holders = for_libraries if only_sleep else _FUNCTION_STAND_INS
+        copyreg.dispatch_table.setdefault(BuiltinFunctionType, _reduce_builtin)
+        if self._importer is None and not only_sleep:
+            builtins.__import__ = self._importer = partial(self._import, builtins.__import__)
+        for holder in {id(each): each for each in (*_STANDARD_HOLDERS, *holders)}.values():
+            self._holders[id(holder)] = holder
+            _replace(holder, for_holders)
+        own_packages = set(map(_package_of, namespaces))
+        for names in namespaces:
+            if _package_of(names) not in _REAL_TIME_PACKAGES:
+                self._holders[id(names)] = names
+                _replace_globals(names, for_user)
+        for _, names in self._modules():
+            if (package := _package_of(names)) not in _UNPATCHED_PACKAGES:
+                is_own = package in own_packages or not _is_installed(names)
+                _replace_globals(names, for_user if is_own else for_libraries)
+
+    def undo(self) -> None:
+        """Restore the originals, also in modules that were imported in the meantime."""
+        while self._holders:
+            _replace(self._holders.popitem()[1], _ORIGINALS)
+        for name, names in self._modules():
+            _replace_globals(names, _ORIGINALS)
+            if _package_of(names) in _UNPATCHED_PACKAGES or (
+                _is_installed(names) and _ALL_STAND_INS.keys().isdisjoint(_ids(names))
+            ):
+                self._skipped.add(name)
+        if copyreg.dispatch_table.get(BuiltinFunctionType) is _reduce_builtin:
+            del copyreg.dispatch_table[BuiltinFunctionType]
+        if self._importer is not None and builtins.__import__ is self._importer:
+            builtins.__import__ = self._importer.args[0]
+        self._importer = None
+
+    def _import(self, outer: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Import a module, and give the user's running code the stand-in for `datetime`.
+
+        A module that is being loaded gets the real one, because it may register the classes.
+        """
+        module = outer(*args, **kwargs)
+        # An import statement passes the module's name, and then its own globals and locals.
+        if module is dt and _thread.clocks and len(args) > 2 and (names := args[1]):
+            is_loading = args[2] is names
+            if _package_of(names) not in _UNPATCHED_PACKAGES and (
+                id(names) in self._holders or not (is_loading or _is_installed(names))
+            ):
+                return _ALL_STAND_INS[id(dt)]
+        return module
+
+    def _modules(self) -> Iterator[tuple[str, dict[str, Any]]]:
+        for name in set(sys.modules) - self._skipped:
+            module = sys.modules.get(name)
+            # Neither isinstance nor vars: they would make a lazily imported module load.
+            if issubclass(type(module), ModuleType):
+                yield name, object.__getattribute__(module, "__dict__")
+
+
+_patches = _Patches()
+
+
+def _is_installed(namespace: Mapping[str, Any]) -> bool:
+    path = str(namespace.get("__file__"))
+    return "site-packages" in path or "dist-packages" in path
+
+
+def _ids(names: Mapping[Any, Any]) -> Iterator[int]:
+    return map(id, list(names.values()))  # a copy, because another thread may add a name
+
+
+def _stored_id(value: object) -> int:
+    """Return a value's id, but always the same for `datetime.now`, which each lookup creates."""
+    if type(value) is BuiltinFunctionType:
+        return _METHOD_IDS.get(value, id(value))
+    return id(value)
+
+
+def _replace_globals(names: dict[str, Any], replacements: Mapping[int, Any]) -> None:
+    """Like `_replace`, but quick for the many modules that have nothing to replace."""
+    if not replacements.keys().isdisjoint(_ids(names)):
+        _replace(names, replacements)
+
+
+def _replace(holder: Holder, replacements: Mapping[int, Any]) -> None:
+    """Replace each object in a holder whose id is in `replacements`."""
+
+    def replaced(value: object) -> Any:
+        return replacements.get(_stored_id(value), value)
+
+    def found(items: Iterable[tuple[Any, Any]]) -> list[tuple[Any, Any]]:
+        return [(key, new) for key, each in items if (new := replaced(each)) is not each]
+
+    if isinstance(holder, dict):
+        holder.update(found(list(holder.items())))
+    elif isinstance(holder, list):
+        for index, new in found(enumerate(holder)):
+            holder[index] = new
+    elif isinstance(holder, type):
+        for name, value in list(vars(holder).items()):
+            function = value.__func__ if type(value) is staticmethod else value
+            if (new := replaced(function)) is not function:
+                setattr(holder, name, new if function is value else staticmethod(new))
+    elif isinstance(holder, CellType):
+        with suppress(ValueError):  # the variable has been deleted
+            holder.cell_contents = replaced(holder.cell_contents)
+    elif isinstance(holder, tuple):
+        instance, slot = holder
+        with suppress(AttributeError):  # the attribute has been deleted
+            slot.__set__(instance, replaced(slot.__get__(instance)))
+    elif holder.__defaults__:
+        holder.__defaults__ = tuple(map(replaced, holder.__defaults__))

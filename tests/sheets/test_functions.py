@@ -59,6 +59,9 @@ SLEEP_VARIANTS = {
     "attributes": "timer.own(3); timer.shared(4)",
     "deadline": "end = time.time() + 6.99\n while time.time() < end: sleep(0.5)",
     "spin": "end = monotonic() + 7\n while monotonic() < end: pass",
+    "local_calendar": "from datetime import datetime as moment\n"
+    " end = moment.now().timestamp() + 6.9\n"
+    " while moment.now().timestamp() < end: sleep(1)",
     "calendar": "end = datetime.datetime.now() + datetime.timedelta(seconds=6.9)\n"
     " while datetime.datetime.now() < end: sleep(1)",
     "blocked": "end = t.perf_counter() + 6.5\n while t.perf_counter() < end: r.blpop('none', 7)",

@@ -4,14 +4,17 @@
 
 import asyncio
 import datetime as dt
+import multiprocessing
 import pickle
 import queue
 import sched
 import subprocess
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from datetime import date, datetime
 from time import monotonic, sleep
+from types import ModuleType
 
 import pytest
 
@@ -47,8 +50,6 @@ def test_the_same_program_runs_in_every_world(world):
 
 
 def test_all_time_functions_return_lab_time(lab):
-    from datetime import date, datetime  # a local name, bound before the block
-
     with lab.clock():
         time.sleep(HOUR_SECONDS + 0.5)
         now = EPOCH + lab.now
@@ -81,6 +82,78 @@ def test_datetime_now_returns_the_standard_class(lab):
         now = dt.datetime.now(dt.UTC)
         assert pickle.loads(pickle.dumps(now)) == now
     assert type(now) is dt.datetime
+
+
+def test_datetime_classes_recognize_ordinary_values(lab):
+    earlier = datetime(2020, 1, 1, tzinfo=dt.UTC)
+    with lab.clock():
+        assert isinstance(earlier, datetime)
+        assert isinstance(earlier, dt.date)
+        assert not isinstance(earlier.date(), datetime)
+        assert issubclass(datetime, date)
+        assert {type(earlier): "found"}[datetime] == "found"
+        made = [datetime(2020, 1, 1, tzinfo=dt.UTC), datetime.fromisoformat("2020-01-01T00:00Z")]
+
+        class Deadline(datetime):
+            pass
+
+        assert (type(Deadline.now()), Deadline.now(dt.UTC).year) == (Deadline, 2025)
+        assert not isinstance(earlier, Deadline)
+    assert [(type(each), each) for each in made] == [(datetime, earlier)] * 2
+
+
+def test_datetime_that_a_function_imports_follows_the_lab_in_its_thread(lab):
+    def timestamp():
+        from datetime import datetime
+
+        return pickle.loads(pickle.dumps(datetime.now())).timestamp()
+
+    with lab.clock(), ThreadPoolExecutor(1) as pool:
+        assert timestamp() == pytest.approx(EPOCH + lab.now, abs=1e-3)
+        assert pool.submit(timestamp).result() > EPOCH + HOUR_SECONDS
+
+
+def test_module_that_is_loaded_inside_the_block_gets_the_real_classes(lab):
+    names, real = {"__name__": "loaded_late"}, datetime
+    with lab.clock():
+        exec("from datetime import datetime", names)
+    assert names["datetime"] is real
+
+
+def test_time_functions_can_be_pickled_in_any_thread(lab):
+    stored = time.sleep
+    with lab.clock(), ThreadPoolExecutor(1) as pool:
+        functions = [stored, time.sleep, len]
+        pickles = [pickle.dumps(functions), pool.submit(pickle.dumps, functions).result()]
+    assert [pickle.loads(each) for each in pickles] == [[stored, stored, len]] * 2
+
+
+def test_process_pool_accepts_a_time_function(lab):
+    with lab.clock(), ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+        assert pool.submit(time.time).result() > EPOCH + HOUR_SECONDS
+
+
+@pytest.mark.parametrize(("folder", "has_lab_date"), [("src", True), ("site-packages", False)])
+def test_names_that_another_module_has_imported(lab, tmp_path, monkeypatch, folder, has_lab_date):
+    module = ModuleType(f"helper_in_{folder}")
+    module.__file__ = str(tmp_path / folder / "helper.py")
+    exec("from datetime import datetime\nfrom time import monotonic", vars(module))
+    monkeypatch.setitem(sys.modules, module.__name__, module)
+    for _ in range(2):
+        with lab.clock():
+            assert module.monotonic() == lab.now
+            assert (module.datetime.now() == datetime.now()) == has_lab_date
+        assert module.monotonic is time.monotonic
+        assert module.datetime is datetime
+
+
+def test_module_that_is_imported_inside_the_block_is_restored(lab, monkeypatch):
+    module = ModuleType("imported_late")
+    with lab.clock():
+        monkeypatch.setitem(sys.modules, module.__name__, module)
+        exec("from time import monotonic", vars(module))
+        assert module.monotonic() == lab.now
+    assert module.monotonic is time.monotonic
 
 
 def test_time_functions_are_restored_after_an_exception(lab):
