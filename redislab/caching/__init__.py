@@ -28,8 +28,8 @@ with SingleLab() as lab:
 Begin with `application.py`. It takes arrivals from `workload.py`, and `handler.py` runs each as
 a request
 (`requests.py`), whose cache commands and queries to `database.py` are recorded by `tracing.py`.
-`staleness.py` judges what each read returned, and `report.py` sums up. `guard.py`, `watchdog.py`
-and `checkpoints.py` turn mistakes in your code into messages.
+`staleness.py` judges what each read returned, and `report.py` sums up. `guard.py`, `references.py`
+and `watchdog.py` turn mistakes in your code into messages.
 
 `eviction/` stands apart: it compares eviction policies and sizes a cache from a trace.
 

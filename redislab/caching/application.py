@@ -45,11 +45,11 @@ class Application:
 
     It calls `get(cache, db, key)` for each read, which returns the row's value or None, and
     `update(cache, db, key, value)` for each write. `cache` is a stock asyncio redis-py client that
-    decodes replies, and `db` is the `Database`. In "sim", while a method of the application runs,
-    the modules `time`, `datetime` and `random` follow the lab's clock and seed.
+    decodes replies, and `db` is the `Database`. In "sim", they see the lab's clock in `time` and
+    `datetime`. While a method of the application runs, `random` follows the lab's seed.
 
     A call that raises, times out or returns a wrong value is a failure in the report, with its
-    function and line. One that spins or blocks stops the traffic and raises `ApplicationError`.
+    function and line. An endless loop stops the traffic and raises `ApplicationError`.
 
     Args:
         lab: Any lab, in any world.
@@ -365,7 +365,7 @@ class Application:
     async def _supervise(self) -> None:
         """Guard the code, and halt when the lab closes, which cancels tasks but not timers."""
         try:
-            await (asyncio.Future() if self.lab.world == "sim" else self._guard.supervise())
+            await self._guard.supervise()
         finally:
             if self._supervisor is not None:
                 self._handler.end_stubborn_calls()
@@ -473,7 +473,7 @@ class Application:
         request.attempt = failed.attempt + 1
         self._handler.begin(request, self._workload.timeout)
 
-    def _on_stall(self, failure: Failure) -> None:
+    def _on_stall(self, failure: Failure | str) -> None:
         self._handler.abort_stalled(failure)
         self._halt()
 

@@ -1,8 +1,7 @@
 """Run code that a reader wrote, and describe its failures by function and line.
 
-`Guard` knows which code is the reader's: the given functions, and the helpers that they refer to.
-While it is active, that code sees the lab's clock and seeded random numbers, and `watchdog.py`
-interrupts it if it spins or blocks.
+While a `Guard` is active, the reader's code sees the lab's clock and seeded random numbers, and
+`watchdog.py` interrupts it if it spins. `references.py` finds out which code is the reader's.
 """
 
 from __future__ import annotations
@@ -12,31 +11,36 @@ import inspect
 import linecache
 import random
 import reprlib
-import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
-from types import CodeType, FrameType, FunctionType, MethodType, ModuleType
+from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, cast
 
-from redislab.caching.watchdog import BlockedError, EndlessLoopError, Watchdog
+from redislab.caching import watchdog
+from redislab.caching.references import ReaderCode
+from redislab.caching.watchdog import EndlessLoopError, Watchdog
 from redislab.labs.core.lab import Lab
-from redislab.worlds.clock import use_clock
+from redislab.worlds.clock import use_clock, use_sleep
 
 if TYPE_CHECKING:
     from redislab.worlds.real.loop_thread import LoopThread
     from redislab.worlds.sim.loop import SimLoop
     from redislab.worlds.sim.world import SimWorld
 
-_LIBRARIES = frozenset({"redis", "redislab", *sys.stdlib_module_names})
-_CLOCK_MODULES = frozenset({"time", "datetime"})
 _DETAIL_LENGTH_MAX = 200
 _HEARTBEAT_SECONDS = 0.1
 _SLEEP_MESSAGE = "time.sleep would block every other request: use `await asyncio.sleep(...)`"
-_STUCK_MESSAGE = "That call can't be interrupted here, so the lab is stuck until it returns"
+_STUCK_SPINS = 3  # a loop that isn't interrupted in this many `SPIN_SECONDS` is reported as stuck
+_STUCK_MESSAGE = (
+    "your code has not let the lab's event loop run for {:g} s, and can't be interrupted here, so"
+    " the lab is stuck until it returns. Look for an endless loop, or a call that waits without"
+    " `await`. The world 'sim' names the line of a loop."
+)
 
 
 class ApplicationError(Exception):
@@ -89,26 +93,24 @@ class Guard:
     Args:
         lab: The lab on whose event loop the functions run.
         functions: The reader's functions.
-        on_stall: Called on the event loop when that code has spun or blocked, to stop the rest.
+        on_stall: Called on the event loop after a stall, with its cause, to stop the other code.
 
     Attributes:
-        stall: The first code that has spun or blocked, in any task. Set it to None once reported.
+        stall: The first code that was interrupted, in any task. Set it to None once reported.
     """
 
     def __init__(
         self,
         lab: Lab,
         functions: Iterable[object],
-        on_stall: Callable[[Failure], None] = lambda _failure: None,
+        on_stall: Callable[[Failure | str], None] = lambda _failure: None,
     ) -> None:
         self._lab = lab
         self._on_stall = on_stall
-        self._codes: set[CodeType] = set()
-        self._namespace: dict[str, Any] = {}
+        self._code = ReaderCode()
         self.stall: Failure | None = None
-        self._stuck_at: Failure | None = None
+        self._is_stuck = False
         self._loop_thread: LoopThread | None = None
-        self._uses_clock = False
         self._random_state = random.Random(f"application {lab.seed}").getstate()
         self._progress = 0
         self._is_simulating = False
@@ -116,19 +118,7 @@ class Guard:
 
     def add(self, functions: Iterable[object]) -> None:
         """Treat more functions, and all that they refer to, as the reader's code."""
-        roots = [each for each in functions if each is not None]
-        pending, seen = list(roots), set()
-        while pending:
-            item = pending.pop()
-            if id(item) in seen:
-                continue
-            seen.add(id(item))
-            self._uses_clock |= _package_of(item) in _CLOCK_MODULES
-            # A strategy from our own package has lines worth naming too.
-            if any(item is each for each in roots) or _package_of(item) not in _LIBRARIES:
-                pending += self._references(item)
-            elif isinstance(item, partial):
-                pending += [item.func, *item.args, *item.keywords.values()]
+        self._code.add(functions)
 
     # -- describing failures ---------------------------------------------------------------------
 
@@ -138,6 +128,8 @@ class Guard:
         places = [(frame.f_code, line) for frame, line in frames]
         if isinstance(error, EndlessLoopError):
             return self._failure(name, places, "never finishes", str(error))
+        if isinstance(error, RecursionError):  # the watchdog's check at a `def` may hit the limit
+            places = [(code, at) for code, at in places if at != code.co_firstlineno] or places
         detail = str(error)
         if isinstance(error, TypeError | AttributeError) and "coroutine" in detail:
             detail += "; is an `await` missing?"
@@ -168,13 +160,8 @@ class Guard:
             yield
             return
         world = cast("SimWorld", self._lab.backend)
-        with ExitStack() as stack:
-            if self._uses_clock:  # replacing the clock takes milliseconds
-                from redislab.worlds.sim.clock import ClientClock
-
-                clock = ClientClock(world, self._lab.run_for)
-                stack.enter_context(use_clock(clock, self._namespace))
-            stack.enter_context(self._watching(partial(self._simulated_progress, world.loop)))
+        watching = self._watching(partial(self._simulated_progress, world.loop))
+        with self._on_lab_clock(world), watching:
             outer_state = random.getstate()
             random.setstate(self._random_state)
             self._is_simulating = True
@@ -186,12 +173,29 @@ class Guard:
                 random.setstate(outer_state)
 
     async def supervise(self) -> None:
-        """Guard the code on a real-time event loop, until canceled. Restart it after `add`."""
-        self._loop_thread = getattr(asyncio.get_running_loop(), "thread", None)
+        """Guard the code on the lab's event loop, until canceled. Restart it after `add`.
+
+        In a simulation, this only provides the lab's clock, whichever call lets the time pass.
+        """
+        if self._lab.world == "sim":
+            world = cast("SimWorld", self._lab._world_record)
+            with world.loop.around_each_run(partial(self._on_lab_clock, world)):
+                await asyncio.Future()
+        loop = asyncio.get_running_loop()
+        self._loop_thread = getattr(loop, "thread", None)
+        code, done = self._code, threading.Event()
         with ExitStack() as stack:
-            if self._uses_clock:
-                stack.enter_context(use_clock(_NonBlockingClock(), self._namespace))
+            stack.enter_context(
+                use_sleep(_NonBlockingClock(), *code.namespaces, holders=code.holders)
+            )
             stack.enter_context(self._watching(lambda: self._progress))
+            stack.callback(done.set)
+            threading.Thread(
+                target=self._report_if_stuck,
+                args=(loop, done, stack),
+                name="redislab-watchdog",
+                daemon=True,
+            ).start()
             while True:
                 await asyncio.sleep(_HEARTBEAT_SECONDS)
                 self.note_progress()
@@ -199,76 +203,63 @@ class Guard:
     def note_progress(self) -> None:
         """Note, on the event loop, that it is working, even if no lab time passes."""
         self._progress += 1
-        if self._stuck_at is not None:
-            self._end_stall(self._stuck_at)
+        if self._is_stuck:
+            self._end_stall("was aborted because the lab was stuck")
 
     # -- internals -------------------------------------------------------------------------------
 
+    def _on_lab_clock(self, world: SimWorld) -> AbstractContextManager[None]:
+        from redislab.worlds.sim.clock import ClientClock
+
+        if self._is_simulating:
+            return nullcontext()
+        clock = ClientClock(world, self._lab.run_for)
+        return use_clock(clock, *self._code.namespaces, holders=self._code.holders)
+
     def _watching(self, progress: Callable[[], object]) -> AbstractContextManager[None]:
-        return Watchdog(self._codes, progress, self._on_interrupt, self._on_stuck).watching()
+        return Watchdog(self._code.codes, progress, self._on_interrupt).watching()
 
     def _simulated_progress(self, loop: SimLoop) -> object:
         # Time creeps on beside `while True: await asyncio.sleep(0)`, but far too slowly to count.
         return None if loop.is_busy else (loop.now, self._progress)
 
-    def _stalled(self, frame: FrameType, error: EndlessLoopError) -> Failure:
+    def _on_interrupt(self, frame: FrameType, error: EndlessLoopError) -> None:
         names = (each.f_code.co_name for each, _ in traceback.walk_stack(frame))
         name = next((each for each in names if not each.startswith("<")), "")  # not "<lambda>"
-        return self.returned(name, frame, "never finishes", str(error))
-
-    def _on_interrupt(self, frame: FrameType, error: EndlessLoopError) -> None:
-        failure = self._stalled(frame, error)
-        if self.stall is None and self._stuck_at is None:
+        failure = self.returned(name, frame, "never finishes", str(error))
+        if self.stall is None and not self._is_stuck:
             self.stall = failure
         self._end_stall(failure)
 
-    def _on_stuck(self, frame: FrameType) -> bool:
-        """Tell those who wait for the event loop why it is stuck. This runs in another thread."""
-        if self._stuck_at is None:
-            self.stall = failure = self._stalled(frame, BlockedError())
-            message = f"{failure}. {_STUCK_MESSAGE}."
-            if self._loop_thread is None:  # a simulation, whose caller is the thread that is stuck
-                sys.stderr.write(f"{message}\n")
-            else:
-                self._loop_thread.mark_stuck(ApplicationError(message))
-            self._stuck_at = failure  # last, so that `_end_stall` can't come before `mark_stuck`
-        return not self._lab.closed
+    def _report_if_stuck(
+        self, loop: asyncio.AbstractEventLoop, done: threading.Event, patches: ExitStack
+    ) -> None:
+        """Make those who wait for a stuck event loop raise instead. This runs in its own thread."""
+        # Counting heartbeats, not seconds, allows for a machine that doesn't run us for a while.
+        last, missed = self._progress, 0
+        while not done.wait(_HEARTBEAT_SECONDS):
+            # Outside a task, it is a node that is busy.
+            is_stalled = self._progress == last and asyncio.current_task(loop) is not None
+            last, missed = self._progress, missed + 1 if is_stalled else 0
+            limit = _STUCK_SPINS * watchdog.SPIN_SECONDS
+            if missed * _HEARTBEAT_SECONDS > limit and self._loop_thread is not None:
+                self._loop_thread.mark_stuck(ApplicationError(_STUCK_MESSAGE.format(limit)))
+                self._is_stuck = True  # last, so that `_end_stall` can't come before `mark_stuck`
+                if self._lab.closed:  # the supervisor may never run again
+                    patches.close()
 
-    def _end_stall(self, failure: Failure) -> None:
-        self._stuck_at = None
+    def _end_stall(self, failure: Failure | str) -> None:
+        self._is_stuck = False
         self._on_stall(failure)
         if self._loop_thread is not None:
             self._loop_thread.mark_running()
-
-    def _references(self, item: object) -> list[object]:
-        """Record a function's code, and return the objects through which more code may run."""
-        if isinstance(item, MethodType):
-            return [item.__func__, item.__self__]
-        if isinstance(item, partial):
-            return [item.func, *item.args, *item.keywords.values()]
-        if isinstance(item, type):
-            return [*item.__bases__, *(getattr(v, "__func__", v) for v in vars(item).values())]
-        if isinstance(item, ModuleType):
-            return [each for each in vars(item).values() if _package_of(each) == _package_of(item)]
-        if not isinstance(item, FunctionType):
-            return [type(item)]
-        codes = list(_nested_codes(item.__code__))
-        self._codes.update(codes)
-        self._namespace = self._namespace or item.__globals__
-        names = {name for code in codes for name in code.co_names}
-        self._uses_clock |= not names.isdisjoint(_CLOCK_MODULES)
-        return [
-            *(item.__globals__[name] for name in names if name in item.__globals__),
-            *_closure_values(item),
-            *(item.__defaults__ or ()),
-        ]
 
     def _failure(
         self, name: str, places: list[tuple[CodeType, int]], problem: str, detail: str
     ) -> Failure:
         detail = detail[:_DETAIL_LENGTH_MAX]
         for code, line in reversed(places):
-            if code in self._codes:
+            if code in self._code.codes:
                 source = linecache.getline(code.co_filename, line).strip()
                 function = name if code.co_name.startswith("<") else code.co_name
                 return Failure(function, problem, line, source[:_DETAIL_LENGTH_MAX], detail)
@@ -286,30 +277,3 @@ class _NonBlockingClock:
 
     def sleep(self, seconds: float) -> None:
         raise RuntimeError(_SLEEP_MESSAGE)
-
-
-def _package_of(item: object) -> str:
-    """Return the top-level package that defines a module, class, function or instance."""
-    if isinstance(item, ModuleType):
-        module = item.__name__
-    else:
-        owner: Callable[..., object] = item if callable(item) else type(item)
-        module = getattr(owner, "__module__", None) or type(item).__module__
-        if isinstance(item, FunctionType):  # `exec` may leave `__module__` empty
-            module = item.__globals__.get("__name__") or "__main__"
-    return str(module).partition(".")[0]
-
-
-def _nested_codes(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _nested_codes(constant)
-
-
-def _closure_values(function: FunctionType) -> Iterator[object]:
-    for cell in function.__closure__ or ():
-        try:
-            yield cell.cell_contents
-        except ValueError:  # the variable has no value yet
-            continue

@@ -10,13 +10,12 @@ from dataclasses import dataclass
 from types import FrameType
 from typing import Any
 
-from redislab.caching.checkpoints import force_close
 from redislab.caching.database import Database
 from redislab.caching.guard import Failure, Guard
 from redislab.caching.requests import DATABASE, Query, Request
 from redislab.caching.staleness import UpdateHistory
 from redislab.caching.tracing import CURRENT_TRACE, BeforeStep, Trace
-from redislab.caching.watchdog import EndlessLoopError
+from redislab.caching.watchdog import EndlessLoopError, force_close
 from redislab.caching.workload import Kind
 
 Function = Callable[..., Awaitable[Any]]
@@ -37,7 +36,7 @@ class _Call:
     task: asyncio.Task[None] | None = None
     timer: asyncio.TimerHandle | None = None
     coroutine: Any = None
-    cleanup_seconds: float = _CLEANUP_SECONDS
+    may_clean_up: bool = True  # whether it gets `_CLEANUP_SECONDS` after being aborted
 
 
 class Handler:
@@ -111,12 +110,12 @@ class Handler:
             call.task.add_done_callback(lambda _: self._aborted.pop(call, None))
             call.task.cancel()
 
-    def abort_stalled(self, failure: Failure) -> None:
+    def abort_stalled(self, failure: Failure | str) -> None:
         """End the running request with this failure, and by force the calls aborted earlier."""
         # Those may keep the loop busy, so time may never pass. Tracing is off during an interrupt.
         asyncio.get_running_loop().call_soon(_force_close, list(self._aborted))
         for call in self.pending.values():
-            call.cleanup_seconds = -1.0  # it is stubborn if it still runs, even at this lab time
+            call.may_clean_up = False
         trace = CURRENT_TRACE.get()
         if trace is not None and trace.request in self.pending:
             self.abort(trace.request, failure)
@@ -163,8 +162,11 @@ class Handler:
 
     def _stubborn_calls(self) -> list[_Call]:
         now = self._now()
-        ends = {call: call.trace.request.ended or now for call in self._aborted}
-        return [call for call, ended in ends.items() if now - ended > call.cleanup_seconds]
+        return [
+            call
+            for call in self._aborted
+            if not call.may_clean_up or now - (call.trace.request.ended or now) > _CLEANUP_SECONDS
+        ]
 
     def _time_out(self, request: Request, timeout: float) -> None:
         self.abort(request, f"timed out after {timeout:g} s")

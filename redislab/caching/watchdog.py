@@ -1,56 +1,43 @@
-"""Interrupt a reader's code when it spins or blocks, so that the event loop makes no progress.
+"""Interrupt a reader's code when it computes for so long that the event loop makes no progress.
 
-A request's timeout cannot help there, because timers need the event loop. Instead a second thread
-samples the loop's thread. When it sees a stall, it only asks that thread to check itself, at a
-checkpoint (`checkpoints.py`) or in a signal handler. The check raises only if the stall persists
-and the reader's code is on the stack, so a request that arrives late does nothing.
+A request's timeout cannot help there, because timers need the event loop. So the loop's thread
+checks itself, in one of two ways, and only inside `Watchdog.watching`:
 
-Only a signal interrupts a blocking call or a regular expression, and Python handles signals only in
-the main thread. In another thread, a blocking call is just reported. The browser has neither
-threads nor signals, so there the checkpoints are always on.
+- In the main thread, a CPU timer sends SIGVTALRM. That also interrupts a regular expression.
+- Without signals, as in the browser or another thread, `sys.monitoring` reports the calls and jumps
+  of the reader's code. That needs Python 3.12.
 
-Nothing helps against compiled code that holds the GIL and ignores signals, such as
-`sum(itertools.count())`. `faulthandler` could print a stack without the GIL, but only to a file
-descriptor, which a notebook doesn't show, and its single timer may belong to pytest.
+Neither interrupts a call that blocks, or compiled code that never checks for signals.
 """
 
 from __future__ import annotations
 
-import gc
 import signal
 import sys
 import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from types import CodeType, FrameType
-
-from redislab.caching import checkpoints
+from typing import Any
 
 SPIN_SECONDS = 2.0
-"""The CPU time after which stalled code is interrupted. Code that blocks gets twice as long."""
+"""The CPU time after which stalled code is interrupted."""
 
-_HAS_THREADS = sys.platform != "emscripten"
-_SAMPLE_SECONDS = 0.02
-_IDLE_SHARE = 0.1  # a process that computes for less of a sample than this is waiting
+_CHECKS_PER_SPIN = 40
 # An exception that arrives in the middle of these could leave a node or a connection half updated.
 _UNINTERRUPTIBLE = frozenset({"asyncio", "redis", "redislab"})
 _DEBUGGERS = frozenset({"bdb", "pdb", "pydevd", "_pydevd_bundle"})
+_monitoring: Any = getattr(sys, "monitoring", None)
+_TOOL_IDS = (4, 3)  # those that Python doesn't reserve for a debugger, profiler or the like
 
 
 class EndlessLoopError(BaseException):
-    """Raised in code that spins. If the code catches it, each of its loops raises it again."""
+    """Raised in code that spins."""
 
     def __str__(self) -> str:
         return f"it computed for {SPIN_SECONDS:g} s without letting time pass"
-
-
-class BlockedError(EndlessLoopError):
-    """Raised in code that waits without `await`."""
-
-    def __str__(self) -> str:
-        return "it blocks every other request; `await` asyncio's Lock, Event, Queue or client"
 
 
 class Watchdog:
@@ -59,9 +46,7 @@ class Watchdog:
     Args:
         codes: The code to watch.
         progress: Returns a value that changes as long as the event loop is healthy.
-        on_interrupt: Called in the watched thread, with the frame and the error that it will get.
-        on_stuck: Called repeatedly in another thread, with a frame that can't be interrupted.
-            It returns whether to keep watching.
+        on_interrupt: Called with the innermost watched frame, and the error that it will get.
 
     Attributes:
         codes: The code to watch.
@@ -72,140 +57,68 @@ class Watchdog:
         codes: set[CodeType],
         progress: Callable[[], object],
         on_interrupt: Callable[[FrameType, EndlessLoopError], None],
-        on_stuck: Callable[[FrameType], bool],
     ) -> None:
         self.codes = codes
-        self._progress, self._on_interrupt, self._on_stuck = progress, on_interrupt, on_stuck
-        self._interrupted: dict[FrameType, type[EndlessLoopError]] = {}
-        self._enable_checkpoints: Callable[[Iterable[FrameType]], None] = lambda _frames: None
-        self._reset()
+        self._progress, self._on_interrupt = progress, on_interrupt
+        self._last_progress, self._since = progress(), time.process_time()
+        self._interrupted: set[FrameType] = set()
+        self._tracing = ExitStack()
 
     @contextmanager
     def watching(self) -> Iterator[None]:
-        """Watch this thread during the block."""
-        with checkpoints.listening(self) as self._enable_checkpoints:
-            if not _HAS_THREADS:
-                self._enable_checkpoints(())
-                checkpoints.report_deadlocks(self.codes)
-                yield
-                return
-            done, uses_signal = threading.Event(), _claim_signal()
-            arguments = (threading.current_thread(), done, uses_signal)
-            sampler = threading.Thread(
-                target=self._sample, args=arguments, name="redislab-watchdog", daemon=True
-            )
-            sampler.start()
-            try:
-                if uses_signal:
-                    _set_cpu_timer(SPIN_SECONDS / 2)
-                yield
-            finally:
-                done.set()
-                sampler.join()
-                if uses_signal and _active_watchdogs() == [self]:
-                    _set_cpu_timer(0)
+        """Watch this thread during the block, as far as the platform allows."""
+        with ExitStack() as stack:
+            _thread.watchdogs.append(self)
+            stack.callback(_thread.watchdogs.remove, self)
+            stack.push(self._tracing)
+            if _can_use_timer():
+                stack.enter_context(_cpu_timer())
+            elif _monitoring is not None:
+                stack.enter_context(_monitor.monitoring(self.codes))
+            yield
 
-    # -- in the watched thread -------------------------------------------------------------------
-
-    def on_loop(self, frame: FrameType) -> None:
-        """Interrupt a loop that has stalled, or that has caught an earlier interruption."""
-        if frame in self._interrupted:
-            raise self._interrupted[frame]
-        self.on_call(frame)
-
-    def on_call(self, frame: FrameType) -> None:
-        """Interrupt a frame if the event loop has stalled."""
-        if (error := self._diagnose()) and not self._is_in_library(frame):
-            self._interrupt(frame, error)
-
-    def on_deadlock(self, frame: FrameType) -> None:
-        """Interrupt a frame that is about to wait forever."""
-        self._interrupt(frame, BlockedError)
-
-    def on_signal(self, frame: FrameType) -> None:
-        """Interrupt a stalled frame, or enable the checkpoints so that the next one does."""
-        if (error := self._diagnose()) and (stack := self._watched_stack(frame)):
-            self._enable_checkpoints(self._interruptible(stack))
-            if error is BlockedError or not self._is_in_library(frame):
-                self._interrupt(frame, error)
-
-    def needs_checkpoints(self, frame: FrameType) -> bool:
-        """Return whether the event loop has stalled, or an interrupted frame is still running."""
-        stack = (each for each, _ in traceback.walk_stack(frame))
-        return self._diagnose() is not None or any(each in self._interrupted for each in stack)
-
-    def _interrupt(self, top: FrameType, error: type[EndlessLoopError]) -> None:
-        if self._watched_stack(top):
+    def check(self, top: FrameType) -> None:
+        """Interrupt the watched code on this stack if the event loop has stalled."""
+        if not self._has_stalled() or not (frames := self._watched_frames(top)):
+            return
+        if self._is_in_library(top):
+            self._trace(frames)
+            return
+        if self._interrupted.isdisjoint(frames):
+            self._tracing.close()
             # Two applications may share the code, and either watchdog may be the first to notice.
-            for watchdog in _active_watchdogs():
-                watchdog._note_interrupt(top, error)
-            raise error
+            for watchdog in _thread.watchdogs:
+                watchdog._note_interrupt(top)
+        else:  # it has caught the first error, so raise another one in its `except` block
+            self._trace(frames)
+        raise EndlessLoopError
 
-    def _note_interrupt(self, top: FrameType, error: type[EndlessLoopError]) -> None:
-        self._reset()
-        if stack := self._watched_stack(top):
-            frames = self._interruptible(stack)
-            self._interrupted.update(dict.fromkeys(frames, error))
-            self._on_interrupt(self._innermost(stack), error())
-            self._enable_checkpoints(frames)
+    def _has_stalled(self) -> bool:
+        if (progress := self._progress()) != self._last_progress:
+            self._last_progress, self._since = progress, time.process_time()
+            self._tracing.close()
+            return False
+        return time.process_time() - self._since > SPIN_SECONDS
 
-    # -- in the sampling thread ------------------------------------------------------------------
+    def _note_interrupt(self, top: FrameType) -> None:
+        self._since = time.process_time()  # the code gets time to clean up
+        if frames := self._watched_frames(top):
+            self._interrupted.update(frames)
+            self._on_interrupt(frames[0], EndlessLoopError())
 
-    def _sample(self, thread: threading.Thread, done: threading.Event, uses_signal: bool) -> None:
-        thread_id, cpu_time = thread.ident or 0, time.process_time()
-        while not done.wait(_SAMPLE_SECONDS) and thread.is_alive():  # a dead thread's ID is reused
-            if uses_signal:  # so it fires only if this thread can't get the GIL, as during a regex
-                _set_cpu_timer(SPIN_SECONDS / 2)
-            previous, cpu_time = cpu_time, time.process_time()
-            is_idle = cpu_time - previous < _IDLE_SHARE * _SAMPLE_SECONDS
-            with _gc_paused():
-                if not self._inspect(thread_id, is_idle=is_idle, uses_signal=uses_signal):
-                    return
+    def _trace(self, frames: list[FrameType]) -> None:
+        """Check again at the next line of these frames."""
+        self._tracing.close()
+        self._tracing.enter_context(_tracing_lines(frames, self.check))
 
-    def _inspect(self, thread_id: int, *, is_idle: bool, uses_signal: bool) -> bool:
-        """Take one sample of the watched thread, and return whether to keep watching."""
-        error = self._diagnose()
-        stack = self._watched_stack(sys._current_frames().get(thread_id))
-        if not stack:
-            self._blocked_seconds = 0.0
-            return True
-        # Counting samples, not seconds, allows for a machine that doesn't run us for a while.
-        # Busy samples count a little, because another thread may be the one that computes.
-        self._blocked_seconds += _SAMPLE_SECONDS * (1 if is_idle else _IDLE_SHARE)
-        if error and uses_signal:
-            signal.pthread_kill(thread_id, signal.SIGVTALRM)
-        elif error:
-            self._enable_checkpoints(self._interruptible(stack))
-            if self._blocked_seconds > 3 * SPIN_SECONDS:
-                return self._on_stuck(self._innermost(stack))
-        return True
-
-    # -- in both ---------------------------------------------------------------------------------
-
-    def _reset(self) -> None:
-        self._since, self._blocked_seconds = time.process_time(), 0.0
-        self._last_progress = self._progress()  # last, so the other thread sees no false stall
-
-    def _diagnose(self) -> type[EndlessLoopError] | None:
-        """Return the error that describes the current stall, or None if there is none."""
-        if self._progress() != self._last_progress:
-            self._reset()
-        if self._blocked_seconds > 2 * SPIN_SECONDS:
-            return BlockedError
-        return EndlessLoopError if time.process_time() - self._since > SPIN_SECONDS else None
-
-    def _watched_stack(self, top: FrameType | None) -> list[FrameType]:
-        """Return the frames from `top` to the outermost watched one, unless a debugger has them."""
-        stack = [frame for frame, _ in traceback.walk_stack(top)] if top else []
+    def _watched_frames(self, top: FrameType) -> list[FrameType]:
+        """Return the watched frames of a stack, innermost first, unless a debugger has them."""
+        stack = [frame for frame, _ in traceback.walk_stack(top)]
         while stack and stack[-1].f_code not in self.codes:
             stack.pop()
-        return [] if any(_package_of(frame) in _DEBUGGERS for frame in stack) else stack
-
-    def _innermost(self, stack: list[FrameType]) -> FrameType:
-        return next(frame for frame in stack if frame.f_code in self.codes)
-
-    def _interruptible(self, stack: list[FrameType]) -> list[FrameType]:
-        return [frame for frame in stack if not self._is_in_library(frame)]
+        if any(_package_of(frame) in _DEBUGGERS for frame in stack):
+            return []
+        return [frame for frame in stack if frame.f_code in self.codes]
 
     def _is_in_library(self, top: FrameType) -> bool:
         """Return whether a library, rather than the watched code, has called or is this frame."""
@@ -217,51 +130,144 @@ class Watchdog:
         return True
 
 
-@contextmanager
-def _gc_paused() -> Iterator[None]:
-    """Keep the garbage collector from running while this thread reads another one's frames.
+def force_close(coroutine: Any) -> None:
+    """End a suspended coroutine, even if it catches every exception in a loop.
 
-    Python 3.11 may collect while it creates a frame object. A finalizer then lets the other thread
-    run and free that frame, and the interpreter reads freed memory.
+    Closing it raises GeneratorExit. A second one, raised from within its handler, gets out.
     """
-    should_pause = sys.version_info < (3, 12) and gc.isenabled()
-    if should_pause:
-        gc.disable()
-    try:
-        yield
-    finally:
-        if should_pause:
-            gc.enable()
+
+    def leave(_frame: FrameType) -> None:
+        raise GeneratorExit
+
+    frame = coroutine.cr_frame
+    if frame is not None and not coroutine.cr_running:
+        with _tracing_lines([frame], leave), suppress(Exception):
+            coroutine.close()
 
 
-def _active_watchdogs() -> list[Watchdog]:
-    return [each for each in checkpoints.active_listeners() if isinstance(each, Watchdog)]
+class _ThreadWatchdogs(threading.local):
+    """The watchdogs of each thread."""
+
+    def __init__(self) -> None:
+        self.watchdogs: list[Watchdog] = []
+
+
+_thread = _ThreadWatchdogs()
 
 
 def _package_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
-def _claim_signal() -> bool:
-    """Handle SIGVTALRM, unless this thread can't or other code does. Return whether we do.
+@contextmanager
+def _tracing_lines(frames: list[FrameType], on_line: Callable[[FrameType], None]) -> Iterator[None]:
+    """Call a function before each line of some frames, until it raises or the block ends."""
 
-    The handler is never removed, because without it a signal that arrives late ends the process.
-    """
-    is_main = threading.current_thread() is threading.main_thread()
-    if not is_main or not hasattr(signal, "pthread_kill"):
-        return False
-    if signal.getsignal(signal.SIGVTALRM) == signal.SIG_DFL:
-        signal.signal(signal.SIGVTALRM, _on_signal)
-    return signal.getsignal(signal.SIGVTALRM) is _on_signal
+    def trace(frame: FrameType, event: str, _argument: object) -> Any:
+        if event == "line":
+            on_line(frame)
+        return frame.f_trace
+
+    outer, outer_traces = sys.gettrace(), [frame.f_trace for frame in frames]
+    for frame in frames:
+        frame.f_trace = trace
+    sys.settrace(lambda entered, _event, _argument: entered.f_trace)
+    try:
+        yield
+    finally:
+        sys.settrace(outer)
+        for frame, outer_trace in zip(frames, outer_traces, strict=True):
+            frame.f_trace = outer_trace
+
+
+# -- with a signal -------------------------------------------------------------------------------
+
+
+def _can_use_timer() -> bool:
+    """Return whether this thread gets signals, and no other code handles SIGVTALRM."""
+    return (
+        sys.platform not in {"emscripten", "win32"}
+        and threading.current_thread() is threading.main_thread()
+        and signal.getsignal(signal.SIGVTALRM) in (signal.SIG_DFL, _on_signal)
+    )
+
+
+@contextmanager
+def _cpu_timer() -> Iterator[None]:
+    if signal.getsignal(signal.SIGVTALRM) is _on_signal:  # an outer block has started it
+        yield
+        return
+    signal.signal(signal.SIGVTALRM, _on_signal)
+    try:
+        _set_timer(SPIN_SECONDS / _CHECKS_PER_SPIN)
+        yield
+    finally:
+        _set_timer(0)
+        # Ignoring a signal discards one that is pending, which would otherwise end the process.
+        signal.signal(signal.SIGVTALRM, signal.SIG_IGN)
+        signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
+
+
+def _set_timer(interval: float) -> None:
+    with suppress(OSError):  # WSL 1 has no such timer
+        signal.setitimer(signal.ITIMER_VIRTUAL, interval, interval)
 
 
 def _on_signal(_number: int, frame: FrameType | None) -> None:
     if frame is not None:
-        for watchdog in _active_watchdogs():
-            watchdog.on_signal(frame)
+        for watchdog in _thread.watchdogs:
+            watchdog.check(frame)
 
 
-def _set_cpu_timer(seconds: float) -> None:
-    """Send SIGVTALRM at this interval of CPU time, starting over now. Zero stops the timer."""
-    with suppress(OSError):  # WSL 1 has no such timer
-        signal.setitimer(signal.ITIMER_VIRTUAL, seconds, seconds)
+# -- with sys.monitoring -------------------------------------------------------------------------
+
+
+class _Monitor:
+    """Holds a tool ID of `sys.monitoring`, which all threads share, while any code is watched."""
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._watched: list[frozenset[CodeType]] = []
+        self._tool: int | None = None
+
+    @contextmanager
+    def monitoring(self, codes: Iterable[CodeType]) -> Iterator[None]:
+        """Run the current thread's watchdogs at each call and jump of some code."""
+        own = frozenset(codes)
+        with self._lock:
+            if not self._watched:
+                self._claim_tool()
+            self._watched.append(own)
+            self._set_events(own, _monitoring.events.JUMP | _monitoring.events.PY_START)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._watched.remove(own)
+                self._set_events(own.difference(*self._watched), 0)
+                if not self._watched and self._tool is not None:
+                    self._register(None)
+                    _monitoring.free_tool_id(self._tool)
+
+    def _claim_tool(self) -> None:
+        self._tool = next((each for each in _TOOL_IDS if not _monitoring.get_tool(each)), None)
+        if self._tool is not None:
+            _monitoring.use_tool_id(self._tool, "redislab")
+            self._register(_on_event)
+
+    def _register(self, callback: Callable[..., None] | None) -> None:
+        for event in (_monitoring.events.JUMP, _monitoring.events.PY_START):
+            _monitoring.register_callback(self._tool, event, callback)
+
+    def _set_events(self, codes: Iterable[CodeType], events: int) -> None:
+        if self._tool is not None:
+            for code in codes:
+                _monitoring.set_local_events(self._tool, code, events)
+
+
+_monitor = _Monitor()
+
+
+def _on_event(*_: object) -> None:
+    for watchdog in _thread.watchdogs:
+        watchdog.check(sys._getframe(1))

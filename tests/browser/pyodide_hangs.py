@@ -1,13 +1,10 @@
-"""Run in Pyodide: code that spins or blocks is interrupted, although there are no threads."""
+"""Run in Pyodide: code that spins is interrupted, although there are no signals."""
 
+import asyncio
 import json
-import queue
-import threading
 
 from redislab import SingleLab
 from redislab.caching import Application, ApplicationError, watchdog
-
-LOCK = threading.Lock()
 
 
 async def correct(cache, db, key):
@@ -23,35 +20,17 @@ async def swallows(cache, db, key):
             continue
 
 
-async def holds_a_lock(cache, db, key):
-    with LOCK:
-        return await db.read(key)
+async def spins(cache, db, key):
+    while True:
+        pass
 
 
-async def acquires_twice(cache, db, key):
-    lock = threading.Lock()
-    lock.acquire()
-    lock.acquire()
-
-
-async def waits_for_an_event(cache, db, key):
-    threading.Event().wait()
-
-
-async def waits_for_a_queue(cache, db, key):
-    queue.Queue().get()
-
-
-async def waits_for_a_simple_queue(cache, db, key):
-    queue.SimpleQueue().get()
-
-
-async def tries_a_lock(cache, db, key):
-    lock = threading.Lock()
-    with lock:
-        lock.acquire(blocking=False)
-        lock.acquire(False)
-    return await db.read(key)
+async def swallows_while_yielding(cache, db, key):
+    while True:
+        try:
+            await asyncio.sleep(0)
+        except BaseException:
+            continue
 
 
 def outcome(get):
@@ -67,12 +46,4 @@ def outcome(get):
 
 
 watchdog.SPIN_SECONDS = 0.5
-HANGING = [
-    swallows,
-    holds_a_lock,
-    acquires_twice,
-    waits_for_an_event,
-    waits_for_a_queue,
-    waits_for_a_simple_queue,
-]
-json.dumps({each.__name__: outcome(each) for each in [*HANGING, tries_a_lock]})
+json.dumps({each.__name__: outcome(each) for each in [spins, swallows, swallows_while_yielding]})

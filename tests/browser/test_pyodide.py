@@ -93,6 +93,5 @@ def test_hanging_cache_code_is_interrupted_in_pyodide(pyodide, wheels):
     program = here / "pyodide_hangs.py"
     printed = run_command("node", here / "pyodide_lab.mjs", pyodide, program, *wheels)
     outcomes = json.loads(printed.splitlines()[-1])
-    assert outcomes.pop("tries_a_lock") == 0
-    assert len(outcomes) == 6
+    assert len(outcomes) == 3
     assert outcomes == {name: f"{name}() never finishes" for name in outcomes}

@@ -1,7 +1,6 @@
 """Code that raises, hangs or returns nonsense is reported by function and line."""
 
 import asyncio
-import gc
 import inspect
 import queue
 import re
@@ -11,7 +10,6 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from types import SimpleNamespace
 
 import pytest
 
@@ -96,7 +94,7 @@ async def swallows(cache, db, key):
     # fmt: on
 
 
-def retry_forever():
+async def swallows_an_inner_loop(cache, db, key):
     while True:  # here
         try:  # here
             while True:  # here
@@ -105,12 +103,16 @@ def retry_forever():
             continue
 
 
-async def swallows_twice(cache, db, key):
-    while True:
-        try:
-            retry_forever()
-        except BaseException:
-            continue
+async def spins_in_a_library(cache, db, key):
+    while True:  # here
+        Workload(keys=2000).all_keys()  # here
+
+
+HELPERS = {"count": count_up}
+
+
+async def spins_in_a_stored_helper(cache, db, key):
+    HELPERS["count"](1)
 
 
 async def swallows_and_returns(cache, db, key):
@@ -142,6 +144,14 @@ def assert_usable(app):
 
 @pytest.fixture(params=["sim", "live"])
 def lab(request, monkeypatch):
+    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
+    with SingleLab(request.param) as lab:
+        yield lab
+
+
+# A live lab's thread gets no signals, so it needs `sys.monitoring`.
+@pytest.fixture(params=["sim", "live"] if sys.version_info >= (3, 12) else ["sim"])
+def interruptible_lab(request, monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
     with SingleLab(request.param) as lab:
         yield lab
@@ -181,12 +191,15 @@ def test_failure_names_function_and_line(lab, function, words):
         (spins_in_a_helper, count_up),
         (spins_through_the_loop, spins_through_the_loop),
         (swallows, count_up),
-        (swallows_twice, retry_forever),
+        (swallows_an_inner_loop, swallows_an_inner_loop),
+        (spins_in_a_library, spins_in_a_library),
+        (spins_in_a_stored_helper, count_up),
         (swallows_and_returns, count_up),
         (recurses_for_ages, fibonacci),
     ],
 )
-def test_endless_loop_is_interrupted(lab, function, culprit):
+def test_endless_loop_is_interrupted(interruptible_lab, function, culprit):
+    lab = interruptible_lab
     if function is spins_through_the_loop and lab.world == "live":
         app = Application(lab, function, workload=Workload(timeout=0.2))  # real time passes anyway
         message = str(app.play([Arrival(0, "get", "product:1")]).causes[0][0])
@@ -202,22 +215,8 @@ def test_endless_loop_is_interrupted(lab, function, culprit):
     assert_usable(app)
 
 
-def test_thread_lock_around_an_await_is_interrupted(monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.2)
-    lock = threading.Lock()
-
-    async def get(cache, db, key):
-        with lock:  # here
-            return await db.read(key)
-
-    with SingleLab() as lab:
-        app = Application(lab, get)
-        with pytest.raises(ApplicationError, match=f"line {marked_lines(get)[0]} .* asyncio's"):
-            app.run(1)
-        assert_usable(app)
-
-
-def test_interrupted_code_still_cleans_up(lab):
+def test_interrupted_code_still_cleans_up(interruptible_lab):
+    lab = interruptible_lab
     lock, cleaned = threading.Lock(), []
 
     def clean():
@@ -251,32 +250,7 @@ def wait(request):
         }[request.param]
 
 
-def blocking_get(block):
-    async def get(cache, db, key):
-        block()  # here
-        return await db.read(key)
-
-    return get
-
-
-def blocked_message(block, get):
-    """Return a pattern for the error, which names the innermost function of this file."""
-    line = block.__code__.co_firstlineno if block.__name__ == "<lambda>" else marked_lines(get)[0]
-    return rf"\(\) never finishes in line {line} .* blocks every other request"
-
-
-needs_signals = pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="needs signals")
-
-
-@needs_signals
-def test_blocking_call_is_interrupted_in_a_simulation(wait, monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
-    get = blocking_get(wait[0])
-    with SingleLab() as lab:
-        app = Application(lab, get)
-        with pytest.raises(ApplicationError, match=blocked_message(wait[0], get)):
-            app.run(1)
-        assert_usable(app)
+needs_signals = pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs signals")
 
 
 def is_responsive(lab):
@@ -286,19 +260,22 @@ def is_responsive(lab):
         return False
 
 
-def test_blocked_live_lab_reports_the_line_and_recovers(wait, monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
+def test_blocked_live_lab_says_so_and_recovers(wait, monkeypatch):
+    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)
     block, unblock = wait
-    get = blocking_get(block)
+
+    async def get(cache, db, key):
+        block()
+        return await db.read(key)
+
     with SingleLab("live") as lab:
         app = Application(lab, get)
-        with pytest.raises(ApplicationError, match=blocked_message(block, get)):
+        with pytest.raises(ApplicationError, match="a call that waits without `await`"):
             app.play([Arrival(0, "get", "product:1")] * 3)
         with pytest.raises(ApplicationError, match="stuck until it returns"):
             lab.run(asyncio.sleep(0))
         unblock()
-        while not is_responsive(lab):
-            time.sleep(0.01)
+        until(lambda: is_responsive(lab))
         assert not app.pending
         assert_usable(app)
 
@@ -317,23 +294,28 @@ def test_blocked_lab_closes(world, monkeypatch):
         Application(lab, get).start()
         assert entered.wait(60)
     assert threads[0].is_alive()
+    until(lambda: inspect.isbuiltin(time.sleep))
     release.set()
     threads[0].join(60)
     assert not threads[0].is_alive()
 
 
-def test_polling_loop_that_swallows_everything_is_interrupted(lab):
-    async def get(cache, db, key):
-        while True:
-            try:
-                threading.Event().wait(0.005)
-            except BaseException:
-                continue
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="there, the loop is interrupted")
+def test_loop_in_a_live_lab_is_reported(monkeypatch):
+    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)
+    release = threading.Event()
 
-    app = Application(lab, get, workload=Workload(timeout=60))
-    with pytest.raises(ApplicationError, match=r"get\(\) never finishes .* traffic was stopped"):
-        app.play([Arrival(0, "get", "product:1")])
-    assert_usable(app)
+    async def get(cache, db, key):
+        while not release.is_set():
+            pass
+
+    with SingleLab("live") as lab:
+        try:
+            with pytest.raises(ApplicationError, match="Look for an endless loop"):
+                Application(lab, get).play([Arrival(0, "get", "product:1")])
+        finally:
+            release.set()
+        until(lambda: is_responsive(lab))
 
 
 @needs_signals
@@ -364,70 +346,39 @@ def test_many_requests_at_one_instant_are_not_an_endless_loop(monkeypatch):
         assert not Application(lab, get).play([Arrival(0, "get", "product:1")] * 50).failures
 
 
-def test_application_is_stopped_although_another_shares_its_code(monkeypatch):
+def test_application_is_stopped_although_another_shares_its_code(interruptible_lab):
+    first, second = (Application(interruptible_lab, spins) for _ in range(2))
+    first.play([])
+    with first._guard.simulating(), pytest.raises(ApplicationError, match="never finishes"):
+        second.play([Arrival(0, "get", "product:1")])
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs sys.monitoring")
+def test_loop_is_interrupted_in_a_simulation_outside_the_main_thread(monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
-    with SingleLab("live") as lab:
-        Application(lab, spins).play([])
-        with pytest.raises(ApplicationError, match="never finishes"):
-            Application(lab, spins).play([Arrival(0, "get", "product:1")])
-
-
-def test_stall_that_ends_by_itself_interrupts_no_other_code(monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.01)
-    noticed, release, interrupted = threading.Event(), threading.Lock(), []
-
-    def stalls():
-        release.acquire()
-
-    def on_stuck(frame):  # the watchdog has asked for an interrupt, which is now too late
-        noticed.set()
-        release.release()
-        return False
-
-    def run():
-        dog = watchdog.Watchdog({stalls.__code__}, int, lambda *_: interrupted.append(1), on_stuck)
-        tracer = sys.gettrace()
-        with dog.watching():
-            stalls()
-            while not dog.needs_checkpoints(sys._getframe()):
-                pass
-            for _ in range(100):
-                pass
-        return sys.gettrace() is tracer
-
-    release.acquire()
-    with ThreadPoolExecutor(1) as pool:
-        assert pool.submit(run).result(60)
-    assert noticed.is_set()
-    assert not interrupted
-
-
-def test_simulation_in_another_thread_prints_where_it_blocks(monkeypatch):
-    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
-    printed = queue.Queue()
-    monkeypatch.setattr(sys, "stderr", SimpleNamespace(write=printed.put))
-    release = threading.Event()
-    get = blocking_get(release.wait)
 
     def run():
         with SingleLab() as lab:
-            Application(lab, get).run(1)
+            Application(lab, spins).run(1)
 
-    with ThreadPoolExecutor(1) as pool:
-        outcome = pool.submit(run)
-        try:
-            assert re.search(blocked_message(release.wait, get), printed.get(timeout=60))
-        finally:
-            release.set()
-        assert isinstance(outcome.exception(60), ApplicationError)
+    with ThreadPoolExecutor(1) as pool, pytest.raises(ApplicationError, match="never finishes"):
+        pool.submit(run).result()
 
 
 @needs_signals
-def test_late_signal_does_nothing():
-    with SingleLab() as lab:
-        Application(lab, correct).run(0.1)
-    assert signal.getitimer(signal.ITIMER_VIRTUAL) == (0, 0)
-    signal.raise_signal(signal.SIGVTALRM)
+def test_signal_handler_of_the_host_program_is_not_replaced():
+    handlers = set()
+
+    async def get(cache, db, key):
+        handlers.add(signal.getsignal(signal.SIGVTALRM))
+
+    before = signal.signal(signal.SIGVTALRM, print)
+    try:
+        with SingleLab() as lab:
+            Application(lab, get).play([Arrival(0, "get", "product:1")])
+        assert handlers == {signal.getsignal(signal.SIGVTALRM)} == {print}
+    finally:
+        signal.signal(signal.SIGVTALRM, before)
 
 
 def test_forgotten_await_names_function_and_line():
@@ -556,17 +507,3 @@ def test_error_text_stays_text_in_html():
         html = Application(lab, get).run(1)._repr_html_()
     assert "&lt;script&gt;" in html
     assert "<script>" not in html
-
-
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="only 3.11 collects while it allocates")
-def test_watchdog_reads_another_threads_frames_with_the_collector_paused(monkeypatch):
-    current_frames, collecting = sys._current_frames, []
-
-    def record():
-        collecting.append(gc.isenabled())
-        return current_frames()
-
-    monkeypatch.setattr(sys, "_current_frames", record)
-    with watchdog.Watchdog(set(), time.monotonic, print, bool).watching():
-        until(lambda: collecting)
-    assert (any(collecting), gc.isenabled()) == (False, True)

@@ -27,7 +27,7 @@ import threading
 import warnings
 from asyncio import events, tasks
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from contextvars import Context
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar, cast
@@ -111,6 +111,7 @@ class SimLoop(asyncio.BaseEventLoop):
         self._tasks_made = 0
         self._until_tick = TICK_TIMERS
         self._in_executor = False
+        self._run_contexts: list[Callable[[], contextlib.AbstractContextManager[object]]] = []
         # Held by the thread that runs the simulation or sends into it.
         self.one_thread = SingleThreadGuard()
         # The tasks that wait for a redis-py lock that won't expire, and the source of lock tokens.
@@ -239,9 +240,23 @@ class SimLoop(asyncio.BaseEventLoop):
         self.check_idle()
         if not self._pending_actions:  # otherwise an interrupt has left an action pending
             with self.one_thread, InterruptBetweenEvents(self.stop):
-                self._run_in_place()
+                if self._run_contexts:
+                    self._run_in_contexts()
+                else:  # each client command is a run, so an empty ExitStack would be noticeable
+                    self._run_in_place()
         while self._pending_actions:
             self._pending_actions.popleft()()
+
+    @contextlib.contextmanager
+    def around_each_run(
+        self, make_context: Callable[[], contextlib.AbstractContextManager[object]]
+    ) -> Iterator[None]:
+        """Enter a new context for each run of the loop that begins during this block."""
+        self._run_contexts.append(make_context)
+        try:
+            yield
+        finally:
+            self._run_contexts.remove(make_context)
 
     def run_until_complete(self, future: Generator[Any, None, T] | Awaitable[T]) -> T:
         """Run until a future or coroutine is done, and return its result.
@@ -411,6 +426,12 @@ class SimLoop(asyncio.BaseEventLoop):
         """Do nothing, since there is no executor."""
 
     # -- internals ----------------------------------------------------------------------------
+
+    def _run_in_contexts(self) -> None:
+        with contextlib.ExitStack() as stack:
+            for make_context in self._run_contexts:
+                stack.enter_context(make_context())
+            self._run_in_place()
 
     def _run_in_place(self) -> None:
         """Run until stopped, temporarily replacing this thread's running loop, if any."""

@@ -1,0 +1,144 @@
+"""Follow the references of a reader's functions, to find the rest of the reader's code.
+
+The search is best effort. Code that it misses still runs on the lab's clock, unless it calls a
+clock function that it stored earlier. A failure there is reported at the line that called it.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import deque
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from types import (
+    CellType,
+    CodeType,
+    FunctionType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any
+
+from redislab.worlds.clock import Holder, holds_clock_function
+
+_LIBRARIES = frozenset({"redis", "redislab", *sys.stdlib_module_names})
+_PLAIN_TYPES = frozenset({str, bytes, int, float, bool, type(None)})
+# Bounds for data, such as a large local cache.
+_ITEMS_MAX = 1000
+_OBJECTS_MAX = 20_000
+
+
+class ReaderCode:
+    """Some functions, and all that they refer to outside redis-py and the standard library.
+
+    Attributes:
+        codes: The code objects of those functions.
+        namespaces: The globals of the functions that were added, and of others outside any module.
+        holders: The objects that have stored a clock function, as `clock=time.monotonic` does.
+    """
+
+    def __init__(self) -> None:
+        self.codes: set[CodeType] = set()
+        self.namespaces: list[dict[str, Any]] = []
+        self.holders: list[Holder] = []
+
+    def add(self, functions: Iterable[object]) -> None:
+        """Add functions, and what they refer to now."""
+        roots = [each for each in functions if each is not None]
+        for root in roots:
+            if (names := getattr(root, "__globals__", None)) is not None:
+                self._note_namespace(names)
+        root_ids = set(map(id, roots))
+        pending = deque(roots)
+        seen: dict[int, object] = {}  # it keeps the objects alive, so that no id is reused
+        while pending and len(seen) < _OBJECTS_MAX:
+            item = pending.popleft()
+            if type(item) in _PLAIN_TYPES or id(item) in seen:
+                continue
+            seen[id(item)] = item
+            if (contents := self._contents(item)) is not None:
+                pending += contents
+            # A strategy from our own package has lines worth naming too.
+            elif id(item) in root_ids or _package_of(item) not in _LIBRARIES:
+                pending += self._references(item)
+
+    def _contents(self, item: Any) -> list[object] | None:
+        """Return what a standard container holds, or None for any other object."""
+        kind = type(item)
+        if kind is dict or kind is list:
+            values = item.values() if kind is dict else item
+            return self._note_holder(item, list(islice(values, _ITEMS_MAX)))
+        if kind is tuple:
+            return list(item[:_ITEMS_MAX])
+        if kind is CellType:
+            with suppress(ValueError):  # the variable has no value yet
+                return self._note_holder(item, [item.cell_contents])
+            return []
+        if kind is partial:
+            return [item.func, item.args, item.keywords]
+        return [vars(item)] if kind is SimpleNamespace else None
+
+    def _references(self, item: object) -> list[object]:
+        """Record a function's code, and return the objects through which more code may run."""
+        if isinstance(item, MethodType):
+            return [item.__func__, item.__self__]
+        if isinstance(item, type):
+            members = [getattr(each, "__func__", each) for each in vars(item).values()]
+            return [*item.__bases__, *self._note_holder(item, members)]
+        if isinstance(item, ModuleType):
+            return [each for each in vars(item).values() if _package_of(each) == _package_of(item)]
+        if not isinstance(item, FunctionType):
+            return [type(item), getattr(item, "__dict__", None), *self._slot_values(item)]
+        module = sys.modules.get(item.__globals__.get("__name__", ""))
+        if getattr(module, "__dict__", None) is not item.__globals__:  # as in a cell of the website
+            self._note_namespace(item.__globals__)
+        codes = list(_nested_codes(item.__code__))
+        self.codes.update(codes)
+        names = dict.fromkeys(name for code in codes for name in code.co_names)
+        return [
+            *self._note_holder(item.__globals__, [item.__globals__.get(name) for name in names]),
+            *self._note_holder(item, list(item.__defaults__ or ())),
+            item.__kwdefaults__,
+            item.__closure__,
+        ]
+
+    def _slot_values(self, item: object) -> list[object]:
+        values: list[object] = []
+        for owner in type(item).__mro__:
+            for slot in vars(owner).values() if "__slots__" in vars(owner) else ():
+                if type(slot) is MemberDescriptorType:
+                    with suppress(AttributeError):  # the attribute has no value yet
+                        values += self._note_holder((item, slot), [slot.__get__(item)])
+        return values
+
+    def _note_namespace(self, names: dict[str, Any]) -> None:
+        if not any(names is each for each in self.namespaces):
+            self.namespaces.append(names)
+
+    def _note_holder(self, holder: Holder, values: list[object]) -> list[object]:
+        if holds_clock_function(values):
+            self.holders.append(holder)
+        return values
+
+
+def _package_of(item: object) -> str:
+    """Return the top-level package that defines a module, class, function or instance."""
+    if isinstance(item, ModuleType):
+        module = item.__name__
+    elif isinstance(item, FunctionType):  # `exec` may leave `__module__` empty
+        module = item.__globals__.get("__name__") or "__main__"
+    else:
+        owner = item if callable(item) else type(item)
+        module = getattr(owner, "__module__", None) or type(item).__module__
+    return str(module).partition(".")[0]
+
+
+def _nested_codes(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _nested_codes(constant)
