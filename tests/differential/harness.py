@@ -122,7 +122,7 @@ def _comparable_reply(wire: Wire, call: Call) -> str:
         return f"{type(broken).__name__}: {broken}"
     if call.shape_only:
         return _show_shape(reply)
-    return _show_sorted(reply) if call.unordered else show(reply)
+    return show_sorted(reply) if call.unordered else show(reply)
 
 
 def _show_shape(reply: Reply) -> str:
@@ -131,10 +131,11 @@ def _show_shape(reply: Reply) -> str:
     return show(reply) if reply.is_null or reply.is_error else f"{reply.kind}..."
 
 
-def _show_sorted(reply: Reply) -> str:
+def show_sorted(reply: Reply) -> str:
+    """Format a reply whose order is unspecified."""
     if reply.items is None:
         return show(reply)
-    items = [_show_sorted(item) for item in reply.items]
+    items = [show_sorted(item) for item in reply.items]
     if reply.kind in "%|":
         items = [f"{key}: {value}" for key, value in zip(items[::2], items[1::2], strict=True)]
     return f"{reply.kind}[{', '.join(sorted(items))}]"
