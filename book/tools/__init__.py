@@ -2,9 +2,8 @@
 
 Start with `build.py`. `lessons.py` reads the table of contents, and `minutes.py` estimates each
 lesson's reading time. `runner.py` runs the out-of-date lessons in the order that `schedule.py`
-chooses, and `execute.py` runs one notebook and caches the result. `dependencies.py` determines what
-a run depends on, from the logs that `recorder/sitecustomize.py` writes in the kernel and in every
-Python process that the kernel starts.
+chooses, and `execute.py` runs one notebook and caches the result. `inputs.py` fingerprints what
+a run depends on.
 
 `outputs.py` makes outputs work without a kernel, `notices.py` adds a notice to a lesson that failed
 or has not run, `site.py` assembles the sources for Jupyter Book, and `inserts.py` adds a recording

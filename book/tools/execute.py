@@ -1,7 +1,7 @@
 """Run one notebook from top to bottom in a given world with papermill, and cache the run.
 
 Runs are cached under `_build/executed/<world>/`: the executed notebook, and next to it a `Run` as
-JSON, which records a digest of the code and all dependencies (`dependencies.py`). The run is reused
+JSON, which records a digest of the code and of its other inputs (`inputs.py`). The run is reused
 as long as none of that changes. The lesson's prose is not part of the cache key, because the page
 takes it from the current notebook.
 """
@@ -9,7 +9,6 @@ takes it from the current notebook.
 import hashlib
 import json
 import os
-import tempfile
 import time
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
@@ -19,7 +18,7 @@ from typing import Any
 
 import nbformat
 
-from book.tools.dependencies import Dependencies, read_dependencies, recorder_environment
+from book.tools.inputs import run_inputs
 from book.tools.lessons import Lesson
 from redislab.worlds.programs import server_here
 
@@ -29,7 +28,7 @@ CELL_SECONDS_MAX = 300
 KERNEL_SECONDS_MAX = 120
 """The timeout for starting a kernel, generous enough for a busy machine."""
 
-CACHE_FORMAT = 2
+CACHE_FORMAT = 3
 """The version of cached runs. Increase it to invalidate them when notebook execution changes."""
 
 
@@ -42,7 +41,7 @@ class Run:
 
     Attributes:
         code: A digest of the code and the parameters.
-        needs: The files, packages and programs that the run used.
+        inputs: The fingerprints of everything else that the run depends on.
         finished: The UTC time at which the run ended, as text.
         error: None on success; otherwise a few lines that name the notebook, cell and error.
         brief: Whether the run used shortened measurements.
@@ -52,7 +51,7 @@ class Run:
     title: str
     world: str
     code: str
-    needs: Dependencies
+    inputs: Mapping[str, str]
     seconds: float
     finished: str
     error: str | None = None
@@ -75,12 +74,17 @@ def execute(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> R
 
 
 def cached_run(
-    root: Path, lesson: Lesson, world: str, *, brief: bool = False
+    root: Path,
+    lesson: Lesson,
+    world: str,
+    *,
+    brief: bool = False,
+    inputs: Mapping[str, str] | None = None,
 ) -> tuple[Run | None, str]:
     """Return (run, "") if a successful cached run is still valid, or else (None, reason).
 
     A full run also satisfies a request for a brief one. The reason is worded to follow a number of
-    lessons.
+    lessons. A caller that checks many lessons can pass the current `run_inputs` as `inputs`.
     """
     run = last_run(root, lesson.name, world)
     if run is None:
@@ -93,7 +97,8 @@ def cached_run(
         return None, "with changed code"
     if run.brief and not brief:
         return None, "with only a shortened run"
-    changes = run.needs.changes(root)
+    current = inputs or run_inputs(root)
+    changes = [name for name in current if current[name] != run.inputs.get(name)]
     if changes:
         others = f" and {len(changes) - 1} more" if len(changes) > 1 else ""
         return None, f"affected by changes to {changes[0]}{others}"
@@ -105,8 +110,8 @@ def last_run(root: Path, name: str, world: str) -> Run | None:
     target = executed_path(root, name, world)
     try:
         fields = json.loads(target.with_suffix(".json").read_text(encoding="utf-8"))
-        run = Run(**{**fields, "needs": Dependencies(**fields["needs"])})
-    except (OSError, ValueError, TypeError, KeyError):
+        run = Run(**fields)
+    except (OSError, ValueError, TypeError):
         return None
     return run if run.format == CACHE_FORMAT and target.exists() else None
 
@@ -118,19 +123,16 @@ def run_notebook(root: Path, lesson: Lesson, world: str, parameters: Mapping[str
     target.parent.mkdir(parents=True, exist_ok=True)
     record.unlink(missing_ok=True)
     code = _code_digest(lesson, world, parameters)
-    started = time.time()
-    with tempfile.TemporaryDirectory(
-        prefix="redislab-notes-", ignore_cleanup_errors=True
-    ) as log_folder:
-        error = _run_papermill(root, lesson, world, parameters, Path(log_folder))
-        seconds = time.time() - started
-        dependencies = read_dependencies(root, Path(log_folder), started)
+    inputs = run_inputs(root)  # before the run, so that an edit during the run invalidates it
+    started = time.monotonic()
+    error = _run_papermill(root, lesson, world, parameters)
+    seconds = time.monotonic() - started
     run = Run(
         name=lesson.name,
         title=lesson.title,
         world=world,
         code=code,
-        needs=dependencies,
+        inputs=inputs,
         seconds=round(seconds, 1),
         finished=datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         error=error,
@@ -154,7 +156,7 @@ def redis_version() -> str:
 
 
 def _run_papermill(
-    root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any], log_folder: Path
+    root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]
 ) -> str | None:
     """Run the notebook. Return None on success, or a description of the error and its cell."""
     import papermill
@@ -178,11 +180,7 @@ def _run_papermill(
             start_timeout=KERNEL_SECONDS_MAX,
             execution_timeout=CELL_SECONDS_MAX,
             folder=lesson.path.parent,
-            variables={
-                **os.environ,
-                **_kernel_environment(root),
-                **recorder_environment(root, log_folder),
-            },
+            variables={**os.environ, **_kernel_environment(root)},
         )
     except papermill.PapermillExecutionError as problem:
         cell = _first_lines(problem.source, 6)

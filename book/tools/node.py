@@ -126,11 +126,8 @@ def install(folder: Path) -> str:
     return " ".join(done.stderr.split())[:300] if done.returncode else ""
 
 
-def installed_files(script: Path) -> list[Path]:
-    """Return the `package.json` paths of a script's dependencies, whether they exist or not."""
-    folder = script.parent
-    if not (folder / "package.json").exists():
-        return []
+def installed_files(folder: Path) -> list[Path]:
+    """Return the `package.json` paths of a folder's dependencies, whether they exist or not."""
     return [folder / "node_modules" / name / "package.json" for name in _declared_versions(folder)]
 
 

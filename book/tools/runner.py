@@ -15,6 +15,7 @@ from queue import Empty, SimpleQueue
 from typing import Protocol
 
 from book.tools.execute import NEVER_RUN_REASON, Run, cached_run, run_notebook
+from book.tools.inputs import run_inputs
 from book.tools.lessons import Lesson
 from book.tools.schedule import Durations, Job, next_jobs, seconds_left
 from book.tools.terminal import Terminal, format_duration, format_estimate
@@ -99,8 +100,9 @@ class LessonRunner:
     def _load_cached_runs(self, targets: Sequence[tuple[Lesson, str]]) -> None:
         """Load the valid cached runs, queue the other lessons, and print why they must run."""
         reasons: Counter[str] = Counter()
+        inputs = run_inputs(self._root)
         for lesson, world in targets:
-            run, reason = cached_run(self._root, lesson, world, brief=self._quick)
+            run, reason = cached_run(self._root, lesson, world, brief=self._quick, inputs=inputs)
             if run:
                 self.runs[lesson.name, world] = run
                 continue

@@ -34,7 +34,7 @@ NOT_RUN_MARK = "-"
 
 INTRODUCTION = """\
 This page lists the runs that made the figures and tables of the lessons. A lesson runs again when
-its code changes, or something that it uses: the package, a library, or the real server."""
+its code changes, or the package, a library, or the real server."""
 
 RUNS_NOTE = """\
 A dash means that the lesson did not run in that world for this build. `make notebooks` runs
