@@ -3,7 +3,7 @@
 Start with `build.py`. `lessons.py` reads the table of contents, and `minutes.py` estimates each
 lesson's reading time. `runner.py` runs the out-of-date lessons in the order that `schedule.py`
 chooses, and `execute.py` runs one notebook and caches the result. `inputs.py` fingerprints what
-a run depends on.
+a run depends on, and `kernels.py` gets kernels from `fork_server.py`.
 
 `outputs.py` makes outputs work without a kernel, `notices.py` adds a notice to a lesson that failed
 or has not run, `site.py` assembles the sources for Jupyter Book, and `inserts.py` adds a recording

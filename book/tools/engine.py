@@ -4,19 +4,26 @@ It differs from the default engine in two ways. A kernel's working directory and
 arguments rather than process state, so several notebooks can run in parallel threads. And anything
 that ends a run early is recorded as an error of the running cell: papermill writes nothing when a
 cell hangs or its kernel dies, but the page should show the earlier outputs and the failing cell.
+
+With a `ForkServer`, the kernel is forked instead of started from scratch.
 """
 
 import logging
+import sys
 import threading
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
+from jupyter_client.connect import KernelConnectionInfo
+from jupyter_client.provisioning.local_provisioner import LocalProvisioner
 from jupyter_core.utils import ensure_event_loop
 from nbclient.exceptions import CellTimeoutError, DeadKernelError
 from nbformat.v4 import new_output
 from papermill.clientwrap import PapermillNotebookClient
 from papermill.engines import Engine, papermill_engines
+
+from book.tools.kernels import ForkServer
 
 ENGINE_NAME = "redislab"
 
@@ -34,6 +41,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
         variables: Mapping[str, str],
         start_timeout: float,
         execution_timeout: float,
+        fork_server: ForkServer | None = None,
         **_: Any,
     ) -> None:
         """Run the notebook of `nb_man` in `folder`, with `variables` as the environment."""
@@ -44,6 +52,10 @@ class LessonEngine(Engine):  # type: ignore[misc]
             kernel_name=kernel_name,
             log=logging.getLogger("papermill"),
         )
+        if fork_server:
+            manager = client.create_kernel_manager()
+            manager.provisioner = _ForkProvisioner(kernel_spec=manager.kernel_spec, parent=manager)
+            manager.provisioner.server = fork_server
         try:
             client.execute(cwd=str(folder), env=dict(variables))
         except CellTimeoutError:
@@ -59,6 +71,21 @@ class LessonEngine(Engine):  # type: ignore[misc]
             # Jupyter creates an event loop for each thread and never closes it.
             if threading.current_thread() is not threading.main_thread():
                 ensure_event_loop().close()
+
+
+class _ForkProvisioner(LocalProvisioner):
+    """Gets a kernel from the fork server, or starts an ordinary one if that is not possible."""
+
+    server: ForkServer
+
+    async def launch_kernel(self, cmd: list[str], **kwargs: Any) -> KernelConnectionInfo:
+        """Start the kernel, and return how to connect to it."""
+        is_ours = cmd[:3] == [sys.executable, "-m", "ipykernel_launcher"]
+        kernel = self.server.fork(cmd[3:], kwargs["cwd"], kwargs["env"]) if is_ours else None
+        if kernel is None:
+            return await super().launch_kernel(cmd, **kwargs)
+        self.process, self.pid, self.pgid = cast("Any", (kernel, kernel.pid, kernel.pid))
+        return self.connection_info
 
 
 papermill_engines.register(ENGINE_NAME, LessonEngine)

@@ -19,6 +19,7 @@ from typing import Any
 import nbformat
 
 from book.tools.inputs import run_inputs
+from book.tools.kernels import ForkServer
 from book.tools.lessons import Lesson
 from redislab.worlds.programs import server_here
 
@@ -116,7 +117,13 @@ def last_run(root: Path, name: str, world: str) -> Run | None:
     return run if run.format == CACHE_FORMAT and target.exists() else None
 
 
-def run_notebook(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> Run:
+def run_notebook(
+    root: Path,
+    lesson: Lesson,
+    world: str,
+    parameters: Mapping[str, Any],
+    fork_server: ForkServer | None = None,
+) -> Run:
     """Run a notebook unconditionally, and cache the run."""
     target = executed_path(root, lesson.name, world)
     record = target.with_suffix(".json")
@@ -124,8 +131,10 @@ def run_notebook(root: Path, lesson: Lesson, world: str, parameters: Mapping[str
     record.unlink(missing_ok=True)
     code = _code_digest(lesson, world, parameters)
     inputs = run_inputs(root)  # before the run, so that an edit during the run invalidates it
+    if fork_server and fork_server.inputs != inputs:
+        fork_server = None
     started = time.monotonic()
-    error = _run_papermill(root, lesson, world, parameters)
+    error = _run_papermill(root, lesson, world, parameters, fork_server)
     seconds = time.monotonic() - started
     run = Run(
         name=lesson.name,
@@ -156,7 +165,11 @@ def redis_version() -> str:
 
 
 def _run_papermill(
-    root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]
+    root: Path,
+    lesson: Lesson,
+    world: str,
+    parameters: Mapping[str, Any],
+    fork_server: ForkServer | None,
 ) -> str | None:
     """Run the notebook. Return None on success, or a description of the error and its cell."""
     import papermill
@@ -181,6 +194,7 @@ def _run_papermill(
             execution_timeout=CELL_SECONDS_MAX,
             folder=lesson.path.parent,
             variables={**os.environ, **_kernel_environment(root)},
+            fork_server=fork_server,
         )
     except papermill.PapermillExecutionError as problem:
         cell = _first_lines(problem.source, 6)

@@ -29,7 +29,7 @@ def write(path, text="changed"):
 
 
 def run_without_a_kernel(root, monkeypatch, during=lambda: None):
-    def copy_notebook(root, lesson, world, _parameters):
+    def copy_notebook(root, lesson, world, *_):
         during()
         shutil.copy(lesson.path, executed_path(root, lesson.name, world))
 

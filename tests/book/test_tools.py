@@ -195,7 +195,10 @@ def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project)
 @pytest.mark.notebook
 @pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):
-    long = notebook("import time\nopen('begun', 'w').close()\ntime.sleep(100)")
+    long = notebook(
+        "import os, pathlib, time\npathlib.Path('pid').write_text(str(os.getpid()))",
+        "open('begun', 'w').close()\ntime.sleep(100)",
+    )
     write_book(tmp_path, {"lesson": long})
     command = [sys.executable, "-m", "book.tools.build", "--root", tmp_path, "--serve", "--port=0"]
     with subprocess.Popen(command, cwd=ROOT, stderr=subprocess.PIPE, text=True) as build:
@@ -203,7 +206,7 @@ def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):
             assert build.poll() is None
             time.sleep(0.05)
         children = psutil.Process(build.pid).children(recursive=True)
-        assert any("ipykernel_launcher" in " ".join(each.cmdline()) for each in children)
+        assert int((tmp_path / "pid").read_text()) in [each.pid for each in children]
         build.send_signal(stop_signal)
         stderr = build.communicate()[1]
         # The kernel checks once per second whether its parent is alive.

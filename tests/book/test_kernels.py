@@ -1,0 +1,60 @@
+"""Forked kernels behave like ordinary ones, and never run an outdated package."""
+
+import nbformat
+import pytest
+
+from book.tools.execute import executed_path, run_notebook
+from book.tools.inputs import run_inputs
+from book.tools.kernels import FORK_IS_SAFE, ForkServer
+from book.tools.lessons import read_lesson
+from tests.book.minimal_book import notebook
+
+pytestmark = [pytest.mark.notebook, pytest.mark.skipif(not FORK_IS_SAFE, reason="needs fork")]
+
+IS_FORKED = "import sys; print('redislab.views' in sys.modules)"
+
+
+@pytest.fixture
+def server(tmp_path):
+    server = ForkServer(run_inputs(tmp_path))
+    yield server
+    server.close()
+
+
+def run(root, server, *sources):
+    """Run a lesson with these cells, and return its error and the words that it printed."""
+    nbformat.write(notebook(*sources), root / "lesson.ipynb")
+    error = run_notebook(root, read_lesson(root, "lesson"), "sim", {}, server).error
+    cells = nbformat.read(executed_path(root, "lesson", "sim"), as_version=4).cells
+    texts = [output.get("text", "") for cell in cells for output in cell.get("outputs", ())]
+    return error, "".join(texts).split()
+
+
+def test_each_kernel_has_its_own_state_folder_and_environment(tmp_path, server, monkeypatch):
+    cell = (
+        "import os, subprocess, redislab\n"
+        "print(hasattr(redislab, 'leak'), os.getcwd(), os.environ['COLOR'])\n"
+        "print(subprocess.run('exit 3', shell=True).returncode)\n"
+        "redislab.leak = 1"
+    )
+    for color in ("red", "blue"):
+        monkeypatch.setenv("COLOR", color)
+        words = ["True", "False", str(tmp_path), color, "3"]
+        assert run(tmp_path, server, IS_FORKED, cell) == (None, words)
+
+
+def test_dead_kernel_fails_only_its_own_lesson(tmp_path, server):
+    error, _ = run(tmp_path, server, "import os; os._exit(1)")
+    assert "DeadKernelError" in error
+    assert run(tmp_path, server, IS_FORKED) == (None, ["True"])
+
+
+def test_ordinary_kernel_is_used_after_the_package_has_changed(tmp_path, server):
+    (tmp_path / "redislab").mkdir()
+    (tmp_path / "redislab" / "node.py").touch()
+    assert run(tmp_path, server, IS_FORKED) == (None, ["False"])
+
+
+def test_ordinary_kernel_is_used_after_the_server_has_died(tmp_path, server):
+    run(tmp_path, server, "import os; os.kill(os.getppid(), 9)")
+    assert run(tmp_path, server, IS_FORKED) == (None, ["False"])
