@@ -8,12 +8,22 @@
   const ALIVE = new URL("alive/", ROOT);
 
   const REST_MS = 150; // a pointer that stays so long on a button is about to press it
+  const RETRY_MS = 500;
   const MB = (bytes) => `${Math.round(bytes / 1e6)} MB`;
+
+  // While `make book` is still building the labs, its server answers 202 Accepted.
+  async function fetchIndex() {
+    for (;;) {
+      const answer = await fetch(new URL("alive.json", ALIVE), { cache: "no-cache" });
+      if (answer.status !== 202) return answer;
+      await new Promise((resolve) => { setTimeout(resolve, RETRY_MS); });
+    }
+  }
 
   // What the build has made for the labs; null where it could not make anything.
   let about = null;
   function whatThereIs() {
-    about ??= fetch(new URL("alive.json", ALIVE), { cache: "no-cache" })
+    about ??= fetchIndex()
       .then((answer) => (answer.ok ? answer.json() : null))
       .then((found) => (found?.page ? found : null))
       .catch(() => null);

@@ -17,6 +17,7 @@ import json
 import shutil
 import subprocess
 from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from importlib import metadata
 from pathlib import Path
 from zipfile import ZIP_STORED, ZipFile, ZipInfo
@@ -88,21 +89,19 @@ def _build_python(source_dir: Path, build_dir: Path) -> Path:
     inputs = [(source_dir / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
 
     def build_into(staging: Path) -> None:
+        # One run compiles both, because Pyodide takes seconds to start from the library's source.
+        library, source = pyodide / "python_stdlib.zip", build_dir / "source.zip"
         libraries = bundle.installed_files(bundle.library_distributions())
-        (build_dir / "source.zip").write_bytes(_zip(libraries))
-        library = pyodide / "python_stdlib.zip"
-        _run_node(source_dir / "bytecode.mjs", pyodide, library, library, build_dir / "own.zip")
-        _run_node(
-            source_dir / "bytecode.mjs",
-            pyodide,
-            library,
-            build_dir / "source.zip",
-            build_dir / "more.zip",
-        )
-        (staging / "library.zip").write_bytes(
-            _zip(_read_zip(build_dir / "own.zip") | _read_zip(build_dir / "more.zip"))
-        )
+        source.write_bytes(_zip(_read_zip(library) | libraries))
+        with ThreadPoolExecutor(1) as executor:
+            packed = executor.submit(pack_uncompiled_parts, staging)
+            _run_node(
+                source_dir / "bytecode.mjs", pyodide, library, source, staging / "library.zip"
+            )
+        packed.result()
         _gzip_file(staging / "library.zip", staging / "library.bin")
+
+    def pack_uncompiled_parts(staging: Path) -> None:
         _gzip_file(pyodide / "pyodide.asm.mjs", staging / "script.bin")
         _gzip_file(pyodide / "pyodide.asm.wasm", staging / "wasm.bin")
         optional = []

@@ -2,8 +2,10 @@
 
     python -m book.tools.build [--world live] [--every-world] [--quick] [--jobs 4] [--serve]
 
-With `--serve`, the website is available as soon as its first lesson has run. The others appear one
-by one, and the server runs until Ctrl-C. The website is built even if a notebook fails, an output
+With `--serve`, the website appears in stages: the welcome page, then the text of the other pages
+and the browser labs, and then the lessons' outputs. The server runs until Ctrl-C.
+
+The website is built even if a notebook fails, an output
 cannot work on a static page, or Jupyter Book warns of a broken link. In that case the page shows
 what failed, the build lists the problems at the end, and the exit code is 1. The same applies if
 the labs cannot be built.
@@ -17,7 +19,8 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 from book.tools.execute import Run
@@ -84,18 +87,23 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     if options.every_world:
         others = [(lesson, other) for lesson in all_lessons for other in available_worlds(lesson)]
         targets += [pair for pair in others if pair not in targets]
-    node_problem = _prepare_node(root, terminal)
     site = Site(root, all_lessons, worlds)
     served_site = ServedSite(site, worlds, options.port, terminal) if options.serve else None
+    if served_site:
+        served_site.show_welcome_page()
+    node_problem = _provide_node(root, terminal)
+    labs = served_site.start_labs() if served_site else None
+    if not node_problem:
+        prepare_lessons(root, terminal.write_line)
     runner = LessonRunner(root, options.jobs, terminal, quick=options.quick, preview=served_site)
     runs = runner.run(targets)
-    if not served_site:
-        terminal.set_status("Building the pages")
+    # If no reader is waiting, the labs use the core that Sphinx leaves idle.
+    labs = labs or _in_background(site.add_labs)
+    terminal.set_status("Building the pages")
     problems = site.update(runner.runs)
     site.close()
-    # Build the labs last, so that they cannot disturb lessons that measure performance.
     terminal.set_status("Building the browser labs")
-    labs_problem = site.add_labs()
+    labs_problem = labs.result()
     problems = [run.error for run in runs if run.error] + problems
     took = format_duration(time.monotonic() - started)
     state = "was built without labs" if labs_problem else "is complete"
@@ -110,14 +118,19 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
         # Last, so that it cannot scroll away. Without Node.js, the labs' own error is a symptom.
         print(f"\n{NO_LABS_MESSAGE}\n{node_problem or labs_problem}", file=sys.stderr, flush=True)
     if served_site:
-        try:
-            threading.Event().wait()
-        except KeyboardInterrupt:
-            terminal.write_line("\nStopped.")
+        _wait_for_interrupt(terminal)
     return 1 if problems or labs_problem else 0
 
 
-def _prepare_node(root: Path, terminal: Terminal) -> str:
+def _wait_for_interrupt(terminal: Terminal) -> None:
+    """Block until Ctrl-C."""
+    try:
+        threading.Event().wait()
+    except KeyboardInterrupt:
+        terminal.write_line("\nStopped.")
+
+
+def _provide_node(root: Path, terminal: Terminal) -> str:
     """Put Node.js on the PATH of the kernels and the labs' build; return why that failed, or ""."""
     if not (root / "book" / "alive").exists() and not any(program_folders(root)):
         return ""
@@ -126,8 +139,15 @@ def _prepare_node(root: Path, terminal: Terminal) -> str:
     except NodeError as problem:
         terminal.write_line(str(problem))
         return str(problem)
-    prepare_lessons(root, terminal.write_line)
     return ""
+
+
+def _in_background(work: Callable[[], str]) -> Future[str]:
+    """Start `work` in a thread of its own."""
+    executor = ThreadPoolExecutor(1)
+    future = executor.submit(work)
+    executor.shutdown(wait=False)
+    return future
 
 
 class ServedSite:
@@ -137,23 +157,51 @@ class ServedSite:
         self, site: Site, worlds: Mapping[str, str], port: int, terminal: Terminal
     ) -> None:
         self.address = ""
-        self.ready = False
         self._site = site
         self._worlds = worlds
         self._port = port
         self._terminal = terminal
-        self._building = BuildProgress()
+        self._building = BuildProgress(pages_ready=False, labs_ready=False)
         self._shown: set[str] = set()
+        pending = {name: {"state": "waiting", "seconds": 0} for name in worlds}
+        self._building.news = {"lessons": pending, "total": len(worlds), "seconds": 0}
+
+    @property
+    def building_labs(self) -> bool:
+        """Whether the browser labs are still to come."""
+        return not self._building.labs_ready
+
+    def show_welcome_page(self) -> None:
+        """Serve the welcome page ahead of the others, if all of them have to be built."""
+        if self._site.needs_full_build():
+            self._terminal.set_status("Building the welcome page")
+            self._site.publish_welcome_page()
+            self._serve()
+
+    def start_labs(self) -> Future[str]:
+        """Build the browser labs in the background. The result is an error message, or ""."""
+
+        def add_labs() -> str:
+            try:
+                return self._site.add_labs()
+            finally:
+                self._building.labs_ready = True
+
+        return _in_background(add_labs)
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> None:
-        """Build the pages for these runs, and start the server once the first lesson is ready."""
+        """Build the pages for these runs, and serve them."""
         self._site.update(runs)
         self._shown = {name for name, world in runs if self._worlds[name] == world}
-        if self._shown and not self.address:
+        self._building.pages_ready = True
+        self._serve()
+
+    def _serve(self) -> None:
+        """Start the server and print its address, unless that has been done."""
+        if not self.address:
             server = open_server(self._site.html, self._port, self._building)
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self.address = address(server)
-            self.ready = True
             self._terminal.write_line(f"\nThe book is at {self.address}\n")
 
     def report_progress(

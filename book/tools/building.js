@@ -44,13 +44,16 @@ function markLinks(lessons) {
   }
 }
 
-function summarize({ lessons, total, seconds }) {
+function summarize({ lessons, total, seconds, labs }) {
   const left = Object.keys(lessons).length;
   const nav = document.querySelector(".bd-links");
-  if (!left || !nav) return summary.remove();
+  if ((!left && labs) || !nav) return summary.remove();
   if (!summary.isConnected) nav.before(summary);
-  const words = `${total - left} of ${total} lessons are ready. The others are being run on your machine,`
-    + ` for about ${duration(seconds)} more.`;
+  const words = [
+    labs ? "" : "The labs are being built, and their buttons will appear shortly.",
+    left ? `${total - left} of ${total} lessons are ready.` : "",
+    left && seconds ? `The others are being run on your machine, for about ${duration(seconds)} more.` : "",
+  ].join(" ").trim();
   if (summary.textContent !== words) summary.textContent = words;
 }
 
@@ -101,19 +104,25 @@ function goBackToPlace() {
 
 async function follow() {
   const waits = document.querySelector(".lab-waiting") !== null;
+  const isPlaceholder = document.querySelector(".lab-placeholder") !== null;
   for (;;) {
     let news;
     try {
       news = await (await fetch(`/building.json?at=${encodeURIComponent(waits ? here : "")}`)).json();
     } catch {
-      say("This lesson has not run on this machine yet",
+      say(isPlaceholder ? "This page has not been built yet" : "This lesson has not run on this machine yet",
           "The build was stopped. Start make book again: it goes on where it was.");
       markLinks({});
       summary.remove();
       return;
     }
-    if (waits && !news.lessons[here]) return turnIntoLesson();
-    if (waits) tellWaiting(news.lessons[here]);
+    if (isPlaceholder) {
+      if (news.pages) return location.reload();
+      say("This page is being built", "It will appear here in a few seconds.");
+    } else if (waits) {
+      if (!news.lessons[here]) return turnIntoLesson();
+      tellWaiting(news.lessons[here]);
+    }
     markLinks(news.lessons);
     summarize(news);
     if (news.finished) return;

@@ -18,6 +18,7 @@ import html
 import json
 import re
 import sys
+import threading
 from collections.abc import Callable, Sequence
 from importlib import metadata
 from pathlib import Path
@@ -40,6 +41,8 @@ _INSERT_DIRECTIVE = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
 # Captures X from a lesson's line "About N minutes, plus exercises. You need X."
 _PREREQUISITES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")
 _MARKDOWN_LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
+# The pages and the labs are built in parallel, and both need the first page's recording.
+_RECORDING_LOCK = threading.Lock()
 
 
 def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
@@ -102,11 +105,12 @@ def _failover_recording(folder: Path) -> Recording:
 def _cached(folder: Path, name: str, record: Callable[[], Recording]) -> Recording:
     """Return a recording of the first page, which is cached until the package changes."""
     cache_file = folder / f"{name}-{_package_digest()}.json"
-    if not cache_file.exists():
-        folder.mkdir(parents=True, exist_ok=True)
-        for old in folder.glob(f"{name}-*.json"):
-            old.unlink()
-        cache_file.write_text(record().to_json(), encoding="utf-8")
+    with _RECORDING_LOCK:
+        if not cache_file.exists():
+            folder.mkdir(parents=True, exist_ok=True)
+            for old in folder.glob(f"{name}-*.json"):
+                old.unlink()
+            cache_file.write_text(record().to_json(), encoding="utf-8")
     return Recording.from_json(cache_file.read_text(encoding="utf-8"))
 
 

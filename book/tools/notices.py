@@ -36,6 +36,16 @@ You can read its text and its code. To see the cells' output, run `make book`
 While the build serves the site, `building.js` adds progress and loads the finished lesson.
 """
 
+PLACEHOLDER_PAGE = """\
+# {title}
+
+:::{{admonition}} This page has not been built yet
+:class: note lab-waiting lab-placeholder
+To build it, run `make book` (without make: `python -m book.tools.build`).
+:::
+"""
+"""What stands in for a page while only the welcome page is built. `building.js` replaces it."""
+
 _ANSI_COLORS = re.compile(r"\x1b\[[0-9;]*m")
 
 

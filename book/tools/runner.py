@@ -4,6 +4,8 @@ Each lesson has its own thread and its own kernel. The main loop decides what to
 event: a lesson has finished, or the pages have been updated.
 """
 
+import os
+import sys
 import threading
 import time
 from collections import Counter
@@ -16,16 +18,21 @@ from typing import Protocol
 
 from book.tools.execute import NEVER_RUN_REASON, Run, cached_run, run_notebook
 from book.tools.inputs import run_inputs
+from book.tools.kernels import FORK_IS_SAFE, ForkServer
 from book.tools.lessons import Lesson
 from book.tools.schedule import Durations, Job, next_jobs, seconds_left
 from book.tools.terminal import Terminal, format_duration, format_estimate
+
+PAGE_UPDATE_SECONDS = 30
+"""How long finished lessons are collected for one update of the pages, unless a reader waits."""
 
 
 class Preview(Protocol):
     """A website that is already being served while lessons are still running."""
 
-    ready: bool
-    """Whether readers can open the website."""
+    @property
+    def building_labs(self) -> bool:
+        """Whether the browser labs are being built, which takes precedence over the lessons."""
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> None:
         """Build the pages for these runs. Called in a separate thread, never concurrently."""
@@ -72,17 +79,25 @@ class LessonRunner:
         self._events: SimpleQueue[tuple[Job | None, Run | BaseException | None]] = SimpleQueue()
         self._ran_in_parallel: set[Job] = set()
         self._updating = False
-        self._pages_stale = True
+        # The jobs that have finished since the last update of the pages began, and when that was.
+        self._unpublished: list[Job] = []
+        self._last_update: float | None = None
+        self._fork_server: ForkServer | None = None
 
     def run(self, targets: Sequence[tuple[Lesson, str]]) -> list[Run]:
         """Run each (lesson, world) that has no valid cached run; return all runs in order."""
-        self._load_cached_runs(targets)
-        while (
-            self._waiting
-            or self._running
-            or self._updating
-            or (self._preview and self._pages_stale)
-        ):
+        inputs = run_inputs(self._root)
+        self._load_cached_runs(targets, inputs)
+        self._fork_server = ForkServer(inputs) if FORK_IS_SAFE else None
+        try:
+            self._run_waiting_jobs()
+        finally:
+            if self._fork_server:
+                self._fork_server.close()
+        return [self.runs[lesson.name, world] for lesson, world in targets]
+
+    def _run_waiting_jobs(self) -> None:
+        while self._waiting or self._running or self._updating or self._pages_are_due():
             self._start_ready_jobs()
             self._report_progress()
             try:
@@ -95,12 +110,12 @@ class LessonRunner:
                 self._updating = False
             elif outcome is not None:
                 self._finish_job(job, outcome)
-        return [self.runs[lesson.name, world] for lesson, world in targets]
 
-    def _load_cached_runs(self, targets: Sequence[tuple[Lesson, str]]) -> None:
+    def _load_cached_runs(
+        self, targets: Sequence[tuple[Lesson, str]], inputs: Mapping[str, str]
+    ) -> None:
         """Load the valid cached runs, queue the other lessons, and print why they must run."""
         reasons: Counter[str] = Counter()
-        inputs = run_inputs(self._root)
         for lesson, world in targets:
             run, reason = cached_run(self._root, lesson, world, brief=self._quick, inputs=inputs)
             if run:
@@ -125,21 +140,41 @@ class LessonRunner:
 
     def _start_ready_jobs(self) -> None:
         measuring = any(job.alone for job in self._running)
-        if self._preview and self._pages_stale and not self._updating and not measuring:
-            self._updating, self._pages_stale = True, False
+        if self._preview and not self._updating and not measuring and self._pages_are_due():
+            self._updating, self._unpublished, self._last_update = True, [], time.monotonic()
             self._start_thread(None, partial(self._preview.update, dict(self.runs)))
-        # While a reader waits for the website, only one lesson runs alongside the page build.
-        max_parallel = 1 if self._preview and not self._preview.ready else self._max_parallel
+        max_parallel = self._max_parallel
+        building_labs = self._preview is not None and self._preview.building_labs
+        if building_labs:
+            # A reader is waiting for the labs and the pages, so each keeps a core to itself.
+            max_parallel = min(max_parallel, _core_count() - 1 - self._updating)
         opened = self._preview.opened() if self._preview else ()
         for job in next_jobs(self._waiting, list(self._running), max_parallel, opened):
-            if job.alone and self._updating:
-                break  # building pages would disturb the measurement
+            if job.alone and (self._updating or building_labs):
+                break  # they would disturb the measurement
             self._waiting.remove(job)
             if self._running:
                 self._ran_in_parallel |= {job, *self._running}
             self._running[job] = time.monotonic()
             brief = job.lesson.brief_parameters(job.world) if self._quick else {}
-            self._start_thread(job, partial(run_notebook, self._root, job.lesson, job.world, brief))
+            run = partial(run_notebook, self._root, job.lesson, job.world, brief, self._fork_server)
+            self._start_thread(job, run)
+
+    def _pages_are_due(self) -> bool:
+        """Return whether to update the pages now. Each update costs seconds, however small."""
+        if self._preview is None:
+            return False
+        if self._last_update is None:
+            return True
+        if not self._unpublished:
+            return False
+        left, opened = [*self._waiting, *self._running], self._preview.opened()
+        if not left or any(job.lesson.name in opened for job in self._unpublished):
+            return True
+        if all(job.alone for job in left):
+            # From here on, every update holds up a lesson, so catch up once and then wait.
+            return not all(job.alone for job in self._unpublished)
+        return time.monotonic() - self._last_update >= PAGE_UPDATE_SECONDS
 
     def _start_thread(self, job: Job | None, work: Callable[[], Run | None]) -> None:
         """Run `work` in a daemon thread, and post its result or exception as an event."""
@@ -163,7 +198,7 @@ class LessonRunner:
             )
             return
         self.runs[run.name, run.world] = run
-        self._pages_stale = True
+        self._unpublished.append(job)
         if not run.error:
             self._durations.record(job, run.seconds)
         self._done += 1
@@ -193,6 +228,11 @@ class LessonRunner:
         now = time.monotonic()
         elapsed = {job: now - started for job, started in self._running.items()}
         return seconds_left(self._waiting, elapsed, self._max_parallel, self._durations)
+
+
+def _core_count() -> int:
+    """Return the number of cores that this process may use."""
+    return len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count() or 1
 
 
 def _format_lesson_count(count: int) -> str:

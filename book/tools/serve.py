@@ -27,6 +27,7 @@ from urllib.parse import parse_qs, urlsplit
 HOST = "127.0.0.1"
 
 PROGRESS_PATH = "/building.json"
+_LABS_INDEX_PATH = "/alive/alive.json"
 _PROGRESS_ASSETS = {"/building.js": "text/javascript", "/building.css": "text/css"}
 # The HTML tags that load the build's progress display into a page.
 _PROGRESS_TAGS = b"""\
@@ -44,12 +45,16 @@ class BuildProgress:
         news: The progress report: the pending "lessons" by name with their state, the "total"
             number of lessons, and the "seconds" left. The build's thread replaces it as a whole,
             and the server's threads read it.
+        pages_ready: Whether the pages have replaced their placeholders.
+        labs_ready: Whether the build of the browser labs has ended, successfully or not.
         finished: Whether all lessons have run.
         opened: The pending lessons that readers have opened, most recent last.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, pages_ready: bool = True, labs_ready: bool = True) -> None:
         self.news: dict[str, object] = {"lessons": {}, "total": 0, "seconds": 0}
+        self.pages_ready = pages_ready
+        self.labs_ready = labs_ready
         self.finished = False
         self.opened: list[str] = []
 
@@ -59,7 +64,8 @@ class BuildProgress:
         assert isinstance(lessons, dict)
         if page in lessons:
             self.opened = [*(name for name in self.opened if name != page), page]
-        return json.dumps({**self.news, "finished": self.finished}).encode()
+        stages = {"pages": self.pages_ready, "labs": self.labs_ready, "finished": self.finished}
+        return json.dumps(self.news | stages).encode()
 
 
 class QuietHandler(SimpleHTTPRequestHandler):
@@ -79,6 +85,9 @@ class QuietHandler(SimpleHTTPRequestHandler):
         if address.path == PROGRESS_PATH:
             page_name = parse_qs(address.query).get("at", [""])[0]
             return self._send("application/json", self.building.poll(page_name))
+        if address.path == _LABS_INDEX_PATH and not self.building.labs_ready:
+            # `alive.js` asks again until the status is 200.
+            return self._send("application/json", b"{}", HTTPStatus.ACCEPTED)
         if address.path in _PROGRESS_ASSETS:
             file = Path(__file__).parent / address.path[1:]
             return self._send(_PROGRESS_ASSETS[address.path], file.read_bytes())
@@ -89,9 +98,11 @@ class QuietHandler(SimpleHTTPRequestHandler):
         tags = _PROGRESS_TAGS + (_NOSCRIPT_REFRESH if b"lab-waiting" in content else b"")
         return self._send("text/html", content.replace(b"</head>", tags + b"</head>", 1))
 
-    def _send(self, content_type: str, content: bytes) -> io.BytesIO:
-        """Send the headers of a 200 response, and return its body as a file."""
-        self.send_response(HTTPStatus.OK)
+    def _send(
+        self, content_type: str, content: bytes, status: HTTPStatus = HTTPStatus.OK
+    ) -> io.BytesIO:
+        """Send the headers of a response, and return its body as a file."""
+        self.send_response(status)
         self.send_header("Content-Type", f"{content_type}; charset=utf-8")
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()

@@ -4,32 +4,39 @@
 builds `_build/pages` from it. Changed files are then copied to `_build/html` atomically, one by
 one, so that the site stays readable during the build. A file is written only when its content has
 changed, which is how Sphinx knows which pages to rebuild.
+
+A first build of all pages takes too long to wait for. So the welcome page can be published ahead of
+them, from a throwaway project in which every other page is a placeholder with the right title.
 """
 
 import hashlib
+import json
 import posixpath
+import re
 import shutil
-import sys
+import tempfile
+import threading
 from collections.abc import Mapping, Sequence
-from importlib import metadata
 from pathlib import Path, PurePosixPath
 
 import nbformat
 import plotly
+from nbformat.v4 import new_markdown_cell, new_notebook
 
 from book.tools import alive, command_reference, manifest, reference
 from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import FOLDER as LICENSES
 from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
+from book.tools.inputs import python_environment
 from book.tools.inserts import expand_inserts
 from book.tools.lessons import Lesson, pages
-from book.tools.notices import add_not_run_notice, error_output
+from book.tools.notices import PLACEHOLDER_PAGE, add_not_run_notice, error_output
 from book.tools.outputs import OutputError, make_static, with_outputs
 from book.tools.pages import SphinxProcess
 from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
-from book.tools.status import status_page
+from book.tools.status import STATUS_TITLE, status_page
 from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"
@@ -63,10 +70,38 @@ class Site:
         self._pages = root / "_build" / "pages"
         self._doctrees = root / "_build" / "doctrees"
         self._state_file = root / "_build" / "site.txt"
+        self._log = root / "_build" / "jupyter-book.log"
         self._sphinx: SphinxProcess | None = None
         self._warnings: list[str] = []
         # Cache of each lesson's page, with the run and the modification time it was built from.
         self._page_cache: dict[str, tuple[object, tuple[str, list[str]]]] = {}
+        self._markdown_cache: dict[str, tuple[str, str]] = {}
+        # Held while writing to the served folder, since pages and labs are built in parallel.
+        self._publishing = threading.Lock()
+
+    def needs_full_build(self) -> bool:
+        """Return whether no page of an earlier build can be reused."""
+        return self._saved_digests()[:1] != [self._config_digest()]
+
+    def publish_welcome_page(self) -> None:
+        """Publish the first page, with placeholders for the others. Raises PagesError."""
+        self._state_file.unlink(missing_ok=True)
+        self._log.parent.mkdir(exist_ok=True)
+        names = pages(self._root)
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            source, built = Path(folder, "source"), Path(folder, "pages")
+            _sync_folder(source, self._assets() | dict(map(self._placeholder, names)))
+            sphinx = SphinxProcess(source, built, Path(folder, "doctrees"), self._log)
+            try:
+                # The page's recordings are made while Sphinx starts.
+                welcome = source / f"{names[0]}.md"
+                if welcome.exists():
+                    welcome.write_text(self._markdown_page(names[0]), encoding="utf-8")
+                sphinx.make()  # it warns of links into placeholders; `update` checks them all
+            finally:
+                sphinx.close()
+            with self._publishing:
+                self._publish(built)
 
     def close(self) -> None:
         """Stop the Sphinx subprocess."""
@@ -80,23 +115,19 @@ class Site:
         """
         problems = self._assemble(runs)
         config_digest, source_digest = self._config_digest(), self._source_digest()
-        saved_digests = (
-            self._state_file.read_text(encoding="utf-8").split()
-            if self._state_file.exists()
-            else []
-        )
+        saved_digests = self._saved_digests()
         if saved_digests == [config_digest, source_digest] and (self.html / "index.html").exists():
             return problems
         if self._sphinx is None:
             if saved_digests[:1] != [config_digest]:
                 for folder in (self._pages, self._doctrees):
                     shutil.rmtree(folder, ignore_errors=True)
-            log = self._root / "_build" / "jupyter-book.log"
-            self._sphinx = SphinxProcess(self._source, self._pages, self._doctrees, log)
+            self._sphinx = SphinxProcess(self._source, self._pages, self._doctrees, self._log)
         # Save the state only after a clean build, since Sphinx warns only when it rebuilds a page.
         self._state_file.unlink(missing_ok=True)
         self._warnings += self._sphinx.make()
-        self._publish()
+        with self._publishing:
+            self._publish(self._pages)
         if not self._warnings:
             self._state_file.write_text(f"{config_digest} {source_digest}", encoding="utf-8")
         return problems + list(dict.fromkeys(self._warnings))
@@ -105,22 +136,23 @@ class Site:
         """Build and publish the browser runtime for labs. Return an error message, or ""."""
         if not (self._root / "book" / "alive").exists():
             return ""
-        labs = self.html / alive.FOLDER
+        files, error = {alive.INDEX_FILE: b"{}"}, ""
         try:
             runtime = alive.build_runtime(self._root)
         except alive.RuntimeBuildError as problem:
-            _sync_folder(labs, {alive.INDEX_FILE: b"{}"})
+            error = str(problem)
+        else:
+            # Write the index last, so that the files it lists already exist.
+            names = sorted(_files(runtime), key=lambda name: name == alive.INDEX_FILE)
+            files = {name: (runtime / name).read_bytes() for name in names}
+        with self._publishing:
+            _sync_folder(self.html / alive.FOLDER, files)
             self._write_licenses_and_manifest()
-            return str(problem)
-        # Write the index last, so that the files it lists already exist.
-        names = sorted(_files(runtime), key=lambda name: name == alive.INDEX_FILE)
-        _sync_folder(labs, {name: (runtime / name).read_bytes() for name in names})
-        self._write_licenses_and_manifest()
-        return ""
+        return error
 
-    def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
-        """Write the sources for Jupyter Book; return a message for each unsupported output."""
-        root, problems = self._root, []
+    def _assets(self) -> dict[str, bytes]:
+        """Return the sources that are not pages: settings, scripts, images and downloads."""
+        root = self._root
         files: dict[str, bytes] = {}
         for name in ("_config.yml", "_toc.yml"):
             files[name] = (root / name).read_bytes()
@@ -146,6 +178,12 @@ class Site:
             files["_extra/offline.js"] = offline.read_bytes()
         for name, redirect in redirect_pages(root).items():
             files[f"_extra/{name}"] = redirect.encode()
+        return files
+
+    def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
+        """Write the sources for Jupyter Book; return a message for each unsupported output."""
+        root, problems = self._root, []
+        files = self._assets()
         lessons = {lesson.name: lesson for lesson in self._lessons}
         for page in pages(root):
             if page in lessons:
@@ -154,21 +192,45 @@ class Site:
                 )
                 files[f"{page}.ipynb"] = text.encode()
                 problems += lesson_problems
-            elif page == CREDITS:
-                files[f"{page}.md"] = credits_page(root).encode()
-            elif page in reference.PAGES:
-                files[f"{page}.md"] = reference.reference_pages()[page].encode()
-            elif page == command_reference.PAGE:
-                files[f"{page}.md"] = command_reference.command_page().encode()
             elif page != STATUS_PAGE:
-                text = (root / f"{page}.md").read_text(encoding="utf-8")
-                files[f"{page}.md"] = expand_inserts(
-                    text, page, self._lessons, root / "_build"
-                ).encode()
+                files[f"{page}.md"] = self._markdown_page(page).encode()
         status = status_page(self._lessons, list(runs.values()))
         files[f"{STATUS_PAGE}.md"] = status.encode()
         _sync_folder(self._source, files)
         return problems
+
+    def _markdown_page(self, page: str) -> str:
+        """Return the text of a page that depends on no run, generating it only once."""
+        file = self._root / f"{page}.md"
+        source = file.read_text(encoding="utf-8") if file.exists() else ""
+        cached = self._markdown_cache.get(page)
+        if cached is None or cached[0] != source:
+            if page == CREDITS:
+                text = credits_page(self._root)
+            elif page in reference.PAGES:
+                text = reference.reference_pages()[page]
+            elif page == command_reference.PAGE:
+                text = command_reference.command_page()
+            else:
+                text = expand_inserts(source, page, self._lessons, self._root / "_build")
+            cached = self._markdown_cache[page] = (source, text)
+        return cached[1]
+
+    def _placeholder(self, page: str) -> tuple[str, bytes]:
+        """Return the file name and the content of a page's placeholder."""
+        for lesson in self._lessons:
+            if lesson.name == page:
+                cell = new_markdown_cell(PLACEHOLDER_PAGE.format(title=lesson.title))  # type: ignore[no-untyped-call]
+                return f"{page}.ipynb", json.dumps(new_notebook(cells=[cell])).encode()  # type: ignore[no-untyped-call]
+        file = self._root / f"{page}.md"
+        if page in reference.PAGES:
+            title = reference.PAGES[page][0]
+        elif page == STATUS_PAGE:
+            title = STATUS_TITLE
+        else:
+            text = file.read_text(encoding="utf-8") if file.exists() else self._markdown_page(page)
+            title = next(iter(re.findall(r"(?m)^# (.+)$", text)), page)
+        return f"{page}.md", PLACEHOLDER_PAGE.format(title=title).encode()
 
     def _cached_lesson_page(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
         """Return the notebook for a lesson's page, and a message for each unsupported output."""
@@ -181,13 +243,13 @@ class Site:
             )
         return cached[1]
 
-    def _publish(self) -> None:
+    def _publish(self, folder: Path) -> None:
         """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
         extras = {".nojekyll": b"", **_index_pages(self._root)}
-        built = [name for name in _files(self._pages) if name not in extras]
+        built = [name for name in _files(folder) if name not in extras]
         for name in built:
-            page, target = self._pages / name, self.html / name
+            page, target = folder / name, self.html / name
             new_stat = page.stat()
             if target.exists():
                 old_stat = target.stat()
@@ -218,6 +280,12 @@ class Site:
         )
         _write_atomically(self.html / MANIFEST_FILE, manifest.manifest(self.html))
 
+    def _saved_digests(self) -> list[str]:
+        """Return the digests of the settings and the sources of the last clean build, if any."""
+        if not self._state_file.exists():
+            return []
+        return self._state_file.read_text(encoding="utf-8").split()
+
     def _config_digest(self) -> str:
         """Return a digest of the inputs that affect all pages and force a full rebuild."""
         root, digest = self._root, hashlib.sha256()
@@ -229,8 +297,7 @@ class Site:
             *(Path(__file__).with_name(name) for name in ("pages.py", "site.py", "manifest.py")),
         ):
             digest.update(path.name.encode() + b"\0" + path.read_bytes())
-        installed = {f"{item.name}=={item.version}" for item in metadata.distributions()}
-        digest.update(" ".join([sys.version, *sorted(installed)]).encode())
+        digest.update(python_environment().encode())
         return digest.hexdigest()[:32]
 
     def _source_digest(self) -> str:

@@ -29,6 +29,7 @@ LISTED_PACKAGES = (
 )
 """The packages whose versions the page lists, each with its purpose."""
 
+STATUS_TITLE = "Status of This Book"
 
 NOT_RUN_MARK = "-"
 
@@ -52,7 +53,7 @@ def status_page(lessons: Iterable[Lesson], runs: Sequence[Run]) -> str:
     """Return the page as MyST Markdown."""
     return "\n".join(
         [
-            "# Status of This Book",
+            f"# {STATUS_TITLE}",
             "",
             INTRODUCTION,
             "",

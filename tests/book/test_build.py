@@ -67,9 +67,16 @@ def test_site_is_served_while_lessons_run_and_a_failed_lesson_is_reported(tmp_pa
         def article(name):
             return BeautifulSoup(fetch(f"{name}.html"), "html.parser").find("article")
 
-        # The first lesson is ready; the pending one has a notice and already shows its text.
+        assert "Hello." in article("welcome").get_text()
+        while "good" in json.loads(fetch("building.json?at=good"))["lessons"]:
+            time.sleep(0.1)
+
+        # The opened lesson is ready; the pending one has a notice and already shows its text.
         assert "all is well" in article("good").get_text()
         assert article("slow").select(".lab-waiting")
+        assert (
+            "it went on" in article("slow").select_one(".cell_input:-soup-contains(go)").get_text()
+        )
         assert "building.js" in fetch("slow.html")
         progress = json.loads(fetch("building.json?at=slow"))
         assert (progress["total"], "slow" in progress["lessons"], progress["finished"]) == (
@@ -81,7 +88,7 @@ def test_site_is_served_while_lessons_run_and_a_failed_lesson_is_reported(tmp_pa
         (tmp_path / "go").touch()
         while not json.loads(fetch("building.json"))["finished"]:
             time.sleep(0.1)
-        assert "it went on" in article("slow").get_text()
+        assert "it went on" in article("slow").select_one(".output.stream").get_text()
         assert (tmp_path / "tried").exists()
         assert "building.js" not in fetch("slow.html")
         assert_shows_failure(article("bad"))

@@ -5,7 +5,7 @@ import threading
 import pytest
 
 from book.tools.serve import BuildProgress, address, open_server
-from tests.book.conftest import Reader
+from tests.book.conftest import ROOT, Reader
 
 PAGE_TEMPLATE = """<!doctype html>
 <html lang="en" data-content_root="./"><head><title>{title}</title></head><body>
@@ -98,3 +98,44 @@ def test_opening_a_pending_lesson_reports_it_to_the_build(building, chromium):
     chromium.get(f"{site}second.html")
     reader.wait("return document.body.innerText.includes('is being run')")
     assert state.opened == ["third", "second"]
+
+
+@pytest.mark.browser
+def test_placeholder_turns_into_its_page_and_the_labs_are_announced(building, chromium):
+    state, folder, site = building
+    state.pages_ready = state.labs_ready = False
+    notice = WAITING_NOTICE_HTML.replace("lab-waiting", "lab-waiting lab-placeholder")
+    page = folder / "first.html"
+    page.write_text(PAGE_TEMPLATE.format(title="First", content=notice), encoding="utf-8")
+    reader = Reader(chromium, site)
+    chromium.get(f"{site}first.html")
+    reader.wait("return document.body.innerText.includes('This page is being built')")
+    page.write_text(PAGE_TEMPLATE.format(title="First", content="The text."), encoding="utf-8")
+    state.pages_ready = True
+    reader.wait("return /The labs are being built[^]*The text/.test(document.body.innerText)")
+    state.labs_ready = True
+    reader.wait("return !document.body.innerText.includes('The labs are being built')")
+
+
+@pytest.mark.browser
+def test_open_page_gets_the_labs_when_they_are_built(building, chromium):
+    state, folder, site = building
+    state.labs_ready = False
+    for name, text in {
+        "_static/alive.js": (ROOT / "book/static/alive.js").read_text(encoding="utf-8"),
+        "alive/alive.json": '{"page": "page.js"}',
+        "lab.html": '<head><script src="_static/alive.js"></script></head>',
+    }.items():
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_text(text, encoding="utf-8")
+    reader = Reader(chromium, site)
+    chromium.get(f"{site}lab.html")
+    reader.run(
+        "const { fetch } = window;"
+        "window.fetch = async (...all) => { const answer = await fetch(...all);"
+        " window.postponed ||= answer.status === 202; return answer; };"
+        "redislabLabs.whatThereIs().then((found) => { window.found = found; })"
+    )
+    reader.wait("return window.postponed")
+    state.labs_ready = True
+    reader.wait("return window.found?.page === 'page.js'")
