@@ -10,6 +10,7 @@ import sys
 from dataclasses import asdict
 from pathlib import Path
 
+from benchmarks.build import build_rows
 from benchmarks.caching import application_rows
 from benchmarks.cluster import cluster_rows
 from benchmarks.clusterlab import cluster_sim_rows, clusterlab_rows
@@ -46,13 +47,16 @@ BENCHMARKS = {
     "page": page_rows,
     "lessons": lesson_rows,
     "grading": grading_rows,
+    "build": build_rows,
 }
+# `build` replaces the built website, so it runs only on request.
+DEFAULT_BENCHMARKS = [name for name in BENCHMARKS if name != "build"]
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
     parser.add_argument(
-        "what", nargs="*", metavar="ROWS", help=f"{', '.join(BENCHMARKS)} (default: all)"
+        "what", nargs="*", metavar="ROWS", help=f"{', '.join(BENCHMARKS)} (default: all but build)"
     )
     parser.add_argument("--quick", action="store_true", help="fewer tests, requests and rounds")
     parser.add_argument("--rounds", type=int, help="measurements per result (default 5)")
@@ -74,7 +78,7 @@ def main() -> int:
     print(f"{'benchmark':<44} {'measured':>12} {'target':>12}  reached")
     run = describe_run("benchmarks")
     rows, not_measured = [], {}
-    for name in options.what or BENCHMARKS:
+    for name in options.what or DEFAULT_BENCHMARKS:
         try:
             for row in BENCHMARKS[name](plan):
                 rows.append({"group": name, **asdict(row), "reached": row.reached})
