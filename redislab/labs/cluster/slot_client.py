@@ -81,6 +81,12 @@ class SlotClient:
         found |= self._overrides
         return {slot: owner for slot, owner in found.items() if owner is not None}
 
+    @property
+    def slot_layers(self) -> list[tuple[int, int, Address | None]]:
+        """The cached slot map as (first, last, owner) ranges, of which the later ones win."""
+        updates = [(slot, slot, owner) for slot, owner in self._overrides.copy().items()]
+        return [*self._ranges, *updates]
+
     async def execute(self, key: str, *args: Any) -> tuple[Any, Address]:
         """Send a command to the node that owns a key, following redirects.
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from bisect import bisect_left
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
-from itertools import groupby, pairwise
+from itertools import groupby
 from typing import Any
 
 from redislab.cluster.model import is_node_id
@@ -144,11 +145,10 @@ class ClusterSnapshot:
             for each in self.members
             if (view := each.myself) is not None and "master" in view.flags
         ]
-        owners: dict[int, str] = {}
-        for _, name, slots in sorted(claims):  # the highest epoch comes last and wins
-            for first, last in slots:
-                owners |= dict.fromkeys(range(first, last + 1), name)
-        return to_slot_ranges(owners)
+        # The highest epoch comes last and wins.
+        return overlay_ranges(
+            [(first, last, name) for _, name, slots in sorted(claims) for first, last in slots]
+        )
 
     def claims(self) -> dict[str, int]:
         """Return the slots that each master claims for itself, as bitmasks by name."""
@@ -174,17 +174,27 @@ class ClusterSnapshot:
 
 def to_slot_ranges(owners: Mapping[int, str]) -> tuple[OwnedRange, ...]:
     """Compress a slot map into contiguous ranges, in slot order."""
+    return overlay_ranges([(slot, slot, name) for slot, name in owners.items()])
+
+
+def overlay_ranges(layers: Sequence[tuple[int, int, str | None]]) -> tuple[OwnedRange, ...]:
+    """Flatten overlapping (first, last, owner) ranges into contiguous ones, in slot order.
+
+    Later ranges win, and an owner of None leaves its slots unserved.
+    """
+    # Views call this for every frame, so it visits the ranges' bounds and not all 16,384 slots.
+    bounds = sorted({bound for first, last, _ in layers for bound in (first, last + 1)})
+    owners: list[str | None] = [None] * len(bounds)
+    for first, last, owner in layers:
+        start, end = bisect_left(bounds, first), bisect_left(bounds, last + 1)
+        owners[start:end] = [owner] * (end - start)
     found: list[OwnedRange] = []
-    # Views call this for every frame, so it avoids a Python loop over all 16,384 slots.
-    for name, group in groupby(sorted(owners), key=owners.__getitem__):
-        slots = list(group)
-        if slots[-1] - slots[0] == len(slots) - 1:
-            found.append((slots[0], slots[-1], name))
-            continue
-        gaps = [(low, high) for low, high in pairwise(slots) if high > low + 1]
-        firsts = [slots[0], *(high for _, high in gaps)]
-        lasts = [*(low for low, _ in gaps), slots[-1]]
-        found += [(first, last, name) for first, last in zip(firsts, lasts, strict=True)]
+    start = 0
+    for owner, group in groupby(owners):
+        end = start + len(list(group))
+        if owner is not None:
+            found.append((bounds[start], bounds[end] - 1, owner))
+        start = end
     return tuple(found)
 
 

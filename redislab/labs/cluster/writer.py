@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.slot_client import RedirectStats, SlotClient
+from redislab.labs.cluster.snapshot import OwnedRange, overlay_ranges
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
 from redislab.labs.core.writer import NumberedWriter, Write
 from redislab.worlds.base import CLIENT, LogLine
@@ -86,6 +87,17 @@ class ClusterWriter(NumberedWriter):
         addresses = client.slot_map.copy()
         names = {address: self._node_at(address) for address in set(addresses.values())}
         return {slot: names[address] for slot, address in addresses.items()}
+
+    @property
+    def slot_ranges(self) -> tuple[OwnedRange, ...]:
+        """The client's current slot map as (first slot, last slot, node name), in slot order."""
+        client: SlotClient = self._client
+        return overlay_ranges(
+            [
+                (first, last, None if owner is None else self._node_at(owner))
+                for first, last, owner in client.slot_layers
+            ]
+        )
 
     def missing(self) -> list[Write]:
         """Return the acknowledged writes that the cluster does not have.

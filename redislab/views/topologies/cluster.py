@@ -18,7 +18,7 @@ from typing import Any
 import redis
 
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange, to_slot_ranges
+from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange
 from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.actions import Action
@@ -222,7 +222,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         redirects = [writer.redirects for writer in self.lab.writers]
         counts = count_outcomes(spans)
         return {
-            "table": _slot_ranges_to_json(to_slot_ranges(self.lab.writers[0].slot_map)),
+            "table": _slot_ranges_to_json(self.lab.writers[0].slot_ranges),
             "acknowledged": counts["acknowledged"] + counts["lost"],
             "failed": counts["failed"],
             "lost": self._lost.count,
