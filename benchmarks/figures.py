@@ -34,6 +34,7 @@ BLOCK_GROUPS = {
     "simulation": ("sim", "start", "sentinel-sim", "cluster-sim"),
     "application": ("application",),
     "browser": ("page",),
+    "build": ("build",),
 }
 # The rows that README repeats, each with its description there. Ratios without pipelining are left
 # out, because they measure the client and the system calls rather than the programs.
