@@ -8,6 +8,10 @@ only_build_toc_files: true
 execute:
   execute_notebooks: "off"
 
+# Its extension turns `numfig` on, which makes every pass of Sphinx load and walk all pages.
+latex:
+  use_jupyterbook_latex: false
+
 parse:
   myst_enable_extensions:
     - attrs_block
@@ -78,6 +82,7 @@ sphinx:
         image_light: _static/logo.svg
         image_dark: _static/logo.svg
         alt_text: ""
+      max_navbar_depth: 1  # or every page copies the headings of all others, only to drop them
       navbar_persistent: []
       search_bar_text: "Search the book"
       show_toc_level: 2

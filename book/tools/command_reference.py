@@ -12,6 +12,7 @@ from redislab import cli
 
 # The path of the generated page, without a file extension.
 PAGE = "book/command-line"
+TITLE = "Command Line"
 
 INTRODUCTION = """\
 Installing the package adds the command `redislab`, which is the same as `python -m redislab`. This
@@ -24,7 +25,7 @@ _SUBCOMMANDS = re.compile(r"(?m)^  COMMAND\n((?: {4}.*\n)+)")
 @cache
 def command_page() -> str:
     """Return the page as MyST Markdown."""
-    blocks = ["# Command Line", INTRODUCTION, _console([], help_text([]))]
+    blocks = [f"# {TITLE}", INTRODUCTION, _console([], help_text([]))]
     for command in cli.COMMANDS:
         blocks += _sections([command])
     return "\n\n".join(blocks) + "\n"

@@ -28,8 +28,10 @@ _LICENSE_UNAVAILABLE_TEXT = (
 )
 _SEPARATOR = f"\n\n{'=' * 78}\n\n"
 
+CREDITS_TITLE = "Credits and Licenses"
+
 _INTRODUCTION = f"""\
-# Credits and Licenses
+# {CREDITS_TITLE}
 
 This website runs on other people's open-source software, and serves its own copy of all of it.
 Each name below links to its project, and each license to its full text.

@@ -17,6 +17,8 @@ import shutil
 import tempfile
 import threading
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path, PurePosixPath
 
 import nbformat
@@ -25,8 +27,8 @@ from nbformat.v4 import new_markdown_cell, new_notebook
 
 from book.tools import alive, command_reference, manifest, reference
 from book.tools.credits import CREDITS_PAGE as CREDITS
+from book.tools.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.credits import FOLDER as LICENSES
-from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
 from book.tools.inputs import python_environment
 from book.tools.inserts import expand_inserts
@@ -42,6 +44,13 @@ from redislab.views.core.static_html import STATIC_PATH
 STATUS_PAGE = "book/status"
 MANIFEST_FILE = manifest.MANIFEST_NAME
 """The list of the book's files, for readers who save it for offline use."""
+
+_GENERATED_TITLES = {
+    **{page: title for page, (title, _) in reference.PAGES.items()},
+    command_reference.PAGE: command_reference.TITLE,
+    CREDITS: CREDITS_TITLE,
+    STATUS_PAGE: STATUS_TITLE,
+}
 
 INDEX_PAGE = """\
 <!doctype html>
@@ -92,14 +101,16 @@ class Site:
             source, built = Path(folder, "source"), Path(folder, "pages")
             _sync_folder(source, self._assets() | dict(map(self._placeholder, names)))
             sphinx = SphinxProcess(source, built, Path(folder, "doctrees"), self._log)
-            try:
-                # The page's recordings are made while Sphinx starts.
+            # Sphinx warns of links into the placeholders. `update` checks all links later.
+            with closing(sphinx), ThreadPoolExecutor(1) as executor:
+                placeholders = executor.submit(sphinx.make)
                 welcome = source / f"{names[0]}.md"
-                if welcome.exists():
-                    welcome.write_text(self._markdown_page(names[0]), encoding="utf-8")
-                sphinx.make()  # it warns of links into placeholders; `update` checks them all
-            finally:
-                sphinx.close()
+                # This makes the page's recordings, which takes as long as Sphinx does.
+                text = self._markdown_page(names[0]) if welcome.exists() else ""
+                placeholders.result()
+                if text:
+                    welcome.write_text(text, encoding="utf-8")
+                    sphinx.make()
             with self._publishing:
                 self._publish(built)
 
@@ -222,13 +233,9 @@ class Site:
             if lesson.name == page:
                 cell = new_markdown_cell(PLACEHOLDER_PAGE.format(title=lesson.title))  # type: ignore[no-untyped-call]
                 return f"{page}.ipynb", json.dumps(new_notebook(cells=[cell])).encode()  # type: ignore[no-untyped-call]
-        file = self._root / f"{page}.md"
-        if page in reference.PAGES:
-            title = reference.PAGES[page][0]
-        elif page == STATUS_PAGE:
-            title = STATUS_TITLE
-        else:
-            text = file.read_text(encoding="utf-8") if file.exists() else self._markdown_page(page)
+        title = _GENERATED_TITLES.get(page)
+        if title is None:
+            text = (self._root / f"{page}.md").read_text(encoding="utf-8")
             title = next(iter(re.findall(r"(?m)^# (.+)$", text)), page)
         return f"{page}.md", PLACEHOLDER_PAGE.format(title=title).encode()
 
