@@ -104,7 +104,6 @@ def _make_book() -> Iterator[IO[str]]:
         ["make", "book", "PORT=0"],
         cwd=ROOT,
         stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
         text=True,
     ) as make:
         assert make.stdout is not None
@@ -129,7 +128,7 @@ def _read_until(output: IO[str], pattern: str) -> re.Match[str]:
             return found
         if re.search("The build had problems|was built without labs", line):
             break
-    raise MissingError("the build failed: `make book` says why")
+    raise MissingError("the build failed")
 
 
 def _children_cpu_seconds() -> float:

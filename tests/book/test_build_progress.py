@@ -113,6 +113,7 @@ def test_placeholder_turns_into_its_page_and_the_labs_are_announced(building, ch
     page.write_text(PAGE_TEMPLATE.format(title="First", content="The text."), encoding="utf-8")
     state.pages_ready = True
     reader.wait("return /The labs are being built[^]*The text/.test(document.body.innerText)")
+    assert not reader.run("return document.querySelector('.lab-placeholder') !== null")
     state.labs_ready = True
     reader.wait("return !document.body.innerText.includes('The labs are being built')")
 
@@ -138,4 +139,5 @@ def test_open_page_gets_the_labs_when_they_are_built(building, chromium):
     )
     reader.wait("return window.postponed")
     state.labs_ready = True
-    reader.wait("return window.found?.page === 'page.js'")
+    reader.wait("return window.found !== undefined")
+    assert reader.run("return window.found") == {"page": "page.js"}
