@@ -144,8 +144,8 @@ class SlotClient:
                 await self._forget(address)
                 continue
             self._ranges = sorted(
-                (int(first), int(last_error), (_text(owner[0]) or address[0], int(owner[1])))
-                for first, last_error, owner, *_ in _as_slot_rows(rows)
+                (int(first), int(last), (_text(owner[0]) or address[0], int(owner[1])))
+                for first, last, owner, *_ in _as_slot_rows(rows)
             )
             self._overrides.clear()
             owners = [owner for _, _, owner in self._ranges]
