@@ -111,6 +111,7 @@ def _make_book() -> Iterator[IO[str]]:
             yield make.stdout
         finally:
             make.terminate()
+            make.wait()  # before its output is closed, since it prints a last line
 
 
 def _time_of_completion(output: IO[str]) -> float:

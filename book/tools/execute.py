@@ -131,8 +131,8 @@ def run_notebook(
     record.unlink(missing_ok=True)
     code = _code_digest(lesson, world, parameters)
     inputs = run_inputs(root)  # before the run, so that an edit during the run invalidates it
-    if fork_server and fork_server.inputs != inputs:
-        fork_server = None
+    if fork_server and not fork_server.is_current(inputs):
+        fork_server = None  # it has imported outdated code
     started = time.monotonic()
     error = _run_papermill(root, lesson, world, parameters, fork_server)
     seconds = time.monotonic() - started

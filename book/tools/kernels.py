@@ -15,17 +15,17 @@ FORK_IS_SAFE = sys.platform == "linux"
 
 
 class ForkServer:
-    """A handle to the fork server, which runs from the first `fork` until `close`.
+    """A handle to the fork server, which runs from the first `fork` until `close`."""
 
-    Attributes:
-        inputs: The `run_inputs` from before the server imported anything. Once they have changed,
-            its kernels would run outdated code.
-    """
-
-    def __init__(self, inputs: Mapping[str, str]) -> None:
-        self.inputs = inputs
+    def __init__(self) -> None:
+        self._inputs: Mapping[str, str] | None = None
         self._process: subprocess.Popen[str] | None = None
         self._lock = threading.Lock()
+
+    def is_current(self, inputs: Mapping[str, str]) -> bool:
+        """Return whether these `run_inputs` equal the first ones, with which the server started."""
+        self._inputs = self._inputs or inputs
+        return inputs == self._inputs
 
     def fork(
         self, arguments: Sequence[str], folder: str, variables: Mapping[str, str]

@@ -86,9 +86,8 @@ class LessonRunner:
 
     def run(self, targets: Sequence[tuple[Lesson, str]]) -> list[Run]:
         """Run each (lesson, world) that has no valid cached run; return all runs in order."""
-        inputs = run_inputs(self._root)
-        self._load_cached_runs(targets, inputs)
-        self._fork_server = ForkServer(inputs) if FORK_IS_SAFE else None
+        self._load_cached_runs(targets, run_inputs(self._root))
+        self._fork_server = ForkServer() if FORK_IS_SAFE else None
         try:
             self._run_waiting_jobs()
         finally:

@@ -4,7 +4,6 @@ import nbformat
 import pytest
 
 from book.tools.execute import executed_path, run_notebook
-from book.tools.inputs import run_inputs
 from book.tools.kernels import FORK_IS_SAFE, ForkServer
 from book.tools.lessons import read_lesson
 from tests.book.minimal_book import notebook
@@ -15,8 +14,8 @@ IS_FORKED = "import sys; print('redislab.views' in sys.modules)"
 
 
 @pytest.fixture
-def server(tmp_path):
-    server = ForkServer(run_inputs(tmp_path))
+def server():
+    server = ForkServer()
     yield server
     server.close()
 
@@ -50,6 +49,7 @@ def test_dead_kernel_fails_only_its_own_lesson(tmp_path, server):
 
 
 def test_ordinary_kernel_is_used_after_the_package_has_changed(tmp_path, server):
+    assert run(tmp_path, server, IS_FORKED) == (None, ["True"])
     (tmp_path / "redislab").mkdir()
     (tmp_path / "redislab" / "node.py").touch()
     assert run(tmp_path, server, IS_FORKED) == (None, ["False"])
