@@ -52,6 +52,7 @@ class Blocking:
         block, client.blocked = client.blocked, None
         if block is None:
             return
+        client.last_used = self.node.loop_time()  # the wait doesn't count toward `timeout`
         self.unblock_on_delete_count -= block.unblocked_by_deletion
         self.requests.pop(client, None)
         timer = self.timers.pop(client, None)
