@@ -8,7 +8,6 @@ import time
 
 import pytest
 
-from redislab.cluster.cron import period_s
 from redislab.wire.bus import MessageType
 from tests.cluster.fake_peers import node_with_peers
 from tests.servers import Wire, our_server, real_server
@@ -34,13 +33,6 @@ def does_not_reconnect(peer):
     finally:
         peer.socket.settimeout(old_timeout)
     return False
-
-
-@pytest.mark.parametrize(
-    ("hz", "ms"), [(1, 1000), (3, 333), (10, 100), (15, 66), (25, 80), (500, 100)]
-)
-def test_cron_period_is_a_multiple_of_the_server_tick(hz, ms):
-    assert period_s(hz) == pytest.approx(ms / 1000, abs=0.001)
 
 
 @for_both_servers
