@@ -15,8 +15,6 @@ from tests.differential.harness import show
 from tests.servers import HOST, Wire, our_server, real_server
 from tests.waiting import until
 
-pytestmark = pytest.mark.redis
-
 IMPORT_SLOT_COMMAND = f"CLUSTER SETSLOT 7365 IMPORTING {NODE_ID_B}"
 EVAL_GET_COMMAND = "EVAL \"return redis.call('get', KEYS[1])\" 1"
 SCENARIOS = {
@@ -215,18 +213,12 @@ SCENARIOS = {
 
 
 @pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
-    """Yield a real Redis node and a redislab node that share the same fake peers."""
+def node(start_server, tmp_path_factory):
+    """Yield a real Redis node and a redislab node in turn."""
     pytest.importorskip("lupa")
-    with (
-        node_with_peers(real_server, tmp_path_factory.mktemp("real")) as real,
-        node_with_peers(
-            our_server, tmp_path_factory.mktemp("ours"), others=(real.b, real.c)
-        ) as ours,
-    ):
-        real.wait_until_ok()
-        ours.wait_until_ok()
-        yield real, ours
+    with node_with_peers(start_server, tmp_path_factory.mktemp("node")) as running:
+        running.wait_until_ok()
+        yield running
 
 
 def run_scenario(node, scenario):
@@ -249,29 +241,23 @@ def run_scenario(node, scenario):
 
 
 @pytest.mark.parametrize("scene", SCENARIOS)
-def test_same_replies(scene, nodes):
-    real, ours = (run_scenario(node, SCENARIOS[scene]) for node in nodes)
-    assert ours == real
+def test_same_replies(scene, node, check_replies):
+    lines = [f"{line} -> {reply}" for line, reply in run_scenario(node, SCENARIOS[scene])]
+    for name, peer in (("b", node.b), ("c", node.c)):
+        lines = [line.replace(f"{HOST}:{peer.port}'", f"<{name}>'") for line in lines]
+    check_replies(scene, lines)
 
 
-def test_readonly_client_flag(nodes):
-    def client_flags(node):
-        with Wire(node.address) as wire:
-            for call in (
-                "READONLY",
-                "RESET",
-                "CLIENT NO-EVICT on",
-                "READONLY",
-                "READWRITE",
-                "RESET",
-            ):
-                call_line(wire, call)
-                yield re.search(r"flags=(\w+)", call_line(wire, "CLIENT INFO"))[1]
-
-    real, ours = (list(client_flags(node)) for node in nodes)
-    assert ours == real == ["r", "N", "e", "re", "e", "e"]
+def test_readonly_client_flag(node):
+    flags = []
+    with Wire(node.address) as wire:
+        for call in ("READONLY", "RESET", "CLIENT NO-EVICT on", "READONLY", "READWRITE", "RESET"):
+            call_line(wire, call)
+            flags.append(re.search(r"flags=(\w+)", call_line(wire, "CLIENT INFO"))[1])
+    assert flags == ["r", "N", "e", "re", "e", "e"]
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("server", [real_server, our_server])
 def test_bus_connections_count_against_maxclients(server, tmp_path):
     with node_with_peers(server, tmp_path) as node, Wire(node.address) as first:
@@ -285,6 +271,7 @@ def test_bus_connections_count_against_maxclients(server, tmp_path):
         assert "rejected_connections:1" in call_line(first, "INFO stats")
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("server", [real_server, our_server])
 def test_migrate_cached_sockets_are_counted(server):
     with server() as source, real_server() as target, Wire(source) as wire:
@@ -294,6 +281,7 @@ def test_migrate_cached_sockets_are_counted(server):
             assert "OK" in call_line(wire, f"MIGRATE {HOST} {target.port} b 0 10000 REPLACE")
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("server", [real_server, our_server])
 def test_rejected_request_clears_client_caching(server):
     with server() as address, Wire(address, 3) as wire:
@@ -306,6 +294,7 @@ def test_rejected_request_clears_client_caching(server):
         assert still_set == [False, False, False, True]
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("server", [real_server, our_server])
 @pytest.mark.parametrize("late_ping", [False, True])
 def test_promoted_replica_loses_a_slot_that_a_late_ping_omitted(server, late_ping, tmp_path):

@@ -6,8 +6,8 @@ on the operating system (its client limit, `oom_score_adj`) or on another port a
 
 from __future__ import annotations
 
-import contextlib
 import socket
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -15,6 +15,7 @@ import pytest
 
 from redislab.server.configuration.directives import ALL_DIRECTIVES, DIRECTIVES
 from redislab.server.configuration.value_types import Choice, Choices, ValueType
+from redislab.wire.resp import bulks
 from tests.differential.config_helpers import (
     HOST_DIRECTIVES,
     OUR_PROGRAM,
@@ -25,8 +26,6 @@ from tests.differential.config_helpers import (
 from tests.differential.harness import show
 from tests.servers import Address, Wire, free_port, our_server, real_server
 from tests.waiting import until
-
-pytestmark = pytest.mark.redis
 
 SERVER_OPTIONS = ("--enable-protected-configs", "yes")
 
@@ -68,43 +67,47 @@ def values_of(name: str, kind: ValueType) -> list[str]:
     return found
 
 
-@contextlib.contextmanager
-def both_servers() -> Iterator[tuple[Address, Address]]:
-    with real_server(*SERVER_OPTIONS) as real, our_server(*SERVER_OPTIONS) as ours:
-        yield real, ours
+def settings(wire: Wire, *patterns: bytes) -> list[str]:
+    """Return the sorted lines of a CONFIG GET, without those that depend on the host."""
+    found = config_dict(wire.call(b"CONFIG", b"GET", *patterns))
+    return [
+        f"{name.decode()} {value.decode()}"
+        for name, value in sorted(found.items())
+        if name.decode() not in HOST_DIRECTIVES
+    ]
+
+
+def set_every_value(wire: Wire, name: str) -> list[str]:
+    """Set a directive to each of its values, and return the replies and the resulting settings."""
+    requests = []
+    for value in values_of(name, DIRECTIVES[name].kind):
+        requests.append([b"CONFIG", b"SET", name.encode(), value.encode()])
+        if name not in HOST_DIRECTIVES:
+            requests.append([b"CONFIG", b"GET", name.encode()])
+    # Redis disconnects a client whose pending output exceeds the limit that it has just set.
+    step = 1 if name == "client-output-buffer-limit" else len(requests) or 1
+    lines = []
+    for at in range(0, len(requests), step):
+        wire.send_raw(b"".join(map(bulks, requests[at : at + step])))
+        lines += [f"{request} -> {show(wire.read())}" for request in requests[at : at + step]]
+    return lines
 
 
 @pytest.fixture(scope="module")
-def servers() -> Iterator[tuple[Address, Address]]:
-    with both_servers() as pair:
-        yield pair
+def server(start_server) -> Iterator[Address]:
+    with start_server(*SERVER_OPTIONS) as address:
+        yield address
 
 
-@pytest.fixture
-def fresh_servers() -> Iterator[tuple[Address, Address]]:
-    """Servers for a test that leaves unusual settings behind."""
-    with both_servers() as pair:
-        yield pair
-
-
-def test_directive_names_and_defaults_match_redis(servers: tuple[Address, Address]) -> None:
-    with Wire(servers[0]) as theirs, Wire(servers[1]) as mine:
-        expected, got = (config_dict(w.call(b"CONFIG", b"GET", b"*")) for w in (theirs, mine))
-        assert len(expected) > 190
-        for wire, shown in ((theirs, expected), (mine, got)):
-            for directive in ALL_DIRECTIVES:
-                if directive.hidden:
-                    name = directive.name.encode()
-                    assert name not in shown
-                    shown.update(config_dict(wire.call(b"CONFIG", b"GET", name)))
-    for shown in (expected, got):
-        for name in HOST_DIRECTIVES:
-            del shown[name.encode()]
-    assert got == expected
+def test_directive_names_and_defaults_match_redis(server: Address, check_replies) -> None:
+    hidden = [each.name.encode() for each in ALL_DIRECTIVES if each.hidden]
+    with Wire(server) as wire:
+        check_replies("defaults", settings(wire, b"*"))
+        check_replies("hidden defaults", settings(wire, *hidden))
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_config_get_patterns_match_redis(protocol: int, servers: tuple[Address, Address]) -> None:
+def test_config_get_patterns_match_redis(protocol: int, server: Address, check_replies) -> None:
     calls = ["maxmemory*", "MAXMEMORY", "MaxMemory maxmemory", "*slave*", "hz *hz*", "nosuch"]
     calls += [
         "key-load-delay",
@@ -117,44 +120,37 @@ def test_config_get_patterns_match_redis(protocol: int, servers: tuple[Address, 
         "",
     ]
     calls += ["lua-time-limit busy-reply-threshold", "maxmemory maxmemory-policy max*"]
-    with Wire(servers[0], protocol) as theirs, Wire(servers[1], protocol) as mine:
+    with Wire(server, protocol) as wire:
+        assert wire.call(b"CONFIG", b"GET", b"hz").kind == ("*" if protocol == 2 else "%")
         for call in calls:
-            patterns = [word.encode() for word in call.split(" ")]
-            expected, got = (w.call(b"CONFIG", b"GET", *patterns) for w in (theirs, mine))
-            assert got.kind == expected.kind
-            without = {name.encode() for name in HOST_DIRECTIVES}
-            expected_values = {k: v for k, v in config_dict(expected).items() if k not in without}
-            assert {
-                k: v for k, v in config_dict(got).items() if k not in without
-            } == expected_values, call
+            check_replies(f"get {call}", settings(wire, *call.encode().split(b" ")))
 
 
-def test_config_set_replies_match_redis_for_every_value(
-    fresh_servers: tuple[Address, Address],
-) -> None:
+@pytest.mark.redis
+def test_config_set_replies_match_redis_for_every_value() -> None:
     compared = 0
-    with Wire(fresh_servers[0]) as theirs, Wire(fresh_servers[1]) as mine:
-        for name, directive in DIRECTIVES.items():
-            requests = []
-            for value in values_of(name, directive.kind):
-                requests.append([b"CONFIG", b"SET", name.encode(), value.encode()])
-                if name not in HOST_DIRECTIVES:
-                    requests.append([b"CONFIG", b"GET", name.encode()])
-            # Redis disconnects a client whose pending output exceeds the limit that it has just
-            # set.
-            step = 1 if name == "client-output-buffer-limit" else len(requests) or 1
-            for at in range(0, len(requests), step):
-                for request in requests[at : at + step]:
-                    theirs.send(*request)
-                    mine.send(*request)
-                for request in requests[at : at + step]:
-                    expected, got = theirs.read(), mine.read()
-                    compared += 1
-                    assert got == expected, (request, show(expected), show(got))
+    with (
+        real_server(*SERVER_OPTIONS) as real,
+        our_server(*SERVER_OPTIONS) as ours,
+        Wire(real) as theirs,
+        Wire(ours) as mine,
+    ):
+        for name in DIRECTIVES:
+            expected = set_every_value(theirs, name)
+            assert set_every_value(mine, name) == expected
+            compared += len(expected)
     assert compared > 9000
 
 
-def test_config_set_of_multiple_directives_is_atomic(servers: tuple[Address, Address]) -> None:
+def test_config_set_replies_have_the_stored_checksums(start_server, check_replies) -> None:
+    """If a directive differs, the test above shows in which value."""
+    with start_server(*SERVER_OPTIONS) as address, Wire(address) as wire:
+        replies = {name: "\n".join(set_every_value(wire, name)) for name in DIRECTIVES}
+    checksums = [f"{name} {zlib.crc32(text.encode()):08x}" for name, text in replies.items()]
+    check_replies("every value", checksums)
+
+
+def test_config_set_of_multiple_directives_is_atomic(server: Address, check_replies) -> None:
     calls = """
     hz 20 maxmemory 5mb
     hz 30 maxmemory abc
@@ -183,18 +179,18 @@ def test_config_set_of_multiple_directives_is_atomic(servers: tuple[Address, Add
     client-output-buffer-limit normal
     notify-keyspace-events KEA timeout 8 timeout 9
     """
-    with Wire(servers[0]) as theirs, Wire(servers[1]) as mine:
-        for line in calls.strip().split("\n"):
-            words = [word.encode() for word in line.split()]
-            expected, got = (w.call(b"CONFIG", b"SET", *words) for w in (theirs, mine))
-            assert got == expected, (line, show(expected), show(got))
-            state = [
-                w.call(
-                    b"CONFIG", b"GET", b"hz", b"max*", b"timeout", b"save", b"*priority", b"tls*"
-                )
-                for w in (theirs, mine)
-            ]
-            assert config_dict(state[1]) == config_dict(state[0]), line
+    patterns = (b"hz", b"max*", b"timeout", b"save", b"*priority", b"tls*")
+    lines = []
+    with Wire(server) as wire:
+        defaults, before = settings(wire, b"*"), settings(wire, *patterns)
+        for line in map(str.strip, calls.strip().split("\n")):
+            reply = show(wire.call(b"CONFIG", b"SET", *line.encode().split()))
+            after = settings(wire, *patterns)
+            lines.append(f"{line} -> {reply}, changes {sorted(set(after) - set(before))}")
+            before = after
+        for line in set(defaults) - set(settings(wire, b"*")):  # other tests share the server
+            wire.call(b"CONFIG", b"SET", *line.encode().split(b" ", 1))
+    check_replies("multiple directives", lines)
 
 
 @pytest.mark.parametrize(
@@ -211,32 +207,26 @@ def test_config_set_of_multiple_directives_is_atomic(servers: tuple[Address, Add
         "config help x",
     ],
 )
-def test_config_usage_errors_match_redis(request_: str, servers: tuple[Address, Address]) -> None:
-    words = request_.encode().split()
-    with Wire(servers[0]) as theirs, Wire(servers[1]) as mine:
-        assert mine.call(*words) == theirs.call(*words)
+def test_config_usage_errors_match_redis(request_: str, server: Address, check_replies) -> None:
+    with Wire(server) as wire:
+        check_replies(request_, [show(wire.call(*request_.encode().split()))])
 
 
-def test_config_resetstat_resets_the_same_counters_as_redis(
-    servers: tuple[Address, Address],
-) -> None:
+def test_config_resetstat_resets_the_same_counters_as_redis(server: Address) -> None:
     calls = ["set a b", "get a", "get nosuch", "lpush a x", "nosuch", "set b c px 1", "publish a b"]
-    calls += ["config resetstat"]
-    zeros = []
-    for address in servers:
-        with Wire(address) as wire:
-            for call in calls:
-                wire.call(*call.encode().split())
-            lines = (wire.call(b"INFO", b"everything").text or b"").decode().split("\r\n")
-            zeros.append({line for line in lines if line.endswith(":0")})
-            shown = [line for line in lines if line.startswith("cmdstat_")]
-            assert [line.split(":")[0] for line in shown] == ["cmdstat_config|resetstat"]
-    counters = ("keyspace_hits:", "keyspace_misses:", "expired_keys:", "total_error_replies:")
-    for name in counters:
-        assert f"{name}0" in zeros[0]
-        assert f"{name}0" in zeros[1]
+    with Wire(server) as wire:
+        for call in calls:
+            wire.call(*call.encode().split())
+        until(lambda: wire.call(b"GET", b"b").is_null)
+        wire.call(b"CONFIG", b"RESETSTAT")
+        lines = (wire.call(b"INFO", b"everything").text or b"").decode().split("\r\n")
+    shown = [line for line in lines if line.startswith("cmdstat_")]
+    assert [line.split(":")[0] for line in shown] == ["cmdstat_config|resetstat"]
+    for name in ("keyspace_hits", "keyspace_misses", "expired_keys", "total_error_replies"):
+        assert f"{name}:0" in lines
 
 
+@pytest.mark.redis
 def test_renamed_commands_are_available_only_under_their_new_names(tmp_path: Path) -> None:
     path = tmp_path / "redis.conf"
     renamed = 'rename-command get Fetch\nrename-command set get\nrename-command flushall ""\n'
@@ -263,6 +253,7 @@ def await_listener(port: int) -> None:
     until(is_listening)
 
 
+@pytest.mark.redis
 def test_config_set_port_moves_the_server(tmp_path: Path) -> None:
     path = tmp_path / "redis.conf"
     path.write_text("")

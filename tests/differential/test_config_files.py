@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -18,8 +19,6 @@ from tests.differential.config_helpers import (
     server_from_file,
 )
 from tests.servers import Address, Wire, free_port
-
-pytestmark = pytest.mark.redis
 
 
 def real_start(folder: Path, argv: list[str]) -> tuple[int, str, str]:
@@ -171,7 +170,26 @@ SERVER_ARGV_CASES = [
 ]
 
 
+def test_startup_errors_match_the_stored_ones(
+    implementation: str, check_replies, tmp_path: Path
+) -> None:
+    def outcome(argv: list[str]) -> str:
+        if implementation == "real":
+            stderr = real_start(tmp_path, argv)[1]
+        else:
+            stderr = error.stderr if (error := our_start(tmp_path, argv)) else ""
+        return re.sub(r"Redis 7\.0\.\d+", "Redis 7.0", stderr).replace(str(tmp_path), "<folder>")
+
+    for lines in INVALID_CONFIG_LINES:
+        (tmp_path / "redis.conf").write_bytes(to_bytes(f"port 0\n{lines}\n"))
+        check_replies(f"file {lines}", [outcome(["redis.conf"])])
+    for argv in SERVER_ARGV_CASES:
+        if argv != ["--save"]:  # valid, so Redis would start
+            check_replies(f"arguments {argv}", [outcome(argv)])
+
+
 @pytest.mark.parametrize("lines", INVALID_CONFIG_LINES)
+@pytest.mark.redis
 def test_invalid_config_line_is_reported_like_redis(lines: str, tmp_path: Path) -> None:
     compare_start(tmp_path, {"redis.conf": f"port 0\n{lines}\n"}, ["redis.conf"])
 
@@ -187,16 +205,19 @@ def test_invalid_config_line_is_reported_like_redis(lines: str, tmp_path: Path) 
         'x on +nosuch\nuser "amy b" on',
     ],
 )
+@pytest.mark.redis
 def test_invalid_user_directive_aborts_startup(user: str, tmp_path: Path) -> None:
     content = f"port {free_port()}\nuser {user}\n"
     compare_start(tmp_path, {"redis.conf": content}, ["redis.conf"])
 
 
+@pytest.mark.redis
 def test_user_option_in_a_single_argument_aborts_startup(tmp_path: Path) -> None:
     compare_start(tmp_path, {}, ["--port", str(free_port()), "--user", "amy on nopass"])
 
 
 @pytest.mark.parametrize("argv", SERVER_ARGV_CASES, ids=" ".join)
+@pytest.mark.redis
 def test_command_line_is_parsed_like_redis(argv: list[str], tmp_path: Path) -> None:
     if argv == ["--save"]:
         argv = ["--port", "0", "--save"]
@@ -204,6 +225,7 @@ def test_command_line_is_parsed_like_redis(argv: list[str], tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("value", ["abc", "-1", "99999999999999999999"])
+@pytest.mark.redis
 def test_invalid_values_in_files_are_rejected_like_redis(value: str, tmp_path: Path) -> None:
     for directive in ALL_DIRECTIVES:
         plain = isinstance(directive.kind, Text) and not directive.kind.check
@@ -212,6 +234,7 @@ def test_invalid_values_in_files_are_rejected_like_redis(value: str, tmp_path: P
             compare_start(tmp_path, {"redis.conf": content}, ["redis.conf"])
 
 
+@pytest.mark.redis
 def test_included_files_are_read_in_place(tmp_path: Path) -> None:
     files = {
         "redis.conf": "port 0\ninclude more*.conf\ninclude nosuch*.conf\ntimeout x\n",
@@ -251,6 +274,7 @@ timeout 9
 """
 
 
+@pytest.mark.redis
 def test_valid_file_gives_the_same_settings_as_redis(tmp_path: Path) -> None:
     content = GOOD_FILE.replace("include ", f"include {tmp_path}/")
     (tmp_path / "redis.conf").write_text(content)
@@ -315,6 +339,7 @@ def rewrite(address: Address, path: Path) -> tuple[list[str], list[str]]:
     return before.split("\n"), sorted(after.split("\n"))
 
 
+@pytest.mark.redis
 def test_config_rewrite_writes_the_same_file_as_redis(tmp_path: Path) -> None:
     found = []
     for number, program in enumerate(([real_program()], OUR_PROGRAM)):
@@ -330,6 +355,7 @@ def test_config_rewrite_writes_the_same_file_as_redis(tmp_path: Path) -> None:
     assert found[1] == found[0]
 
 
+@pytest.mark.redis
 def test_config_rewrite_with_a_missing_or_unwritable_file_matches_redis(tmp_path: Path) -> None:
     replies = []
     for number, program in enumerate(([real_program()], OUR_PROGRAM)):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -12,10 +13,9 @@ from tests.differential.fuzz_generator import Plan, Step
 from tests.differential.fuzz_runner import MismatchError
 from tests.replication.raw_peers import Command, RawReplica
 from tests.replication.stream_fuzzer import SERVER_OPTIONS, StreamRunner, same_streams, writing_plan
-from tests.servers import Wire, our_server, real_server
+from tests.servers import Address, Wire, our_server, real_server
 from tests.tiers import sweep
-
-pytestmark = pytest.mark.redis
+from tests.waiting import until
 
 SEED_COUNT = 48
 # The number of parametrized tests that the seeds are divided among.
@@ -260,6 +260,7 @@ def runner() -> Iterator[StreamRunner]:
         runner.close()
 
 
+@pytest.mark.redis
 @pytest.mark.parametrize("part", sweep(range(BATCH_COUNT), always=[0]))
 def test_random_commands_propagate_like_redis(part: int, runner: StreamRunner) -> None:
     found = [
@@ -268,6 +269,33 @@ def test_random_commands_propagate_like_redis(part: int, runner: StreamRunner) -
     assert not [str(finding) for finding in found if finding is not None]
 
 
+@pytest.fixture(scope="module")
+def either_master(start_server) -> Iterator[Address]:
+    with start_server(*SERVER_OPTIONS) as address:
+        yield address
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_propagated_commands_match_the_stored_ones(
+    name: str, either_master: Address, check_replies
+) -> None:
+    lines, marker = [], [b"PUBLISH", b"marker", b"end"]
+    with Wire(either_master) as control, Wire(either_master) as client:
+        control.call(b"FLUSHALL")
+        with RawReplica(either_master) as replica:
+            # Until then, a FLUSHALL would abort the sync.
+            until(lambda: b"state=online" in control.call(b"INFO", b"replication").text)
+            began_ms = time.time() * 1000
+            for line in SCENARIOS[name]:
+                client.call(*split_words(line.encode("latin-1")))
+                span_ms = began_ms, time.time() * 1000
+                control.call(*marker)
+                sent = [_show_command(each, *span_ms) for each in replica.read_until(marker)]
+                lines.append(f"{line[:80]} -> {'; '.join(sent)}")
+    check_replies(name, lines)
+
+
+@pytest.mark.redis
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_commands_propagate_like_redis(name: str, runner: StreamRunner) -> None:
     streams: list[list[tuple[str, list[Command]]]] = []
@@ -288,6 +316,7 @@ def test_commands_propagate_like_redis(name: str, runner: StreamRunner) -> None:
     assert sum(len(sent) for _, sent in streams[0]) > 1, "nothing was propagated"
 
 
+@pytest.mark.redis
 def test_auto_generated_stream_ids_match_the_replies(runner: StreamRunner) -> None:
     """The IDs differ between servers, but blocked clients and replicas must get the same one."""
     add = Step(0, (b"XADD", b"s", b"*", b"f", b"v"), "?")
@@ -308,6 +337,7 @@ def test_auto_generated_stream_ids_match_the_replies(runner: StreamRunner) -> No
         run.compare_streams((add,), streams)
 
 
+@pytest.mark.redis
 def test_served_blocking_commands_propagate_like_redis(runner: StreamRunner) -> None:
     """Blocked clients are served by a push, a script and SORT ... STORE."""
     waits = (
@@ -339,6 +369,7 @@ def test_served_blocking_commands_propagate_like_redis(runner: StreamRunner) -> 
     assert same_streams(*streams), f"real {streams[0]}\nours {streams[1]}"
 
 
+@pytest.mark.redis
 def test_restore_propagates_like_redis(runner: StreamRunner) -> None:
     real = runner.controls[0]
     real.call(b"RPUSH", b"source", b"1", b"2")
@@ -361,6 +392,17 @@ def test_restore_propagates_like_redis(runner: StreamRunner) -> None:
         streams.append(_read_new_commands(runner, control, replica))
     assert same_streams(*streams), f"real {streams[0]}\nours {streams[1]}"
     assert len(streams[0]) > 4
+
+
+def _show_command(command: Command, began_ms: float, ended_ms: float) -> str:
+    """Format a command, with the scenarios' relative expiry times made relative again."""
+    words = [word.decode("latin-1") for word in command]
+    for at, word in enumerate(words):
+        if len(word) == 13 and word.isdigit():
+            for ttl_ms in (0, 100_000, 1_000_000):
+                if began_ms - 1000 <= int(word) - ttl_ms <= ended_ms + 1000:
+                    words[at] = f"now+{ttl_ms}"
+    return " ".join(words)
 
 
 def _until_blocked(control: Wire, wire: Wire) -> None:

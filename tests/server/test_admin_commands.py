@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import pytest
 
 from redislab.wire.replies import Reply
+from tests.differential.harness import show
 from tests.servers import Address, Wire, our_server, real_server
 
 # Command-line options for both servers.
@@ -22,16 +23,13 @@ def ours() -> Iterator[Address]:
 
 
 @pytest.fixture(scope="module")
-def real() -> Iterator[Address]:
-    """The address of a running real Redis server."""
+def server(implementation: str, request: pytest.FixtureRequest) -> Iterator[Address]:
+    """The address of real Redis and of our server, in turn."""
+    if implementation == "ours":
+        yield request.getfixturevalue("ours")
+        return
     with real_server(*OPTIONS) as address:
         yield address
-
-
-@pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
-def server(request: pytest.FixtureRequest) -> Address:
-    """The address of our server and of real Redis, in turn."""
-    return request.getfixturevalue(request.param)
 
 
 def call(wire: Wire, line: str) -> Reply:
@@ -59,7 +57,6 @@ def test_every_help_subcommand_describes_its_siblings(ours: Address) -> None:
         assert undocumented == set()
 
 
-@pytest.mark.redis
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize(
     "line",
@@ -75,9 +72,9 @@ def test_every_help_subcommand_describes_its_siblings(ours: Address) -> None:
         "MODULE UNLOAD missing",
     ],
 )
-def test_reply_matches_redis(ours: Address, real: Address, line: str, protocol: int) -> None:
-    with Wire(ours, protocol) as one, Wire(real, protocol) as other:
-        assert call(one, line) == call(other, line)
+def test_reply_matches_redis(server: Address, line: str, protocol: int, check_replies) -> None:
+    with Wire(server, protocol) as wire:
+        check_replies(f"@{protocol} {line}", [show(call(wire, line))])
 
 
 def test_forced_config_rewrite_needs_a_config_file(server: Address) -> None:
