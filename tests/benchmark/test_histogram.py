@@ -66,3 +66,22 @@ def test_invalid_digits_and_negative_values_are_rejected() -> None:
         Histogram.of([1], 9)
     with pytest.raises(ValueError, match="negative"):
         Histogram.of([-1])
+
+
+def test_percentile_is_the_value_at_the_nearest_rank() -> None:
+    histogram = Histogram.of([10, 20, 30])
+    expected = {0: 10, 1: 10, 49: 10, 50: 20, 83: 20, 84: 30, 100: 30, 200: 30}
+    assert {each: histogram.percentile_us(each) for each in expected} == expected
+    assert [histogram.count_below(each) for each in (10, 11, 30, 31)] == [0, 1, 2, 3]
+
+
+def test_statistics_use_the_ends_and_the_middle_of_a_bucket() -> None:
+    wide, empty = Histogram.of([19], lowest_us=10), Histogram()  # the bucket is 16 to 23
+    for histogram, expected in ((wide, (16, 16, 20, 23, 23)), (empty, (0, 0, 0, 0, 0))):
+        lowest, median = histogram.percentile_us(0), histogram.percentile_us(50)
+        assert (histogram.min_us, lowest, histogram.mean_us, median, histogram.max_us) == expected
+
+
+def test_percentile_steps_halve_the_distance_to_100() -> None:
+    steps = [(each.percentile, each.value_us) for each in Histogram.of(range(1, 9)).by_percentile()]
+    assert steps == [(0, 1), (50, 4), (75, 6), (87.5, 7), (93.75, 8), (100, 8)]

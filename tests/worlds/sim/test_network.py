@@ -401,3 +401,20 @@ def test_journal_evicts_oldest_messages_but_keeps_events():
     assert journal.segments_since(position) == ([], position)
     assert journal.segments_since(position - 2) == (held[-2:], position)
     loop.close()
+
+
+def test_backlog_is_accepted_in_the_order_of_arrival(loop):
+    accepted = []
+
+    async def record(_reader, writer):
+        accepted.append(writer.get_extra_info("peername"))
+        writer.close()
+
+    serve(loop, record)
+    loop.network.pause("server")
+    clients = [connect(loop)[1].get_extra_info("sockname") for _ in range(3)]
+    loop.run_for(0.1)
+    assert accepted == []
+    loop.network.resume("server")
+    loop.run_for(0.1)
+    assert accepted == clients
