@@ -303,6 +303,9 @@ class _Patches:
         self._holders: dict[int, Holder] = {}
         # The libraries that have nothing to replace. Skipping them makes a block cheap.
         self._skipped = {__name__}
+        # The modules that the open blocks have searched, by what they replaced. An application
+        # opens a block for each step of a simulation, so a nested one must be cheap too.
+        self._searched: dict[object, set[str]] = {}
         self._importer: partial[Any] | None = None
 
     def apply(
@@ -327,13 +330,16 @@ class _Patches:
             if _package_of(names) not in _REAL_TIME_PACKAGES:
                 self._holders[id(names)] = names
                 _replace_globals(names, for_user)
-        for _, names in self._modules():
+        searched = self._searched.setdefault((only_sleep, frozenset(own_packages)), set())
+        for name, names in self._modules(searched):
+            searched.add(name)
             if (package := _package_of(names)) not in _UNPATCHED_PACKAGES:
                 is_own = package in own_packages or not _is_installed(names)
                 _replace_globals(names, for_user if is_own else for_libraries)
 
     def undo(self) -> None:
         """Restore the originals, also in modules that were imported in the meantime."""
+        self._searched.clear()
         while self._holders:
             _replace(self._holders.popitem()[1], _ORIGINALS)
         for name, names in self._modules():
@@ -363,8 +369,8 @@ class _Patches:
                 return _ALL_STAND_INS[id(dt)]
         return module
 
-    def _modules(self) -> Iterator[tuple[str, dict[str, Any]]]:
-        for name in set(sys.modules) - self._skipped:
+    def _modules(self, without: Iterable[str] = ()) -> Iterator[tuple[str, dict[str, Any]]]:
+        for name in set(sys.modules).difference(self._skipped, without):
             module = sys.modules.get(name)
             # Neither isinstance nor vars: they would make a lazily imported module load.
             if issubclass(type(module), ModuleType):

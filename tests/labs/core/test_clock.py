@@ -11,10 +11,12 @@ import sched
 import subprocess
 import sys
 import time
+import types
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from datetime import date, datetime
 from time import monotonic, sleep
 from types import ModuleType
+from unittest import mock
 
 import pytest
 
@@ -299,3 +301,15 @@ def test_a_scheduler_runs_on_the_labs_clock():
             scheduler.run()
     assert seen == [None]
     assert sched.scheduler().delayfunc is time.sleep
+
+
+def test_nested_block_searches_only_the_modules_that_are_new(monkeypatch):
+    late = types.ModuleType("loaded_late")
+    late.datetime = real_datetime = sys.modules["datetime"].datetime
+    with SingleLab(world="sim") as lab, lab.clock():
+        monkeypatch.setitem(sys.modules, "loaded_late", late)
+        spy = mock.patch("redislab.worlds.clock._is_installed", return_value=False)
+        with spy as searched, lab.clock():
+            assert late.datetime.now().year == 2025
+        assert searched.call_count == 1
+    assert late.datetime is real_datetime
