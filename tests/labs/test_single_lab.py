@@ -8,6 +8,7 @@ import redis
 
 from redislab import SingleLab
 from redislab.labs.core.snapshot import Snapshot
+from tests.waiting import until
 
 WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 
@@ -109,6 +110,8 @@ def test_scheduled_call_may_block(lab):
     began = lab.now
     lab.after(0.1, use_lab_in_callback)
     assert short_timeout_client(lab).blpop("nothing", timeout=0.5) is None
+    if lab.world != "sim":  # on a busy machine, the call can outlast BLPOP
+        until(lambda: len(seen) == 2)
     assert seen == ["later still", ('"hello"', 1)]
     lab.run_for(max(0.0, began + 0.6 - lab.now))
     assert lab.client().ping()

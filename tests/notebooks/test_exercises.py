@@ -23,8 +23,14 @@ from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
 
 MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
+# These checkers simulate minutes of traffic. The website's tests try each with one mistake.
+SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 EXERCISES = [
-    pytest.param(lesson, number, id=f"{lesson.path.stem}-{number}")
+    pytest.param(
+        *(lesson, number),
+        id=f"{lesson.path.stem}-{number}",
+        marks=pytest.mark.exhaustive if lesson.path.stem in SLOW_LESSONS else (),
+    )
     for lesson in lessons(ROOT)
     for number in (1, 2, 3)
 ]

@@ -72,7 +72,7 @@ class Page:
                 self.channel.take(command)
             return condition() if callable(condition) else self.run(f"return {condition}")
 
-        until(holds)
+        until(holds, seconds=60)  # a command may rebuild a whole cluster
 
     def find(self, selector):
         return self.browser.find_element("css selector", selector)
