@@ -119,6 +119,7 @@ class Guard:
     def add(self, functions: Iterable[object]) -> None:
         """Treat more functions, and all that they refer to, as the reader's code."""
         self._code.add(functions)
+        self._has_searched_modules = False
 
     # -- describing failures ---------------------------------------------------------------------
 
@@ -214,7 +215,8 @@ class Guard:
         if self._is_simulating:
             return nullcontext()
         clock = ClientClock(world, self._lab.run_for)
-        return use_clock(clock, *self._code.namespaces, holders=self._code.holders)
+        quick, self._has_searched_modules = self._has_searched_modules, True
+        return use_clock(clock, *self._code.namespaces, holders=self._code.holders, quick=quick)
 
     def _watching(self, progress: Callable[[], object]) -> AbstractContextManager[None]:
         return Watchdog(self._code.codes, progress, self._on_interrupt).watching()

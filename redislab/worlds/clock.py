@@ -72,7 +72,7 @@ class Clock(Protocol):
 
 
 def use_clock(
-    clock: Clock, *namespaces: dict[str, Any], holders: Iterable[Holder] = ()
+    clock: Clock, *namespaces: dict[str, Any], holders: Iterable[Holder] = (), quick: bool = False
 ) -> AbstractContextManager[None]:
     """Run this thread on `clock`.
 
@@ -81,8 +81,10 @@ def use_clock(
         namespaces: The globals of the user's code. In a notebook they may belong to no module, and
             their package counts as the user's own even if it is installed.
         holders: Other objects that have stored a clock function; see `holds_clock_function`.
+        quick: Skip the modules that had no clock in the previous block. Searching a large project
+            takes milliseconds, which is too slow for each step of a simulation.
     """
-    return _using(clock, lambda: _patches.apply(namespaces, holders))
+    return _using(clock, lambda: _patches.apply(namespaces, holders, quick=quick))
 
 
 def use_sleep(
@@ -303,6 +305,8 @@ class _Patches:
         self._holders: dict[int, Holder] = {}
         # The libraries that have nothing to replace. Skipping them makes a block cheap.
         self._skipped = {__name__}
+        # The user's modules that had nothing to replace. Unlike libraries, they may change.
+        self._without_clock: set[str] = set()
         # The modules that the open blocks have searched, by what they replaced. An application
         # opens a block for each step of a simulation, so a nested one must be cheap too.
         self._searched: dict[object, set[str]] = {}
@@ -314,8 +318,11 @@ class _Patches:
         holders: Iterable[Holder],
         *,
         only_sleep: bool = False,
+        quick: bool = False,
     ) -> None:
         """Put the stand-ins in place."""
+        if not quick:
+            self._without_clock.clear()
         for_libraries = {id(_SLEEP.real): _SLEEP} if only_sleep else _TIME_STAND_INS
         for_user = for_libraries if only_sleep else _ALL_STAND_INS
         for_holders = for_libraries if only_sleep else _FUNCTION_STAND_INS
@@ -344,10 +351,10 @@ class _Patches:
             _replace(self._holders.popitem()[1], _ORIGINALS)
         for name, names in self._modules():
             _replace_globals(names, _ORIGINALS)
-            if _package_of(names) in _UNPATCHED_PACKAGES or (
-                _is_installed(names) and _ALL_STAND_INS.keys().isdisjoint(_ids(names))
-            ):
+            if _package_of(names) in _UNPATCHED_PACKAGES:
                 self._skipped.add(name)
+            elif _ALL_STAND_INS.keys().isdisjoint(_ids(names)):
+                (self._skipped if _is_installed(names) else self._without_clock).add(name)
         if copyreg.dispatch_table.get(BuiltinFunctionType) is _reduce_builtin:
             del copyreg.dispatch_table[BuiltinFunctionType]
         if self._importer is not None and builtins.__import__ is self._importer:
@@ -370,7 +377,7 @@ class _Patches:
         return module
 
     def _modules(self, without: Iterable[str] = ()) -> Iterator[tuple[str, dict[str, Any]]]:
-        for name in set(sys.modules).difference(self._skipped, without):
+        for name in set(sys.modules).difference(self._skipped, self._without_clock, without):
             module = sys.modules.get(name)
             # Neither isinstance nor vars: they would make a lazily imported module load.
             if issubclass(type(module), ModuleType):
