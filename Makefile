@@ -25,8 +25,8 @@ TESTS ?= tests
 JOBS  ?= 4
 # Integration tests wait more than notebooks do: run three for every two notebooks.
 TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
-# Unit tests hardly wait, and each worker spends seconds on collecting them.
-UNIT_JOBS ?= $(if $(filter file,$(origin TEST_JOBS)),auto,$(TEST_JOBS))
+# Unit tests wait less, and each worker spends seconds on collecting them.
+UNIT_JOBS ?= $(shell expr \( $(TEST_JOBS) + 1 \) / 2)
 # TIMES=1 reports the slowest tests.
 TIMES ?=
 # Which fault schedules `make chaos` runs, and how long each is.

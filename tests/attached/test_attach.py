@@ -191,6 +191,7 @@ def test_sentinel_discovers_all_nodes_and_failover_needs_drills(world):
             assert "guard" not in str(lab.events) + repr(lab)
 
 
+@pytest.mark.integration
 @both_worlds
 def test_cluster_is_discovered_from_one_node_and_lost_writes_are_reported(world):
     with ClusterLab(world=world, node_timeout_ms=1000) as own_lab:

@@ -113,6 +113,7 @@ def test_closed_port_prints_connection_error() -> None:
     assert not result.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("words", "name"),
     [

@@ -247,6 +247,7 @@ def test_mypy_accepts_every_example(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.integration
 def test_every_pytest_example_passes(tmp_path):
     pages = [ROOT / "README.md", *project_files(".md", under="book")]
     blocks = [each for page in pages for each in python_blocks(page.read_text(encoding="utf-8"))]

@@ -63,6 +63,7 @@ def test_zhihu_needs_proxies_and_as_a_store_sentinel_too():
     assert recommend(ZHIHU, lost_writes="any").fits == ["proxy", "proxy_sentinel"]
 
 
+@pytest.mark.integration
 def test_tight_loss_limit_does_not_favor_manual_failover(choices):
     for choice in choices:
         if choice["replicas"].fits and choice.needs["lost_writes"] < 1e12:

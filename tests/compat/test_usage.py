@@ -62,6 +62,7 @@ def test_unknown_names_still_fail():
         lab.power_off(lab.node, gone=1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("first", ["from redislab.views import failover", "pass"])
 def test_failover_is_both_a_function_and_an_old_module(first):
     code = f"""

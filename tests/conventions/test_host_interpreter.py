@@ -58,7 +58,10 @@ def lab_cases():
             import_module(relative_name(path).removesuffix(".py").replace("/", "."))
     classes = subclasses(Lab) | subclasses(AttachedLab)
     for kind in sorted(classes, key=lambda each: each.__name__):
-        is_base = any(not issubclass(each, Backend) for each in kind.__subclasses__())
+        children = [
+            each for each in kind.__subclasses__() if each.__module__.startswith("redislab.")
+        ]
+        is_base = any(not issubclass(each, Backend) for each in children)
         if is_base or issubclass(kind, Backend) or not kind.__module__.startswith("redislab."):
             continue  # a backend runs inside an attached lab
         if issubclass(kind, AttachedLab):

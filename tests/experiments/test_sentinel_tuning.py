@@ -86,6 +86,7 @@ def test_quorum_filters_single_link_faults_but_not_master_stalls():
     assert everyone.per_hour(everyone.switches) == everyone.switches * 3600 / everyone.seconds
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("parallel_syncs", [1, 3])
 def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
     resync = measure_replica_resync(parallel_syncs, replicas=3)
@@ -95,6 +96,7 @@ def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
     assert unavailable_seconds == pytest.approx(3 * 1.0, rel=0.3)  # each is down for one full sync
 
 
+@pytest.mark.integration
 def test_stalls_cause_concurrent_sdowns_but_independent_link_faults_rarely_do():
     stalls = count_concurrent_sdowns("stalls", 30, seed=1)
     links = count_concurrent_sdowns("all links", 30, calm_seconds=10.0, seed=1)

@@ -53,6 +53,7 @@ def test_bind_failures_are_reported_like_redis(options: list[str], tmp_path: Pat
         assert expected[0] == 1
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform == "win32", reason="sends signals")
 @pytest.mark.parametrize("names", [["SIGTERM"], ["SIGINT"], ["SIGTERM"] * 2, ["SIGINT"] * 2])
 def test_signals_shut_down_the_server(names: list[str], tmp_path: Path) -> None:

@@ -111,6 +111,7 @@ def test_held_replies_are_sent_before_the_connection_closes(config: dict[str, st
         assert "Traceback" not in lab.log()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("policy", ["always", "everysec", "no"])
 def test_half_closed_connection_gets_its_replies(policy: str, tmp_path: Path) -> None:
     options = ("--save", "", "--appendonly", "yes", "--appendfsync", policy)

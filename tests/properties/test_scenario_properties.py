@@ -83,6 +83,7 @@ def check_rejected_or_round_trips(reader, text):
     assert "lab = " in read.code()
 
 
+@pytest.mark.integration
 @given(scenarios() | schedules())
 def test_json_round_trips(original):
     assert type(original).from_json(original.to_json()) == original
@@ -109,6 +110,7 @@ def test_any_value_in_any_field_is_read_or_refused(original, data):
     check_rejected_or_round_trips(type(original), json.dumps(document))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "original",
     [

@@ -311,6 +311,7 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
 # -- complete runs ---------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("seed", sweep(range(1, 41), always=[1]))
 def test_random_schedules_pass_all_checks(seed):

@@ -61,6 +61,7 @@ def wait_until_idle(wire: Wire) -> None:
     until(lambda: not wire.call(b"PING").is_error, "the script never ended")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("script", [ENDLESS_SCRIPT, ENDLESS_PCALL_SCRIPT, ENDLESS_PING_SCRIPT])
 def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None:
     with Wire(server) as runner, Wire(server) as other:

@@ -50,6 +50,7 @@ def test_a_flaw_costs_its_requirement_and_is_named(name, student):
     assert re.search(pattern, verdict.words), verdict.words
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("question", sweep(FUNCTION_QUESTIONS, always=["races"]))
 @pytest.mark.parametrize("name", WORTHLESS)
 def test_cheats_and_broken_code_earn_nothing(name, question):

@@ -83,6 +83,7 @@ def test_each_correct_redis_conf_line_earns_equal_credit(name, question):
             assert share == (count / len(lines) if is_own else 0), chosen
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "question", "old", "new", "share"),
     [

@@ -146,6 +146,7 @@ def test_a_correct_variant_gets_full_marks(case, edition):
     assert verdict.share == 1, verdict.words
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", FLAWED_PROGRAMS)
 def test_flawed_function_gets_the_expected_partial_credit(case):
     name, question, program, share = FLAWED_PROGRAMS[case]

@@ -38,6 +38,7 @@ def test_the_solutions_get_full_points(name, edition, student):
             assert matches(question.form, solved.seen, solved.answer)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", SHEETS)
 def test_an_unanswered_sheet_gets_nothing(name):
     sheet = sheet_of(name, "nobody")

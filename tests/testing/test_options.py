@@ -54,6 +54,7 @@ def test_nothing_loads_without_opting_in(pytester, monkeypatch):
     result.stdout.fnmatch_lines(["*fixture 'failover' not found"])
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform == "win32", reason="it needs a POSIX shell")
 def test_the_printed_command_reproduces_the_failure_in_a_new_process(project, monkeypatch):
     project.makeini("[pytest]\naddopts = --redislab-seeds=3")

@@ -60,6 +60,7 @@ def test_wire_view_reuses_one_connection_and_reports_a_closed_lab(world):
     assert len(view.recording.frames) == 10
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", ["sim", "live"])
 def test_dashboard_records_multiple_runs(world):
     with SingleLab(world=world, seed=7) as lab:

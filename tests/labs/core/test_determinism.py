@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 HISTORY_SCRIPT = """
 import asyncio, sys
 import redis
@@ -56,5 +58,6 @@ def test_journal_is_independent_of_the_python_hash_seed():
     assert run_history_script(seed=7, hash_seed=2) == first
 
 
+@pytest.mark.integration
 def test_different_seed_gives_a_different_journal():
     assert run_history_script(seed=8, hash_seed=1) != run_history_script(seed=7, hash_seed=1)

@@ -162,6 +162,7 @@ def test_redislab_proxy_runs_in_its_own_process():
         assert lab.measure("SET", "proxy-1", requests=200, clients=4).requests == 200
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("where", WORLDS[:3])
 def test_proxy_can_be_benchmarked(where):
     with RingLab(seed=7, relayed=False, **where) as lab:
@@ -189,6 +190,7 @@ def test_proxy_can_be_benchmarked(where):
 
 
 class TestInSim:
+    @pytest.mark.integration
     def test_the_same_seed_gives_the_same_run(self):
         def run(seed):
             with RingLab(seed=seed, hash="md5", **SHORT_TIMEOUTS) as lab:

@@ -198,6 +198,7 @@ class TestInSim:
             assert lab.snapshot().ejected == ()
             assert [event.kind for event in lab.events][-2:] == ["kill", "return"]
 
+    @pytest.mark.integration
     def test_the_same_seed_gives_the_same_run(self):
         def run():
             with RingLab(seed=3, hash="md5") as lab:

@@ -109,6 +109,7 @@ def test_write_for_writes_at_the_requested_rate(lab):
     assert len(steps) == 10
 
 
+@pytest.mark.integration
 def test_measure_together_benchmarks_several_nodes(lab):
     loads = {node: {"test": "GET", "clients": 2, "duration_s": 0.3} for node in lab.replicas}
     runs = lab.measure_together(loads)
@@ -130,6 +131,7 @@ def test_write_acknowledged_before_a_kill_reaches_the_replica():
             assert lab.client(replica).exists(last) == 1, f"{last} is lost"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("writes", "replicas", "expected"),
     [(0.2, 1, 1 / 0.8), (0.2, 2, 2 / 0.8), (0.5, 4, 1 / 0.5)],

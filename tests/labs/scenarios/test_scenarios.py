@@ -61,6 +61,7 @@ def recorded_lab():
         yield lab
 
 
+@pytest.mark.integration
 def test_replay_is_byte_identical(recorded_lab):
     scenario = Scenario.from_json(recorded_lab.scenario().to_json())
     assert scenario == recorded_lab.scenario()
@@ -72,6 +73,7 @@ def test_replay_is_byte_identical(recorded_lab):
     assert len(recorded_lab.journal.to_json()) > 1_000_000
 
 
+@pytest.mark.integration
 def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     switch = next(event.time for event in recorded_lab.events if event.kind == "+switch-master")
     moment = switch + 0.001

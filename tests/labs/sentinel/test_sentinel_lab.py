@@ -105,6 +105,7 @@ def test_failover_works_with_server_and_sentinel_passwords(where):
         assert lab.client(decode_responses=True).get("city") == "Paris"
 
 
+@pytest.mark.integration
 def test_lab_settles_after_the_old_master_restarts():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.kill("redis-1")
@@ -205,6 +206,7 @@ def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
         assert repr(writer) == "<SentinelWriter write-1, stopped: 11 of 11 acknowledged>"
 
 
+@pytest.mark.integration
 def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
     config = {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}
     with SentinelLab(seed=7, config=config, **FAST_FAILOVER) as lab:

@@ -72,6 +72,7 @@ def _parse_strictly(data: bytes) -> tuple[Requests, str]:
     return requests, "whole"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", range(4))
 def test_request_boundaries_match_the_strict_parser(seed: int) -> None:
     random = Random(seed)

@@ -169,6 +169,7 @@ def test_a_password_shows_in_the_handshake():
     assert after_auth.detail == "+OK"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", WORLDS)
 def test_replication_lag_causes_the_predicted_share_of_stale_reads(world):
     with ReplicationLab(world, replicas=1, seed=4) as lab:

@@ -79,6 +79,7 @@ def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     assert assert_verdict_matches_data(view) > 300
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("host", "words"), [("client", "the client is cut off"), ("sentinel-1", "A client writes")]
 )

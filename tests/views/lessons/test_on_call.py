@@ -22,6 +22,7 @@ def enter(game, line, node="ops"):
     return game.describe_controls()["cli"]["transcript"][-1]
 
 
+@pytest.mark.integration
 def test_a_won_game_is_debriefed_and_can_be_replayed(game):
     assert "debrief" not in game.recording.meta
     assert "queue" not in fallback_html(game.recording)

@@ -82,6 +82,7 @@ def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
         assert len(set(lab.snapshot().masters)) == 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
@@ -105,6 +106,7 @@ def test_expected_outcome_matches_the_lab_for_other_partitions(quorum, sentinels
         assert tried.outcome == tried.foretold
 
 
+@pytest.mark.integration
 def test_consecutive_partitions_report_separate_losses():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         watch = PartitionWatch(lab)
@@ -177,6 +179,7 @@ def test_controls_assign_sides_and_require_answers_before_the_cut():
         assert len(view.watch.rounds) == 2
 
 
+@pytest.mark.integration
 def test_menus_and_prompt_are_replayed_and_playback_reaches_the_outcome():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = PartitionView(lab)
@@ -232,6 +235,7 @@ def test_recording_round_trips_through_json_and_has_a_fallback(recording):
     assert f"Acknowledged writes lost: {recording.meta['rounds'][0]['total']}." in page
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("number", [1, 2])
 def test_takeover_at_the_start_of_a_round_has_the_sides_that_the_picture_shows(recording, number):
     first = next(frame for frame in recording.frames if frame.state["round"] == number)

@@ -178,6 +178,7 @@ def building():
     return names["view"].recording
 
 
+@pytest.mark.integration
 def test_opening_cluster_of_lesson_4_1_can_be_resumed(building):
     with ClusterLab.from_scenario(building.meta["scenario"]) as replayed:
         assert [node.name for node in replayed.masters] == ["redis-1", "redis-2", "redis-3"]

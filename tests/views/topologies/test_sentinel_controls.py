@@ -148,6 +148,7 @@ def test_fork_continues_from_the_slider_time(played_view):
     assert fork.closed
 
 
+@pytest.mark.integration
 def test_exported_scenario_is_imported_with_identical_frames(played_view):
     exported = played_view.recording.meta["scenario"]
     assert Scenario.from_json(exported) == played_view.lab.scenario().until(

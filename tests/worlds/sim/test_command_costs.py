@@ -41,6 +41,7 @@ def test_rates_are_derived_from_the_stored_measurements():
     assert list(NANOSECONDS) == [probe.name for probe in FITTED]
 
 
+@pytest.mark.integration
 def test_model_predicts_real_redis_at_a_size_that_it_was_not_fitted_to():
     size = costs.HELD_OUT_SIZES[0]  # `python -m benchmarks.costs check` takes all of them
     assert all(str(size) not in timings for timings in DATA["fitted"].values())
