@@ -42,6 +42,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
         start_timeout: float,
         execution_timeout: float,
         fork_server: ForkServer | None = None,
+        niceness: int = 0,
         **_: Any,
     ) -> None:
         """Run the notebook of `nb_man` in `folder`, with `variables` as the environment."""
@@ -56,6 +57,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
             manager = client.create_kernel_manager()
             manager.provisioner = _ForkProvisioner(kernel_spec=manager.kernel_spec, parent=manager)
             manager.provisioner.server = fork_server
+            manager.provisioner.niceness = niceness
         try:
             client.execute(cwd=str(folder), env=dict(variables))
         except CellTimeoutError:
@@ -77,11 +79,16 @@ class _ForkProvisioner(LocalProvisioner):
     """Gets a kernel from the fork server, or starts an ordinary one if that is not possible."""
 
     server: ForkServer
+    niceness: int
 
     async def launch_kernel(self, cmd: list[str], **kwargs: Any) -> KernelConnectionInfo:
         """Start the kernel, and return how to connect to it."""
         is_ours = cmd[:3] == [sys.executable, "-m", "ipykernel_launcher"]
-        kernel = self.server.fork(cmd[3:], kwargs["cwd"], kwargs["env"]) if is_ours else None
+        kernel = (
+            self.server.fork(cmd[3:], kwargs["cwd"], kwargs["env"], self.niceness)
+            if is_ours
+            else None
+        )
         if kernel is None:
             return await super().launch_kernel(cmd, **kwargs)
         self.process, self.pid, self.pgid = cast("Any", (kernel, kernel.pid, kernel.pid))

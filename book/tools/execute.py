@@ -123,8 +123,9 @@ def run_notebook(
     world: str,
     parameters: Mapping[str, Any],
     fork_server: ForkServer | None = None,
+    niceness: int = 0,
 ) -> Run:
-    """Run a notebook unconditionally, and cache the run."""
+    """Run a notebook unconditionally, and cache the run. `niceness` applies to a forked kernel."""
     target = executed_path(root, lesson.name, world)
     record = target.with_suffix(".json")
     target.parent.mkdir(parents=True, exist_ok=True)
@@ -134,7 +135,7 @@ def run_notebook(
     if fork_server and not fork_server.is_current(inputs):
         fork_server = None  # it has imported outdated code
     started = time.monotonic()
-    error = _run_papermill(root, lesson, world, parameters, fork_server)
+    error = _run_papermill(root, lesson, world, parameters, fork_server, niceness)
     seconds = time.monotonic() - started
     run = Run(
         name=lesson.name,
@@ -170,6 +171,7 @@ def _run_papermill(
     world: str,
     parameters: Mapping[str, Any],
     fork_server: ForkServer | None,
+    niceness: int,
 ) -> str | None:
     """Run the notebook. Return None on success, or a description of the error and its cell."""
     import papermill
@@ -195,6 +197,7 @@ def _run_papermill(
             folder=lesson.path.parent,
             variables={**os.environ, **_kernel_environment(root)},
             fork_server=fork_server,
+            niceness=niceness,
         )
     except papermill.PapermillExecutionError as problem:
         cell = _first_lines(problem.source, 6)

@@ -3,9 +3,9 @@
     python -P book/tools/fork_server.py
 
 A new kernel spends about two seconds on importing IPython, plotly and redislab, and a forked one
-none. Each line of input is a JSON request for a kernel: its "arguments", "folder" and environment
-"variables". The reply is a line with its process ID. At the end of input, the server kills its
-kernels and exits. `kernels.py` has the client.
+none. Each line of input is a JSON request for a kernel: its "arguments", "folder", "niceness" and
+environment "variables". The reply is a line with its process ID. At the end of input, the server
+kills its kernels and exits. `kernels.py` has the client.
 """
 
 import contextlib
@@ -77,7 +77,10 @@ def _preload() -> None:
 def _run_kernel(request: dict[str, Any], server: int) -> NoReturn:
     """Turn this forked process into a kernel, and exit when the kernel is shut down."""
     try:
-        os.setsid()  # Jupyter signals a kernel's whole process group
+        # Jupyter signals a kernel's whole process group. A new session would do too, but Linux
+        # may share the CPU equally between sessions, whatever their niceness.
+        os.setpgid(0, 0)
+        os.nice(request["niceness"])
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         with open(os.devnull, encoding="utf-8") as nothing:  # noqa: PTH123
             os.dup2(nothing.fileno(), sys.stdin.fileno())

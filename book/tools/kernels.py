@@ -28,10 +28,15 @@ class ForkServer:
         return inputs == self._inputs
 
     def fork(
-        self, arguments: Sequence[str], folder: str, variables: Mapping[str, str]
+        self, arguments: Sequence[str], folder: str, variables: Mapping[str, str], niceness: int
     ) -> "ForkedKernel | None":
         """Start a kernel with ipykernel's arguments. Return None if the server has died."""
-        request = {"arguments": list(arguments), "folder": folder, "variables": dict(variables)}
+        request = {
+            "arguments": list(arguments),
+            "folder": folder,
+            "niceness": niceness,
+            "variables": dict(variables),
+        }
         with self._lock:
             self._process = self._process or _start_server(variables)
             assert self._process.stdin is not None
@@ -102,5 +107,5 @@ def _start_server(variables: Mapping[str, str]) -> "subprocess.Popen[str]":
         },
         text=True,
         encoding="utf-8",
-        start_new_session=True,  # Ctrl-C is for the build, which then calls `close`
+        process_group=0,  # Ctrl-C is for the build, which then calls `close`
     )

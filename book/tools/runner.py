@@ -26,6 +26,9 @@ from book.tools.terminal import Terminal, format_duration, format_estimate
 PAGE_UPDATE_SECONDS = 30
 """How long finished lessons are collected for one update of the pages, unless a reader waits."""
 
+BACKGROUND_NICENESS = 8
+"""The lower priority of lessons while the site is served, which favors the reader's browser."""
+
 
 class Preview(Protocol):
     """A website that is already being served while lessons are still running."""
@@ -156,8 +159,9 @@ class LessonRunner:
                 self._ran_in_parallel |= {job, *self._running}
             self._running[job] = time.monotonic()
             brief = job.lesson.brief_parameters(job.world) if self._quick else {}
-            run = partial(run_notebook, self._root, job.lesson, job.world, brief, self._fork_server)
-            self._start_thread(job, run)
+            niceness = BACKGROUND_NICENESS if self._preview and not job.alone else 0
+            run = partial(run_notebook, self._root, job.lesson, job.world, brief)
+            self._start_thread(job, partial(run, self._fork_server, niceness))
 
     def _pages_are_due(self) -> bool:
         """Return whether to update the pages now. Each update costs seconds, however small."""

@@ -1,5 +1,7 @@
 """Forked kernels behave like ordinary ones, and never run an outdated package."""
 
+import os
+
 import nbformat
 import pytest
 
@@ -58,3 +60,11 @@ def test_ordinary_kernel_is_used_after_the_package_has_changed(tmp_path, server)
 def test_ordinary_kernel_is_used_after_the_server_has_died(tmp_path, server):
     run(tmp_path, server, "import os; os.kill(os.getppid(), 9)")
     assert run(tmp_path, server, IS_FORKED) == (None, ["False"])
+
+
+def test_background_kernel_has_a_lower_priority_in_the_same_session(tmp_path, server):
+    expected = min(os.nice(0) + 8, 19), os.getsid(0)
+    cell = f"import os; assert (os.nice(0), os.getsid(0)) == {expected}"
+    nbformat.write(notebook(cell), tmp_path / "lesson.ipynb")
+    lesson = read_lesson(tmp_path, "lesson")
+    assert run_notebook(tmp_path, lesson, "sim", {}, server, niceness=8).error is None
