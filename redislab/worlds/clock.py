@@ -338,6 +338,8 @@ class _Patches:
                 self._holders[id(names)] = names
                 _replace_globals(names, for_user)
         searched = self._searched.setdefault((only_sleep, frozenset(own_packages)), set())
+        if quick and searched:
+            return
         for name, names in self._modules(searched):
             searched.add(name)
             if (package := _package_of(names)) not in _UNPATCHED_PACKAGES:
