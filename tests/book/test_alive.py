@@ -54,7 +54,11 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), LAB_START_TIMEOUT_SECONDS)
 
 
-@pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
+@pytest.mark.parametrize(
+    "size",
+    [pytest.param(LAPTOP_SIZE, marks=pytest.mark.exhaustive), PHONE_SIZE],
+    ids=["laptop", "phone"],
+)
 def test_welcome_lab_kills_the_master_and_fails_over(reader, labs, size):
     reader.open(WELCOME_PAGE, size)
     assert reader.run("return document.querySelector('.lab-living')") is None
@@ -127,6 +131,7 @@ return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().to
 """Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
+@pytest.mark.exhaustive
 def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     reader.open(REPLICATION_LESSON)
     take_over(reader)
@@ -235,6 +240,7 @@ def test_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, 
     assert reader.browser.execute_async_script(RUN_CELL_SCRIPT, JOURNAL_DIGEST_PROGRAM) == expected
 
 
+@pytest.mark.exhaustive
 def test_labs_work_offline_after_one_has_run(chromium, site, labs):
     with open_server(site, 0) as server:
         thread = threading.Thread(target=server.serve_forever)

@@ -24,7 +24,7 @@ PAGE_HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long
     "page",
     sweep(
         [*PAGES, "index.html", "search.html", "genindex.html"],
-        always=[SAMPLE_LESSON, "book/welcome.html", "book/api-labs.html", "search.html"],
+        always=[SAMPLE_LESSON, "book/welcome.html"],
     ),
 )
 def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):

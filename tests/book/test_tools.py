@@ -35,6 +35,7 @@ from redislab.views.core.static_html import recording_html
 from redislab.views.predictions import check, predict
 from tests.book.conftest import ROOT
 from tests.book.minimal_book import notebook, write_book
+from tests.tiers import sweep
 
 
 @pytest.fixture
@@ -193,7 +194,9 @@ def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project)
 
 
 @pytest.mark.notebook
-@pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize(
+    "stop_signal", sweep([signal.SIGINT, signal.SIGTERM, signal.SIGKILL], always=[signal.SIGINT])
+)
 def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):
     long = notebook(
         "import os, pathlib, time\npathlib.Path('pid').write_text(str(os.getpid()))",

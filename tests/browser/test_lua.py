@@ -149,6 +149,7 @@ def in_pyodide(tmp_path_factory):
     return json.loads(printed.rstrip("\n").rpartition("\n")[2])
 
 
+@pytest.mark.exhaustive
 def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa(
     in_pyodide, record_property
 ):

@@ -133,7 +133,7 @@ def test_epoch_taken_without_a_vote_may_be_shared(before, logged):
     assert check_shared_epoch(before, logged, 0b1100) == ([], [])
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 def test_replica_winning_without_a_new_epoch_fails_the_schedule(monkeypatch):
     win = election._win
 

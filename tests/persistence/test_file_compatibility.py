@@ -9,6 +9,7 @@ import pytest
 
 from tests.persistence.dataset import describe_dataset, fill
 from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind, program, server
+from tests.tiers import sweep
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
@@ -44,7 +45,7 @@ def digest_and_description(instance: Server) -> tuple[str, list[str]]:
         return instance.debug_digest(), describe_dataset(wire)
 
 
-@pytest.mark.parametrize("form", PERSISTENCE_OPTIONS)
+@pytest.mark.parametrize("form", sweep(PERSISTENCE_OPTIONS, always=["rdb", "command base"]))
 @pytest.mark.parametrize("reader", SERVER_KINDS)
 @pytest.mark.parametrize("writer", SERVER_KINDS)
 def test_dataset_round_trips_between_servers(

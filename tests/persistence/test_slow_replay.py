@@ -53,6 +53,7 @@ def with_slow_script(kind: ServerKind, folder: Path, *, in_transaction: bool) ->
     return server
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("in_transaction", [False, True])
 @pytest.mark.parametrize("kind", SERVER_KINDS)
 def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tmp_path):

@@ -82,7 +82,7 @@ def test_random_controls(kind, seed):
     assert type(exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT).view) is kind
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("button", ["kill -9", "pause"])
 @pytest.mark.parametrize("kind", VIEWS_WITH_NODE_BUTTONS, ids=name_of)
 def test_time_passes_with_every_node_down(kind, button):

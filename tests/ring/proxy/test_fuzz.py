@@ -193,6 +193,7 @@ def test_reply_splitting_is_independent_of_chunking(seed: int) -> None:
 # -- against nutcracker ----------------------------------------------------------------------------
 
 
+@pytest.mark.exhaustive
 @pytest.mark.nutcracker
 def test_random_input_gets_the_same_replies_as_from_nutcracker() -> None:
     found, summary = asyncio.run(search(seed=1, calls=3000))
