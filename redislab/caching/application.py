@@ -206,6 +206,7 @@ class Application:
             f"that would be {expected:,.0f} requests, and the limit for a run is {REQUESTS_MAX:,}",
         )
         start = self.lab.now
+        self._guard.search_again()
         self.start()
         self.advance(seconds)
         return self.report(start)
@@ -279,6 +280,7 @@ class Application:
         """
         arrivals = list(plan)
         self._check_arrivals(arrivals)
+        self._guard.search_again()
         self._call(lambda: None)
         # Virtual time can stand still, so earlier requests may have ended at this very moment.
         start = self.lab.now - _ROUNDING

@@ -121,6 +121,11 @@ class Guard:
         self._code.add(functions)
         self._has_searched_modules = False
 
+    def search_again(self) -> None:
+        """Find the objects that the code has acquired outside the guard, such as a new cache."""
+        if self._lab.world == "sim" and not self._is_simulating:
+            self.add(())
+
     # -- describing failures ---------------------------------------------------------------------
 
     def raised(self, name: str, error: BaseException) -> Failure:

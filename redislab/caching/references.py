@@ -6,11 +6,13 @@ clock function that it stored earlier. A failure there is reported at the line t
 
 from __future__ import annotations
 
+import gc
 import sys
-from collections import deque
+from collections import OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from functools import partial
+from contextvars import ContextVar
+from functools import cache, partial
 from itertools import islice
 from types import (
     CellType,
@@ -27,6 +29,9 @@ from redislab.worlds.clock import Holder, holds_clock_function
 
 _LIBRARIES = frozenset({"redis", "redislab", *sys.stdlib_module_names})
 _PLAIN_TYPES = frozenset({str, bytes, int, float, bool, type(None)})
+_MAPPINGS = (dict, OrderedDict, defaultdict)
+_COLLECTIONS = (tuple, set, frozenset, deque)
+_OPAQUE_CONTAINERS = (ContextVar, type(cache(len)))  # only the collector can list their contents
 # Bounds for data, such as a large local cache.
 _ITEMS_MAX = 1000
 _OBJECTS_MAX = 20_000
@@ -45,10 +50,13 @@ class ReaderCode:
         self.codes: set[CodeType] = set()
         self.namespaces: list[dict[str, Any]] = []
         self.holders: list[Holder] = []
+        self._roots: list[object] = []
 
     def add(self, functions: Iterable[object]) -> None:
-        """Add functions, and what they refer to now."""
-        roots = [each for each in functions if each is not None]
+        """Add functions, and follow the current references of all that were ever added."""
+        self._roots += [each for each in functions if each is not None]
+        self.holders = []
+        roots = self._roots
         for root in roots:
             if (names := getattr(root, "__globals__", None)) is not None:
                 self._note_namespace(names)
@@ -69,11 +77,13 @@ class ReaderCode:
     def _contents(self, item: Any) -> list[object] | None:
         """Return what a standard container holds, or None for any other object."""
         kind = type(item)
-        if kind is dict or kind is list:
-            values = item.values() if kind is dict else item
+        if kind in _MAPPINGS or kind is list:
+            values = item if kind is list else item.values()
             return self._note_holder(item, list(islice(values, _ITEMS_MAX)))
-        if kind is tuple:
-            return list(item[:_ITEMS_MAX])
+        if kind in _COLLECTIONS:
+            return list(islice(item, _ITEMS_MAX))
+        if kind in _OPAQUE_CONTAINERS:
+            return gc.get_referents(item)[:_ITEMS_MAX]
         if kind is CellType:
             with suppress(ValueError):  # the variable has no value yet
                 return self._note_holder(item, [item.cell_contents])

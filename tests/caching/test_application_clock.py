@@ -1,9 +1,13 @@
 """An application sees the lab's clock, however its code reaches `time` or `datetime`."""
 
+import functools
 import sys
 import time
+from collections import OrderedDict, defaultdict, deque
+from contextvars import ContextVar
 from datetime import datetime
 from functools import partial
+from operator import call, itemgetter
 from types import ModuleType
 
 import pytest
@@ -155,3 +159,51 @@ def test_clock_applies_while_the_lab_lets_the_time_pass(load):
         app.start()
         lab.run_for(60)
         assert len(app.report().queries) == QUERIES_IN_A_MINUTE
+
+
+class Expiring:
+    """A local cache for one value, which stores its clock as `cachetools.TTLCache` does."""
+
+    def __init__(self, clock=time.monotonic):
+        self.clock, self.value, self.until = clock, None, -1
+
+    async def get(self, db, key):
+        if self.until < self.clock():
+            self.value, self.until = await db.read(key), self.clock() + 1
+        return self.value
+
+
+def test_local_cache_that_is_replaced_between_runs_gets_the_labs_clock():
+    async def get(cache, db, key):
+        return await local.get(db, key)
+
+    local = Expiring()
+    with SingleLab(seed=1) as lab:
+        app = Application(lab, get, workload=Workload(rate=5, keys=1))
+        for _ in range(2):
+            local = Expiring()
+            assert 40 < len(app.run(60).queries) <= 60
+
+
+@pytest.mark.parametrize(
+    ("store", "fetch"),
+    [
+        (lambda: OrderedDict(a=Expiring()), itemgetter("a")),
+        (lambda: defaultdict(None, a=Expiring()), itemgetter("a")),
+        (lambda: deque([Expiring()]), itemgetter(0)),
+        (lambda: {Expiring()}, min),
+        (lambda: ContextVar("local", default=Expiring()), ContextVar.get),  # noqa: B039
+        (lambda: functools.cache(lambda: Expiring()), call),  # noqa: PLW0108
+    ],
+    ids=["OrderedDict", "defaultdict", "deque", "set", "ContextVar", "cache"],
+)
+def test_local_cache_in_a_standard_container_gets_the_labs_clock(store, fetch):
+    container = store()
+    fetch(container)  # fills the memoized function
+
+    async def get(cache, db, key):
+        return await fetch(container).get(db, key)
+
+    with SingleLab(seed=1) as lab:
+        app = Application(lab, get, workload=Workload(rate=5, keys=1))
+        assert 40 < len(app.run(60).queries) <= 60
