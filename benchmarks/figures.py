@@ -103,7 +103,9 @@ def _render_headline_table(reports: Sequence[Report]) -> str:
         results = [result for each in suites for result in each["results"]]
         passed, known, failed, skipped = _totals(results)
         files = f"{_files(_finished(results))} of {sum(each['files'] for each in suites)} files"
-        counts = f"{passed:,} passed, {known + failed:,} failed, {skipped:,} skipped"
+        counts = (
+            f"{passed:,} passed, {known + failed:,} failed ({known:,} known), {skipped:,} skipped"
+        )
         lines.append((f"Redis's own tests, {files}", counts))
     if rows:
         reached = sum(bool(row["reached"]) for row in rows.values())

@@ -107,7 +107,7 @@ def test_both_pages_count_suite_failures_and_files_that_did_not_run():
     assert "| unit | 1 / 2 / 9 | 2 | 2 | 2 | 3 |" in page
     assert "`unit/type/string`: never reached" in page
     assert "Not run within the time limit: `unit/type/string`" in page
-    assert "1 of 9 files | 2 passed, 4 failed, 3 skipped |" in readme
+    assert "1 of 9 files | 2 passed, 4 failed (2 known), 3 skipped |" in readme
 
 
 def test_a_suite_file_that_hangs_counts_as_a_failure():
