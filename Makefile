@@ -87,13 +87,13 @@ test-integration: venv-test ## test with real servers, run every notebook, and t
 	@$(QUICK_SITE)
 	@echo "Running the integration tests"
 	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) --tier integration --ignore=tests/website $(TESTS)
-	@$(if $(filter tests,$(TESTS)),$(MAKE) --no-print-directory test-website)
+	@$(if $(filter tests,$(TESTS)),$(MAKE) --no-print-directory test-website WEBSITE_TIER=integration)
 
 # Each of these tests keeps a browser and a processor busy, so two workers take them one by one.
-test-website: venv-test ## only the website's part of test-integration: every lesson, behind nginx, and offline
+test-website: venv-test ## run all of the website's tests in Chromium: every lesson, behind nginx, and offline
 	@$(QUICK_SITE)
 	@echo "Testing the website"
-	@$(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load --maxschedchunk 1 --tier integration tests/website
+	@$(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load --maxschedchunk 1 $(WEBSITE_TIER:%=--tier %) tests/website
 
 test-sweeps: venv-test ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
 	@$(QUICK_SITE)

@@ -1,7 +1,7 @@
 """Fixtures for `make test-website`: the built site in a browser, as visitors use it.
 
-`make test-integration` includes these tests. With the variable CI set, a missing prerequisite fails
-them.
+`make test-integration` runs those that aren't exhaustive. With the variable CI set, a missing
+prerequisite fails them.
 """
 
 import json

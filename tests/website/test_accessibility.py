@@ -8,8 +8,17 @@ import pytest
 from book.tools.lessons import pages
 from book.tools.node import install
 from tests.book.conftest import ROOT, skip_or_fail
+from tests.tiers import sweep
 
 PAGES = [f"{page}.html" for page in pages(ROOT)] + ["search.html?q=MOVED", "genindex.html"]
+ONE_PAGE_OF_EACH_KIND = [
+    *(f"book/{name}.html" for name in ("welcome", "how-to-run", "solve-a-sheet", "api-ring")),
+    "notebooks/03-sentinel/automatic-failover.html",
+    "notebooks/04-cluster/slots-and-redirection.html",
+    "notebooks/06-choosing/which-mode.html",
+    "notebooks/07-caching/on-call.html",
+    "search.html?q=MOVED",
+]
 # One template makes the API reference's hundreds of entries, so the first three of a list will do.
 REPEATED_ENTRIES = "dl.py ~ dl.py ~ dl.py ~ dl.py"
 COLOR_RULES = ["color-contrast", "link-in-text-block"]
@@ -46,7 +55,7 @@ def axe_source(tmp_path_factory):
     return (folder / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", sweep(PAGES, always=ONE_PAGE_OF_EACH_KIND))
 def test_page_has_no_accessibility_violations(reader, axe_source, page):
     reader.open(page)
     reader.run(axe_source)

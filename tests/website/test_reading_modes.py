@@ -6,9 +6,11 @@ from selenium.webdriver.common.keys import Keys
 
 from book.tools.lessons import lessons
 from tests.book.conftest import PHONE_SIZE, ROOT
+from tests.tiers import sweep
 from tests.website.visitor import WELCOME_PAGE
 
 LESSONS = lessons(ROOT)
+FIRST_OF_EACH_CHAPTER = {lesson.path.parent: lesson for lesson in reversed(LESSONS)}.values()
 SMALL_LAPTOP_SIZE = (1280, 800)
 SMALL_PHONE_SIZE = (390, 800)
 LESSON_WITHOUT_PLAYER = "notebooks/06-choosing/which-mode"  # it opens with a form
@@ -73,7 +75,9 @@ def slide_number(reader):
     return int(reader.run("return visible('.lab-slide-counter')[0].textContent").split()[0])
 
 
-@pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
+@pytest.mark.parametrize(
+    "lesson", sweep(LESSONS, always=FIRST_OF_EACH_CHAPTER), ids=lambda lesson: lesson.name
+)
 def test_lesson_works_on_screen_as_slides_and_on_paper(reader, site, labs, lesson):
     """One test, because loading the page takes longer than all of the checks."""
     open_lesson(reader, f"{lesson.name}.html")

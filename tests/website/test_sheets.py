@@ -18,6 +18,7 @@ from selenium.webdriver.support.select import Select
 from redislab.sheets import Sheet, command, notebooks
 from redislab.sheets.catalog import SHEETS
 from tests.book.conftest import ROOT
+from tests.tiers import sweep
 from tests.waiting import until
 from tests.website.sheet_page import SHEET_PAGE, SheetPage
 
@@ -107,7 +108,11 @@ def without_answers(notebook):
 
 
 @pytest.mark.parametrize(
-    ("name", "edition"), [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)]
+    ("name", "edition"),
+    sweep(
+        [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)],
+        always=[("2", 1), ("3", 2), ("7", 1)],
+    ),
 )
 def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name, edition):
     given = make_sheet(tmp_path, name, "--edition", str(edition))
