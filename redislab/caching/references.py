@@ -6,13 +6,12 @@ clock function that it stored earlier. A failure there is reported at the line t
 
 from __future__ import annotations
 
-import gc
 import sys
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
-from functools import cache, partial
+from functools import partial
 from itertools import islice
 from types import (
     CellType,
@@ -31,7 +30,6 @@ _LIBRARIES = frozenset({"redis", "redislab", *sys.stdlib_module_names})
 _PLAIN_TYPES = frozenset({str, bytes, int, float, bool, type(None)})
 _MAPPINGS = (dict, OrderedDict, defaultdict)
 _COLLECTIONS = (tuple, set, frozenset, deque)
-_OPAQUE_CONTAINERS = (ContextVar, type(cache(len)))  # only the collector can list their contents
 # Bounds for data, such as a large local cache.
 _ITEMS_MAX = 1000
 _OBJECTS_MAX = 20_000
@@ -82,8 +80,10 @@ class ReaderCode:
             return self._note_holder(item, list(islice(values, _ITEMS_MAX)))
         if kind in _COLLECTIONS:
             return list(islice(item, _ITEMS_MAX))
-        if kind in _OPAQUE_CONTAINERS:
-            return gc.get_referents(item)[:_ITEMS_MAX]
+        if kind is ContextVar:
+            with suppress(LookupError):  # it has neither a value nor a default
+                return [item.get()]
+            return []
         if kind is CellType:
             with suppress(ValueError):  # the variable has no value yet
                 return self._note_holder(item, [item.cell_contents])

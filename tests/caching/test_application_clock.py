@@ -1,13 +1,12 @@
 """An application sees the lab's clock, however its code reaches `time` or `datetime`."""
 
-import functools
 import sys
 import time
 from collections import OrderedDict, defaultdict, deque
 from contextvars import ContextVar
 from datetime import datetime
 from functools import partial
-from operator import call, itemgetter
+from operator import itemgetter
 from types import ModuleType
 
 import pytest
@@ -193,13 +192,11 @@ def test_local_cache_that_is_replaced_between_runs_gets_the_labs_clock():
         (lambda: deque([Expiring()]), itemgetter(0)),
         (lambda: {Expiring()}, min),
         (lambda: ContextVar("local", default=Expiring()), ContextVar.get),  # noqa: B039
-        (lambda: functools.cache(lambda: Expiring()), call),  # noqa: PLW0108
     ],
-    ids=["OrderedDict", "defaultdict", "deque", "set", "ContextVar", "cache"],
+    ids=["OrderedDict", "defaultdict", "deque", "set", "ContextVar"],
 )
 def test_local_cache_in_a_standard_container_gets_the_labs_clock(store, fetch):
     container = store()
-    fetch(container)  # fills the memoized function
 
     async def get(cache, db, key):
         return await fetch(container).get(db, key)
