@@ -28,6 +28,7 @@ from tests.differential.fuzz_runner import (
 from tests.differential.fuzz_values import ArgumentSource
 from tests.replication.raw_peers import Command, RawReplica
 from tests.servers import Address, our_server, real_server
+from tests.waiting import until
 
 # A millisecond timestamp, alone or as the first part of a stream ID. It differs between the two
 # servers by the time between their calls.
@@ -49,6 +50,8 @@ class StreamRunner(Runner):
         super().__init__(real, ours)
         self.replicas = [RawReplica(address) for address in self.addresses]
         self.markers = 0
+        # A sequence begins with FLUSHALL, which aborts a sync whose child has not been reaped yet.
+        until(lambda: all(b"state=online" in each.call(b"INFO").text for each in self.controls))
 
     def close(self) -> None:
         """Close all connections."""
