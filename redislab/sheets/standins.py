@@ -10,25 +10,18 @@ import builtins
 import dis
 import math
 import sys
-import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from random import Random
-from types import (
-    BuiltinFunctionType,
-    FrameType,
-    FunctionType,
-    MethodType,
-    SimpleNamespace,
-)
+from types import FrameType, SimpleNamespace
 from typing import Any
 
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.sheets.cellcode import names_used
+from redislab.caching.references import ReaderCode
 from redislab.sheets.messages import (
     ENDLESS_LOOP_MESSAGE,
     LimitExceededError,
@@ -56,8 +49,6 @@ LINES_MAX = 5_000_000
 _SPIN_READS = 200
 _SPIN_SECONDS = 0.02
 _SEND_CHUNK_BYTES = 500_000
-# The most objects that are searched for captured `time` functions.
-_VISITED_OBJECTS_MAX = 20_000
 # Python 3.11 compiles a one-line `while True: pass` to this, and reports no lines for it.
 _SELF_JUMP_BYTECODE = bytes((dis.opmap["JUMP_BACKWARD"], 1))
 
@@ -81,8 +72,9 @@ def call(
         from redislab.sheets.application_standins import serve
 
         entry_point = partial(serve, run, function)
-    with use_clock(run, namespace):
-        _rebind_captured(function, namespace)
+    code = ReaderCode()
+    code.add([function])
+    with use_clock(run, namespace, holders=code.holders):
         try:
             sys.settrace(run.trace)
             [failure] = _failure_of(entry_point, arguments)
@@ -307,65 +299,3 @@ class _Socket:
 
     def fileno(self) -> int:
         return -1
-
-
-def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
-    """Redirect captured `time` functions to the lab's clock; `use_clock` patches only globals.
-
-    This covers default arguments, closures, partials, attributes and containers that the function
-    can reach. The replacements are not undone, since they use the real clock outside `use_clock`.
-    """
-    pending, seen = [function], {id(function)}
-
-    def replacement_for(value: Any) -> Any:
-        if type(value) is BuiltinFunctionType and value.__self__ is time:
-            return getattr(time, value.__name__)
-        if (
-            type(value) is staticmethod
-            and (inner := replacement_for(value.__func__)) is not value.__func__
-        ):
-            return staticmethod(inner)
-        if id(value) not in seen and len(seen) < _VISITED_OBJECTS_MAX:
-            seen.add(id(value))
-            pending.append(value)
-        return value
-
-    def replace_values(items: Any, store: Callable[[Any, Any], None]) -> None:
-        for key, value in list(items):
-            if (new := replacement_for(value)) is not value:
-                store(key, new)
-
-    for obj in pending:  # grows during the loop
-        kind = type(obj)
-        if kind is FunctionType:
-            for cell in obj.__closure__ or ():
-                with suppress(ValueError):  # an empty cell
-                    cell.cell_contents = replacement_for(cell.cell_contents)
-            if _is_student_code(obj.__globals__, namespace):
-                obj.__defaults__ = obj.__defaults__ and tuple(
-                    map(replacement_for, obj.__defaults__)
-                )
-                replacement_for(obj.__kwdefaults__)
-                for name in names_used(obj.__code__):
-                    replacement_for(obj.__globals__.get(name))
-        elif kind is partial:
-            replacement_for(obj.keywords)
-            state = (
-                replacement_for(obj.func),
-                tuple(map(replacement_for, obj.args)),
-                obj.keywords,
-                None,
-            )
-            obj.__setstate__(state)
-        elif kind in {MethodType, classmethod}:
-            replacement_for(obj.__func__)
-            replacement_for(getattr(obj, "__self__", None))
-        elif kind in {dict, list}:
-            replace_values(obj.items() if kind is dict else enumerate(obj), obj.__setitem__)
-        elif isinstance(obj, type):
-            if obj.__module__ == "__main__":
-                replace_values(vars(obj).items(), partial(setattr, obj))
-                replacement_for(list(obj.__bases__))
-        elif kind is SimpleNamespace or kind.__module__ == "__main__":
-            replacement_for(kind)
-            replacement_for(getattr(obj, "__dict__", None))
