@@ -75,7 +75,7 @@ bloom_question = Question(
     name="bloom",
     points=2,
     minutes=5,
-    form=Number("bytes", share=0.03, whole=True),
+    form=Number("bytes", share=0.03, whole=True, bound="lower"),
     numbers=_generate_bloom_params,
     solve=_solve_bloom,
 )

@@ -6,6 +6,9 @@ the question about a failed machine runs a simulated Sentinel lab.
 
 from __future__ import annotations
 
+import re
+from typing import Any
+
 from redislab.choosing import Choice, choose
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.forms import Choice as Letter
@@ -17,6 +20,24 @@ from redislab.sheets.seeds import SEED_MAX, Draw
 
 # The names of a question's parameters that are passed to the deployment planner.
 _REQUIREMENTS = ("data_gb", "data_year_gb", "reads", "writes", "outage_s", "lost_writes")
+_MODE_SYNONYMS = {
+    "single": r"stand-?alone|single[ -](?:node|instance)|one server"
+    r"|[单單](?:机|機|节点|实例|台?服务器)",
+    "replicas": r"replica|replication|(?:master|primary)[ /-](?:replica|slave)s?"
+    r"|主[从從](?:复制)?|副本",
+    "sentinel": r"sentinels|哨兵",
+    "cluster": r"集群|叢集",
+    "proxy": r"twemproxy|nutcracker|代理",
+}
+
+
+class _Mode(Name):
+    """The name of a deployment mode, or a common synonym in English or Chinese."""
+
+    def read(self, answer: Any) -> str:
+        """Return the planner's name for the mode, in lowercase."""
+        name = re.sub(r"^(?:an? |the )?(?:redis ?)?| ?(?:mode|模式)$", "", super().read(answer))
+        return next((m for m, each in _MODE_SYNONYMS.items() if re.fullmatch(each, name)), name)
 
 
 def _generate_requirements_params(draw: Draw) -> Numbers:
@@ -71,7 +92,7 @@ cheapest_mode_question = Question(
     name="cheapest",
     points=3,
     minutes=5,
-    form=Name("a mode"),
+    form=_Mode("a mode"),
     numbers=_generate_cheapest_mode_params,
     solve=_solve_cheapest_mode,
     trial=_judge_cheapest_mode,
@@ -139,7 +160,7 @@ replica_count_question = Question(
     name="copies",
     points=3,
     minutes=5,
-    form=Number("replicas", whole=True),
+    form=Number("replicas", whole=True, bound="lower"),
     numbers=_generate_replica_count_params,
     solve=_solve_replica_count,
     learning=True,
@@ -247,7 +268,7 @@ smallest_server_question = Question(
     name="smallest",
     points=3,
     minutes=6,
-    form=Number("GB"),
+    form=Number("GB", bound="lower"),
     numbers=_generate_smallest_server_params,
     solve=_solve_smallest_server,
     trial=_judge_smallest_server,
@@ -280,7 +301,7 @@ max_lag_question = Question(
     name="limit",
     points=2,
     minutes=4,
-    form=Number("s", whole=True),
+    form=Number("s", whole=True, bound="upper"),
     numbers=_generate_max_lag_params,
     solve=_solve_max_lag,
     learning=True,

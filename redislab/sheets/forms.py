@@ -16,7 +16,7 @@ from decimal import Decimal
 from numbers import Real
 from typing import Any
 
-from redislab.sheets.quantities import parse_quantity
+from redislab.sheets.quantities import Bound, parse_quantity
 from redislab.sheets.typed_text import bare_answer, half_width
 from redislab.sheets.wordings import EARLIER_WORDINGS
 
@@ -59,6 +59,7 @@ class Number(Form):
         share: The relative tolerance. The larger of the two tolerances applies.
         whole: Whether the correct answer is a whole number.
         rounds: Whether to accept a fraction for a whole number even without a tolerance.
+        bound: The kind of bound that the question asks for, so that "at least 3" can mean 3.
     """
 
     unit: str
@@ -66,6 +67,7 @@ class Number(Form):
     share: float = 0.0
     whole: bool = False
     rounds: bool = False
+    bound: Bound = ""
 
     @property
     def expected(self) -> str:
@@ -84,7 +86,7 @@ class Number(Form):
             if len(answer) > 200:
                 raise FormError(f"expected {self.expected}, not {len(answer):,} characters")
             try:
-                answer = parse_quantity(answer, self.unit, whole=self.whole)
+                answer = parse_quantity(answer, self.unit, whole=self.whole, bound=self.bound)
             except ValueError as problem:
                 raise FormError(str(problem)) from None
         if isinstance(answer, tuple | list):

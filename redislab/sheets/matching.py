@@ -30,6 +30,7 @@ VERSIONS_MAX = 10
 """The maximum number of versions of one sheet that are graded for a student."""
 
 _LONG_ID_DIGITS = 6  # a shorter number in a file name can be anything
+_COMMON_WORD_STUDENTS = 3  # a word in the paths of so many is a course or a group, not a person
 _DOCUMENTS = (".pdf", ".doc", ".docx", ".odt")  # what a student may hand in instead of a notebook
 
 
@@ -188,8 +189,10 @@ class _Matcher:
         """Return who else may have sent a file, unless a platform or the instructor says who."""
         if sender.account or sender.evidence is Evidence.ACCOUNT:
             return []
-        parts = [each for each in file.parts if each not in self.shared_folders]
-        return self.directory.partly_named(parts, known)
+        return self.directory.partly_named(self._own_parts(file), known)
+
+    def _own_parts(self, file: File) -> list[str]:
+        return [each for each in file.parts if each not in self.shared_folders]
 
     def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
         if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
@@ -221,6 +224,7 @@ class _Matcher:
             self._choose_edition(sheet, uploads)
             by_student = self._by_student(uploads)
             is_anyone_missing = len(by_student) < len(self.students)
+            self._flag_unknown_names(by_student)
             for student, own in by_student.items():
                 self._flag_nameless_versions(student, own, is_anyone_missing=is_anyone_missing)
                 self._flag_partial_names(student, own, by_student.keys())
@@ -231,7 +235,7 @@ class _Matcher:
                 f" could not be checked against a class list: {', '.join(sorted(self.unverified))}."
             )
         self.batch.strays = dict(sorted(self.batch.strays.items()))
-        self.batch.unmatched.sort()
+        self.batch.unmatched = sorted(set(self.batch.unmatched))
         return self.batch
 
     def _class_wide_error(self) -> str:
@@ -323,6 +327,27 @@ class _Matcher:
                 return number
         return ""
 
+    def _flag_unknown_names(self, by_student: dict[Student, list[_Upload]]) -> None:
+        """Hold a grade if a sheet's path may name somebody who is not in the class list."""
+        paths = [
+            (student, upload, self.directory.unknown_words(self._own_parts(upload.file), student))
+            for student, uploads in by_student.items()
+            for upload in uploads
+            if not (upload.sender.account or upload.assigned)
+        ]
+        users = Counter(word for _, word in {(s, word) for s, _, words in paths for word in words})
+        for student, upload, words in paths:
+            rare = " ".join(each for each in words if users[each] < _COMMON_WORD_STUDENTS)
+            if rare and student.name:
+                text = f"the path {upload.file.name} has {rare!r}, which may name somebody else"
+                self._flag(student, upload, text, "always")
+                self.batch.unmatched.append(upload.file.name)
+                # Without a suspect, the word may be any classmate's nickname.
+                if not self._partly_named(upload.file, upload.sender, [student]):
+                    self._hold_missing(upload.work.sheet)
+            elif rare and upload.sender.evidence is Evidence.NONE:
+                self.unverified.add(student.id)
+
     def _flag_nameless_versions(
         self, student: Student, uploads: list[_Upload], *, is_anyone_missing: bool
     ) -> None:
@@ -333,7 +358,9 @@ class _Matcher:
         nameless = [
             each
             for each in uploads
-            if not each.sender.account and each.sender.evidence is Evidence.NONE
+            if not each.sender.account
+            and each.sender.evidence is Evidence.NONE
+            and not any(student in self.directory.ids_in(p) for p in self._own_parts(each.file))
         ]
         if len(uploads) > 1 and (is_anyone_missing or len(nameless) < len(uploads)):
             for upload in nameless:
@@ -344,20 +371,20 @@ class _Matcher:
     def _flag_partial_names(
         self, student: Student, uploads: list[_Upload], present: Collection[Student]
     ) -> None:
-        """Hold both grades if a sheet's path has a part of a classmate's name.
+        """Hold both grades if a sheet's path has a part of a classmate's name, or their ID.
 
         Such a word can be chance, so it is ignored if both have just their own sheets.
         """
         for upload in uploads:
             others = self._partly_named(upload.file, upload.sender, [student])
             others = [each for each in others if len(uploads) > 1 or each not in present]
-            start = f"conflict: the path {upload.file.name} has a part of"
+            start = f"conflict: the path {upload.file.name} may refer to"
             if others:
                 names = " or ".join(map(full_name, others))
-                text = f"{start} the name of {names}, so it could be their copy"
+                text = f"{start} {names}, so it could be their copy"
                 self._flag(student, upload, text, "always")
             for other in others:
-                text = f"{start} their name, but was matched to {full_name(student)}"
+                text = f"{start} them, but was matched to {full_name(student)}"
                 self._flag(other, upload, text, "if missing")
 
     def _unmatched(self, upload: _Upload, reason: str) -> None:

@@ -6,8 +6,13 @@ Every word around the number has to be known, because an unknown one may change 
 from __future__ import annotations
 
 import re
+from typing import Literal
 
+from redislab.sheets.number_words import spelled_number
 from redislab.sheets.typed_text import bare_answer
+
+Bound = Literal["", "lower", "upper"]
+"""Whether a question asks for the least value that works, or for the greatest."""
 
 _SECONDS_PER_UNIT = {
     **dict.fromkeys(("us", "μs", "microsecond", "微秒"), 1e-6),
@@ -19,8 +24,8 @@ _SECONDS_PER_UNIT = {
 _BYTES_PER_UNIT = {
     **dict.fromkeys(("b", "byte", "字节", "字節", "位元組"), 1.0),
     **dict.fromkeys(("kb", "kilobyte"), 1e3),
-    **dict.fromkeys(("mb", "megabyte", "兆", "兆字节"), 1e6),
-    **dict.fromkeys(("gb", "gigabyte"), 1e9),
+    **dict.fromkeys(("m", "mb", "meg", "megabyte", "兆", "兆字节"), 1e6),
+    **dict.fromkeys(("g", "gb", "gig", "gigabyte", "吉字节"), 1e9),
     "kib": 2.0**10,
     "mib": 2.0**20,
     "gib": 2.0**30,
@@ -52,36 +57,54 @@ _CHINESE_WORDS = sorted(
 )
 _WORD = re.compile(rf"{'|'.join(_CHINESE_WORDS)}|[a-zA-Zμ]+|[^\s.()]")
 
+_FILLER = re.compile(
+    r"^(?:(?:about|around|roughly|approx(?:imately)?|circa|ca)\.?|[~≈]=?"
+    r"|(?:[一总]?共|需要|约等于|大?[约約]|大概)[为是有]?)\s*|左右\.?$",
+    re.IGNORECASE,
+)
+_BOUNDS = {
+    "lower": r"^(?:≥|>=|at least|no less than|[至最]少(?:需?要)?|不[少小低]于)"
+    r"|(?:or more|及?以上)\.?$",
+    "upper": r"^(?:≤|<=|at most|no more than|up to|[至最]多|最大|不超过|不大于)"
+    r"|(?:or less|及?以[下内])\.?$",
+}
 _QUANTITY = re.compile(
-    r"(?:(?:about|around|roughly|approx(?:imately)?|circa|ca)\.?|[~≈]"
-    r"|(?:大?[约約]|大概)[为是]?|约等于)?\s*"
-    r"(?P<digits>[-+]?(?:\d[\d.,_' ]*)?[.,]?\d)(?P<exponent>e[-+]?\d+)?\.?\s*"
-    r"(?P<words>\D*?)(?:左右)?\.?",
+    r"(?P<digits>[-+]?(?:\d[\d.,_' ]*)?[.,]?\d)(?P<exponent>e[-+]?\d+)?(?P<words>\D*)",
     re.IGNORECASE,
 )
 # An alternative, or a factor in parentheses, is not a remark that can be skipped.
 _SECOND_THOUGHT = re.compile(r"\bor\b|或|\( *[x\u00d7*]", re.IGNORECASE)
+# A calculation or a share in parentheses after the result.
+_REMARK = re.compile(r"(?<=[\w.]) *\([^()]*\d *(?:[*/+\u00d7] *\d|%)[^()]*\)$")
+# A name or a calculation before the result, but not "hits=13, misses=" or "13 (n=".
+_TERMS = r"(?:[^=<>!,;()]|,(?=\d{3})|\((?:[^=()]|\([^=()]*\))*\))*"
+_DERIVATION = re.compile(rf"^{_TERMS}=(?:(?=[^=]*[-+*/\u00d7÷]){_TERMS}=)*\s*")
 _PORT_PREFIX = re.compile(r"^(?:(?:port|端口号?)\s*:?|redis-|[\w.]*:)\s*", re.IGNORECASE)
 
 
-def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
+def parse_quantity(text: str, unit: str, *, whole: bool, bound: Bound = "") -> float:
     """Return the number in a text, converted to `unit`.
 
     Args:
         text: One number, with or without a unit.
         unit: "s", "ms", "bytes", "kB", "GB", "port", or the name of the things counted.
         whole: Whether a whole number is expected, so that "1,250" is not a decimal fraction.
+        bound: The kind of bound that is asked for. With "upper", "≤3" means 3.
 
     Raises:
         ValueError: The text is not one number, or its unit measures something else.
     """
     plain = bare_answer(text)
+    if bound:
+        plain = re.sub(_BOUNDS[bound], "", plain, flags=re.IGNORECASE).strip()
     if _SECOND_THOUGHT.search(plain):
         raise ValueError(f"{text[:40]!r} is not a number")
     if unit.endswith(" a second"):
         plain = plain.removeprefix("每秒")
-    # A calculation before the result, or a remark after it, is not part of the answer.
-    plain = re.sub(r"(?<=[\w.]) *\([^()]*\d[^()]*\)$", "", plain.rpartition("=")[2].strip())
+    plain = _FILLER.sub("", _DERIVATION.sub("", _REMARK.sub("", plain)))
+    if spelled := spelled_number(plain):
+        number, words = spelled
+        return number * _factor(words, unit)
     found = _QUANTITY.fullmatch(_PORT_PREFIX.sub("", plain) if unit == "port" else plain)
     if found is None:
         raise ValueError(f"{text[:40]!r} is not a number")
@@ -121,7 +144,7 @@ def _factor(words: str, unit: str) -> float:
     """Return the conversion factor for the words that follow a number."""
     target = _singular(unit)
     sizes = next((each for each in (_SECONDS_PER_UNIT, _BYTES_PER_UNIT) if target in each), {})
-    rest = _WORD.findall(_RATE.sub("", words.strip()) if unit.endswith(" a second") else words)
+    rest = _WORD.findall(_RATE.sub("", words.strip(". ")) if unit.endswith(" a second") else words)
     factor = 1.0
     while rest and (word := _singular(rest[0])) in _MULTIPLIERS:
         # Before a unit of time or size, a lone letter is likely a typo for "ms" or "kB".
@@ -138,7 +161,7 @@ def _factor(words: str, unit: str) -> float:
             return factor * _REDIS_SIZES[name]
         case [name] if _singular(name) in sizes:
             return factor * sizes[_singular(name)] / sizes[target]
-    raise ValueError(f"the answer must be in {unit}, not in {words.strip()[:20]}")
+    raise ValueError(f"the answer must be in {unit}, not in {words.strip('. ')[:20]}")
 
 
 def _singular(word: str) -> str:

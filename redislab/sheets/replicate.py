@@ -126,7 +126,7 @@ backlog_size_question = Question(
     name="backlog",
     points=3,
     minutes=6,
-    form=Number("bytes", whole=True, rounds=True),
+    form=Number("bytes", whole=True, rounds=True, bound="lower"),
     numbers=_generate_backlog_size_params,
     solve=_solve_backlog_size,
     trial=_judge_backlog_size,

@@ -15,10 +15,11 @@ import os
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 from functools import lru_cache
+from itertools import pairwise
 from typing import TypeVar
 
 from redislab.sheets.classlist import Student
@@ -43,6 +44,29 @@ _UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
 _NAME_MAX = 64  # the longest ID or name that is searched for in a file name
 # Chinese, Japanese and Korean need no space between words, so each of their characters is a token.
 _TOKEN = re.compile(r"\d+|[^\W\d_\u1100-\u11ff\u2e80-\U0003ffff]+|\S")
+_YEAR = r"(?:19|20)\d\d"
+_DATE = re.compile(
+    rf"(?<!\d)(?:{_YEAR}([-_.])\d\d?\1\d\d?|\d\d?([-_.])\d\d\2{_YEAR}|{_YEAR}-{_YEAR}"
+    rf"|(?:spring|summer|fall|autumn|winter)[-_ ]?{_YEAR}|{_YEAR}(?:年|级|届|学年|[春秋]季?))(?!\d)"
+    r"|第.{1,2}[周章]",
+    re.IGNORECASE,
+)
+_MAYBE_DATE = re.compile(rf"{_YEAR}(?:(?:0[1-9]|1[0-2])[0-3]\d)?")
+# Words in a path that are nobody's name.
+_ORDINARY_WORDS = frozenset(
+    """
+    and answer answers assignment attempt backup class completed copy corrected course done
+    download downloads draft edited email ex exercise exercises fall files final finished fixed for
+    from group hand handin handins homework hw in inbox inner ins ipynb lab last late latest mail
+    mine my new notebook notebooks of old redis redislab resubmission revised section sheet sheets
+    solution solutions solved spring submission submissions submit submitted the to
+    untitled update updated upload uploads ver version week with work zip
+    cache choose cluster measure replicate sentinel shard
+    abgabe aufgabe blatt devoir hoja kopie losung tarea ubung zuoye
+    作业 作業 练习 习题 实验 报告 答案 副本 最终 修改 提交 补交 完成 未命名 学号 姓名
+    的 我 第 次 版 新 班 组 年 月 日 一 二 三 四 五 六 七
+    """.split()  # noqa: SIM905
+)
 
 
 @dataclass(frozen=True)
@@ -175,17 +199,51 @@ class Directory:
         return any(self.by_name(part) or self._names_in(part) for part in parts)
 
     def partly_named(self, parts: Sequence[str], known: Sequence[Student]) -> list[Student]:
-        """Return the students who have a part of their name, such as the surname, in a path.
+        """Return the students who have their ID or a part of their name in a path.
 
         What is also in the name of a `known` student doesn't count.
         """
-        found: list[Student] = []
+        found = [each for part in parts for each in self.ids_in(part) if each not in known]
         for part in parts:
             text, edges = _joined_tokens(part)
             for group in _longest_matches(text, edges, edges, self._partial_names.get):
                 if set(group).isdisjoint(known):
                     found += group
         return list(dict.fromkeys(found))
+
+    def unknown_words(self, parts: Sequence[str], student: Student) -> list[str]:
+        """Return the words in a student's path that may be the name or the ID of an outsider.
+
+        What follows the student's full name, or is inside their own folder, doesn't count.
+        """
+        own = {"".join(_words(_without_accents(each))) for each in (student.id, *student.aliases)}
+        own |= {each.partition("@")[0].casefold() for each in (student.id, *student.aliases)}
+        digits = {len(each) for each in re.findall(rf"\d{{{ID_IN_PATH_MIN},}}", student.id)}
+
+        def known(word: str) -> bool:
+            people = (*self._names.get(word, ()), *self._partial_names.get(word, ()))
+            return word in own or word in _ORDINARY_WORDS or student in people
+
+        found: list[str] = []
+        for part in parts:
+            if student in {self.by_id(name := part.removesuffix(".zip")), self.by_alias(name)}:
+                break
+            spaced = re.sub(rf"(?i){re.escape(student.id)}(?<=\d)(?!\d)", " ", part)
+            text, edges = _joined_tokens(_DATE.sub(" ", spaced))
+            words = [
+                word
+                for word in _unmatched_tokens(text, edges, known)
+                if (
+                    len(word) in digits and not (self.by_id(word) or _MAYBE_DATE.fullmatch(word))
+                    if word.isdecimal()
+                    else len(word) > 1 or not word.isascii()
+                )
+            ]
+            if any(student in group for group in self._names_in(part)):
+                # One more character makes another Chinese name: 李明华 is not 李明.
+                return found + (words if len("".join(words)) == 1 else [])
+            found += words
+        return found
 
     def senders(self, paths: Sequence[Sequence[str]], source: str = "") -> list[Sender]:
         """Identify the sender of each path. `source` is the name of the folder around them."""
@@ -276,7 +334,10 @@ class Directory:
         is_disputed = False
         for at, part in enumerate(parts):
             is_folder = at < len(parts) - 1
-            ids, named = self._ids_in(part), self._names_in(part)
+            named = self._names_in(part)
+            # An ID such as 2024 may be a year, unless it is all that the file is called.
+            stem = "" if is_folder else re.sub(r"^sheet-\w+-|\.\w+$", "", part)
+            ids = [s for s in self.ids_in(part) if s.id == stem or not _MAYBE_DATE.fullmatch(s.id)]
             if not ids and is_folder:
                 name = re.sub(r"(?i)\.zip$", "", part)
                 alias = self.by_alias(name) if len(name) >= ID_IN_PATH_MIN else None
@@ -294,9 +355,9 @@ class Directory:
             suspects |= dict.fromkeys(found)
         return Sender(students=tuple(suspects), label="its uploader", is_disputed=is_disputed)
 
-    def _ids_in(self, part: str) -> list[Student]:
+    def ids_in(self, part: str) -> list[Student]:
         """Return the students whose ID is in a file name, even if it touches other words."""
-        text = unicodedata.normalize("NFKC", part)
+        text = _DATE.sub(" ", unicodedata.normalize("NFKC", part))
 
         def find(word: str) -> Student | None:
             return self.by_id(word) if len(word) >= ID_IN_PATH_MIN else None
@@ -353,6 +414,16 @@ def _longest_matches(
                 covered = end
                 break
     return found
+
+
+def _unmatched_tokens(text: str, edges: set[int], is_known: Callable[[str], bool]) -> Iterator[str]:
+    """Yield the tokens of a text that belong to no known word. A word may have several tokens."""
+    covered = 0
+    for start, end in pairwise(sorted(edges)):
+        ends = (at for at in edges if start < at <= start + _NAME_MAX and is_known(text[start:at]))
+        covered = max(covered, *ends, 0)
+        if end > covered:
+            yield text[start:end]
 
 
 @lru_cache(maxsize=8192)

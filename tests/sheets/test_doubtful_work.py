@@ -44,7 +44,7 @@ def test_a_classmates_partial_name_holds_both(tmp_path, path, suspects, has_orig
     [
         {"4712 Smith": "4712", "Mueller_4711": "4711"},
         {"Dr Doe/4712": "4712", "Dr Doe/4711": "4711"},
-        {"4712 thanks to Anna": "4712", "4711": "4711"},
+        {"John Smith thanks to Anna": "4712", "4711": "4711"},
     ],
 )
 def test_a_partial_name_that_is_explained_holds_nobody(tmp_path, paths):
@@ -107,3 +107,96 @@ def test_only_a_better_reading_holds_a_grade(tmp_path, monkeypatch):
 def test_a_wrong_request_with_an_accent_is_understood():
     verdict = cached_sheet("1", 4711, 1).judge("request", "*1\r\n$6\r\nZürich\r\n")
     assert (verdict.share, verdict.is_understood) == (0, True)
+
+
+@pytest.mark.parametrize("has_original", [True, False])
+@pytest.mark.parametrize(
+    "path",
+    [
+        *(
+            "Eve Ng",
+            "赵六",
+            "赵六的作业/x",
+            "Eve Ng/sheet-5-4711",
+            "sheet-5-4711 - eve",
+            "4711赵六",
+        ),
+        *("Eve Müller", "Jane Smith", "Eve/Anna Müller", "Иванов", "9876", "Eve.zip/4711"),
+    ],
+)
+def test_a_file_named_after_an_outsider_is_held(tmp_path, path, has_original):
+    files = {
+        f"{each}.ipynb": notebook_json(each) for each in NAMES if has_original or each != "4711"
+    }
+    files[f"{path}.ipynb"] = notebook_json("4711", "worth 2")
+    batch, grades = match_and_grade(write_files(tmp_path, files), CLASS)
+    assert held(gradebook(grades)) == {"4711"}
+    assert batch.unmatched == [f"{path}.ipynb"]
+
+
+def test_a_longer_chinese_name_is_an_outsiders(tmp_path):
+    write_files(tmp_path, {"李明华.ipynb": notebook_json("1")})
+    assert gradebook(match_and_grade(tmp_path, [Student("1", "李明")])[1]) == {"1": None}
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        *(
+            "homework 5 (final)",
+            "第五次作业-副本",
+            "sheet-5-4711 - Copy",
+            "Mueller_hw5",
+            "4711/whatever",
+        ),
+        *("Anna Müller second try", "Anna Müller/whatever", "2026-03-01/Untitled1", "anna4711"),
+    ],
+)
+def test_ordinary_words_in_a_path_hold_nobody(tmp_path, path):
+    points = points_for(tmp_path, {f"{path}.ipynb": notebook_json("4711", "worth 2")})
+    assert points == dict.fromkeys(NAMES, 0) | {"4711": 2}
+
+
+def test_a_word_that_many_students_use_is_not_a_name(tmp_path):
+    files = {
+        f"Tuesday/NoSQL {each}.ipynb": notebook_json(each) for each in ("4711", "5001", "s123")
+    }
+    assert not held(points_for(tmp_path, files | {"4712.ipynb": notebook_json("4712")}))
+
+
+WITH_YEAR = [Student("2024", "Bo Berg"), *CLASS]
+
+
+@pytest.mark.parametrize("path", ["2024-03-01/x", "Fall 2024/4711", "hw 01.03.2024", "2024年作业"])
+def test_a_date_is_not_an_id(tmp_path, path):
+    write_files(tmp_path, {f"{path}.ipynb": notebook_json("4711", "worth 2")})
+    points = gradebook(match_and_grade(tmp_path, WITH_YEAR)[1])
+    assert (points["4711"], points["2024"]) == (2, 0)
+
+
+@pytest.mark.parametrize("path", ["2024/4711", "hw_2024"])
+@pytest.mark.parametrize(("others", "expected"), [(["2024"], set()), ([], {"2024", "4711"})])
+def test_a_bare_year_is_in_doubt_only_if_that_student_has_no_sheet(
+    tmp_path, path, others, expected
+):
+    files = {f"2024/v{n}.ipynb": notebook_json(each) for each in others for n in (1, 2)}
+    files |= {f"{path}.ipynb": notebook_json("4711"), "4712.ipynb": notebook_json("4712")}
+    grades = match_and_grade(write_files(tmp_path, files), WITH_YEAR)[1]
+    assert held(gradebook(grades)) == expected
+
+
+@pytest.mark.parametrize(
+    ("mode", "texts"),
+    [
+        ("single", ["单机", "单机模式", "Standalone"]),
+        ("replicas", ["主从复制", "master-replica"]),
+        ("sentinel", ["哨兵模式", "Redis Sentinel"]),
+        ("cluster", ["Redis集群", "cluster mode"]),
+        ("proxy", ["代理", "twemproxy"]),
+    ],
+)
+def test_a_mode_is_read_by_its_synonyms(mode, texts):
+    sheet = cached_sheet("6", 4711, 1)
+    question, numbers = sheet.question("cheapest"), sheet.numbers("cheapest")
+    assert {question.read(numbers, each) for each in texts} == {mode}
+    assert not sheet.judge("cheapest", f"{texts[0]}或分片").is_understood

@@ -78,8 +78,22 @@ def test_every_short_answer_is_read_however_it_is_typed(name, edition):
 @pytest.mark.parametrize(
     "text",
     [
-        *("1.2 lakh", "3 dozen", "13 or more", "13 (or 14)", "1.2 (x 10000)", "12 13", "10²", "½"),
-        *("1万2", "十三", "13多", "13以上", "1分半", "561,6971", "5 s less", "13%", "7, 3", "13?"),
+        *("1.2 lakh", "3 dozen", "13 or so", "13 (or 14)", "1.2 (x 10000)", "12 13", "10²", "½"),
+        *("1万2", "十几", "13多", "<13", "1分半", "561,6971", "5 s less", "13%", "7, 3", "13?"),
+        *(
+            "七八个",
+            "三四百",
+            "一百二",
+            "一万二",
+            "十十",
+            "万",
+            "三 500",
+            "两个半",
+            "三到四",
+            "一点",
+        ),
+        *("two three", "one twenty", "two and three", "one and a half", "one million two", "tens"),
+        *("!=3", "13 (n=5)", "hits=13, misses=7", "hits=13 misses=7", "13 (14)", "1.2 (10^4)"),
     ],
 )
 def test_no_number_is_guessed(text):
