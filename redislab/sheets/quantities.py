@@ -59,11 +59,11 @@ _WORD = re.compile(rf"{'|'.join(_CHINESE_WORDS)}|[a-zA-Zμ]+|[^\s.()]")
 
 _FILLER = re.compile(
     r"^(?:(?:about|around|roughly|approx(?:imately)?|circa|ca)\.?|[~≈]=?"
-    r"|(?:[一总]?共|需要|约等于|大?[约約]|大概)[为是有]?)\s*|左右\.?$",
+    r"|(?:[一总]?共|需?要|约等于|大?[约約]|大概)[为是有]?)\s*|左右\.?$",
     re.IGNORECASE,
 )
 _BOUNDS = {
-    "lower": r"^(?:≥|>=|at least|no less than|[至最]少(?:需?要)?|不[少小低]于)"
+    "lower": r"^(?:≥|>=|at least|no less than|(?:需要)?[至最]少|不[少小低]于)"
     r"|(?:or more|及?以上)\.?$",
     "upper": r"^(?:≤|<=|at most|no more than|up to|[至最]多|最大|不超过|不大于)"
     r"|(?:or less|及?以[下内])\.?$",

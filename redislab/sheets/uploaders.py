@@ -229,6 +229,7 @@ class Directory:
             if student in {self.by_id(name := part.removesuffix(".zip")), self.by_alias(name)}:
                 break
             spaced = re.sub(rf"(?i){re.escape(student.id)}(?<=\d)(?!\d)", " ", part)
+            spaced = re.sub(r"-(?=\d*[a-f])[\da-f]{8}\b", " ", spaced)  # `safe_filename`'s checksum
             text, edges = _joined_tokens(_DATE.sub(" ", spaced))
             words = [
                 word

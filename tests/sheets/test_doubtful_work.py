@@ -4,6 +4,7 @@ import pytest
 
 from redislab.sheets.classlist import Student
 from redislab.sheets.forms import Number
+from redislab.sheets.grades import safe_filename
 from redislab.sheets.readings import other_readings
 from tests.sheets.submissions import gradebook, match_and_grade, notebook_json, write_files
 from tests.sheets.test_no_silent_zero import cached_sheet, graded, typed
@@ -162,6 +163,13 @@ def test_a_word_that_many_students_use_is_not_a_name(tmp_path):
         f"Tuesday/NoSQL {each}.ipynb": notebook_json(each) for each in ("4711", "5001", "s123")
     }
     assert not held(points_for(tmp_path, files | {"4712.ipynb": notebook_json("4712")}))
+
+
+def test_the_names_that_were_handed_out_hold_nobody(tmp_path):
+    ids = ["Participant 501", "Teilnehmer/in502", "i.lund@example.edu", "2024", "jdoe", "B-77"]
+    files = {f"sheet-5-{safe_filename(each)}.ipynb": notebook_json(each) for each in ids}
+    students = [Student(each, "Bo Berg") for each in ids]
+    assert not held(gradebook(match_and_grade(write_files(tmp_path, files), students)[1]))
 
 
 WITH_YEAR = [Student("2024", "Bo Berg"), *CLASS]

@@ -71,7 +71,10 @@ def test_ambiguous_answer_or_wrong_unit_is_rejected(text, unit, message):
 @pytest.mark.parametrize(
     ("bound", "texts"),
     [
-        ("lower", ["≥3", ">= 3", "At least three", "至少三秒", "3 or more", "3秒以上"]),
+        (
+            "lower",
+            ["≥3", ">= 3", "At least three", "至少要三秒", "需要至少3秒", "3 or more", "3秒以上"],
+        ),
         ("upper", ["≤3", "<=3 s", "at most 3", "不超过3秒", "3 or less", "三秒以内"]),
     ],
 )
