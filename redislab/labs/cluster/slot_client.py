@@ -128,13 +128,16 @@ class SlotClient:
         raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
 
     async def refresh(self) -> None:
-        """Reload the slot map from the first node that responds.
+        """Reload the slot map from the first node that knows any slots.
+
+        A node that was reset knows none. If no node does, the map becomes empty.
 
         Raises:
             redis.ConnectionError: No node responds.
         """
         last_error: Exception = redis.ConnectionError("no cluster node is reachable")
         owners = [owner for _, _, owner in self._ranges]
+        ranges: list[tuple[int, int, Address]] | None = None
         for address in [*dict.fromkeys([*owners, *self._known_nodes])]:
             try:
                 client: Any = self._client(address)
@@ -143,16 +146,19 @@ class SlotClient:
                 last_error = failure
                 await self._forget(address)
                 continue
-            self._ranges = sorted(
+            ranges = sorted(
                 (int(first), int(last), (_text(owner[0]) or address[0], int(owner[1])))
                 for first, last, owner, *_ in _as_slot_rows(rows)
             )
-            self._overrides.clear()
-            owners = [owner for _, _, owner in self._ranges]
-            self._known_nodes = [*dict.fromkeys([*self._known_nodes, *owners])]
-            self.redirects.refreshed += 1
-            return
-        raise last_error
+            if ranges:
+                break
+        if ranges is None:
+            raise last_error
+        self._ranges = ranges
+        self._overrides.clear()
+        owners = [owner for _, _, owner in ranges]
+        self._known_nodes = [*dict.fromkeys([*self._known_nodes, *owners])]
+        self.redirects.refreshed += 1
 
     async def aclose(self) -> None:
         """Close the connections to all nodes."""

@@ -1,4 +1,4 @@
-"""Tests of the cluster client's redirect counters."""
+"""Tests of the cluster client's redirect counters and slot map."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from unittest.mock import AsyncMock
 
 from redis.exceptions import AskError, MovedError, TryAgainError
 
+from redislab import ClusterLab
 from redislab.labs.cluster.slot_client import SlotClient
+from redislab.worlds.base import CLIENT
 
 
 def test_redirects_are_counted_by_the_node_that_sent_them(monkeypatch):
@@ -18,3 +20,19 @@ def test_redirects_are_counted_by_the_node_that_sent_them(monkeypatch):
     monkeypatch.setattr(client, "_send", AsyncMock(side_effect=replies))
     assert asyncio.run(client.execute("key", "GET", "key")) == (b"value", ("c", 3))
     assert client.redirects.by_node == {"a:1": 1, "b:2": 1}
+
+
+def test_refresh_skips_a_node_that_was_reset():
+    with ClusterLab(replicas=0) as lab:
+        addresses = {(each.host, each.port): name for name, each in lab.nodes.items()}
+        client = SlotClient(
+            lambda address: lab.backend.async_client(addresses[address], CLIENT), [*addresses]
+        )
+        assert lab.cli("CLUSTER RESET", "redis-1") == "OK"
+        lab.run(client.refresh())
+        assert len(client.slot_map) == 16384
+        for name in ("redis-2", "redis-3"):
+            lab.cli("CLUSTER RESET", name)
+        lab.run(client.refresh())
+        assert (client.slot_map, client.redirects.refreshed) == ({}, 2)
+        lab.run(client.aclose())
