@@ -40,6 +40,7 @@ const MARKS = {
 };
 
 const SENTINEL_ROW_HEIGHT = 90;
+const [DETOUR_ABOVE, DETOUR_BELOW] = [22, 42]; // px; the master's label is below it
 
 const seconds = (/** @type {number} */ value) => `${Math.max(value, 0).toFixed(1)} s`;
 const isMaster = (/** @type {Server} */ { role, state }) => role === "master" && state === "running";
@@ -91,7 +92,6 @@ export default function create(kit) {
       const isBooting = name === boot.name && !state.over && now < since + boot.seconds;
       return {
         name, role: name === boot.name ? "master" : role, state: "down", status: server.state, tone: "red",
-        tier: name === state.client ? "master" : "replica",
         timer: isBooting ? { since, seconds: boot.seconds, label: "host up in" } : undefined,
       };
     }
@@ -103,8 +103,6 @@ export default function create(kit) {
     ].filter(Boolean).join(". ");
     return {
       name, role, state: "running", detail, tone: role === "master" ? "blue" : "muted",
-      // The master that the client writes to keeps the place beside the client.
-      tier: name === state.client ? "master" : "replica",
       status: `${server.role || "starting"}${isCompared ? ` · offset ${exact(info.offset)}` : ""}`,
     };
   }
@@ -142,6 +140,7 @@ export default function create(kit) {
 
   /** @type {(state: State, nodes: NetworkNode[]) => NetworkLink[]} */
   function linksOf(state, nodes) {
+    const column = nodes.filter(({ tier }) => tier === "replica");
     const { cuts = [], delays = [] } = state;
     const isUp = (/** @type {string} */ name) => nodes.some((node) => node.name === name && node.state !== "down");
     const pairs = [["client", state.client], ...state.nodes.map(({ follows, name }) => [follows, name]), ...cuts]
@@ -149,8 +148,10 @@ export default function create(kit) {
     return pairs.filter(([a, b], index) => pairs.findIndex((pair) => pair.includes(a) && pair.includes(b)) === index).map(([a, b]) => {
       const isBroken = !isUp(a) || !isUp(b) || (a === "client" && state.over);
       const delay = delays.find((each) => each.includes(a) && each.includes(b));
+      // The client's link to a promoted replica bends around the first master, which stands in between.
+      const place = a === "client" ? column.findIndex(({ name }) => name === b) : -1;
       return {
-        a, b, kind: "data", hidesPings: true, note: delay ? `+${Math.round(delay[2] * 1000)} ms` : "",
+        a, b, bend: place < 0 ? 0 : place < column.length / 2 ? -DETOUR_ABOVE : DETOUR_BELOW, kind: "data", hidesPings: true, note: delay ? `+${Math.round(delay[2] * 1000)} ms` : "",
         tone: isBroken ? "muted" : a === "client" ? "blue" : "teal",
         state: kit.isCut(cuts, a, b) ? "cut" : isBroken ? "down" : "up",
       };
@@ -212,12 +213,13 @@ export default function create(kit) {
           const { events, frames, meta } = recording;
           const victim = events.find(({ kind, time }) => kind === "kill" && time >= (state.fault ?? Infinity) - 1e-6);
           const boot = { name: victim?.node, seconds: meta.boot_seconds ?? 0 };
-          const master = state.client || state.nodes.find(isMaster)?.name;
+          // The first master keeps the place beside the client, so that no server moves in a failover.
+          const home = frames[0].state.client || frames[0].state.nodes.find(isMaster)?.name;
           const status = state.silent !== null ? `failing ${seconds(now - state.silent)}` : state.over ? "idle" : "writing";
           /** @type {NetworkNode[]} */
           const nodes = [
             { name: "client", role: "client", state: "running", status, tone: state.silent === null ? "muted" : "red" },
-            ...state.nodes.map((server) => serverNode(server, { ...state, client: master ?? "" }, now, boot)),
+            ...state.nodes.map((server) => ({ ...serverNode(server, state, now, boot), tier: server.name === home ? /** @type {const} */ ("master") : /** @type {const} */ ("replica") })),
           ];
           const { cuts = [] } = state;
           const results = (meta.runs ?? []).filter((/** @type {Result} */ run) => run.at <= now + 1e-3);

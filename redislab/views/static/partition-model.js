@@ -27,12 +27,13 @@ const WORDS = { timer: "SDOWN in", sdown: "SDOWN", odown: "ODOWN" };
 const CROSSING_BEND = -46; // px
 const HEADING_HEIGHT = 20; // px at the top of each side, for its name
 
-/** @type {(host: Host, master: string) => NetworkNode} For recordings that have nothing but `hosts`. */
-function hostNode({ name, kind, word, tone }, master) {
+/** @type {(host: Host, master: string, home: string) => NetworkNode} For recordings that have nothing but `hosts`. */
+function hostNode({ name, kind, word, tone }, master, home) {
   const serverRole = word === "master" || (word === "no answer" && name === master) ? "master" : "replica";
   const role = kind === "client" ? "client" : kind === "Sentinel" ? "sentinel" : serverRole;
   const status = role === "sentinel" ? word.replace(/^.* is /, "master ") : word.replace(/^replica of .*/, "replica");
-  return { name, role, status, tone, detail: word, state: word === "no answer" ? "down" : "running" };
+  const tier = role !== serverRole ? role : name === home ? "master" : "replica";
+  return { name, role, tier, status, tone, detail: word, state: word === "no answer" ? "down" : "running" };
 }
 
 /** @type {(nodes: NetworkNode[], round: Round, rules: Rules) => string} */
@@ -60,13 +61,15 @@ function cutCaption(nodes, { sides, master }, { voters, quorum }) {
 /** @param {ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./sentinel-model.js").default>} kit */
 export default function create(kit) {
   /** @type {(state: State, round: Round, spans: import("./timeline.js").Span[], now: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
-  function partitionNetwork(state, { sides }, spans, now) {
-    if (!state.nodes) return { nodes: state.hosts.map((host) => hostNode(host, state.master)), links: [], cuts: [] };
-    const network = kit.sentinelNetwork(state, spans, now, WORDS);
+  function partitionNetwork(state, { sides, master }, spans, now) {
+    if (!state.nodes) return { nodes: state.hosts.map((host) => hostNode(host, state.master, master)), links: [], cuts: [] };
+    const network = kit.sentinelNetwork(state, spans, now, WORDS, master);
     // A straight link to the other side would run through the nodes in between, so data links bend,
     // and the many monitoring links appear only as the stubs of a cut.
     const links = network.links.flatMap((link) => {
-      if (sides[link.a] === sides[link.b]) return [link];
+      // On the side without the first master, a client's link has nothing to bend around.
+      const isDirect = link.kind === "data" && sides[link.a] !== sides[master];
+      if (sides[link.a] === sides[link.b]) return [isDirect ? { ...link, bend: 0 } : link];
       if (link.kind === "data") return [{ ...link, bend: CROSSING_BEND }];
       return link.state === "cut" ? [link] : [];
     });
