@@ -53,6 +53,7 @@ _ERROR_NAMES = {
 }
 _PART_ALIASES = {"redis": "cache", "application": "app", "db": "database"}
 _STATUS_SECONDS = 5
+_LINE_LENGTH_MAX = 24
 
 
 class UnavailableError(Exception):
@@ -65,17 +66,24 @@ class Change:
 
     Attributes:
         time: The lab time.
-        verb: "restart" or "set".
-        target: The part or the setting.
-        value: The setting's new value; None for a restart.
+        verb: "restart", "set", or "type" for a command at the prompt of Redis.
+        target: The part or the setting. For a typed command, it is "cache" if the command emptied
+            the cache, "pause" if it stalled all clients, and otherwise "redis".
+        value: The setting's new value; None for the other verbs.
+        line: The typed command.
     """
 
     time: float
     verb: str
     target: str
     value: int | None = None
+    line: str = ""
 
     def __str__(self) -> str:
+        if len(self.line) > _LINE_LENGTH_MAX:
+            return f"{self.line[:_LINE_LENGTH_MAX]}\N{HORIZONTAL ELLIPSIS}"
+        if self.line:
+            return self.line
         return f"{self.verb} {self.target}" + ("" if self.value is None else f" {self.value}")
 
 

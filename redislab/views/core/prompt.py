@@ -38,6 +38,12 @@ def owns_its_servers(lab: Any) -> bool:
     return isinstance(lab, NetworkLab)  # an attached lab only wraps one
 
 
+def only_reads(line: str) -> bool:
+    """Return whether a command line is one of the cheap commands that change nothing."""
+    command, subcommand = command_words(line)
+    return command in _READ_COMMANDS or subcommand in _READ_SUBCOMMANDS.get(command, ())
+
+
 def send_command(lab: Any, node: str, line: str) -> CliEntry:
     """Send a command line in a node's session, and wait briefly for the reply."""
     sessions = CliSessions.of(lab)
@@ -86,9 +92,7 @@ class Prompt:
         lab, line = self._lab(), well_formed(line).strip()
         if node not in self._nodes():
             raise refusal(ValueError("The lab has no such node."))
-        command, subcommand = command_words(line)
-        only_reads = command in _READ_COMMANDS or subcommand in _READ_SUBCOMMANDS.get(command, ())
-        if not only_reads and not owns_its_servers(lab):
+        if not only_reads(line) and not owns_its_servers(lab):
             reason = "On attached servers, this prompt only inspects: try INFO, ROLE or GET."
             raise refusal(ValueError(reason))
         (send or partial(send_command, lab))(node, line)

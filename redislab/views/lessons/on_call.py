@@ -13,16 +13,22 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, ClassVar, Self
 
-from redislab.experiments.on_call import OUTAGE_SECONDS, RECOVERED_SECONDS, RECOVERED_SHARE, Site
+from redislab.experiments.on_call import (
+    OUTAGE_SECONDS,
+    RECOVERED_SECONDS,
+    RECOVERED_SHARE,
+    Change,
+    Site,
+)
 from redislab.labs.core.refusals import refusal
-from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions
+from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions, command_words
 from redislab.labs.single import SingleLab
 from redislab.views.caching.meter import WINDOW_SECONDS, Reading
 from redislab.views.caching.nodes import POLL_SECONDS
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import fallback_for, line_chart_svg
-from redislab.views.core.prompt import Prompt
+from redislab.views.core.prompt import Prompt, only_reads
 from redislab.views.core.recording import Recording
 from redislab.views.core.script import lab_of, replay_script, scripted
 from redislab.views.core.scripted_lab import ScriptedLabView
@@ -34,6 +40,12 @@ TIME_LIMIT_SECONDS = 180
 QUIET_SECONDS = 4  # before the cache is lost
 PAGE_SECONDS = 4  # from the cache's return until the reader is paged
 _SERVED_WINDOW_SECONDS = 3
+# Besides those of `only_reads`, these leave the site as it is, so the debrief doesn't list them.
+_HARMLESS_COMMANDS = frozenset(
+    {"", "?", "HELP", "KEYS", "MGET", "RANDOMKEY", "OBJECT", "MEMORY", "SLOWLOG", "LATENCY", "ECHO"}
+    | {"COMMAND", "MONITOR", "HELLO", "AUTH", "SELECT", "MULTI", "DISCARD", "RESET", "QUIT"}
+)
+_HARMLESS_SUBCOMMANDS = {"CONFIG": {"GET", "HELP"}, "CLIENT": {"LIST", "INFO", "ID", "HELP"}}
 
 
 class OnCallWatch(ApplicationWatch):
@@ -101,8 +113,8 @@ class OnCallWatch(ApplicationWatch):
         admitted = self.site.settings["admit"]
         if admitted < 100:
             reads = self.app.report(self.lab.now - WINDOW_SECONDS).reads
-            is_refilling = any(not each.is_hit and not each.failure for each in reads)
-            state["caption"] = _throttled_caption(reading, admitted, is_refilling=is_refilling)
+            refills = [not each.failure for each in reads if each.steps and not each.is_hit]
+            state["caption"] = _throttled_caption(reading, admitted, refills)
             state["verdict"] = ""
         hit_rate = self.site.hit_rate(WINDOW_SECONDS)
         return state | {
@@ -119,6 +131,22 @@ class OnCallWatch(ApplicationWatch):
     def control_values(self) -> dict[str, Any]:
         """Return nothing, because the game has no fields."""
         return {}
+
+    def _after_command(self, entry: CliEntry) -> None:
+        """Add a command that may have changed Redis to the operator's changes."""
+        command, subcommand = command_words(entry.line)
+        # SHUTDOWN succeeds by closing the connection.
+        has_failed = entry.failed and (command != "SHUTDOWN" or "(error)" in str(entry.reply))
+        is_harmless = command in _HARMLESS_COMMANDS or only_reads(entry.line)
+        if has_failed or is_harmless or subcommand in _HARMLESS_SUBCOMMANDS.get(command, ()):
+            return
+        target = "redis"
+        if command in {"FLUSHALL", "FLUSHDB"} and entry.reply == "OK":
+            target = "cache"
+        elif self.lab._paused_until.get(entry.node, 0) > self.lab.now and subcommand == "PAUSE":
+            target = "pause"
+        self.site.changes.append(Change(self.lab.now, "type", target, line=entry.line))
+        self.mark("operator", str(self.site.changes[-1]))
 
     def _key_count(self, node: Mapping[str, Any]) -> int | None:
         """Return the number of keys; None while the latest poll is from before the crash."""
@@ -256,14 +284,17 @@ class _OperatorPrompt(Prompt):
         return {name: f"{name}>" for name in self._nodes()}
 
 
-def _throttled_caption(reading: Reading, admitted: int, *, is_refilling: bool) -> str:
+def _throttled_caption(reading: Reading, admitted: int, refills: list[bool]) -> str:
+    """Describe a throttled site, given whether each recent miss was answered."""
     database = reading.database
     wait = database.queued / database.capacity
     effect = ""
     if wait > reading.timeout:
         effect = f"Queries still wait {wait:.1f} s, so their answers come too late to be cached."
-    elif is_refilling:
+    elif refills and all(refills):
         effect = "Queries are answered in time, so each miss adds a key to the cache."
+    elif any(refills):
+        effect = "Only some misses are answered in time and add a key to the cache."
     return f"The load balancer admits {admitted}% of requests. {effect if admitted else ''}".strip()
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
@@ -16,6 +17,7 @@ from redislab.experiments.on_call import (
     WORKERS,
     Change,
 )
+from redislab.views.core.prompt import REPLY_WAIT_SECONDS
 from redislab.views.core.recording import Json
 
 EFFECT_SECONDS = 15
@@ -31,6 +33,11 @@ _RESTART_NOTES = {
     "cache": "The restart threw away whatever Redis had cached.",
     "app": "While the application is down, it sends no queries, so the queue gets shorter.",
     "database": "This empties the queue, so answers are in time until misses fill it again.",
+}
+_TYPED_NOTES = {
+    "cache": "A flush throws away whatever is cached.",
+    "pause": "While Redis stalls, no request gets as far as a query, so the queue gets shorter.",
+    "redis": "You typed this at the prompt of Redis.",
 }
 _SETTING_NOTES = {
     "retries": "Retries can't make the database faster. Each one that misses is another query.",
@@ -52,6 +59,8 @@ def explain(change: Change, admitted_before: int) -> str:
 
     This holds in any run. What came of the change is measured, and reported beside it.
     """
+    if change.verb == "type":
+        return _TYPED_NOTES[change.target]
     if change.value is None:
         return _RESTART_NOTES[change.target]
     if change.target == "queue":
@@ -76,15 +85,15 @@ def find_cures(changes: Sequence[Change], report: Report) -> list[Change]:
 
     Each value that is still cached at the end is credited to the change that got its query answered
     in time. A kind of change counts if it has a fair share of them, and so does a TTL that kept a
-    fair share from expiring.
+    fair share from expiring. A value that the operator stored is credited to that command.
 
     Args:
         changes: What the operator did.
         report: The traffic of the whole game.
     """
-    keys: Counter[Change] = Counter()
     kept: Counter[Change] = Counter()
     flushed = max((each.time for each in changes if each.target == "cache"), default=-math.inf)
+    keys = Counter(_typed_values(changes, report.between(flushed, report.end)))
     for query, cause in _causes(changes, report):
         stored = query.ended or 0.0
         ttl = _latest(changes, "ttl", stored)
@@ -95,9 +104,10 @@ def find_cures(changes: Sequence[Change], report: Report) -> list[Change]:
                 kept[ttl] += 1
     fair_share = max(_CURE_SHARE_MIN * keys.total(), 1)
     cures = list(kept) if kept.total() >= fair_share else []
-    restarts = [each for each in keys if each.verb == "restart"]
-    if sum(keys[each] for each in restarts) >= fair_share:
-        cures += restarts
+    for targets in ({"app", "database", "pause"}, {"redis"}):
+        repeated = [each for each in keys if each.target in targets]
+        if sum(keys[each] for each in repeated) >= fair_share:
+            cures += repeated
     for name in _USEFUL_LIMITS_MAX:
         own = {limit: count for limit, count in keys.items() if limit.target == name}
         if sum(own.values()) >= fair_share:
@@ -116,9 +126,13 @@ def parallel(changes: Sequence[Change], cures: Sequence[Change] | None) -> str:
         if any(each.target == "admit" and each.value != 100 for each in changes):
             return "You cut the traffic, as both teams did. They also brought it back slowly."
         if any(each.target == "cache" for each in changes):
-            return "Your cache restart repeated Slack's trigger: an empty cache under full load."
+            return "Emptying the cache repeated Slack's trigger: an empty cache under full load."
         return "These outages lasted until somebody took enough load off the database."
     limits = [each for each in cures if each.target in _USEFUL_LIMITS_MAX]
+    if any(each.target == "redis" for each in cures):
+        return "You stored values in the cache by hand. These teams had to shed load instead."
+    if any(each.target == "pause" for each in cures):
+        return "Pausing Redis shed load by stalling it all. These teams limited the traffic."
     if any(each.verb == "restart" for each in cures):
         if limits:
             return "You shed load with both a limit and restarts. These teams limited the traffic."
@@ -218,6 +232,20 @@ def _causes(changes: Sequence[Change], report: Report) -> Iterator[tuple[Query, 
                 yield query, cause
 
 
+def _typed_values(changes: Sequence[Change], report: Report) -> Iterator[Change]:
+    """Yield the command behind each key that was a hit although the application never stored it."""
+    typed = [each for each in changes if each.target == "redis" and each.time > report.start]
+    steps = (step for each in report.requests for step in each.steps)
+    stored = {step.arguments[1] for step in steps if step.arguments[0] == "SET"}
+    hits = (each for each in reversed(report.reads) if each.is_hit and each.key not in stored)
+    for key, first_hit in {each.key: each.ended or 0.0 for each in hits}.items():
+        earlier = [each for each in typed if each.time <= first_hit + REPLY_WAIT_SECONDS]
+        naming = [each for each in earlier if key in re.split(r"[\s\"']", each.line)]
+        # A script can store keys that it doesn't name.
+        scripts = [each for each in earlier if each.line.upper().startswith(("EVAL", "FCALL"))]
+        yield from (naming or scripts)[-1:]
+
+
 def _answered(report: Report) -> list[Query]:
     return [each for each in report.queries if each.ended is not None and not each.is_refused]
 
@@ -228,7 +256,8 @@ def _is_in_time(query: Query) -> bool:
 
 def _empties_long_queue(change: Change, report: Report) -> bool:
     """Return whether a change stops all queries for a while, and answers were late before it."""
-    if change.target not in {"app", "database"} and (change.target, change.value) != ("admit", 0):
+    is_closed = (change.target, change.value) == ("admit", 0)
+    if change.target not in {"app", "database", "pause"} and not is_closed:
         return False
     earlier = [each for each in report.queries if each.sent <= change.time]
     return bool(earlier) and earlier[-1].queue_length > _QUEUE_IN_TIME

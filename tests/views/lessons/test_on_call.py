@@ -9,7 +9,7 @@ from redislab.experiments.on_call import Change
 from redislab.views import OnCallView
 from redislab.views.core.fallback import fallback_html
 from redislab.views.lessons import on_call
-from redislab.views.lessons.on_call_debrief import explain, parallel
+from redislab.views.lessons.on_call_debrief import explain, find_cures, parallel
 from redislab.views.resume import resume_recording
 from tests.tiers import sweep
 
@@ -194,3 +194,43 @@ def test_no_caption_praises_a_part_that_is_down(game):
         enter(game, line)
     game.watch.run_for(2)
     assert game.recording.frames[-1].state["caption"] == "The load balancer admits 20% of requests."
+
+
+def play(game, *steps):
+    """Type commands, in upper case for Redis, and wait for the seconds between them."""
+    for step in steps:
+        if isinstance(step, str):
+            node = str(game.watch.lab.node) if step[0].isupper() else "ops"
+            enter(game, step, node)
+        else:
+            game.watch.site.run_until_recovered(step)
+
+
+def test_the_debrief_lists_what_changed_redis_at_its_prompt(game):
+    play(game, "DBSIZE", "KEYS *", "CONFIG GET port", "NONSENSE", "FLUSHALL", "SET a 1", "SHUTDOWN")
+    game.watch.give_up()
+    debrief = game.recording.meta["debrief"]
+    assert [step["command"] for step in debrief["steps"]] == ["FLUSHALL", "SET a 1", "SHUTDOWN"]
+    assert debrief["parallel"].startswith("Emptying the cache")
+
+
+@pytest.mark.integration
+def test_a_cache_that_was_filled_by_hand_is_not_credited_to_a_limit(game):
+    database = game.watch.app.database
+    pairs = " ".join(f'{key} "{database.peek(key)}"' for key in database.keys())  # noqa: SIM118
+    play(game, "set queue 4", 2, f"MSET {pairs}", "SET unrelated 1", 15)
+    assert [each.split()[0] for each in cures(game)] == ["MSET"]
+    assert "by hand" in game.recording.meta["debrief"]["parallel"]
+
+
+@pytest.mark.exhaustive
+def test_a_flush_at_the_prompt_takes_the_credit_from_earlier_changes(game):
+    play(game, "set queue 4", 15, "FLUSHALL", 1, "set queue 5", 45)
+    assert cures(game) == ["set queue 5"]
+
+
+@pytest.mark.exhaustive
+def test_keys_that_were_cached_after_a_pause_are_credited_to_it(game):
+    play(game, "CLIENT PAUSE 12000", 15)
+    site = game.watch.site
+    assert find_cures(site.changes, site.app.report(site.cache_back_at)) == site.changes != []
