@@ -2,23 +2,28 @@
 
 `false_claims` runs every check whose pattern occurs in a caption. A sentence that names a node or
 a number must match at least one pattern, so a new caption of that sort needs a check here. Other
-sentences may be general explanations.
+sentences may be general explanations, except in `KINDS_WITHOUT_EXPLANATIONS`.
 """
 
 import re
 from collections import Counter
 
 from redislab.worlds.base import CLIENT
+from tests.views.application_claims import APPLICATION, ON_CALL
 from tests.views.lab_facts import Facts
 
 NODE = r"((?:redis|sentinel|proxy|worker)-[\w-]+)"
 COUNT = r"(\d[\d,]*)"
+KINDS_WITHOUT_EXPLANATIONS = {"application", "on-call"}
 
 
-def false_claims(view, caption, verdict):
-    """Return the parts of a view's current caption that are false, or that no check knows."""
+def false_claims(view, caption, verdict, *, is_at_rest=False):
+    """Return the parts of a view's current caption that are false, or that no check knows.
+
+    In real time a lab has moved on since its last frame, so only one `is_at_rest` is checked.
+    """
     facts = Facts(view)
-    if not caption or not facts.is_current:
+    if not caption or not (is_at_rest or facts.is_current):
         return []
     claims = {**CLAIMS["any"], **CLAIMS.get(view.recording.kind, {})}
     problems, covered = [], set()
@@ -30,7 +35,8 @@ def false_claims(view, caption, verdict):
     problems += [
         f"no check for: {sentence[0].strip()}"
         for sentence in re.finditer(r".+?(?:[.?!](?= )|$)", caption, re.DOTALL)
-        if re.search(r"\d", sentence[0]) and covered.isdisjoint(range(*sentence.span()))
+        if (view.recording.kind in KINDS_WITHOUT_EXPLANATIONS or re.search(r"\d", sentence[0]))
+        and covered.isdisjoint(range(*sentence.span()))
     ]
     if verdict == "good" and re.search(r"didn't survive|are gone|missing|no replica", caption):
         problems.append("bad news is shown as a success")
@@ -59,15 +65,10 @@ ANY = {
 
 WRITES = {
     "# acknowledged writes? didn't survive": lambda f, count: len(f.missing) == count,
-    "No acknowledged write was lost|Every acknowledged write is still": lambda f: not f.missing,
+    "[Nn]o acknowledged write was lost|Every acknowledged write is still": lambda f: not f.missing,
 }
 
-SENTINEL = {
-    **WRITES,
-    "we checked #.*? and # w(?:as|ere) lost": lambda f, checked, lost: (
-        len(f.missing) == lost <= checked <= len(f.writes)
-    ),
-    "# (?:w(?:as|ere) refused|writes? got an error)": lambda f, count: f.refused == count,
+CAUSES = {
     "# went to @ when @ was already": lambda f, count, old, new: (
         f.became_master(old) and count <= f.lost_around_promotion(new, after=True)
     ),
@@ -76,6 +77,15 @@ SENTINEL = {
         count <= f.lost_before_restart(name)
     ),
     "# can't be traced": lambda f, count: count <= len(f.missing),
+}
+
+SENTINEL = {
+    **WRITES,
+    **CAUSES,
+    "we checked #.*? and # w(?:as|ere) lost": lambda f, checked, lost: (
+        len(f.missing) == lost <= checked <= len(f.writes)
+    ),
+    "# (?:w(?:as|ere) refused|writes? got an error)": lambda f, count: f.refused == count,
     "@ is (?:the|the new|still the) master": lambda f, name: (
         f.is_master(name) and f.now.master_name == name
     ),
@@ -143,6 +153,7 @@ SENTINEL = {
 }
 
 CLUSTER = {
+    **CAUSES,
     "(?:Only #|None) of the # masters? (?:is|are) running": lambda f, count, total: (
         len(f.owners) == (count or 0) <= total / 2
     ),
@@ -265,6 +276,8 @@ BY_HAND = {
 }
 
 PROXY = {
+    **WRITES,
+    **CAUSES,
     "@ (?:hashes each key to pick|sends each request to a random) one of #": lambda f, _, count: (
         len(f.lab.shards) == count
     ),
@@ -347,11 +360,6 @@ LOCKS = {
         for each in f.watch.workers.events
     ),
     "the counter says #": lambda f, value: f.watch.workers.row.value == value,
-}
-
-APPLICATION = {
-    "Users send ([\\d.,]+) requests": lambda f, rate: f.watch.app.workload.rate == float(rate),
-    "@ is not answering": lambda f, name: f.state(name) == "running",
 }
 
 RING = {
@@ -443,6 +451,41 @@ EVICTION = {
     "# are left": lambda f, count: f.view._scan_end - f.view._scanned == count,
 }
 
+CACHE_SIZE = {
+    "Requests: #\\. Distinct keys: #": lambda f, requests, keys: (
+        (requests, keys) == (len(f.trace), len(set(f.trace)))
+    ),
+    "starting with (.*?)\\.(?: |$)": lambda f, keys: (
+        re.findall(r"['\"](.*?)['\"]", keys) == [*dict.fromkeys(f.trace)][:3]
+    ),
+}
+
+SPACETIME = {
+    "At ([\\d.]+) s, (\\S+) → (\\S+): .* \\((?:.*, )?(never arrived|arrived after)": (
+        lambda f, time, source, target, fate: any(
+            (each.source, each.target, each.delivered is None) == (source, target, "never" in fate)
+            and is_close(each.sent, time, 0.0006)
+            for each in f.lab.journal.messages
+        )
+    ),
+    "At ([\\d.]+) s: @: (\\w+)": lambda f, time, name, kind: any(
+        (each.node, each.kind) == (name, kind) and is_close(each.time, time, 0.0006)
+        for each in f.lab.events
+    ),
+}
+
+STATES = {
+    "At ([\\d.]+) s: ": lambda f, time: any(
+        is_close(moment, time, 0.0001)
+        for each in f.lab.journal.messages
+        for moment in (each.sent, each.delivered or 0)
+    ),
+    "→ (\\w+)\\.": lambda f, state: (state.lower() == "connected") == f.view.is_in_sync,
+    "Trigger: .*?\\((.*)\\)": lambda f, text: any(
+        all(word.encode() in each.data for word in text.split()) for each in f.lab.journal.messages
+    ),
+}
+
 CLAIMS = {
     "any": ANY,
     "failover": SENTINEL,
@@ -457,6 +500,10 @@ CLAIMS = {
     "locks": LOCKS,
     "eviction": EVICTION,
     "application": APPLICATION,
+    "on-call": ON_CALL,
+    "cache-size": CACHE_SIZE,
+    "spacetime": SPACETIME,
+    "states": STATES,
     "ring": RING,
     "gossip": GOSSIP,
     "sequence": STEPPER,

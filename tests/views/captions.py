@@ -1,13 +1,24 @@
 """Read the caption that a view shows now, by running its JavaScript in Node.js."""
 
 import json
+import re
 import subprocess
 from dataclasses import asdict
 from pathlib import Path
 
-KINDS_WITHOUT_CAPTION = {"choosing", "predict", "wire", "states", "spacetime"}
-# These have no lab behind their caption, or a page of their own, and tests of their own.
-KINDS_NOT_READ = {*KINDS_WITHOUT_CAPTION, "cache-size", "on-call"}
+from redislab.views.core import assets
+
+STATIC = Path(assets.__file__).parents[1] / "static"
+KINDS = {each.stem.removeprefix("kind-") for each in STATIC.glob("kind-*.js")}
+KINDS_WITH_CAPTION = {
+    kind
+    for kind in KINDS
+    if re.search(
+        r"networkPicture|captionLine|figureCaption|\bfigure\(|kind-application\.js",
+        (STATIC / f"kind-{kind}.js").read_text(encoding="utf-8"),
+    )
+}
+"""The kinds of view whose drawing uses one of the helpers that show a caption."""
 
 
 class CaptionReader:
@@ -22,8 +33,11 @@ class CaptionReader:
     def read(self, view):
         """Return the caption and the verdict ("good", "bad" or "") of a view's last frame."""
         recording = view.recording
-        if not recording.frames or recording.kind in KINDS_NOT_READ:
+        if not recording.frames or recording.kind not in KINDS_WITH_CAPTION:
             return "", ""
+        if recording.kind == "on-call":  # the game shows the alert, and its replay the caption
+            state = recording.frames[-1].state
+            return f"{state['alert']} {state['caption']}", state["verdict"]
         plain = {
             "kind": recording.kind,
             "frames": [{"time": each.time, "state": each.state} for each in recording.frames],

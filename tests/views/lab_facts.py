@@ -82,13 +82,21 @@ class Facts:
         return next((each.node for each in reversed(self.writes) if each.ended is not None), "")
 
     def became_master(self, name):
-        return [term.since for term in self.lab.master_history() if term.node == name]
+        if hasattr(self.now, "members"):
+            slots = [first for first, _, _ in self.now.slot_ranges()]
+            terms = [term for slot in slots for term in self.lab.master_history(slot)]
+        elif hasattr(self.now, "holders"):
+            terms = [term for shard in self.lab.shards for term in self.lab.master_history(shard)]
+        else:
+            terms = self.lab.master_history()
+        return [term.since for term in terms if term.node == name]
 
     def lost_around_promotion(self, successor, *, after):
         """Count the missing writes that another server acknowledged before or after a promotion."""
         times = self.became_master(successor)
         return sum(
-            write.node != successor and any((write.ended >= at) == after for at in times)
+            getattr(write, "node", "") != successor  # a proxy's client doesn't know the server
+            and any((write.ended >= at) == after for at in times)
             for write in self.missing
         )
 
@@ -144,6 +152,26 @@ class Facts:
     def flagged(self, name, flag):
         views = {x.node.name: x.sights.get(name) for x in self.now.members}
         return [by for by, view in views.items() if view and flag in view.flags]
+
+    # -- caches ----------------------------------------------------------------------------------
+
+    @property
+    def app(self):
+        return self.watch.app
+
+    @property
+    def database(self):
+        return self.app.database
+
+    @cached_property
+    def recent(self):
+        """The requests and queries of the last second."""
+        return self.app.report(self.lab.now - 1, self.lab.now)
+
+    @property
+    def trace(self):
+        """The keys that the test gave to a cache-size view."""
+        return self.view.given_keys
 
     # -- the gossip model ------------------------------------------------------------------------
 

@@ -71,6 +71,7 @@ class Monkey(logging.Handler):
         self.captions = captions  # a `CaptionReader`; without one, captions are not checked
         self.sent, self.messages, self.logged = [], [], []
         self.turn = self.exported = None
+        self.has_caption = False
         self.channel = Channel(view, self.on_message)
         self.on_message(self.channel.opening())
         self.send(type="hello")
@@ -118,6 +119,7 @@ class Monkey(logging.Handler):
         if self.captions is None:
             return ""
         caption, verdict = self.captions.read(self.view)
+        self.has_caption |= bool(caption)
         problems = false_claims(self.view, caption, verdict)
         self.check(not problems, f"{problems} in: {caption}")
         return caption

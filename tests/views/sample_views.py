@@ -65,10 +65,21 @@ def lock_view(keep, seed):
     return view
 
 
+def with_facts(view, **facts):
+    """Give `Facts` the source of a view that doesn't keep it."""
+    vars(view).update(facts)
+    return view
+
+
 def spacetime_view(keep, seed):
     lab = keep(SingleLab(seed=seed))
     lab.client().ping()
-    return spacetime(lab)
+    return with_facts(spacetime(lab), lab=lab)
+
+
+def states_view(keep, seed):
+    lab = keep(ReplicationLab(seed=seed, replicas=1))
+    return with_facts(handshake(lab, lab.replicas[0]), lab=lab, is_in_sync=lab.snapshot().in_sync)
 
 
 def sequence_view(_keep, _seed):
@@ -125,14 +136,14 @@ VIEW_FACTORIES = {
     GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
     LockView: lock_view,
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
-    CacheSizeView: lambda *_: CacheSizeView([1, 2, 1]),
+    CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),
     ChoosingView: lambda *_: ChoosingView(),
     Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
     DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
     SpaceTimeView: spacetime_view,
     SequenceView: sequence_view,
     StepperView: lambda _, seed: StepperView(STRATEGY_NAMES[-seed % 6], seed=seed),
-    StatesView: lambda *_: handshake(),
+    StatesView: states_view,
     attached.AttachedServerView: lambda keep, _: attached_to(
         keep, SingleLab("live"), lambda own: own.node
     ).view(),

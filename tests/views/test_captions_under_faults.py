@@ -109,6 +109,7 @@ STUCK_LABS = [
     ("cluster", {}, "kill redis-1,restart redis-4", "hasn't synced since its start"),
     ("cluster", {}, "cut redis-4 redis-2,kill redis-1", "no replica of it can reach"),
     ("stack", {}, "kill sentinel-1,kill sentinel-2,kill redis-1", "the votes of 2"),
+    ("stack", {"quorum": 3}, "kill sentinel-1,kill redis-1", "the votes of 3"),
 ]
 
 

@@ -22,6 +22,8 @@ from redislab.views.core.timed import TimedView
 from redislab.views.core.writers import WriterView
 from redislab.views.topologies.replication import _ReplicationView
 from tests.tiers import sweep
+from tests.views.caption_claims import CLAIMS
+from tests.views.captions import KINDS_WITH_CAPTION
 from tests.views.monkey import Monkey, exercise
 from tests.views.sample_views import VIEW_FACTORIES
 
@@ -75,11 +77,17 @@ def test_every_view_class_has_a_factory():
     assert view_classes() == set(VIEW_FACTORIES)
 
 
+def test_every_kind_of_view_with_a_caption_has_checks():
+    assert {kind for kind, checks in CLAIMS.items() if checks} == {"any", *KINDS_WITH_CAPTION}
+
+
 @pytest.mark.node
 @pytest.mark.parametrize("seed", sweep([1, 2], always=[1]))
 @pytest.mark.parametrize("kind", VIEW_FACTORIES, ids=name_of)
 def test_random_controls(kind, seed, captions):
-    assert type(exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT, captions).view) is kind
+    monkey = exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT, captions)
+    assert type(monkey.view) is kind
+    assert monkey.has_caption == (monkey.view.recording.kind in KINDS_WITH_CAPTION)
 
 
 @pytest.mark.exhaustive

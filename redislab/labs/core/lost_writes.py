@@ -145,6 +145,14 @@ def explain_loss(
     return lost
 
 
+def explain_proxied_loss(
+    write: Write, targets: Sequence[str], terms: Sequence[MasterTerm], restarts: Sequence[Restart]
+) -> LostWrite:
+    """Determine why a write was lost that a proxy sent to one of the servers in `targets`."""
+    found = [explain_loss(replace(write, node=name), terms, restarts) for name in targets]
+    return next((each for each in found if each.reason != "unexplained"), found[0])
+
+
 def find_restarts(
     events: Iterable[Event], log_of: Callable[[str], Sequence[LogLine]], world: str
 ) -> list[Restart]:

@@ -54,7 +54,8 @@ def _failures(reading: Reading, cache_problem: str) -> Caption | None:
     share = "Most requests fail" if failure_rate > _MOST else "Some requests fail"
     wait = database.queued / database.capacity
     if "database is restarting" in reading.cause:
-        return Caption(f"{share}, because the database is restarting.", "bad")
+        restart = "is restarting" if reading.is_restarting else "has just restarted"
+        return Caption(f"{share}, because the database {restart}.", "bad")
     if wait > reading.timeout or (wait > reading.timeout / 2 and "timed out" in reading.cause):
         waste = ", so the database works on answers that nobody reads" if database.abandoned else ""
         text = f"{share}. Queries wait in the queue, and users give up after {reading.timeout:g} s"
@@ -62,6 +63,9 @@ def _failures(reading: Reading, cache_problem: str) -> Caption | None:
     if database.limit is not None and "queue is full" in reading.cause:
         if database.queued < database.limit // 2:  # the cause is up to a second old
             return Caption(f"{share}, because the database has refused queries.", "bad")
+        if database.queued > database.limit:
+            text = f"{share} at once, because the queue is still longer than its new limit."
+            return Caption(text, "bad")
         return Caption(
             f"{share} at once, because the queue is limited to {database.limit:,}. The queries"
             f" that get in wait at most {database.limit / database.capacity:.1f} s."

@@ -48,6 +48,7 @@ class Reading:
         stale: The number of stale reads in the last second.
         database: The state of the database.
         totals: Counters since the first reading, which `static/application-flows.js` animates.
+        is_restarting: Whether the database is down for a restart.
     """
 
     rate: float
@@ -60,6 +61,7 @@ class Reading:
     stale: int
     database: DatabaseState
     totals: dict[str, int]
+    is_restarting: bool = False
 
 
 class Meter:
@@ -107,6 +109,7 @@ class Meter:
                 round(database.capacity, 1),
             ),
             totals={**self._totals, "arrived": arrived},
+            is_restarting=now < database._down_until,
         )
 
     def _count(self, until: float) -> None:

@@ -294,7 +294,7 @@ class ApplicationWatch(ScriptedLabWatch):
     def frame_state(self, reading: Reading) -> dict[str, Any]:
         """Return what the picture shows now. A subclass can change or add entries."""
         state = asdict(reading)
-        del state["cause"], state["stale"]
+        del state["cause"], state["stale"], state["is_restarting"]
         nodes = self._node_states()
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
         return state | {

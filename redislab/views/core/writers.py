@@ -9,11 +9,13 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import Any
 
-from redislab.labs.core.lost_writes import LostWrite
+from redislab.labs.core.lost_writes import LostWrite, describe_losses
 from redislab.labs.core.refusals import refusal
 from redislab.labs.core.writer import NumberedWriter, Write
+from redislab.labs.scenarios.cli_sessions import command_words
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
@@ -29,6 +31,7 @@ SPANS_MAX = 1000  # per client; one cluster failover can make 600
 RECENT_SPANS = 400  # are never merged
 MERGED_PERIODS = 100  # the older spans are merged into this many periods
 SAME_MOMENT_SECONDS = 0.01  # a client that starts this soon after a frame belongs to that frame
+_DELETING_COMMANDS = frozenset({"DEL", "UNLINK", "GETDEL", "FLUSHDB", "FLUSHALL", "SWAPDB"})
 _REFUSED_ADDRESS = re.compile(r"Error 111 connecting to (\S+):(\d+)")
 
 
@@ -145,22 +148,54 @@ def count_outcomes(spans: Iterable[WriteSpan]) -> dict[str, int]:
     return counts
 
 
+def last_deletion(lab: Any) -> float:
+    """Return when the reader last deleted keys at the prompt; 0 if they never did."""
+    actions = lab._history.actions if owns_its_servers(lab) else []
+    typed = ((each.at, each.options["command"]) for each in actions if each.do == "cli")
+    times = (at for at, line in typed if command_words(line)[0] in _DELETING_COMMANDS)
+    return max(times, default=0.0)
+
+
 class LostWrites:
     """The acknowledged writes that were missing when each client was last checked.
 
     Attributes:
         count: How many there are; None before the first check.
         checked_at: The time of the last check, in seconds; None before the first.
+        causes: The sentence of `describe_losses` about them.
     """
 
     def __init__(self) -> None:
         self.count: int | None = None
         self.checked_at: float | None = None
+        self.causes = ""
+        self._explained: dict[str, list[LostWrite]] = {}
         self._by_writer: dict[str, dict[str, tuple[float, str]]] = {}
 
     def of(self, writer: str) -> Mapping[str, tuple[float, str]]:
         """Return when each of a client's lost writes was first missed and why, by key."""
         return self._by_writer.get(writer, {})
+
+    def explain(self, writer: str, found: Iterable[LostWrite], lab: Any) -> list[LostWrite]:
+        """Update `causes` with a client's lost writes, and return them with the causes to show.
+
+        A write keeps the cause that an earlier check found. The logs can't tell a write that a
+        fault has lost from one that the reader deleted, so a deletion leaves it unexplained.
+        """
+        known = {(each.key, each.acknowledged): each for each in self._explained.get(writer, ())}
+        deleted_at = last_deletion(lab)
+        lost: list[LostWrite] = []
+        for each in found:
+            earlier = known.get((each.key, each.acknowledged))
+            if earlier and earlier.reason != "unexplained":
+                lost.append(earlier)
+            elif each.acknowledged <= deleted_at:
+                lost.append(LostWrite(each.key, each.acknowledged, each.node, "unexplained"))
+            else:
+                lost.append(each)
+        self._explained[writer] = lost
+        self.causes = describe_losses(chain.from_iterable(self._explained.values()))
+        return lost
 
     def record(self, reasons: Mapping[str, Mapping[str, str]], now: float) -> None:
         """Replace what is known about some clients with the result of a check.
@@ -215,6 +250,12 @@ class WriterWatch(ScenarioWatch[AnyLab]):
             if until is not None and until <= start <= until + SAME_MOMENT_SECONDS:
                 until = start + 0.001
         super().replay_until(scenario, until, seen)
+
+    def _find_lost_of(self, writer: Any) -> list[LostWrite]:
+        """Check one client's writes, and mark those that were lost with their causes."""
+        lost = self._lost.explain(writer.name, writer.lost(), self.lab)
+        self._mark_lost({writer.name: {each.key: each.reason for each in lost}})
+        return lost
 
     def _mark_lost(self, reasons: Mapping[str, Mapping[str, str]]) -> None:
         """Record a check (see `LostWrites.record`), and have those clients' spans rebuilt."""

@@ -26,6 +26,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView
+from redislab.views.core.writers import last_deletion
 from redislab.views.lessons.failover_captions import Moment, caption, verdict
 from redislab.views.topologies.sentinel import (
     FRAMES_MAX,
@@ -133,7 +134,7 @@ class FailoverWatch(SentinelWatch):
             self.lab._arguments["down_after_ms"] / 1000,
             events=self.lab.events,
             obstacle=str(state["obstacle"]),
-            deleted_at=self._last_deletion(),
+            deleted_at=last_deletion(self.lab),
         )
         self.has_verdict = moment.is_checked
         lost = moment.count("lost")

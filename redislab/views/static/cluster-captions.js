@@ -123,7 +123,7 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
       const totals = `${counted(client.acknowledged, "write")} acknowledged, ${exact(client.failed)} refused`;
       const changedAt = Math.max(failedAt, change?.time ?? -Infinity, (past.findLast(({ kind }) => FAULT.test(kind))?.time ?? -Infinity) + 1e-6);
       if (client.lost !== null && (client.checked ?? Infinity) >= changedAt) {
-        return { caption: `${news} ${totals}, and ${client.lost || "none"} lost. The client followed ${redirects}.`.trim(), verdict: client.lost ? "bad" : "good" };
+        return { caption: `${news} ${totals}, and ${client.lost || "none"} lost. ${client.causes || `The client followed ${redirects}.`}`.trim(), verdict: client.lost ? "bad" : "good" };
       }
       const stale = staleSlots(state);
       if (stale) return { caption: `${news} The client's slot map is stale for ${counted(stale, "slot")}. A request for a stale slot gets a MOVED redirect that names the new owner.`.trim() };

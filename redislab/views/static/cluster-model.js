@@ -9,7 +9,7 @@ export const uses = ["network-layout.js", "cluster-layout.js"];
  * @typedef {{name: string, state: string, role: string, master: string, slots: number, epoch: number,
  *   keys: number | null, ok: boolean, suspected_by: string[], failed_by: string[], on_their_way: number,
  *   successor?: string, election?: string}} Member the last two are added from the log by kind-cluster.js
- * @typedef {{table: Range[], acknowledged: number, failed: number, lost: number | null, moved: number,
+ * @typedef {{table: Range[], acknowledged: number, failed: number, lost: number | null, causes?: string, moved: number,
  *   asked: number, hosts?: string[], checked?: number | null}} Client
  * @typedef {object} State
  * @property {Member[]} nodes

@@ -82,9 +82,9 @@ export default function create({ format: { exact, counted }, percent, masterOf, 
   const isMasterDown = (shard) => shard.state !== "running" && !shard.servers?.some(({ name, state }) => name === masterOf(shard) && state === "running");
 
   /** @type {(moment: Moment) => string} Why the Sentinels can't replace a failed master, or "". */
-  function failoverObstacle({ state: { shards, sentinels = [], cuts }, events }) {
+  function failoverObstacle({ state: { shards, sentinels = [], cuts, quorum = 0 }, events }) {
     const running = sentinels.filter(({ state }) => state === "running");
-    const needed = Math.floor(sentinels.length / 2) + 1;
+    const needed = Math.max(Math.floor(sentinels.length / 2) + 1, quorum);
     const electable = running.filter(({ name }) => running.filter((peer) => peer.name === name || !isCut(cuts, name, peer.name)).length >= needed);
     for (const shard of shards.filter(isMasterDown)) {
       const stuck = `${masterOf(shard)} is ${condition(shard.state)}, and the failover of ${shard.name} is stuck.`;
@@ -133,7 +133,7 @@ export default function create({ format: { exact, counted }, percent, masterOf, 
     // A check says nothing about a fault that came after it.
     if (checked && !events.some(({ time, kind }) => time > checked && FAULT.test(kind))) {
       const outcome = lost ? `${counted(lost, "acknowledged write")} didn't survive` : "no acknowledged write was lost";
-      return { caption: `Every shard has a master, and ${holder} has the virtual IP. The client saw ${counted(state.failed, "error")}, and ${outcome}.`, verdict: lost ? "bad" : "good" };
+      return { caption: `Every shard has a master, and ${holder} has the virtual IP. The client saw ${counted(state.failed, "error")}, and ${outcome}. ${state.causes ?? ""}`.trim(), verdict: lost ? "bad" : "good" };
     }
     const change = events.findLast(({ kind }) => kind === "reload" || kind === "hold");
     const [shard, master] = change?.detail.split(" is at ") ?? [];

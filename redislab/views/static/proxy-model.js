@@ -28,7 +28,9 @@ export const uses = ["network-layout.js", "proxy-layout.js"];
  * @property {string} [distribution]
  * @property {{name: string, state: string}[]} [sentinels]
  * @property {Record<string, [number, number]>} [timers] [since, seconds] of Sentinels and VRRP backups
+ * @property {number} [quorum]
  * @property {number} [lost]
+ * @property {string} [causes] a sentence on why those writes were lost
  * @property {number | null} [checked] when the writes were last read back
  *
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent

@@ -213,6 +213,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._nodes = {each["name"]: ClusterNodeState(**each) for each in frame_state["nodes"]}
         client = frame_state["client"] or {}
         self._lost.count, self._lost.checked_at = client.get("lost"), client.get("checked")
+        self._lost.causes = client.get("causes", "")
         self._changes = [each for each in self.recorder.events if each.kind in CHANGE_KINDS]
 
     def _client(self, spans: Sequence[WriteSpan]) -> Json:
@@ -227,6 +228,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             "failed": counts["failed"],
             "lost": self._lost.count,
             "checked": self._lost.checked_at,
+            "causes": self._lost.causes,
             "hosts": [*dict.fromkeys(self._hosts.values())],
             "moved": sum(each.moved for each in redirects),
             "asked": sum(each.asked for each in redirects),
@@ -246,18 +248,14 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         Raises:
             redis.RedisError: A slot is not served.
         """
-        found = {writer.name: writer.lost() for writer in self.lab.writers}
-        self._mark_lost(
-            {name: {each.key: each.reason for each in lost} for name, lost in found.items()}
-        )
+        lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
         self.sample()
-        return [each for lost in found.values() for each in lost]
+        return lost
 
     def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also marks the lost writes."""
         if action.do == "find_lost" and not action.refused:
-            writer = self.lab.writer_of(action.a)
-            self._mark_lost({writer.name: {each.key: "" for each in writer.missing()}})
+            self._find_lost_of(self.lab.writer_of(action.a))
         else:
             super().replay_action(action)
 

@@ -16,16 +16,13 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
-from redislab.labs.core.lost_writes import LostWrite, describe_losses
+from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.cli_sessions import command_words
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
-from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
-from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterView, WriterWatch, count_outcomes
 from redislab.views.topologies.replication import NodeState, node_states
@@ -43,7 +40,6 @@ KILL_MASTER_HINT = "End the master's process with kill -9"
 ELECTION_SECONDS = 0.3  # from the expiry of a down-after timer to REPLICAOF NO ONE, roughly
 SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 TIMER_JITTER_SECONDS = 0.05  # two readings of a timer that differ by less are the same timer
-_DELETING_COMMANDS = frozenset({"DEL", "UNLINK", "GETDEL", "FLUSHDB", "FLUSHALL", "SWAPDB"})
 
 
 @dataclass(frozen=True)
@@ -109,7 +105,6 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}
         self._timers: dict[str, DownAfterTimer] = {}
-        self._causes: dict[str, list[LostWrite]] = {}  # by writer, as of its last check
         self.recorder = self._new_recorder()
 
     def _new_recorder(self) -> Recorder:
@@ -152,7 +147,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "clients": {**self._hosts},
             "timers": {name: list(timer) for name, timer in self._timers.items()},
             "checked": self._lost.checked_at,
-            "causes": describe_losses(each for lost in self._causes.values() for each in lost),
+            "causes": self._lost.causes,
             "obstacle": failover_obstacle(snapshot, self.lab.log_events),
         }
 
@@ -212,26 +207,6 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
         self.sample()
         return lost
-
-    def _find_lost_of(self, writer: SentinelWriter) -> list[LostWrite]:
-        known = {each.key: each for each in self._causes.get(writer.name, ())}
-        deleted_at = self._last_deletion()
-        lost = self._causes[writer.name] = [
-            # The logs can't tell a write that a fault has lost from one that the reader deleted.
-            known.get(each.key, LostWrite(each.key, each.acknowledged, each.node, "unexplained"))
-            if each.acknowledged <= deleted_at
-            else each
-            for each in writer.lost()
-        ]
-        self._mark_lost({writer.name: {each.key: each.reason for each in lost}})
-        return lost
-
-    def _last_deletion(self) -> float:
-        """Return when the reader last deleted keys at the prompt; 0 if they never did."""
-        actions = self.lab._history.actions if owns_its_servers(self.lab) else []
-        typed = ((each.at, each.options["command"]) for each in actions if each.do == "cli")
-        times = (at for at, line in typed if command_words(line)[0] in _DELETING_COMMANDS)
-        return max(times, default=0.0)
 
     def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also marks the lost writes."""

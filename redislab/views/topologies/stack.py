@@ -10,12 +10,14 @@ which proxy has the virtual IP.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import combinations
 from typing import Any
 
+from redislab.labs.core.lost_writes import LostWrite, explain_proxied_loss, find_restarts
 from redislab.labs.core.refusals import refusal
-from redislab.labs.proxy.load import Load
+from redislab.labs.core.writer import Write
+from redislab.labs.proxy.load import Load, Request
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.stack.lab import StackLab
 from redislab.labs.stack.snapshot import StackSnapshot
@@ -41,6 +43,18 @@ _VRRP_LABELS = {
     Event.FAILED: "health check fails",
     Event.RECOVERED: "health check passes",
 }
+
+
+def explain_requests(lab: StackLab, lost: Iterable[Request]) -> list[LostWrite]:
+    """Return the lost writes of a load with their causes."""
+    terms = {shard: lab.master_history(shard) for shard in lab.shards}
+    restarts = find_restarts(lab.journal.events, lab._world_record.log_lines, lab.world)
+    found = []
+    for each in lost:
+        write = Write(each.key, 0, each.sent, each.ended, acknowledged=True)
+        targets = lab._targets(each.shard, each.sent, each.ended or each.sent)
+        found.append(explain_proxied_loss(write, targets, terms[each.shard], restarts))
+    return found
 
 
 class StackWatch(ProxyWatch):
@@ -79,9 +93,10 @@ class StackWatch(ProxyWatch):
         return self._lost.count or 0
 
     def _find_lost_of(self, writer: Load) -> None:
+        lost = self._lost.explain(writer.name, explain_requests(self.lab, writer.lost()), self.lab)
         # A load may write a key several times, and each of those writes counts.
-        lost = {f"{each.key} {each.sent}": "" for each in writer.lost()}
-        self._lost.record({writer.name: lost}, self.lab.now)
+        reasons = {f"{each.key} {each.acknowledged}": each.reason for each in lost}
+        self._lost.record({writer.name: reasons}, self.lab.now)
 
     def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also counts the lost writes."""
@@ -137,9 +152,11 @@ class StackWatch(ProxyWatch):
         ]
         return state | {
             "sentinels": sentinels,
+            "quorum": max(each.quorum for each in now.sentinels),
             "timers": self._timers(now),
             "lost": self._lost.count or 0,
             "checked": self._lost.checked_at,
+            "causes": self._lost.causes,
         }
 
 

@@ -92,5 +92,7 @@ def test_page_shows_two_racks_and_ends_with_the_lost_writes(split_view, show, wi
     assert driver.execute_script(OVERLAPPING_TEXTS_JS) == []
     assert driver.execute_script("return document.documentElement.scrollWidth") <= width
     lost = recording.frames[-1].state["lost"]
-    verdict = f"0 errors, and {lost} acknowledged writes didn't survive."
+    causes = recording.frames[-1].state["causes"]
+    assert "was already the master" in causes
+    verdict = f"0 errors, and {lost} acknowledged writes didn't survive. {causes}"
     assert text_at(driver, recording, 999, ".rl-net-caption").endswith(verdict)

@@ -1,0 +1,98 @@
+"""The claims of the application view and the on-call game, checked against the records of requests.
+
+Every sentence of these views needs a check, with or without a number (see `caption_claims.py`).
+"""
+
+from redislab.experiments.on_call import RECOVERED_SECONDS, RECOVERED_SHARE
+
+
+def is_close(value, shown):
+    return abs(value - float(shown)) <= 0.06
+
+
+def has_failure(f, words):
+    return any(words in str(each.failure) for each in f.recent.failures)
+
+
+def is_abandoned(query):
+    return query.ended is None and not query.is_refused and query.request.failure
+
+
+def cached_misses(f):
+    """Return, for each recent read that got past the load balancer and missed, if it was stored."""
+    misses = [each for each in f.recent.reads if each.steps and not each.is_hit]
+    return [each.steps[-1].arguments[0] == "SET" and not each.failure for each in misses]
+
+
+def served(f, seconds):
+    return f.app.report(f.lab.now - seconds).success_rate
+
+
+APPLICATION = {
+    "@ is not answering": lambda f, name: f.state(name) == "running",
+    "Users send ([\\d.,]+) requests": lambda f, rate: f.app.workload.rate == float(rate),
+    "No requests are arriving": lambda f: not f.recent.reads and not f.app.workload.rate,
+    "Most requests fail": lambda f: f.recent.success_rate < 0.5,
+    "Some requests fail": lambda f: 0.499 <= f.recent.success_rate < 1,
+    "requests fail: (.*?)\N{HORIZONTAL ELLIPSIS}?$": lambda f, cause: any(
+        str(failure).replace("`", "").startswith(cause) for failure, _ in f.recent.causes
+    ),
+    "database is restarting": lambda f: f.lab.now < f.database._down_until,
+    "database has (?:just restarted|refused queries)": lambda f: has_failure(f, "DatabaseBusy"),
+    "Queries wait in the queue, and users give up after ([\\d.]+) s": lambda f, seconds: (
+        f.database.queue_length and f.app.workload.timeout == float(seconds)
+    ),
+    "answers that nobody reads": lambda f: any(map(is_abandoned, f.database.queries)),
+    "queue is limited to #": lambda f, limit: (
+        f.database.queue_limit == limit and has_failure(f, "queue is full")
+    ),
+    "longer than its new limit": lambda f: f.database.queue_length > f.database.queue_limit,
+    "get in wait at most ([\\d.]+) s": lambda f, seconds: (
+        f.database.queue_length / f.database.capacity <= float(seconds) + 0.06
+    ),
+    "gets more than the # queries a second": lambda f, capacity: (
+        len(f.recent.queries) > f.database.capacity
+        and round(f.database.capacity) == capacity
+        and f.database.queue_length
+    ),
+    "working off a backlog": lambda f: (
+        f.database.queue_length and len(f.recent.queries) <= f.database.capacity
+    ),
+    "getting stale values": lambda f: f.recent.stale_reads,
+    "Requests succeed, but some of them are slow": lambda f: (
+        f.recent.success_rate > 0.98 and f.recent.percentile(100) > 2 * f.database.latency
+    ),
+    "cache answers most reads": lambda f: f.recent.hit_rate > 0.5,
+    "Many reads miss the cache": lambda f: f.recent.reads and f.recent.hit_rate <= 0.5005,
+    "database keeps up": lambda f: (
+        f.database.queue_length <= f.database.capacity
+        and len(f.recent.queries) <= f.database.capacity
+    ),
+    "database is at its limit": lambda f: len(f.recent.queries) > f.database.capacity,
+}
+
+ON_CALL = {
+    **APPLICATION,
+    "3:07 a\\.m\\. All is quiet": lambda f: served(f, 3) >= RECOVERED_SHARE,
+    "Redis is down": lambda f: f.state(f.lab.node.name) != "running",
+    "Redis is back up, but too many requests fail": lambda f: (
+        f.state(f.lab.node.name) == "running" and served(f, 3) < RECOVERED_SHARE
+    ),
+    "serve #% of all users for # seconds": lambda _, percent, seconds: (
+        (percent / 100, seconds) == (RECOVERED_SHARE, RECOVERED_SECONDS)
+    ),
+    "Enough users are served\\. Now it has to stay": lambda f: served(f, 3) >= RECOVERED_SHARE,
+    "Resolved: you brought the site back in # seconds": lambda f, seconds: any(
+        f.app.report(end - RECOVERED_SECONDS, end).success_rate >= RECOVERED_SHARE
+        for end in (f.watch.paged_at + seconds + tenths / 10 for tenths in range(-15, 6))
+    ),
+    "Time is up": lambda f: f.lab.now - f.watch.paged_at >= 180,
+    "You handed over the pager": lambda f: any(x["do"] == "give_up" for x in f.watch.script.steps),
+    "load balancer admits #%": lambda f, percent: f.watch.site.settings["admit"] == percent,
+    "Queries still wait ([\\d.]+) s, so their answers come too late": lambda f, seconds: (
+        is_close(f.database.queue_length / f.database.capacity, seconds)
+        and float(seconds) >= f.app.workload.timeout
+    ),
+    "each miss adds a key": lambda f: set(cached_misses(f)) == {True},
+    "Only some misses are answered": lambda f: set(cached_misses(f)) == {True, False},
+}
