@@ -22,7 +22,7 @@ from redislab.chaos.run import SERVER_CONFIG, Run
 from redislab.chaos.schedule import Action, Setup
 from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_proxied_loss
 from redislab.labs.core.writer import Write
 from redislab.labs.proxy.load import Load, Request
 from redislab.labs.stack.lab import StackLab
@@ -163,8 +163,7 @@ class StackRun(Run):
         assert request.ended is not None, "the write was acknowledged"
         if self._monitor is not None:
             return self._monitor.evidence.explain(request.key, request.ended)
-        found = []
-        for name in self.lab._targets(request.shard, request.sent, request.ended):
-            write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node=name)
-            found.append(explain_loss(write, terms))
-        return next((each for each in found if each.reason != "unexplained"), found[0])
+        write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node="")
+        targets = self.lab._targets(request.shard, request.sent, request.ended)
+        # No restarts: with the run's AOF, a write that a killed process loses is a violation.
+        return explain_proxied_loss(write, targets, terms, ())
