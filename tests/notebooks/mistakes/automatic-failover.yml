@@ -16,6 +16,14 @@
   - code: check_planned_failover("config set min-slaves-to-write 3")
     right: true
     exhaustive: true
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2")
+    says: acknowledged writes were lost
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 1")
+    says: acknowledged writes were lost
+    exhaustive: true
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2 min-replicas-max-lag 1")
+    says: acknowledged writes were lost
+    exhaustive: true
 2:
   - code: check_quorum_fix("SENTINEL SET mymaster quorum 1")
     says: the healthy master was replaced

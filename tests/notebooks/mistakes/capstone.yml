@@ -51,7 +51,7 @@
     says: keys go to the wrong shard
 3:
   - code: check_rescue("redis-4", "REPLICAOF NO ONE")
-    says: Who reconfigures the proxies
+    says: who reconfigures the proxy
   - code: check_rescue("sentinel-3", "SENTINEL FAILOVER mymaster")
     says: No such master
   - code: check_rescue("sentinel-3", "SENTINEL SET shard-1 quorum 1")
@@ -63,6 +63,19 @@
   - code: check_rescue("redis-4", "FAILOVER")
     says: The reply was
     exhaustive: true
-  - code: check_rescue("sentinel-3", 'sentinel failover "shard-1"')
+  - code: check_rescue("sentinel-3", 'sentinel failover "shard-1"', "redis-4")
     right: true
+    exhaustive: true
+  - code: check_rescue("sentinel-3", "SENTINEL FAILOVER shard-1")
+    says: who reconfigures the proxy
+  - code: check_rescue("redis-4", "REPLICAOF NO ONE", "redis-4")
+    says: the write was lost
+  - code: check_rescue("redis-4", "CONFIG SET replica-read-only no", "redis-4")
+    says: the write was lost
+    exhaustive: true
+  - code: check_rescue("sentinel-3", "SENTINEL SET shard-1 quorum 1", "redis-4")
+    says: READONLY
+    exhaustive: true
+  - code: check_rescue("sentinel-3", "SENTINEL FAILOVER shard-1", "redis-1")
+    says: still gets
     exhaustive: true

@@ -15,6 +15,10 @@
     right: true
     exhaustive: true
   - code: check_handover("FAILOVER TO 127.0.0.1 6381")
+    says: writes were still paused
+  - code: check_handover("FAILOVER TO 127.0.0.1 6381 TIMEOUT 600000")
+    says: writes were still paused
+  - code: check_handover("FAILOVER TIMEOUT 30000 TO 127.0.0.1 6381")
     right: true
     exhaustive: true
 2:
