@@ -1,6 +1,9 @@
-"""The procedures of lessons 5.3 and 5.4, for shards that hold the only copy of their data."""
+"""The procedures of chapter 5, for caches and for shards that hold the only copy of their data."""
 
-from redislab import RingLab
+from itertools import count
+
+from redislab import CacheLab, RingLab
+from redislab.ring import Modulo, Ring
 from tests.procedures.harness import Writes, procedure
 
 RATE = 10
@@ -67,3 +70,55 @@ def add_a_shard_to_a_store(world, pause):
             for key in remapped(shard):
                 shard.unlink(key)
         return count_writes(lab, writer)
+
+
+@procedure(
+    "flush-before-rejoin",
+    warning="Flushing loses everything on that server, so it's only for caches.",
+)
+def flush_before_rejoin(world, pause):
+    names = [f"cache-{n}" for n in range(1, 5)]
+    ring = rejoin(world, pause, Ring(names, hash="md5"), flushed=["cache-2"])
+    modulo = rejoin(world, pause, Modulo(names, hash="md5"), flushed=names)
+    return Writes(ring.acknowledged + modulo.acknowledged, ring.lost + modulo.lost)
+
+
+def rejoin(world, pause, rule, flushed):
+    """Take cache-2 out and back in while pages are updated. A page that misses counts as lost."""
+    pages = [f"page:{n}" for n in range(60)]
+    without = rule.remove("cache-2")
+    latest, versions = {}, count()
+    with CacheLab(world, caches=4, config={"appendonly": "yes"}) as lab:
+
+        def update(current, writes, interval=0):
+            for _ in range(writes):
+                version = next(versions)
+                page = pages[version % len(pages)]
+                clients[current.owner(page)].set(page, version)
+                latest[page] = str(version).encode()
+                lab.run_for(interval)
+
+        def stale(current):
+            found = {page: clients[current.owner(page)].get(page) for page in pages}
+            return [page for page in pages if found[page] not in (None, latest[page])]
+
+        clients = {name: lab.client(name) for name in lab.nodes}
+        update(rule, len(pages))
+        lab.kill("cache-2")
+        update(without, len(pages))
+        lab.restart("cache-2")
+        clients["cache-2"] = lab.client("cache-2")
+        assert stale(rule), "without the flush, the rejoin would serve stale pages"
+        update(without, pause, interval=1)
+        for name in flushed:
+            clients[name].flushall()
+            update(without, pause // len(flushed), interval=1)
+        assert stale(rule) == []
+        missing = [page for page in pages if not clients[rule.owner(page)].exists(page)]
+        assert {rule.owner(page) for page in missing} <= set(flushed)
+
+        # The lesson warns of the copies that the stand-ins keep.
+        update(without, len(pages))
+        update(rule, len(pages))
+        assert stale(without)
+        return Writes(next(versions), len(missing))

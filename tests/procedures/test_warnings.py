@@ -2,8 +2,15 @@
 
 import pytest
 
-from redislab import ReplicationLab
+from redislab import FixedWriter, ReplicationLab, SentinelLab
 from tests.procedures.replication import restart_cleanly, wait_for_sync
+from tests.procedures.sentinel import (
+    LESSON_TIMES,
+    count_with_sentinels,
+    send,
+    wait,
+    wait_for_writes,
+)
 
 pytestmark = [pytest.mark.redis, pytest.mark.exhaustive]
 
@@ -37,3 +44,28 @@ def test_a_promotion_without_config_rewrite_is_undone_by_a_restart():
         lab.restart(old)
         wait_for_sync(lab)
         assert not lab.client(new).exists("late")
+
+
+def test_a_failover_without_a_timeout_pauses_writes_until_it_is_aborted():
+    with ReplicationLab("redis", replicas=1) as lab:
+        master, target = lab.nodes.values()
+        lab.cut(master, target)
+        send(lab, master, "SET city Paris", f"FAILOVER TO {target.host} {target.port}")
+        writer = FixedWriter(lab, master, rate=1)
+        lab.run_for(65)  # longer than repl-timeout
+        assert not writer.acknowledged
+        send(lab, master, "FAILOVER ABORT")
+        wait(lab, lambda _: writer.acknowledged)
+
+
+def test_requiring_as_many_replicas_as_there_are_loses_writes_in_a_switchover():
+    with SentinelLab("redis", replicas=2, **LESSON_TIMES) as lab:
+        old = lab.master
+        writer = lab.writer(rate=10)
+        for replica in lab.replicas:
+            lab.delay(old, replica, 0.5)
+        send(lab, old, "CONFIG SET min-replicas-to-write 2")
+        wait_for_writes(lab, writer)
+        lab.failover()
+        wait(lab, lambda state: state.master_name != old.name)
+        assert count_with_sentinels(lab, writer).lost > 0
