@@ -76,6 +76,9 @@ CAUSES = {
     "# vanished when the master, @, restarted": lambda f, count, name: (
         count <= f.lost_before_restart(name)
     ),
+    "# vanished when ([A-Z]+) was typed on @": lambda f, count, command, name: (
+        0 < count <= f.lost_before_command(command, name)
+    ),
     "# can't be traced": lambda f, count: count <= len(f.missing),
 }
 
@@ -101,7 +104,31 @@ SENTINEL = {
     "writes again, after ([\\d.]+) seconds": lambda f, _: len(f.lab.master_history()) > 1,
     "Writes fail": lambda f: not f.is_master(f.writes_to),
     "has fewer keys than": lambda f: f.missing,
-    "No Sentinel answers": lambda f: not f.sentinels,
+    "No Sentinel answers": lambda f: not f.sentinels and not f.unmonitoring,
+    "^(.*) answers?, but no longer monitors?": lambda f, names: (
+        re.findall(NODE, names) == f.unmonitoring
+    ),
+    "No other Sentinel answers": lambda f: not f.sentinels,
+    "writes are refused with “(?:OOM |NOPERM )?(.*)”": lambda f, reply: any(
+        reply in error for error in f.last_errors
+    ),
+    "last write timed out": lambda f: any("Timeout" in error for error in f.last_errors),
+    "rules out ([^:]*): out of reach": lambda f, names: all(
+        f.is_out(name) or any(name in cut for cut in f.lab.cuts) for name in re.findall(NODE, names)
+    ),
+    "rules out [^:]*: not in its list": lambda f: any(not x.replicas for x in f.sentinels),
+    "rules out ([^:]*): replica-priority is 0": lambda f, names: all(
+        f.servers[name].info["slave_priority"] == 0 for name in re.findall(NODE, names)
+    ),
+    "rules out ([^:]*): replication had stopped over # seconds": lambda f, names, seconds: all(
+        f.servers[name].info["master_link_down_since_seconds"] > seconds
+        for name in re.findall(NODE, names)
+    ),
+    "@ would accept @ now, but attempts are # seconds": lambda f, sentinel, name, seconds: (
+        not (f.is_out(name) or f.is_cut(sentinel, name))
+        and f.servers[name].info.get("slave_priority") != 0
+        and 500 * seconds == f.now.sentinel(sentinel).failover_timeout_ms
+    ),
     "No server answers": lambda f: not f.servers,
     "Each Sentinel keeps pinging": lambda f: len(f.sentinels) == len(f.lab.sentinels),
     "Only # of the # Sentinels (?:is|are) watching": lambda f, count, total: (
@@ -257,9 +284,23 @@ BY_HAND = {
         len(f.watch.runs[-1].lost) == count
     ),
     "No acknowledged write was lost|a win|You win": lambda f: not f.watch.runs[-1].lost,
+    "a win|You win": lambda f: len(f.watch.incident.masters) == 1,
     "You win: run 1 took": lambda f: f.watch.runs[-1].downtime < f.watch.runs[0].downtime,
     "because run 1 took only": lambda f: f.watch.runs[-1].downtime >= f.watch.runs[0].downtime,
     "@ is a master": lambda f, name: f.is_master(name),
+    "((?:redis-\\d+(?:, | and )?)+) are masters": lambda f, names: (
+        set(re.findall(NODE, names))
+        == set(filter(f.is_master, f.servers)) - {f.watch.incident.writer.address}
+    ),
+    "ended with # masters: (.*?)\\. Only @": lambda f, count, sizes, name: (
+        len(f.watch.incident.masters) == count > 1
+        and re.findall(NODE, sizes) == list(f.watch.incident.masters)
+        and name == f.watch.runs[-1].heir
+    ),
+    "@ with # keys?": lambda f, name, keys: f.watch.incident.masters[name] == keys,
+    "last write failed with “(.*)”": lambda f, error: (
+        f.watch.incident.writer.failed[-1].error == error
+    ),
     "@ is still a replica": lambda f, name: f.servers[name].role == "slave",
     "@ still follows @": lambda f, a, b: f.now.follower(a).master == b,
     "Every running replica follows @": lambda f, name: all(

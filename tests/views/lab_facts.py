@@ -104,11 +104,26 @@ class Facts:
         starts = [x.time for x in self.lab.events if (x.node, x.kind) == (name, "start")][1:]
         return sum(write.ended <= max(starts, default=0) for write in self.missing)
 
+    def lost_before_command(self, command, name):
+        typed = [x for x in self.lab.scenario().actions if (x.do, x.a) == ("cli", name)]
+        times = [x.at for x in typed if x.options["command"].upper().split()[:1] == [command]]
+        return sum(write.ended <= max(times, default=0) for write in self.missing)
+
+    @property
+    def last_errors(self):
+        """The error of each client's last finished write; "" if it succeeded."""
+        finished = ([x for x in each.writes if x.ended is not None] for each in self.lab.writers)
+        return [writes[-1].error for writes in finished if writes]
+
     # -- Sentinel --------------------------------------------------------------------------------
 
     @cached_property
     def sentinels(self):
         return [each for each in self.now.sentinels if each.up]
+
+    @property
+    def unmonitoring(self):
+        return [each.name for each in self.now.sentinels if each.unmonitored]
 
     def peers(self, name):
         return [each for each in self.sentinels if not self.is_cut(name, each.name)]

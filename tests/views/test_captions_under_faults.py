@@ -96,7 +96,7 @@ def test_deleted_keys_are_not_blamed_on_a_failover(open_lab):
     reader = open_lab("welcome")
     reader.do(2)
     reader.lab.cli("FLUSHALL")
-    assert "can't be traced" in reader.do(0.5, "kill redis-1", 8)
+    assert "FLUSHALL was typed on redis-1" in reader.do(0.5, "kill redis-1", 8)
 
 
 STUCK_LABS = [

@@ -26,6 +26,7 @@ LossReason = Literal[
     "process crash",
     "moved slot",
     "stale claim",
+    "deleted",
     "unexplained",
 ]
 RestartReason = Literal["power failure", "process crash"]
@@ -115,6 +116,17 @@ class LostWrite:
         return replace(self, reason=reason, successor=master, since=time)
 
 
+@dataclass(frozen=True, slots=True)
+class DeletedWrite(LostWrite):
+    """A write that a typed command removed or overwrote, on the node `successor` at `since`.
+
+    Attributes:
+        command: The name of the command.
+    """
+
+    command: str = ""
+
+
 def explain_loss(
     write: Write, terms: Sequence[MasterTerm], restarts: Sequence[Restart] = ()
 ) -> LostWrite:
@@ -198,5 +210,6 @@ _CAUSES: dict[LossReason, str] = {
     "power failure": "# vanished when the master, {0.successor}, restarted after a power failure",
     "moved slot": "# stayed behind when a slot moved",
     "stale claim": "# vanished when {0.successor} claimed a slot that it had lost",
+    "deleted": "# vanished when {0.command} was typed on {0.successor}",
     "unexplained": "# can't be traced to a failover or a restart",
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import cached_property
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Unpack, cast
@@ -217,7 +218,10 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         Raises:
             LookupError: No Sentinel responds, or they report a server outside the lab.
         """
-        name = self.topology().master_name
+        now = self.topology()
+        name = now.master_name
+        if not name and any(each.unmonitored for each in now.sentinels):
+            raise refusal(LookupError("cannot find the master: no reachable Sentinel monitors it"))
         if not name:
             raise refusal(LookupError("cannot find the master: no Sentinel is reachable"))
         if name not in self.nodes:
@@ -388,8 +392,8 @@ class SentinelLab(FailoverLab[SentinelWriter]):
             except redis.ConnectionError:
                 # The connection may predate a restart of the Sentinel.
                 client.connection_pool.disconnect()
-            except redis.RedisError:
-                break
+            except redis.RedisError as error:
+                return replace(unresponsive, unmonitored="No such master" in str(error))
         return unresponsive
 
     def _query_sentinel(self, client: Any, known: SentinelStatus) -> SentinelStatus:

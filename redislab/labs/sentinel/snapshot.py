@@ -38,6 +38,9 @@ class SentinelStatus:
         others: The number of other Sentinels that it knows.
         quorum: The number of Sentinels that have to agree that the master is down.
         tilt: Whether it is in TILT mode, where it distrusts its clock and does not act.
+        down_after_ms: Its `down-after-milliseconds` for the master.
+        failover_timeout_ms: Its `failover-timeout` for the master.
+        unmonitored: Whether it replied that it doesn't monitor this master. Then `up` is false.
     """
 
     name: str
@@ -56,6 +59,9 @@ class SentinelStatus:
     others: int = 0
     quorum: int = 0
     tilt: bool = False
+    down_after_ms: int = 0
+    failover_timeout_ms: int = 0
+    unmonitored: bool = False
 
     @property
     def s_down(self) -> bool:
@@ -197,6 +203,8 @@ def parse_sentinel_status(
         others=int(master["num-other-sentinels"]),
         quorum=int(master["quorum"]),
         tilt=bool(int(info.get("sentinel_tilt", 0))),
+        down_after_ms=int(master.get("down-after-milliseconds", 0)),
+        failover_timeout_ms=int(master.get("failover-timeout", 0)),
     )
 
 

@@ -6,18 +6,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from redislab.labs.core.lost_writes import LostWrite, describe_losses
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
 from redislab.labs.core.refusals import refusal
 from redislab.labs.core.writer import NumberedWriter, Write
-from redislab.labs.scenarios.cli_sessions import command_words
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
+from redislab.views.core.deletions import blame_deletion, typed_deletions
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
@@ -31,7 +31,11 @@ SPANS_MAX = 1000  # per client; one cluster failover can make 600
 RECENT_SPANS = 400  # are never merged
 MERGED_PERIODS = 100  # the older spans are merged into this many periods
 SAME_MOMENT_SECONDS = 0.01  # a client that starts this soon after a frame belongs to that frame
-_DELETING_COMMANDS = frozenset({"DEL", "UNLINK", "GETDEL", "FLUSHDB", "FLUSHALL", "SWAPDB"})
+_ERROR_REPLIES = ("ResponseError", "OutOfMemoryError", "NoPermissionError", "AuthenticationError")
+_REMEDIES = {
+    "OOM": " That lasts until maxmemory is raised or memory is freed.",
+    "NOREPLICAS": " That lasts while fewer replicas keep up than min-replicas-to-write demands.",
+}
 _REFUSED_ADDRESS = re.compile(r"Error 111 connecting to (\S+):(\d+)")
 
 
@@ -148,12 +152,13 @@ def count_outcomes(spans: Iterable[WriteSpan]) -> dict[str, int]:
     return counts
 
 
-def last_deletion(lab: Any) -> float:
-    """Return when the reader last deleted keys at the prompt; 0 if they never did."""
-    actions = lab._history.actions if owns_its_servers(lab) else []
-    typed = ((each.at, each.options["command"]) for each in actions if each.do == "cli")
-    times = (at for at, line in typed if command_words(line)[0] in _DELETING_COMMANDS)
-    return max(times, default=0.0)
+def write_refusal(error: str) -> str:
+    """Return a sentence that quotes and explains a write's error reply; "" for other failures."""
+    if not error.startswith(_ERROR_REPLIES):
+        return ""
+    reply = without_class_name(error).rstrip(".")
+    remedy = _REMEDIES.get(reply.partition(" ")[0], "")
+    return f"The client's writes are refused with “{reply}”.{remedy}"
 
 
 class LostWrites:
@@ -176,23 +181,23 @@ class LostWrites:
         """Return when each of a client's lost writes was first missed and why, by key."""
         return self._by_writer.get(writer, {})
 
-    def explain(self, writer: str, found: Iterable[LostWrite], lab: Any) -> list[LostWrite]:
+    def explain(
+        self, writer: str, found: Iterable[LostWrite], lab: Any, terms: Sequence[MasterTerm] = ()
+    ) -> list[LostWrite]:
         """Update `causes` with a client's lost writes, and return them with the causes to show.
 
-        A write keeps the cause that an earlier check found. The logs can't tell a write that a
-        fault has lost from one that the reader deleted, so a deletion leaves it unexplained.
+        A write keeps the cause that an earlier check found. The logs don't show what the reader
+        deleted, so that comes from the lab's history; see `blame_deletion`, also for `terms`.
         """
         known = {(each.key, each.acknowledged): each for each in self._explained.get(writer, ())}
-        deleted_at = last_deletion(lab)
+        deletions = typed_deletions(lab)
         lost: list[LostWrite] = []
         for each in found:
             earlier = known.get((each.key, each.acknowledged))
             if earlier and earlier.reason != "unexplained":
                 lost.append(earlier)
-            elif each.acknowledged <= deleted_at:
-                lost.append(LostWrite(each.key, each.acknowledged, each.node, "unexplained"))
             else:
-                lost.append(each)
+                lost.append(blame_deletion(each, deletions, terms))
         self._explained[writer] = lost
         self.causes = describe_losses(chain.from_iterable(self._explained.values()))
         return lost
@@ -253,9 +258,13 @@ class WriterWatch(ScenarioWatch[AnyLab]):
 
     def _find_lost_of(self, writer: Any) -> list[LostWrite]:
         """Check one client's writes, and mark those that were lost with their causes."""
-        lost = self._lost.explain(writer.name, writer.lost(), self.lab)
+        lost = self._lost.explain(writer.name, writer.lost(), self.lab, self._master_terms())
         self._mark_lost({writer.name: {each.key: each.reason for each in lost}})
         return lost
+
+    def _master_terms(self) -> Sequence[MasterTerm]:
+        """Return the successive masters, if the lab has only one shard."""
+        return ()
 
     def _mark_lost(self, reasons: Mapping[str, Mapping[str, str]]) -> None:
         """Record a check (see `LostWrites.record`), and have those clients' spans rebuilt."""

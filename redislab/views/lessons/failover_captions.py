@@ -33,6 +33,7 @@ class Moment:
         events: The faults and the Sentinels' log events so far.
         obstacle: Why the Sentinels can't replace the master; "" if they can, or needn't.
         deleted_at: When the reader last deleted keys at the prompt; 0 if they never did.
+        refusal: The sentence about the error reply that the client gets; "" if it gets none.
     """
 
     snapshot: SentinelSnapshot
@@ -42,6 +43,7 @@ class Moment:
     events: Sequence[Event] = ()
     obstacle: str = ""
     deleted_at: float = 0.0
+    refusal: str = ""
 
     def count(self, outcome: str) -> int:
         """Return the number of writes with an outcome: "acknowledged", "failed" or "lost"."""
@@ -84,7 +86,9 @@ def caption(moment: Moment) -> str:
     """Return one or two sentences that say what is happening, and why."""
     now = moment.snapshot
     if not now.master_name:
-        return "No Sentinel answers, so nobody can replace a master, or tell a client where it is."
+        return moment.obstacle or (
+            "No Sentinel answers, so nobody can replace a master, or tell a client where it is."
+        )
     if not any(each.up for each in now.nodes):
         return "No server answers. Nobody can take over until you start or resume one."
     if moment.obstacle:
@@ -174,12 +178,16 @@ def _steady_caption(moment: Moment) -> str:
         return f"The Sentinels name {master} as the master, but it doesn't act as one."
     if is_cut(now, CLIENT, master):
         return f"{master} is the master, but the client is cut off from it."
+    if moment.refusal:
+        return f"{master} is the master. {moment.refusal}"
     if spans and moment.writes_to != master:
         if all(is_cut(now, CLIENT, each.name) for each in now.sentinels if each.up):
             return (
                 f"{master} is the master, but the client can't reach a Sentinel to find that out."
             )
-        return f"{master} is the master, but the client has no OK from it yet."
+        has_timed_out = "Timeout" in spans[-1].detail
+        reason = " Its last write timed out." if has_timed_out else ""
+        return f"{master} is the master, but the client has no OK from it yet.{reason}"
     before = next((each for each in reversed(spans[:-1]) if each.node), None)
     copying = _copying(now)
     # The check of the writes ends the story of an interruption.

@@ -23,10 +23,10 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
+from redislab.views.core.deletions import last_deletion
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView
-from redislab.views.core.writers import last_deletion
 from redislab.views.lessons.failover_captions import Moment, caption, verdict
 from redislab.views.topologies.sentinel import (
     FRAMES_MAX,
@@ -134,6 +134,7 @@ class FailoverWatch(SentinelWatch):
             self.lab._arguments["down_after_ms"] / 1000,
             events=self.lab.events,
             obstacle=str(state["obstacle"]),
+            refusal=str(state["refusal"]),
             deleted_at=last_deletion(self.lab),
         )
         self.has_verdict = moment.is_checked

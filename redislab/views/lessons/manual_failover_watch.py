@@ -62,6 +62,7 @@ class Incident:
         lost: The detection time and reason of each lost write, by key.
         run: The result; None until the incident is finished.
         ended: When the incident was finished.
+        masters: The number of keys on each server that was a master at that time.
     """
 
     number: int
@@ -73,6 +74,7 @@ class Incident:
     lost: dict[str, tuple[float, str]] = field(default_factory=dict)
     run: ManualFailoverResult | None = None
     ended: float = 0.0
+    masters: dict[str, int] = field(default_factory=dict)
 
     def write_spans(self) -> list[WriteSpan]:
         """Return the outcomes of the client's writes so far."""
@@ -297,6 +299,8 @@ class ManualFailoverWatch(ScriptedLabWatch):
         with self._lock:
             incident.ended = self.lab.now
             incident.lost = dict.fromkeys(run.lost, (incident.ended, f"not at {run.heir}"))
+            nodes = self.lab.snapshot().nodes
+            incident.masters = {each.name: each.keys for each in nodes if each.role == "master"}
             incident.run = run
             self._finished_spans += incident.write_spans()
             run_rows: list[Json] = [_incident_row(each) for each in self.incidents]
@@ -414,6 +418,8 @@ class ManualFailoverWatch(ScriptedLabWatch):
             "lost": lost,
             "over": run is not None,
             "recovered": outage_start(writes) is None,
+            "error": next((each.error for each in reversed(writes) if each.ended is not None), ""),
+            "masters": {**incident.masters},
         }
 
     def _events(self) -> list[Event]:

@@ -20,6 +20,8 @@ export const uses = ["network.js", "network-layout.js", "timeline.js"];
  * @property {number} lost
  * @property {boolean} over
  * @property {boolean} [recovered] whether the last write succeeded
+ * @property {string} [error] how the last write failed
+ * @property {Record<string, number>} [masters] the keys on each master when the run ended
  * @property {string[][]} [cuts] missing in recordings of the first release, like `delays`
  * @property {[string, string, number][]} [delays]
  *
@@ -43,6 +45,8 @@ const SENTINEL_ROW_HEIGHT = 90;
 const [DETOUR_ABOVE, DETOUR_BELOW] = [22, 42]; // px; the master's label is below it
 
 const seconds = (/** @type {number} */ value) => `${Math.max(value, 0).toFixed(1)} s`;
+const listed = (/** @type {string[]} */ names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
+const areMasters = (/** @type {Server[]} */ servers) => `${listed(servers.map(({ name }) => name))} ${servers.length > 1 ? "are masters" : "is a master"}`;
 const isMaster = (/** @type {Server} */ { role, state }) => role === "master" && state === "running";
 
 /** @type {(server: Server, state: State) => Info | null} What the operator has read since the failure. */
@@ -51,12 +55,11 @@ const infoOf = ({ seen }, { fault }) => (seen && fault !== null && seen.at > fau
 /** @type {(state: State) => string} */
 function outageCaption(state) {
   const { nodes, client } = state;
-  const promoted = nodes.find((server) => isMaster(server) && server.name !== client);
+  const promoted = nodes.filter((server) => isMaster(server) && server.name !== client);
   const target = nodes.find(({ name }) => name === client);
-  if (promoted) return `${promoted.name} is a master now, but the client still has the address of ${client}, so its writes keep failing.`;
-  if (target?.state === "running") {
-    return target.role === "master" ? `${client} is a master, but the client gets no OK from it.` : `${client} is still a replica, so it rejects every write with READONLY.`;
-  }
+  if (target && isMaster(target)) return `${client} is a master, but the client gets no OK from it.${state.error ? ` Its last write failed with “${state.error}”.` : ""}`;
+  if (promoted.length) return `${areMasters(promoted)} now, but the client still has the address of ${client}, so its writes keep failing.`;
+  if (target?.state === "running") return `${client} is still a replica, so it rejects every write with READONLY.`;
   const replicas = nodes.filter((server) => server.state === "running");
   if (!replicas.length) return "No server is running, so there is nothing to promote.";
   if (replicas.every((server) => infoOf(server, state))) return "INFO replication shows how far each replica got. One of them has to be promoted with REPLICAOF NO ONE.";
@@ -108,10 +111,14 @@ export default function create(kit) {
   }
 
   /** @type {(state: State, results: Result[]) => Pick<import("./network.js").Model, "caption" | "verdict">} */
-  function verdictOf({ downtime, failed, lost, client, recovered = true }, [first, ...later]) {
+  function verdictOf({ downtime, failed, lost, client, recovered = true, masters = {} }, [first, ...later]) {
     const losses = lost ? `${exact(lost)} acknowledged ${lost === 1 ? "write is" : "writes are"} missing from ${client}.` : "No acknowledged write was lost.";
     const facts = `The client couldn't write for ${seconds(downtime)}, and got ${exact(failed)} errors. ${losses}`;
     if (!recovered) return { caption: `You didn't win, because the client still couldn't write at the end. ${losses}`, verdict: "bad" };
+    const sizes = Object.entries(masters).map(([name, keys]) => `${name} with ${kit.format.counted(keys, "key")}`);
+    if (sizes.length > 1) {
+      return { caption: `You didn't win, because the run ended with ${sizes.length} masters: ${listed(sizes)}. Only ${client} got the client's last writes. ${losses}`, verdict: "bad" };
+    }
     if (lost) return { caption: `${facts} It takes a run without losses to win.`, verdict: "bad" };
     if (!later.length) return { caption: `${facts} That's a win, and the time to beat in the next run.`, verdict: "good" };
     return downtime < first.downtime
@@ -132,9 +139,9 @@ export default function create(kit) {
         : `The client writes to ${client}, the only address it knows, and the master streams each write to its replicas.` };
     }
     const others = nodes.filter(({ name, state: process }) => name !== client && process === "running");
-    const [rival, stray] = [others.find(isMaster), others.find(({ follows }) => follows !== client)];
-    const next = rival ? `But ${rival.name} is a master too, until it's told to follow ${client}.`
-      : stray ? `But ${stray.name} still follows ${stray.follows}.` : `Every running replica follows ${client}.`;
+    const [rivals, strays] = [others.filter(isMaster), others.filter(({ follows }) => follows !== client)];
+    const next = rivals.length ? `But ${areMasters(rivals)} too, until ${rivals.length > 1 ? "they're" : "it's"} told to follow ${client}.`
+      : strays.length ? `But ${listed(strays.map(({ name, follows }) => `${name} still follows ${follows}`))}.` : `Every running replica follows ${client}.`;
     return { caption: `Writes succeed again after ${seconds(state.downtime)}. ${next}` };
   }
 

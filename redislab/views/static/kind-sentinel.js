@@ -87,7 +87,7 @@ export default function create(kit) {
   function narrate(state, { frames, events, meta }, now) {
     /** @type {import("./timeline.js").Span[]} */
     const spans = meta.writes ?? [];
-    if (!state.master) return { caption: "No Sentinel answers, so clients can't find out which server is the master." };
+    if (!state.master) return { caption: state.obstacle || "No Sentinel answers, so clients can't find out which server is the master." };
     const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");
     const stale = masters.find(({ name }) => name !== state.master);
     const caption = state.obstacle || failoverCaption(state, deposedMasters(frames, now)) || (stale && masters.length > 1
@@ -102,8 +102,10 @@ export default function create(kit) {
     if (lost !== null && isCurrent && acknowledged) {
       const outcome = lost ? `${counted(lost, "acknowledged write")} didn't survive.` : "No acknowledged write was lost.";
       const note = refused ? ` ${counted(refused, "write")} got an error instead, so the client knows to retry.` : "";
+      if (state.refusal) return { caption: [`${state.master} is the master.`, outcome, state.causes, state.refusal].filter(Boolean).join(" "), verdict: "bad" };
       return { caption: `${state.master} is the master. ${outcome}${state.causes ? ` ${state.causes}` : note}`, verdict: lost ? "bad" : "good" };
     }
+    if (state.refusal) return { caption: `${state.master} is the master. ${state.refusal}` };
     const replicas = state.nodes.filter(({ name, follows, link, state: process }) => follows === state.master && link === "up" && process === "running"
       && !kit.isCut(state.cuts, name, follows));
     const epoch = Math.max(0, ...state.sentinels.map(({ config_epoch = 0 }) => config_epoch));

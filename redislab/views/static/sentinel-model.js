@@ -26,6 +26,7 @@ export const uses = ["network-layout.js"];
  * @property {number | null} [checked] when the writes were last looked up on the master
  * @property {string} [causes] a sentence about why writes were lost
  * @property {string} [obstacle] why the Sentinels can't replace the master
+ * @property {string} [refusal] a sentence about the error reply that a client's writes get
  *
  * @typedef {{timer: string, sdown: string, odown: string}} Words
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
@@ -63,6 +64,7 @@ const isLeading = ({ failover, state }) => state === "running" && Boolean(failov
 function outage(state) {
   if (state === "running") return null;
   if (state === "paused") return { state: "paused", status: "frozen", tone: "amber" };
+  if (state === "unmonitored") return { state: "running", status: "not monitoring", tone: "amber" };
   // An attached lab doesn't query these nodes, so it knows only what a Sentinel reports.
   if (state === "not followed" || state === "not reached") return { state: "unknown", status: state };
   return { state: "down", status: state === "silent" ? "no answer" : state, tone: "red" };

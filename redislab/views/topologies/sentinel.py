@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
-from redislab.labs.core.lost_writes import LostWrite
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel.lab import SentinelLab
@@ -24,7 +24,7 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.writers import WriterView, WriterWatch, count_outcomes
+from redislab.views.core.writers import WriterView, WriterWatch, count_outcomes, write_refusal
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle
 from redislab.views.topologies.sentinel_timers import (
@@ -48,7 +48,8 @@ class SentinelState:
 
     Attributes:
         name: The Sentinel's name in the lab.
-        state: The process state: "running", "paused", "killed" ..., or "silent".
+        state: The process state: "running", "paused", "killed" ..., "silent", or "unmonitored" if
+            it answers but doesn't monitor this master.
         master: The name of the server that it considers the master.
         s_down: Whether it considers the master down (SDOWN).
         o_down: Whether it knows that a quorum agrees (ODOWN).
@@ -86,6 +87,8 @@ def _sentinel_state(status: SentinelStatus, before: SentinelState | None) -> Sen
     if status.up:
         shown = {each.name: getattr(status, each.name) for each in fields(SentinelState)}
         return SentinelState(**shown)
+    if status.unmonitored:
+        return SentinelState(status.name, "unmonitored")
     state = "silent" if status.state == "running" else status.state
     return replace(before or SentinelState(status.name, state), state=state)
 
@@ -149,7 +152,17 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "checked": self._lost.checked_at,
             "causes": self._lost.causes,
             "obstacle": failover_obstacle(snapshot, self.lab.log_events),
+            "refusal": self._refusal(),
         }
+
+    def _refusal(self) -> str:
+        """Return the sentence about a running client's last write, if it got an error reply."""
+        running = (self._spans[each.name][0] for each in self.lab.writers if each.is_running)
+        last = (spans[-1] for spans in running if spans and spans[-1].outcome == "failed")
+        return next(filter(None, (write_refusal(each.detail) for each in last)), "")
+
+    def _master_terms(self) -> Sequence[MasterTerm]:
+        return self.lab.master_history()
 
     def _update_timers(self, snapshot: SentinelSnapshot) -> None:
         """Read the down-after timer of each Sentinel that is waiting for the master."""

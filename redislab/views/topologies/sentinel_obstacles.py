@@ -9,10 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.worlds.base import Event
 
 _ATTEMPT_EVENTS = ("+try-failover", "-failover-abort", "+switch-master")
+_LINK_DOWN_FACTOR = 10  # times down-after-milliseconds, as in `sentinelSelectSlave`
 
 
 def failover_obstacle(now: SentinelSnapshot, log_events: Callable[[], Sequence[Event]]) -> str:
@@ -23,6 +25,8 @@ def failover_obstacle(now: SentinelSnapshot, log_events: Callable[[], Sequence[E
         log_events: Returns the Sentinels' log events.
     """
     master = now.master_name
+    if not master:
+        return _unmonitored(now)
     running = [each for each in now.sentinels if each.up]
     suspicious = [each for each in running if each.master == master and each.s_down]
     leader = next((each for each in running if each.failover not in {"", "wait_start"}), None)
@@ -56,6 +60,21 @@ def chosen_replica(now: SentinelSnapshot, events: Sequence[Event]) -> str:
 def is_cut(now: SentinelSnapshot, a: str, b: str) -> bool:
     """Return whether the link between two hosts is cut in either direction."""
     return (a, b) in now.cuts or (b, a) in now.cuts
+
+
+def _unmonitored(now: SentinelSnapshot) -> str:
+    """Name the Sentinels that answer without monitoring the master; "" if there are none."""
+    names = [each.name for each in now.sentinels if each.unmonitored]
+    if not names:
+        return ""
+    verbs = (
+        "answers, but no longer monitors" if len(names) == 1 else "answer, but no longer monitor"
+    )
+    others = "" if len(names) == len(now.sentinels) else " No other Sentinel answers."
+    return (
+        f"{_listed(names)} {verbs} this master.{others} So nobody can replace the master, or tell a"
+        " client where it is. SENTINEL MONITOR adds it again."
+    )
 
 
 def _obstacle_for(sentinel: SentinelStatus, now: SentinelSnapshot) -> tuple[int, str]:
@@ -103,9 +122,51 @@ def _failed_attempt(now: SentinelSnapshot, events: Sequence[Event]) -> str:
     )
     if last is None or not is_waiting or last.kind == "+switch-master":
         return ""
+    if last.kind == "-failover-abort-no-good-slave":
+        return _no_fit_replica(now.sentinel(last.node), now, events)
     outcome = {
         "+try-failover": "was interrupted during its attempt",
         "-failover-abort-not-elected": "didn't get enough votes",
-        "-failover-abort-no-good-slave": "found no replica that was fit for promotion",
     }.get(last.kind, "couldn't promote the replica that it chose")
     return f"{last.node} {outcome}, and attempts are twice the failover-timeout apart."
+
+
+def _no_fit_replica(leader: SentinelStatus, now: SentinelSnapshot, events: Sequence[Event]) -> str:
+    """Say why a leader found nothing to promote, and whether another attempt can succeed."""
+    replicas = [each for each in now.nodes if each.name != now.master_name]
+    by_flaw: dict[str, list[str]] = {}
+    for replica in replicas if leader.up else ():
+        if flaw := _flaw(replica, leader, now, events):
+            by_flaw.setdefault(flaw, []).append(replica.name)
+    flaws = "".join(f" It rules out {_listed(names)}: {flaw}." for flaw, names in by_flaw.items())
+    found = f"{leader.name} found no replica that was fit for promotion.{flaws}"
+    for sentinel in (each for each in now.sentinels if each.s_down):
+        fit = [each.name for each in replicas if not _flaw(each, sentinel, now, events)]
+        if fit and not _obstacle_for(sentinel, now)[0]:
+            return (
+                f"{found} {sentinel.name} would accept {fit[0]} now, but attempts are"
+                f" {2 * sentinel.failover_timeout_ms / 1000:g} seconds apart."
+            )
+    return f"{found} Waiting won't help."
+
+
+def _flaw(
+    replica: NodeSnapshot, sentinel: SentinelStatus, now: SentinelSnapshot, events: Sequence[Event]
+) -> str:
+    """Return why a Sentinel would not promote a server now; "" if it would."""
+    if not sentinel.replicas:
+        return "not in its list of replicas"
+    if not replica.up or is_cut(now, sentinel.name, replica.name):
+        return "out of reach"
+    if replica.info.get("slave_priority") == 0:
+        return "replica-priority is 0"
+    suspicions = (x for x in events if (x.node, x.kind) == (sentinel.name, "+sdown"))
+    noticed = max((x.time for x in suspicions if x.detail.startswith("master ")), default=now.time)
+    margin = _LINK_DOWN_FACTOR * sentinel.down_after_ms / 1000
+    if replica.info.get("master_link_down_since_seconds", 0) > now.time - noticed + margin:
+        return f"replication had stopped over {margin:g} seconds before it noticed the failure"
+    return ""
+
+
+def _listed(names: Sequence[str]) -> str:
+    return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]}"
