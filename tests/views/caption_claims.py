@@ -8,6 +8,7 @@ sentences may be general explanations, except in `KINDS_WITHOUT_EXPLANATIONS`.
 import re
 from collections import Counter
 
+from redislab.cluster.election import _is_data_too_old
 from redislab.worlds.base import CLIENT
 from tests.views.application_claims import APPLICATION, ON_CALL
 from tests.views.lab_facts import Facts
@@ -152,6 +153,12 @@ SENTINEL = {
     "@ is a replica now": lambda f, name: f.servers[name].role == "slave" and f.became_master(name),
 }
 
+
+def is_too_old(f, replica):
+    """Ask the replica's own election code."""
+    return _is_data_too_old(f.lab._world.running(replica).membership)
+
+
 CLUSTER = {
     **CAUSES,
     "(?:Only #|None) of the # masters? (?:is|are) running": lambda f, count, total: (
@@ -166,6 +173,16 @@ CLUSTER = {
         not f.replicas_of(name)
     ),
     "unserved until @ is back": lambda f, name: f.is_out(name),
+    "@ won't run for election, because \\w+ (data|cluster)": lambda f, name, reason: (
+        is_too_old(f, name) if reason == "data" else "nofailover" in f.members[name].flags
+    ),
+    "@ doesn't know @, so": lambda f, a, b: (
+        not any(each.node.name == a and b in each.sights for each in f.now.members)
+    ),
+    "clients of @ can't write": lambda f, name: f.is_out(name) and not f.replicas_of(name),
+    "some of the latest writes failed": lambda f: any(
+        f.lab.now - each.failed[-1].ended < 1 for each in f.lab.writers if each.failed
+    ),
     "@ restarted after that": lambda f, name: f.has_logged(name, "kill"),
     "(?:marked @|@ answers, but is still marked) as FAIL": lambda f, a, b: f.flagged(
         a or b, "fail"
@@ -230,6 +247,18 @@ REPLICATION = {
     "@ (?:has lost its connection|is trying to reconnect)": lambda f, name: (
         name not in f.copying(f.now.follower(name).master) or f.is_out(f.now.follower(name).master)
     ),
+    "@ can't sync": lambda f, name: f.now.follower(name).link == "down",
+    "@ can't sync, because it follows (\\S+), and no server": lambda f, name, address: (
+        f.now.follower(name).master == address and address not in f.lab.nodes
+    ),
+    "@ can't sync, because it follows itself": lambda f, name: f.now.follower(name).master == name,
+    "its master, @, doesn't answer": lambda f, name: f.is_out(name),
+    "@ can't sync, because @ (rejects|requires|denies)": lambda f, name, master, verb: (
+        f.now.follower(name).master == master
+        and {"rejects": "Unable to AUTH", "requires": "NOAUTH", "denies": "NOPERM"}[verb]
+        in "".join(f.lab.log(name).splitlines()[-12:])
+    ),
+    "@ is a replica that has no link": lambda f, name: f.now.follower(name).link == "down",
     "@ is disconnected": lambda f, name: name not in f.copying(f.now.master),
     "@ is getting a full resync": lambda f, name: f.now.follower(name).syncing,
     "@ (?:has caught up|can be reached again)": lambda f, name: (
@@ -282,6 +311,11 @@ PROXY = {
         len(f.lab.shards) == count
     ),
     "Each proxy .*? one of #": lambda f, count: len(f.lab.shards) == count,
+    "((?:[\\w-]+, )*[\\w-]+ and [\\w-]+) are (down|frozen)": lambda f, names, word: all(
+        f.state(name) != "running" and (f.state(name) == "paused") == (word == "frozen")
+        for name in re.findall(NODE, names)
+    ),
+    "No shard is left": lambda f: all(f.state(each.name) != "running" for each in f.lab.shards),
     "served # requests?": lambda f, count: count == sum(len(x.answered) for x in f.lab.loads),
     "@ can't reach (\\S+),": lambda f, name, _: any(name in each for each in f.lab.cuts),
     "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,

@@ -13,6 +13,7 @@ from redislab.caching.requests import Query, Request
 from redislab.experiments.on_call import (
     INITIAL_TTL_SECONDS,
     QUERY_SECONDS,
+    RECOVERED_SHARE,
     TIMEOUT_SECONDS,
     WORKERS,
     Change,
@@ -188,12 +189,24 @@ def debrief(
         if change.target == "admit" and change.value is not None:
             admitted = change.value
     return {
-        "cause": "The empty cache sent the database more queries than it could answer. They waited"
-        " until their requests had timed out, so no answer was cached, and the cache stayed empty.",
+        "cause": _cause(report, admitted),
         "steps": steps,
         "parallel": parallel(changes, cures),
         "incidents": [{"source": source, "text": text} for source, text in _INCIDENTS.items()],
     }
+
+
+def _cause(report: Report, admitted: int) -> str:
+    """Return how the outage began and what came of it, given the percentage admitted at the end."""
+    answers = _answered(report)
+    text = (
+        "The empty cache sent the database more queries than it could answer, and an answer that"
+        " comes after its request has timed out isn't cached. Since Redis came back,"
+        f" {sum(map(_is_in_time, answers)):,} of {len(answers):,} answers came in time."
+    )
+    if admitted / 100 < RECOVERED_SHARE:
+        text += f" At the end, your load balancer turned away {100 - admitted}% of all requests."
+    return text
 
 
 def _result(report: Report, start: float, end: float) -> str:

@@ -16,11 +16,28 @@
 
 const GAP = 8;
 const HEIGHT = 88;
+const LETTER_HEIGHT = 10;
+const LETTER_WIDTH = 6.3;
 const NARROW_CHART_WIDTH = 170;
 const PADDING = 8;
 const SPAN_MIN = 10; // seconds on the time axis of a run that has just begun
 
 const percent = (/** @type {number} */ share) => (share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`);
+
+/**
+ * Return the center and baseline of a limit's label: next to the limit, where the line crosses it least.
+ *
+ * @type {(points: number[][], width: number, limitY: number, area: {left: number, right: number, floor: number}) => {x: number, y: number}}
+ */
+function labelSpot(points, width, limitY, { left, right, floor }) {
+  const baselines = [limitY - 4, limitY + LETTER_HEIGHT + 2].filter((y) => y <= floor);
+  const spots = baselines.flatMap((y) => [1, 0, 0.75, 0.5, 0.25].map((share) => ({ x: left + width / 2 + share * (right - left - width), y })));
+  const crossings = spots.map(({ x, y }) => points.slice(1).filter(([toX, toY], index) => {
+    const [fromX, fromY] = points[index];
+    return toX >= x - width / 2 && fromX <= x + width / 2 && Math.max(fromY, toY) >= y - LETTER_HEIGHT && Math.min(fromY, toY) <= y;
+  }).length);
+  return spots[crossings.indexOf(Math.min(...crossings))];
+}
 
 /** @param {import("./network.js").Kit} kit */
 export default function create({ svg, format }) {
@@ -51,9 +68,8 @@ export default function create({ svg, format }) {
     }
     const lines = stretches.filter((points) => points.length);
     const latest = frames[index].state[field];
-    // The limit's label goes to the half of the chart where the line is above the limit less often.
-    const excess = frames.filter(({ state }) => limit && state[field] > limit.value);
-    const isLabelLeft = excess.filter(({ time }) => time - start > span / 2).length > excess.length / 2;
+    const run = frames.filter(({ state }) => state[field] !== null).map(({ time, state }) => [Number(xOf(time)), yOf(state[field])]);
+    const spot = limit && labelSpot(run, limit.label.length * LETTER_WIDTH, yOf(limit.value), { left, right, floor });
     return svg(
       "g", { "data-tone": tone },
       svg("rect", { class: "rl-app-card", rx: 8, ...box }),
@@ -63,7 +79,7 @@ export default function create({ svg, format }) {
       svg("path", { class: "rl-app-area", d: lines.map((points) => `M${points[0][0]},${floor}L${points.join("L")}V${floor}z`).join("") }),
       svg("path", { class: "rl-app-line", d: lines.map((points) => `M${points.join("L")}`).join("") }),
       limit ? svg("path", { class: "rl-app-capacity", d: `M${left},${yOf(limit.value)}H${right}` }) : null,
-      limit ? svg("text", { class: "rl-app-note", x: isLabelLeft ? left : right, y: yOf(limit.value) - 4, "text-anchor": isLabelLeft ? "start" : "end" }, limit.label) : null,
+      limit && spot ? svg("text", { class: "rl-app-note", x: spot.x, y: spot.y, "text-anchor": "middle" }, limit.label) : null,
       latest === null ? null : svg("circle", { class: "rl-app-now", cx: xOf(now), cy: yOf(latest), r: 3 }),
     );
   }

@@ -74,7 +74,8 @@ export default function create({ svg, format }) {
     return [
       ...queue(database, lane),
       ...cylinder(database, box),
-      ...label(lane.x + lane.width / 2, baseline, name, details.filter(Boolean).join(", "), isLong ? "red" : queued ? "amber" : "muted"),
+      // On a phone, "database" is wider than its cylinder, so the queue's label makes room.
+      ...label(lane.x + lane.width / 2 - (isNarrow ? 8 : 0), baseline, name, details.filter(Boolean).join(", "), isLong ? "red" : queued ? "amber" : "muted"),
       ...label(box.x + box.width / 2, baseline, "database", isNarrow ? `${busy}/${workers} busy` : `${busy} of ${workers} busy`, busy === workers ? "amber" : "muted"),
     ];
   }

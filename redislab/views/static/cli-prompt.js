@@ -43,6 +43,13 @@ export default function create({ html }) {
     const form = html("form", { onsubmit: submit }, node, input, html("button", { type: "submit", "aria-label": "Send the command" }, "↵"));
     const element = html("div", { class: "rl-cli", hidden: true }, html("div", { class: "rl-terminal" }, transcript, form), suggestions);
 
+    // A new width wraps the lines differently, which moves the latest entry out of sight.
+    if (typeof ResizeObserver !== "undefined") new ResizeObserver(scrollToLatest).observe(transcript, { box: "border-box" });
+
+    function scrollToLatest() {
+      transcript.scrollTop = transcript.lastChild?.offsetTop ?? 0; // a long reply is read from its top
+    }
+
     function fitSelector() {
       node.style.setProperty("--rl-letters", node.selectedOptions[0]?.text.length ?? 0);
     }
@@ -105,7 +112,7 @@ export default function create({ html }) {
       });
       while (transcript.children.length > entries.length) transcript.lastChild.remove();
       transcript.hidden = !entries.length;
-      transcript.scrollTop = transcript.lastChild?.offsetTop ?? 0; // a long reply is read from its top
+      scrollToLatest();
       if (!history.length) {
         history = entries.map((entry) => entry.line);
         position = history.length;

@@ -21,6 +21,18 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
   /** @type {(state: State) => Member[]} The masters that have a vote. */
   const votersOf = ({ nodes }) => nodes.filter(({ role, slots, successor }) => role === "master" && slots && !successor);
 
+  /** @type {(state: State, replicas: Member[]) => string} */
+  function barredReason({ barred = {} }, replicas) {
+    const reasons = {
+      "too old": "data is too old (cluster-replica-validity-factor)",
+      "no failover": "cluster-replica-no-failover is set",
+    };
+    return Object.entries(reasons).flatMap(([bar, reason]) => {
+      const group = replicas.filter(({ name }) => barred[name] === bar);
+      return group.length ? [`${listed(group)} won't run for election, because ${group.length > 1 ? "their" : "its"} ${reason}`] : [];
+    }).join(", and ");
+  }
+
   /** @type {(state: State, past: LabEvent[]) => string} Why no replica can replace a failed master; "" if one can. */
   function obstacleCaption(state, past) {
     const { nodes, cuts } = state;
@@ -29,6 +41,11 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
     const running = voters.filter((node) => !isOut(node));
     const hasMajority = (/** @type {Member} */ { name }) => running.filter((voter) => voter.name === name || !isCut(cuts, name, voter.name)).length >= needed;
     const isNoticed = nodes.some(({ ok, state: process }) => process === "running" && !ok);
+    // Masters that have never met are separate clusters, so their votes don't add up.
+    for (const master of voters.filter((node) => isOut(node) && !nodes.some((each) => each.master === node.name && !isOut(each)))) {
+      const stranger = running.find(({ name }) => !haveMet(state, name, master.name));
+      if (stranger) return `${master.name} is down and has no working replica. ${stranger.name} doesn't know ${master.name}, so it doesn't step in. The clients of ${master.name} can't write until it's back.`;
+    }
     if (voters.length && running.length < needed) {
       const count = `${running.length ? `Only ${running.length}` : "None"} of the ${counted(voters.length, "master")} ${running.length > 1 ? "are" : "is"} running`;
       return `${count}, and a failover needs the votes of ${needed}. No replica can take over, so the cluster ${isNoticed ? "stays" : "will be"} down until a majority is back.`;
@@ -45,6 +62,7 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
       const failedAt = lastTime(master.name, /^(kill|stop|crash|pause)$/) ?? Infinity;
       const isStale = (/** @type {Member} */ { name }) => (lastTime(name, /^start$/) ?? -Infinity) >= failedAt;
       if (electable.every(isStale)) return `${master.name} is down, and ${listed(electable)} restarted after that. A replica that hasn't synced since its start doesn't run for election.`;
+      if (electable.every(({ name }) => state.barred?.[name])) return `${master.name} is down, and ${barredReason(state, electable)}. ${outlook.slice(0, -1)}, or you force a failover.`;
     }
     return "";
   }
@@ -66,6 +84,7 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
     }
     if (failed) {
       const replicas = nodes.filter((node) => node.master === failed.name && !isOut(node));
+      if (replicas.length && replicas.every(({ name }) => state.barred?.[name])) return `A majority of the masters has marked ${failed.name} as FAIL, but ${barredReason(state, replicas)}.`;
       const next = replicas.length ? `Its replica waits a moment, and then needs the votes of ${majority}.` : "It has no working replica, so nobody can take over its slots.";
       return `A majority of the masters has marked ${failed.name} as FAIL. ${next}`;
     }
@@ -103,11 +122,11 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
 
   /**
    * @param {State} state
-   * @param {{past: LabEvent[], isNew: boolean, failedAt: number}} history the events so far, whether the
-   *   run began without slots, and when writes last began to fail
+   * @param {{past: LabEvent[], isNew: boolean, failedAt: number, isFailing?: boolean}} history the events so
+   *   far, whether the run began without slots, when writes last began to fail, and whether they still do
    * @returns {Pick<import("./network.js").Model, "caption" | "verdict">}
    */
-  function narrateCluster(state, { past, isNew, failedAt }) {
+  function narrateCluster(state, { past, isNew, failedAt, isFailing }) {
     const { client, nodes, moving = [] } = state;
     const caption = failureCaption(state, past) || formationCaption(state, isNew);
     if (caption) return { caption };
@@ -122,11 +141,14 @@ export default function create({ format: { exact, counted }, isOut, haveMet, isC
       const redirects = counted(client.moved + client.asked, "redirect");
       const totals = `${counted(client.acknowledged, "write")} acknowledged, ${exact(client.failed)} refused`;
       const changedAt = Math.max(failedAt, change?.time ?? -Infinity, (past.findLast(({ kind }) => FAULT.test(kind))?.time ?? -Infinity) + 1e-6);
+      const unreachable = votersOf(state).find(({ name }) => isCut(state.cuts, "client", name));
+      if (unreachable && (client.hosts ?? ["client"]).includes("client")) return { caption: `The client is cut off from ${unreachable.name}, so writes to its slots fail until that link heals.` };
       if (client.lost !== null && (client.checked ?? Infinity) >= changedAt) {
         return { caption: `${news} ${totals}, and ${client.lost || "none"} lost. ${client.causes || `The client followed ${redirects}.`}`.trim(), verdict: client.lost ? "bad" : "good" };
       }
       const stale = staleSlots(state);
       if (stale) return { caption: `${news} The client's slot map is stale for ${counted(stale, "slot")}. A request for a stale slot gets a MOVED redirect that names the new owner.`.trim() };
+      if (isFailing) return { caption: `${news} ${totals}, and some of the latest writes failed.`.trim() };
       if (client.failed) return { caption: `${news} ${totals}. Is every acknowledged write still there? “Find lost writes” reads them back.`.trim() };
       if (news) return { caption: `${news} The client's slot map is up to date, after ${redirects}.` };
       return { caption: "The client hashes each key to a slot, looks up the owner in its slot map, and sends the request straight there." };

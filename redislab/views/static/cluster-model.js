@@ -20,6 +20,7 @@ export const uses = ["network-layout.js", "cluster-layout.js"];
  * @property {[number, string, string][]} [moving] the open migrations, as [slot, source, target]
  * @property {Record<string, string[]>} [peers] whom a node knows, unless it knows everyone
  * @property {Record<string, [number, number]>} [timers] the [since, seconds] of a node's oldest unanswered ping
+ * @property {Record<string, string>} [barred] why a replica wouldn't run for election: "too old" or "no failover"
  *
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink

@@ -129,7 +129,9 @@ export default function create(kit) {
           if (picture.slowDown()) return;
           const { now } = context.player;
           const past = recording.events.filter(({ time }) => time <= now + 1e-6);
-          const state = stateAt(frame, past, now, successorsAt(recording.frames, frame));
+          // A master of a separate cluster can claim the same slots without having replaced anyone.
+          const successors = [...successorsAt(recording.frames, frame)].filter(([name, successor]) => kit.haveMet(frame.state, name, successor));
+          const state = stateAt(frame, past, now, new Map(successors));
           /** @type {import("./timeline.js").Span | undefined} */
           const failure = recording.meta.writes?.findLast((/** @type {any} */ { since, outcome }) => since <= now && outcome === "failed");
           const isFailing = failure !== undefined && now - failure.until < ELECTION_SECONDS;
@@ -137,7 +139,7 @@ export default function create(kit) {
           bars.show(state, width);
           picture.show({
             ...kit.clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }),
-            ...kit.narrateCluster(state, { past, isNew, failedAt: failure?.since ?? -Infinity }),
+            ...kit.narrateCluster(state, { past, isNew, failedAt: failure?.since ?? -Infinity, isFailing }),
           });
           const { acknowledged = 0, failed = 0, lost = null } = state.client ?? {};
           timeline.show(now, { acknowledged, refused: failed, lost });

@@ -17,9 +17,24 @@ export default function create({ format: { exact, counted }, percent, masterOf, 
   /** @type {(state: string) => string} */
   const condition = (state) => (state === "paused" ? "frozen" : "down");
 
+  /** @type {(nodes: {name: string}[]) => string} */
+  const listed = (nodes) => new Intl.ListFormat("en-GB").format(nodes.map(({ name }) => name));
+
+  /** @type {(nodes: {name: string, state: string}[]) => string} Such as "a and b are down, and c is frozen". */
+  const conditions = (nodes) => ["down", "frozen"].flatMap((word) => {
+    const group = nodes.filter(({ state }) => condition(state) === word);
+    return group.length ? [`${listed(group)} ${group.length > 1 ? "are" : "is"} ${word}`] : [];
+  }).join(", and ");
+
   /** @type {(moment: Moment) => string} A problem between a proxy and its shards, or "". */
   function shardTrouble({ state }) {
     const ejected = state.shards.find((shard) => shard.ejected.length);
+    const out = state.shards.filter((shard) => shard.state !== "running" && !shard.servers);
+    if (out.length > 1 && out.length === state.shards.length) return `${conditions(out)}. No shard is left, so every request fails until one is back.`;
+    if (out.length > 1) {
+      const outlook = out.every((shard) => shard.ejected.length) ? "They are ejected, so their keys go to the other shards" : "Requests fail for the keys of each one that is still on the ring";
+      return `${conditions(out)}. ${outlook}.`;
+    }
     if (state.shards.every((shard) => shard.ejected.length)) return "Every shard is ejected, so all requests fail until a retry timer runs out.";
     if (ejected?.state === "running" && !isCut(state.cuts, ejected.ejected[0], masterOf(ejected))) {
       return `${ejected.name} is up, but the proxy has no health check. The shard stays off the ring until server_retry_timeout runs out.`;
@@ -39,6 +54,8 @@ export default function create({ format: { exact, counted }, percent, masterOf, 
   function ringCaption(moment) {
     const { state, events, recent } = moment;
     const down = state.proxies.find((proxy) => proxy.state !== "running");
+    const out = [...state.proxies, ...state.shards].filter((node) => node.state !== "running");
+    if (down && out.length > 1) return { caption: `${conditions(out)}. The clients of a proxy that doesn't answer can't reach any shard.` };
     if (down) return { caption: `${down.name} is ${condition(down.state)}. The shards still have their data, but that proxy's clients can't reach it.` };
     const cutOff = state.proxies.find(({ name }) => isCut(state.cuts, "client", name));
     const trouble = cutOff ? `The client is cut off from ${cutOff.name}, so its requests there time out.` : shardTrouble(moment);
@@ -127,7 +144,9 @@ export default function create({ format: { exact, counted }, percent, masterOf, 
   function stackCaption(moment) {
     const { state, events } = moment;
     const trouble = splitBrain(moment) || failoverObstacle(moment) || failoverStage(moment) || addressTrouble(moment) || shardTrouble(moment);
-    if (trouble) return { caption: trouble };
+    const others = state.shards.filter(isMasterDown).map((shard) => ({ name: masterOf(shard), state: shard.state }));
+    const unnamed = others.length > 1 ? others.filter(({ name }) => !trouble.startsWith(`${name} `)) : [];
+    if (trouble) return { caption: unnamed.length ? `${trouble} Among the masters, ${conditions(unnamed)}.` : trouble };
     const holder = state.proxies.find(({ holds }) => holds)?.name;
     const { checked, lost } = state;
     // A check says nothing about a fault that came after it.

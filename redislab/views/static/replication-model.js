@@ -8,7 +8,7 @@
 export const uses = ["network-layout.js", "run-chart.js"];
 
 /**
- * The frames of views/topologies/replication.py. Recordings of the first release lack the last key.
+ * The frames of views/topologies/replication.py. Recordings of the first release lack the optional keys.
  *
  * @typedef {{name: string, state: string, role: string, offset: number, keys?: number, follows: string,
  *   link: string, syncing?: boolean, behind: number | null, lag: number | null}} Server
@@ -18,6 +18,7 @@ export const uses = ["network-layout.js", "run-chart.js"];
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays
  * @property {Record<string, [number, number]>} [timers] each waiting replica's [since, repl-timeout]
+ * @property {Record<string, string>} [refusals] why a replica's master turned down its last attempt to sync
  *
  * @typedef {object} Outage
  * @property {string} name the replica
@@ -194,6 +195,27 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     return outages;
   }
 
+  /** @type {(server: Server, state: State) => string} Why a replica's retries can't succeed, or "". */
+  function syncObstacle({ name, follows, link, syncing, state: process }, { nodes, cuts, refusals }) {
+    if (process !== "running" || !follows || link === "up" || syncing || isCut(cuts, name, follows)) return "";
+    const source = nodes.find((node) => node.name === follows);
+    const stuck = `${name} can't sync, because`;
+    if (!source) return `${stuck} it follows ${follows}, and no server of this lab has that address. It keeps retrying until REPLICAOF names another master.`;
+    if (follows === name) return `${stuck} it follows itself. It keeps retrying until REPLICAOF names another master.`;
+    if (processFault(source.state)?.tone) return `${stuck} its master, ${follows}, doesn't answer. It keeps retrying until that server is back.`;
+    const refusal = {
+      "wrong password": "rejects its password. Every retry fails until masterauth matches the master's password.",
+      "no password": "requires a password. Every retry fails until masterauth matches the master's password.",
+      "no permission": "denies it PSYNC. Every retry fails until the master's ACL allows that command.",
+    }[refusals?.[name] ?? ""];
+    if (refusal) return `${stuck} ${follows} ${refusal}`;
+    return source.follows && source.link !== "up" ? `${stuck} ${follows} is a replica that has no link to a master itself.` : "";
+  }
+
+  /** @type {(state: State) => string} The obstacles of the first two replicas that have one, or "". */
+  const stuckCaption = (state) => (state.master ? state.nodes.map((server) => syncObstacle(server, state)).filter(Boolean).slice(0, 2) : [])
+    .map((text, index) => (index ? text.replace(/\. .*/, ".") : text)).join(" ");
+
   /** @type {(server: Server, state: State) => string} */
   function troubleCaption({ name, follows, link, syncing, behind, state: process }, state) {
     const gap = behind ? ` It's ${format.bytes(behind)} behind.` : "";
@@ -224,6 +246,8 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     if (isCut(state.cuts, CLIENT, state.master)) return { caption: `The client is cut off from ${state.master}, so its writes don't arrive.` };
     const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");
     if (masters.length > 1) return { caption: `${masters.map(({ name }) => name).join(" and ")} are independent masters now, so a write to one never reaches another.` };
+    const stuck = stuckCaption(state);
+    if (stuck) return { caption: stuck };
     const away = replicas.find((server) => !isFollowing(server, state));
     if (away) return { caption: troubleCaption(away, state) };
     const past = outages.filter(({ since, name }) => since <= now && replicas.some((server) => server.name === name));
@@ -237,5 +261,5 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     return { caption: `${state.master} answers each write at once, and streams it to ${counted(replicas.length, "replica")}. A replica acknowledges its offset once a second.` };
   }
 
-  return { replicationNetwork, compactLayout, outagesOf, narrate, replicationTraffic, isFollowing };
+  return { replicationNetwork, compactLayout, outagesOf, narrate, stuckCaption, replicationTraffic, isFollowing };
 }

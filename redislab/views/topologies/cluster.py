@@ -32,6 +32,7 @@ from redislab.views.topologies.cluster_changes import (
     changes_between,
     next_steps,
 )
+from redislab.views.topologies.replica_obstacles import election_bars
 from redislab.views.topologies.sentinel import SLOW_MOTION_STEP_SECONDS_MAX
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event
@@ -174,6 +175,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 "delays": [list(delay) for delay in snapshot.delays],
                 "peers": _known_peers(snapshot),
                 "timers": self._ping_timers(),
+                "barred": election_bars(self.lab, snapshot),
             }
             if (last := self.recorder.last) is not None:
                 self._changes += changes_between(last.state, state, snapshot.time, self._owners)

@@ -32,6 +32,7 @@ from redislab.views.core.lab_view import SAMPLES_MAX
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.topologies.replica_obstacles import SyncRefusals
 from redislab.views.topologies.replication_timers import ReplicaTimers
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
@@ -210,6 +211,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._state: dict[str, Json] = {}
         self._keys_written = 0  # by the button
         self._timers = ReplicaTimers(lab)
+        self._refusals = SyncRefusals(lab)
         self.traffic = Traffic(lab)
         self.traffic.intervals["ping"] = ACK_INTERVAL_SECONDS
         self.topology = self._make_recorder("replication", "A master and its replicas")
@@ -230,6 +232,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],
                 "timers": self._timers.update(snapshot),
+                "refusals": self._refusals.update(snapshot),
             }
             self._record_traffic(snapshot)
             self.add(self.topology, Frame(time, topology))

@@ -200,7 +200,8 @@ class StackView(ProxyView):
 
     def _find_lost(self) -> None:
         if not self.watch.lab.writers:
-            raise refusal(ValueError("Nothing has been written yet. Start a client first."))
+            where = "" if "start a client" in self.featured else ", under More"
+            raise refusal(ValueError(f"Nothing has been written yet. Start a client first{where}."))
         self.watch.find_lost()
 
     def _node_choices(self) -> list[str]:

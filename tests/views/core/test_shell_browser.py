@@ -421,3 +421,15 @@ def test_the_card_of_a_message_offers_a_link_that_it_only_crosses(open_view):
       mark.dispatchEvent(new Event('click'));
     """)
     assert f"Link {MASTER} ↔ redis-6380…" in page.texts(".rl-net-card button")
+
+
+def test_the_prompt_shows_its_latest_reply_after_a_resize(open_view):
+    page = open_view()
+    for _ in range(4):
+        page.find(".rl-cli input").send_keys(f"EXISTS {'key ' * 15}", ENTER)
+    page.wait("document.querySelectorAll('.rl-cli-reply').length === 4")
+    page.run("document.querySelector('.rl-cli').style.width = '300px'")
+    page.wait(
+        """(log => log.scrollTop + log.clientHeight + 1 >= log.lastChild.offsetTop
+          + log.lastChild.offsetHeight)(document.querySelector('.rl-transcript'))"""
+    )
