@@ -194,6 +194,12 @@ CLUSTER = {
     "Each of the # servers knows only itself": lambda f, count: (
         [len(each.sights) for each in f.now.members] == [1] * count
     ),
+    "# nodes still know no other node": lambda f, count: (
+        [
+            sum("handshake" not in x.flags for x in each.sights.values()) for each in f.now.members
+        ].count(1)
+        == count
+    ),
     "@ still knows? no other node": lambda f, name: (
         not any(
             name in each.sights

@@ -39,7 +39,7 @@ def test_replica_that_must_not_fail_over_is_named(captions):
 
 
 def test_master_of_a_separate_cluster_is_no_successor(captions):
-    with ClusterLab(seed=7, node_timeout_ms=1000, replicas=0, ready=False) as lab:
+    with ClusterLab(seed=7, node_timeout_ms=1000, ready=False) as lab:
         reader = Reader(lab.view(), captions)
         first = lab.nodes["redis-1"]
         type_lines(reader, "redis-2", f"CLUSTER MEET {first.host} {first.port}")
