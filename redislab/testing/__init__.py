@@ -3,8 +3,9 @@
 Enable it with `pytest -p redislab.testing`, or with `pytest_plugins = ["redislab.testing"]` in your
 top-level `conftest.py`. There is no entry point, so installing redislab changes no test run.
 
-Begin with `fixtures.py`, whose faults are in `faults.py`. `options.py` adds the command-line
-options and reports the seed of a failure, with the command from `reproduce.py`. `notebook.py` runs
+Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
+test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
+reports the seed of a failure, with the command from `reproduce.py`. `notebook.py` runs
 pytest on functions that were defined in cells, and `mistakes.py` helps exercises name a wrong line.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
@@ -14,6 +15,10 @@ from redislab.lazy import lazy_exports
 
 __all__ = ["fixtures", "mistakes", "notebook"]
 
-pytest_plugins = ["redislab.testing.options", "redislab.testing.fixtures"]
+pytest_plugins = [
+    "redislab.testing.options",
+    "redislab.testing.session",
+    "redislab.testing.fixtures",
+]
 
 __getattr__, __dir__ = lazy_exports(globals())

@@ -1,24 +1,31 @@
 """The fixtures, which you get with `pytest -p redislab.testing`.
 
-Each test that uses one gets a new lab with a master, a replica and a Sentinel. The fixtures work
-with blocking redis-py code (`lab_client`) and with an async `get` and `update` (`application`).
+Each test that uses one gets a clean lab with a master, a replica and a Sentinel. Give `redis_url`
+to any application, in any thread or process:
 
 ```python
-def test_a_failover_keeps_replicated_keys(lab_client, failover):
-    lab_client.set("greeting", "hello")
-    assert lab_client.wait(1, 500) == 1
+def test_a_failover_keeps_replicated_keys(redis_url, failover):
+    client = redis.Redis.from_url(redis_url)
+    client.set("greeting", "hello")
     failover()
-    assert lab_client.get("greeting") == "hello"
+    assert client.get("greeting") == b"hello"
 ```
+
+A test runs on real sockets if it needs an address, if it is async, or if `--redislab-env` is set.
+Any other test runs in a simulation, with blocking redis-py code (`lab_client`) or with an async
+`get` and `update` (`application`).
 
 | option | effect |
 | --- | --- |
+| `--redislab-env=NAME` | Put the URL into this environment variable before tests are imported. |
+| `--redislab-topology=NAME` | Use `cluster`, `single`, `replication`, `ring`, `stack` or `caches`. |
 | `--redislab-seed=N` | Use this seed. The default is 0, so a test run is repeatable. |
 | `--redislab-seeds=COUNT` | Run each test with so many seeds, counting up from that one. |
-| `--redislab-world=WORLD` | Run in `sim` (the default), `live` or `redis`. |
+| `--redislab-world=WORLD` | Run every test in `live`, or on real Redis with `redis`. |
 
 A failure prints its seed, and the command that reproduces it. To change the lab, give a test
-arguments for `SentinelLab`, as in `@pytest.mark.redislab(replicas=2, sentinels=3)`.
+arguments for it, as in `@pytest.mark.redislab(replicas=2, sentinels=3)` or
+`@pytest.mark.redislab(topology="cluster")`. Each fault is a method of `redislab.deployment.Faults`.
 
 This module has no assertions for pytest to rewrite (`PYTEST_DONT_REWRITE`).
 """
@@ -27,22 +34,34 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
-from redislab.testing import options
+from redislab.testing import options, session
 
 if TYPE_CHECKING:
     import redis
 
     from redislab.caching.application import Application
+    from redislab.deployment import Addresses, Deployment, Fault, Faults
     from redislab.labs.sentinel.lab import SentinelLab
-    from redislab.testing.faults import FaultInjector
 
-# The smallest deployment that can fail over, with timeouts short enough for real time.
-_LAB_DEFAULTS = {"replicas": 1, "sentinels": 1, "down_after_ms": 1000, "failover_timeout_ms": 3000}
+
+@pytest.fixture(scope="session")
+def redis_url(_redislab_deployment: Deployment) -> str:
+    """Return a URL that follows the master, and stays the same for the whole run.
+
+    Its scope is the session, so a fixture that starts a server or a worker can use it. Even so,
+    each test that depends on it starts with an empty, healthy lab.
+    """
+    return _redislab_deployment.url
+
+
+@pytest.fixture
+def redis_addresses(_redislab_deployment: Deployment, _redislab_clean_lab: None) -> Addresses:
+    """Return the addresses for a Sentinel client (`sentinels`, `service`) or a cluster's `nodes`."""
+    return _redislab_deployment.addresses
 
 
 @pytest.fixture
@@ -52,23 +71,20 @@ def lab_seed(request: pytest.FixtureRequest) -> int:
 
 
 @pytest.fixture
-def redis_lab(request: pytest.FixtureRequest, lab_seed: int) -> Iterator[SentinelLab]:
-    """Start a `SentinelLab`, and run the test on its clock, with the module `random` seeded.
+def redis_lab(
+    request: pytest.FixtureRequest, lab_seed: int, _redislab_clean_lab: None
+) -> Iterator[SentinelLab]:
+    """Return the test's lab, and run the test on its clock, with the module `random` seeded.
 
     In "sim", `time.sleep(5)` runs the lab for five virtual seconds. To test other asyncio code, use
     `redis_lab.async_client()` in a coroutine, and pass that to `redis_lab.run`.
     """
-    from redislab.labs.sentinel.lab import SentinelLab
-
-    settings: dict[str, Any] = _LAB_DEFAULTS | options.lab_arguments(request.node)
-    if isinstance(settings["sentinels"], int):  # the lab rejects anything else
-        settings.setdefault("quorum", settings["sentinels"] // 2 + 1)
     outer_state = random.getstate()
-    with SentinelLab(options.world_of(request.config), seed=lab_seed, **settings) as lab:
+    with session.lab_for(request.node, lab_seed) as lab:
         random.seed(lab_seed)
         try:
             with lab.clock():
-                yield lab
+                yield cast("SentinelLab", lab)  # unless the test has asked for another topology
         finally:
             random.setstate(outer_state)
 
@@ -83,26 +99,45 @@ def lab_client(redis_lab: SentinelLab) -> redis.Redis:
 
 
 @pytest.fixture
-def application(_redislab_faults: FaultInjector) -> Callable[..., Application]:
+def application(redis_lab: SentinelLab, redis_faults: Faults) -> Callable[..., Application]:
     """Return `application(get, update=None, **options)`, which puts an `Application` on the lab.
 
     Once its traffic has started, it continues while `failover()` waits.
     """
-    return _redislab_faults.application
+    from redislab.caching.application import Application
+
+    def create(*functions: Any, **settings: Any) -> Application:
+        created = Application(redis_lab, *functions, **settings)
+        redis_faults.guards.append(created._guarded)  # its code runs meanwhile, and may spin
+        return created
+
+    return create
 
 
 @pytest.fixture
-def failover(_redislab_faults: FaultInjector) -> Callable[..., None]:
+def redis_faults(request: pytest.FixtureRequest, redis_lab: SentinelLab) -> Faults:
+    """Return the object that has all faults as methods, and also `crash()` and `heal()`."""
+    return session.faults_for(request.node, redis_lab)
+
+
+@pytest.fixture
+def failover(redis_faults: Faults) -> Callable[..., Fault]:
     """Return `failover(wait=True)`, which kills the master and waits for its successor.
 
     With `wait=False` it returns at once, so that your code runs during the outage. The old master
     stays down, so each failover uses up one replica.
     """
-    return _redislab_faults.failover
+    return redis_faults.failover
 
 
 @pytest.fixture
-def partition(_redislab_faults: FaultInjector) -> Callable[..., AbstractContextManager[object]]:
+def switchover(redis_faults: Faults) -> Callable[..., Fault]:
+    """Return `switchover()`, after which open connections are on a replica and get `READONLY`."""
+    return redis_faults.switchover
+
+
+@pytest.fixture
+def partition(redis_faults: Faults) -> Callable[..., Fault]:
     """Return `partition(side="client")`, which cuts the network until its `with` block ends.
 
     Packets vanish without an error, and what was written earlier has reached the replicas. Without
@@ -114,17 +149,44 @@ def partition(_redislab_faults: FaultInjector) -> Callable[..., AbstractContextM
     | `"replicas"` | The master can't reach its replicas, so a `failover()` loses writes. |
     | `"master"` | Only your code reaches the master, which is soon replaced: a split brain. |
     """
-    return _redislab_faults.partition
+    return redis_faults.partition
 
 
 @pytest.fixture
-def cold_cache(_redislab_faults: FaultInjector) -> Callable[[], None]:
+def latency(redis_faults: Faults) -> Callable[[float], Fault]:
+    """Return `latency(seconds)`, which slows each round trip until its `with` block ends."""
+    return redis_faults.latency
+
+
+@pytest.fixture
+def freeze(redis_faults: Faults) -> Callable[..., Fault]:
+    """Return `freeze()`, which suspends the master until its `with` block ends."""
+    return redis_faults.freeze
+
+
+@pytest.fixture
+def lose_reply(redis_faults: Faults, _redislab_deployment: Deployment) -> Callable[..., Fault]:
+    """Return `lose_reply(command=None)`: the next write to the URL is applied, but gets no reply."""
+    return redis_faults.lose_reply
+
+
+@pytest.fixture
+def full_memory(redis_faults: Faults) -> Callable[[], Fault]:
+    """Return `full_memory()`, which makes writes fail with `OOM` until its `with` block ends."""
+    return redis_faults.full_memory
+
+
+@pytest.fixture
+def cold_cache(redis_faults: Faults) -> Callable[[], Fault]:
     """Return `cold_cache()`, which deletes every key, as a restart without persistence would."""
-    return _redislab_faults.cold_cache
+    return redis_faults.cold_cache
 
 
-@pytest.fixture
-def _redislab_faults(redis_lab: SentinelLab) -> FaultInjector:
-    from redislab.testing.faults import FaultInjector
+@pytest.fixture(scope="session")
+def _redislab_deployment(request: pytest.FixtureRequest) -> Deployment:
+    return session.deployment_of(request.config)
 
-    return FaultInjector(redis_lab)
+
+@pytest.fixture(autouse=True)
+def _redislab_clean_lab(request: pytest.FixtureRequest) -> None:
+    session.prepare(request.node)

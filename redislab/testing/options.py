@@ -6,7 +6,9 @@ PYTEST_DONT_REWRITE, as in the package.
 from __future__ import annotations
 
 import argparse
+import inspect
 import os
+import re
 import sys
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any
@@ -21,9 +23,15 @@ if TYPE_CHECKING:
 SEEDS_MAX = 10_000
 """The most seeds for one test. pytest keeps a copy of the test for each."""
 
+# Repeated here, so that `pytest --help` doesn't import the servers.
+TOPOLOGY_NAMES = ("sentinel", "cluster", "single", "replication", "ring", "stack", "caches")
+ADDRESS_FIELDS = ("url", "host", "port", "sentinels", "service", "nodes")
+
 _SEED_FIXTURE = "lab_seed"
 _SEED_PROPERTY = "redislab_seed"
 _RERUN_PROPERTY = "redislab_rerun"
+_REAL_TIME_PROPERTY = "redislab_real_time"
+_DEPLOYMENT_FIXTURE = "_redislab_deployment"
 
 
 def seed_of(item: pytest.Item) -> int:
@@ -33,9 +41,20 @@ def seed_of(item: pytest.Item) -> int:
 
 
 def world_of(config: pytest.Config) -> WorldName:
-    """Return the world of this run."""
+    """Return the world of this run, for the tests that need no sockets."""
     world: WorldName = config.getoption("redislab_world") or "sim"
     return world
+
+
+def needs_sockets(item: pytest.Item) -> bool:
+    """Return whether a test runs on the session's deployment, because a simulation would fail it."""
+    fixtures = getattr(item, "fixturenames", ())
+    is_async = inspect.iscoroutinefunction(getattr(item, "obj", None))
+    return bool(
+        item.config.getoption("redislab_env")
+        or _DEPLOYMENT_FIXTURE in fixtures
+        or (is_async and "redis_lab" in fixtures)
+    )
 
 
 def lab_arguments(item: pytest.Item) -> dict[str, Any]:
@@ -56,8 +75,23 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options for seeds and the world."""
+    """Add the plugin's options."""
     group = parser.getgroup("redislab")
+    group.addoption(
+        "--redislab-env",
+        type=_variable,
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="put the lab's URL into this environment variable before tests are imported; with"
+        f" NAME=FIELD, one of {', '.join(ADDRESS_FIELDS)} (repeatable)",
+    )
+    group.addoption(
+        "--redislab-topology",
+        choices=TOPOLOGY_NAMES,
+        default="sentinel",
+        help="the kind of lab (default: sentinel)",
+    )
     group.addoption(
         "--redislab-seed", type=int, default=0, metavar="N", help="the labs' seed (default: 0)"
     )
@@ -70,7 +104,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--redislab-world",
         choices=("sim", "live", "redis"),
-        help="a simulation (default), redislab's servers on real ports, or real Redis",
+        help="a simulation (default, for tests that need no address), redislab's servers on real ports, or real Redis",
     )
 
 
@@ -104,6 +138,7 @@ def pytest_runtest_makereport(
         report.user_properties += [
             (_SEED_PROPERTY, seed_of(item)),
             (_RERUN_PROPERTY, _rerun_arguments(item)),
+            *([(_REAL_TIME_PROPERTY, True)] if needs_sockets(item) else []),
         ]
     return report
 
@@ -120,7 +155,7 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Non
     for arguments, seed in seeds.items():
         terminalreporter.line(f"Failed with seed {seed}. To reproduce it:")
         terminalreporter.line(f"  {_program()} {arguments}")
-    if world_of(config) != "sim":
+    if world_of(config) != "sim" or any(_REAL_TIME_PROPERTY in each for each in ours):
         terminalreporter.line("In real time, the same seed may not give the same timing.")
 
 
@@ -153,3 +188,13 @@ def _seed_count(text: str) -> int:
     if not text.isdecimal() or not 1 <= int(text) <= SEEDS_MAX:
         raise argparse.ArgumentTypeError(f"expected a count from 1 to {SEEDS_MAX:,}, not {text!r}")
     return int(text)
+
+
+def _variable(text: str) -> tuple[str, str]:
+    name, _, field = text.strip().partition("=")
+    if not re.fullmatch(r"[A-Za-z_][\w.-]*", name):
+        raise argparse.ArgumentTypeError(f"expected a name such as REDIS_URL, not {text!r}")
+    if field and field.lower() not in ADDRESS_FIELDS:
+        fields = ", ".join(ADDRESS_FIELDS)
+        raise argparse.ArgumentTypeError(f"expected one of {fields} after {name}=, not {field!r}")
+    return name, field.lower() or "url"

@@ -76,14 +76,23 @@ class ReplyParser:
         Raises:
             ValueError: The bytes are not valid RESP.
         """
+        return [reply for reply, _ in self.feed_with_bytes(data)]
+
+    def feed_with_bytes(self, data: bytes) -> list[tuple[Reply, bytes]]:
+        """Like `feed`, but return each reply together with the bytes that it was parsed from."""
         self._buffer += data
         replies = []
         position = 0
         while (parsed := _parse(self._buffer, position)) is not None:
-            reply, position = parsed
-            replies.append(reply)
+            replies.append((parsed[0], bytes(self._buffer[position : parsed[1]])))
+            position = parsed[1]
         del self._buffer[:position]
         return replies
+
+    def take_rest(self) -> bytes:
+        """Remove and return the buffered bytes of an incomplete reply."""
+        rest, self._buffer = bytes(self._buffer), bytearray()
+        return rest
 
 
 def _parse(buffer: bytearray, position: int) -> tuple[Reply, int] | None:

@@ -17,6 +17,7 @@ import errno
 import os
 import socket
 from collections.abc import Iterator
+from contextvars import ContextVar
 from threading import Lock
 
 from redislab.worlds.base import BUS_PORT_OFFSET
@@ -126,6 +127,7 @@ class PortAllocator:
         self._index = 0
 
 
+_known_ports: ContextVar[dict[str, int] | None] = ContextVar("redislab_ports", default=None)
 _port_blocks = PortBlocks()
 _server_port_allocator = PortAllocator(_port_blocks, SERVER_PORT_BLOCKS)
 _source_port_allocator = PortAllocator(_port_blocks, SOURCE_PORT_BLOCKS)
@@ -144,6 +146,32 @@ def free_port(*, with_bus: bool = False) -> int:
         OSError: If no port is left.
     """
     return _server_port_allocator.allocate(with_bus=with_bus)
+
+
+def node_port(name: str, *, with_bus: bool = False, is_retry: bool = False) -> int:
+    """Return a port for a node: inside `reusing_ports`, the one that it had before.
+
+    Args:
+        name: What identifies the node in each lab of its kind.
+        with_bus: Whether the cluster bus port must also be free.
+        is_retry: Whether the last port was in use, so that the node needs a new one.
+    """
+    known = _known_ports.get()
+    if known is None:
+        return free_port(with_bus=with_bus)
+    if is_retry or name not in known:
+        known[name] = free_port(with_bus=with_bus)
+    return known[name]
+
+
+@contextlib.contextmanager
+def reusing_ports(known: dict[str, int]) -> Iterator[None]:
+    """Give the nodes that start in this block the ports in `known`, and add the new ones to it."""
+    token = _known_ports.set(known)
+    try:
+        yield
+    finally:
+        _known_ports.reset(token)
 
 
 def source_port() -> int:

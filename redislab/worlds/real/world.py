@@ -61,7 +61,7 @@ from redislab.worlds.real.datafiles import clear_directory, read_files
 from redislab.worlds.real.journal import EventJournal
 from redislab.worlds.real.loop_thread import CLOSE_SECONDS_MAX, LoopThread, Owner
 from redislab.worlds.real.node import RealNode
-from redislab.worlds.real.ports import LOCALHOST, free_port
+from redislab.worlds.real.ports import LOCALHOST, node_port
 from redislab.worlds.real.routes import NodeSite, Route, Routes, is_address_in_use
 from redislab.worlds.real.socket_owner import make_owner_finder
 from redislab.worlds.real.workspace import Workspace
@@ -156,7 +156,7 @@ class RealWorld(CommonWorld[RealNode]):
         """
         is_auto_port = requested_port(spec) == 0
         for tries_left in reversed(range(PORT_TRIES)):
-            handle = self._prepare(spec)
+            handle = self._prepare(spec, is_retry=tries_left < PORT_TRIES - 1)
             try:
                 self._create_and_launch(spec, handle)
             except (OSError, WorldError) as failure:
@@ -396,12 +396,16 @@ class RealWorld(CommonWorld[RealNode]):
         self._routes.set_status(node.handle.name, up=True)
         self._journal.event(node.handle.name, "start", f"listens on port {node.handle.port}")
 
-    def _prepare(self, spec: NodeSpec) -> NodeHandle:
+    def _prepare(self, spec: NodeSpec, *, is_retry: bool = False) -> NodeHandle:
         """Validate a spec, and choose the new node's name and public address."""
         if self._closed.is_set():
             raise RuntimeError("the lab is closed")
         check_program(spec)
-        port = requested_port(spec) or free_port(with_bus=has_bus(spec) or is_proxy(spec))
+        port = requested_port(spec) or node_port(
+            spec.name or str(len(self._nodes)),
+            with_bus=has_bus(spec) or is_proxy(spec),
+            is_retry=is_retry,
+        )
         name = node_name(spec, port)
         self._check_new(name)
         host = str(spec.config.get("bind", LOCALHOST)).split()[0].lstrip("-")

@@ -1,0 +1,255 @@
+"""A stable address that forwards each new connection to the current master.
+
+Like a managed service's DNS name, it only decides where a connection goes when that connection is
+opened. It connects to the node's public address, so the lab's network faults apply as they do to
+any client. It also pairs commands with their replies, so that an `Interceptor` can hold either.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import struct
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from itertools import count
+
+from redislab.wire import resp
+from redislab.wire.replies import ATTRIBUTE, PUSH, Reply, ReplyParser
+from redislab.wire.requests import ProtocolError, RequestParser
+from redislab.worlds.base import Address
+from redislab.worlds.real.loop_thread import LoopThread
+from redislab.worlds.real.ports import LOCALHOST, free_port
+
+_CHUNK_BYTES = 256 * 1024
+_NO_LINGER = struct.pack("ii", 1, 0)
+# After one of these, a connection no longer gets exactly one reply for each command.
+_STREAMING_COMMANDS = frozenset(
+    {"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE"}
+    | {"MONITOR", "SYNC", "PSYNC", "REPLCONF"}
+)
+
+
+@dataclass(eq=False)
+class Command:
+    """A command on its way through an endpoint.
+
+    Attributes:
+        connection: The connection that it came on.
+        words: Its name and its arguments.
+        is_last: Whether no other command followed in the same packet, as one does in a pipeline.
+        reply: The server's reply, once it has arrived.
+    """
+
+    connection: Connection
+    words: list[bytes]
+    is_last: bool
+    reply: Reply | None = None
+
+    @property
+    def name(self) -> str:
+        """Its name, in uppercase."""
+        return self.words[0].decode(errors="replace").upper()
+
+
+class Interceptor:
+    """Sees an endpoint's commands, on its event loop, and holds each for as long as it waits.
+
+    Later commands or replies of the same connection wait, too. A connection that subscribes or
+    monitors is no longer intercepted.
+    """
+
+    async def before_send(self, command: Command) -> None:
+        """Run before the server gets a command."""
+
+    async def before_reply(self, command: Command) -> None:
+        """Run after the server has replied, before the client gets `command.reply`."""
+
+
+class Endpoint:
+    """Listens on loopback until it is closed, and forwards connections.
+
+    Args:
+        resolve: Returns the address for a new connection, or None to reset it. It may block.
+        port: The port to listen on; 0 picks a free one.
+
+    Attributes:
+        address: The address that it listens on.
+        thread: The thread whose event loop runs the interceptors.
+        interceptors: The active interceptors; use `intercepting` to add one.
+        has_traffic: Whether a client has sent anything since this was last set to False.
+
+    Raises:
+        OSError: The port is in use.
+    """
+
+    def __init__(self, resolve: Callable[[], Address | None], port: int = 0) -> None:
+        self.address: Address = (LOCALHOST, port or free_port())
+        self.interceptors: tuple[Interceptor, ...] = ()
+        self.has_traffic = False
+        self._resolve = resolve
+        self._connections: dict[Connection, None] = {}
+        self._numbers = count(1)
+        self.thread = LoopThread("redislab-endpoint")
+        try:
+            self._server = self.thread.call(
+                asyncio.start_server(self._serve, *self.address, backlog=511)
+            )
+        except BaseException:
+            self.thread.close()
+            raise
+
+    @contextmanager
+    def intercepting(self, interceptor: Interceptor) -> Iterator[None]:
+        """Pass all commands through an interceptor during this block, also on open connections."""
+        self.interceptors += (interceptor,)
+        try:
+            yield
+        finally:
+            self.interceptors = tuple(x for x in self.interceptors if x is not interceptor)
+
+    def disconnect(self) -> None:
+        """Close all connections, as a server does when it shuts down."""
+
+        async def close_all() -> None:
+            connections = list(self._connections)
+            for connection in connections:
+                connection.close()
+            await asyncio.gather(*(each.closed.wait() for each in connections))
+
+        self.thread.call(close_all())
+
+    def close(self) -> None:
+        """Stop listening, and close all connections. This method is idempotent."""
+        if not self.thread.loop.is_closed():
+            self.thread.run_callback(self._server.close)
+            self.disconnect()
+            self.thread.close()
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connection = Connection(self, next(self._numbers), reader, writer)
+        self._connections[connection] = None
+        try:
+            await connection.run(self._resolve)
+        finally:
+            del self._connections[connection]
+
+
+class Connection:
+    """A client's connection to an endpoint, and the endpoint's connection to a server.
+
+    Attributes:
+        number: Its position among the endpoint's connections, from 1.
+        closed: Set once both sockets are closed.
+    """
+
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        number: int,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+    ) -> None:
+        self.number = number
+        self.closed = asyncio.Event()
+        self._endpoint = endpoint
+        self._reader, self._client = reader, writer
+        self._server: asyncio.StreamWriter | None = None
+        self._unanswered: deque[Command] = deque()
+        self._is_streaming = False
+        self._ending = asyncio.Event()
+
+    def close(self, *, reset: bool = False) -> None:
+        """Close the connection, optionally with RST. Call it on the endpoint's loop."""
+        if reset and not self._client.is_closing():
+            with suppress(OSError):
+                sock = self._client.get_extra_info("socket")
+                sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
+        self._client.transport.abort()
+        self._ending.set()
+
+    async def run(self, resolve: Callable[[], Address | None]) -> None:
+        """Forward in both directions, until the server is done or `close` is called."""
+        forwarding = asyncio.create_task(self._forward(resolve))
+        forwarding.add_done_callback(lambda _: self._ending.set())
+        try:
+            await self._ending.wait()
+        finally:
+            forwarding.cancel()
+            self._client.close()
+            if self._server is not None:
+                self._server.transport.abort()
+            await asyncio.wait([forwarding])
+            self.closed.set()
+
+    async def _forward(self, resolve: Callable[[], Address | None]) -> None:
+        try:
+            if (address := await asyncio.to_thread(resolve)) is None:
+                self.close(reset=True)
+                return
+            reader, self._server = await asyncio.open_connection(*address)
+            async with asyncio.TaskGroup() as group:
+                sending = group.create_task(self._send_commands(self._server))
+                await self._send_replies(reader)
+                sending.cancel()
+        except (OSError, RuntimeError, ExceptionGroup) as failure:
+            self.close(reset=True)
+            # uvloop raises RuntimeError for a write to a transport that has just been closed.
+            if isinstance(failure, ExceptionGroup) and failure.split((OSError, RuntimeError))[1]:
+                raise
+
+    async def _send_commands(self, server: asyncio.StreamWriter) -> None:
+        parser, held = RequestParser(), bytearray()
+        while data := await self._reader.read(_CHUNK_BYTES):
+            self._endpoint.has_traffic = True
+            held += data
+            try:
+                parsed = [] if self._is_streaming else parser.feed(data)
+            except ProtocolError:  # the server has the right error for it
+                parsed, self._is_streaming = [], True
+            commands = [Command(self, words, words is parsed[-1]) for words in parsed]
+            self._is_streaming |= any(map(_starts_streaming, commands))
+            complete = len(held) - (0 if self._is_streaming else parser.unfinished)
+            if self._endpoint.interceptors and not self._is_streaming:
+                for command in commands:
+                    for interceptor in self._endpoint.interceptors:
+                        await interceptor.before_send(command)
+                    self._unanswered.append(command)
+                    server.write(resp.request(command.words))
+            else:
+                self._unanswered += commands
+                server.write(bytes(held[:complete]))
+            del held[:complete]
+            await server.drain()
+        server.write_eof()
+
+    async def _send_replies(self, server: asyncio.StreamReader) -> None:
+        parser = ReplyParser()
+        while data := await server.read(_CHUNK_BYTES):
+            if self._is_streaming:
+                self._client.write(parser.take_rest() + data)
+            else:
+                await self._deliver(parser.feed_with_bytes(data))
+            await self._client.drain()
+
+    async def _deliver(self, replies: list[tuple[Reply, bytes]]) -> None:
+        ready: list[bytes] = []
+        for reply, data in replies:
+            if reply.kind not in {PUSH, ATTRIBUTE} and self._unanswered:
+                command = self._unanswered.popleft()
+                command.reply = reply
+                for interceptor in self._endpoint.interceptors:
+                    self._client.write(b"".join(ready))
+                    ready = []
+                    await interceptor.before_reply(command)
+            ready.append(data)
+        if not self._client.is_closing():
+            self._client.write(b"".join(ready))
+
+
+def _starts_streaming(command: Command) -> bool:
+    if command.name == "CLIENT":
+        return [word.upper() for word in command.words[1:2]] == [b"REPLY"]
+    return command.name in _STREAMING_COMMANDS
