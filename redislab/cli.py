@@ -11,12 +11,14 @@ import sys
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from importlib import import_module
+from itertools import takewhile
 
 from redislab import __version__
 from redislab.wire.plaintext import find_smart_quotes, with_code_point
 
 # For each subcommand: the module with its `main(argv)`, and a one-line description.
 COMMANDS = {
+    "up": ("redislab.deployment.command", "start a topology to test an application against"),
     "server": ("redislab.cluster.main", "run a Redis server, like redis-server"),
     "sentinel": ("redislab.sentinel.main", "monitor and fail over, like redis-sentinel"),
     "proxy": ("redislab.ring.proxy.main", "shard keys, like nutcracker (twemproxy)"),
@@ -31,6 +33,7 @@ Try it:
   redis-cli -p 6380 set greeting hello
   redislab benchmark -p 6380 -t set,get -n 100000 -q
   redislab sentinel sentinel.conf      monitor masters; --help lists the directives
+  redislab up -- npm test              run tests with REDIS_URL, and a control port for faults
 
 `redislab <command> --help` shows the options of a command.
 """
@@ -65,7 +68,8 @@ def main(argv: list[str] | None = None) -> int:
         message = f"redislab: unknown command '{name}'.{suggestion}"
         print(f"{message}\n\n{_usage()}", end="", file=sys.stderr)
         return 2
-    for hint in typographic_hints(args[1:]):
+    # What follows `--` is another program's command line.
+    for hint in typographic_hints(list(takewhile(lambda word: word != "--", args[1:]))):
         print(f"redislab: {hint}", file=sys.stderr)
     run: Callable[[list[str]], int] = import_module(chosen[0]).main
     code = run(args[1:])

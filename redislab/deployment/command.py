@@ -1,0 +1,307 @@
+"""`redislab up`: run a deployment and its control port, by itself or around another command."""
+
+from __future__ import annotations
+
+import argparse
+import errno
+import inspect
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from textwrap import fill
+from typing import Any
+
+from redislab.deployment.control import ControlPort, help_lines
+from redislab.deployment.deployment import Deployment
+from redislab.deployment.topologies import TOPOLOGIES
+from redislab.worlds.base import WorldError
+
+# The environment variable for each field of `Addresses`, and for the control port.
+VARIABLES = {
+    "url": "REDIS_URL",
+    "host": "REDIS_HOST",
+    "port": "REDIS_PORT",
+    "sentinels": "REDIS_SENTINELS",
+    "service": "REDIS_SERVICE",
+    "nodes": "REDIS_NODES",
+    "control": "REDISLAB_CONTROL_URL",
+}
+# As in a shell.
+NOT_EXECUTABLE, NOT_FOUND, SIGNALED = 126, 127, 128
+
+_LAB_OPTIONS = ("replicas", "sentinels", "password")
+_PORT_MAX = 65535
+_SIGNALS = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT")
+_DESCRIPTION = """\
+Start Redis on loopback, with a URL that follows the master and a control port
+for faults. Run until Ctrl-C, or run COMMAND and return its exit code. COMMAND
+gets the addresses in these environment variables:
+
+{variables}
+"""
+_EPILOG = """\
+The control port takes these commands from redis-cli or any other Redis client.
+A fault replies OK once it has taken effect, and lasts until HEAL or RESET.
+Without a node, it hits the master, or the first one if there are several.
+
+{commands}
+
+examples:
+  redislab up --control-port 7000         then: redis-cli -p 7000 failover
+  redislab up -- npm test
+  redislab up cluster --env SEED_NODES=nodes -- go test ./...
+"""
+
+
+def main(argv: list[str]) -> int:
+    """Run `redislab up`.
+
+    Returns:
+        The exit code of the command, or 0 without one; 1 if the deployment could not start.
+    """
+    options, command = _parse(argv)
+    if command and not (shutil.which(command[0]) or os.path.exists(command[0])):  # noqa: PTH110
+        return _fail(f"{command[0]}: command not found", NOT_FOUND)
+    with _Signals() as signals, ExitStack() as running:
+        try:
+            with signals.interrupting():
+                deployment, control = _start(options, running)
+                variables = _variables(deployment, control, options.env)
+                banner = _banner(options, variables, control.port, is_alone=not command)
+                output = sys.stderr if command else sys.stdout
+                output.write(f"{banner}\n")
+                output.flush()
+                while not command:
+                    time.sleep(1)
+        except KeyboardInterrupt:
+            return SIGNALED + signals.received[0] if command else 0
+        except (OSError, ValueError, RuntimeError, WorldError) as error:
+            return _fail(str(error), 1)
+        return _run(command, {**os.environ, **variables}, signals)
+
+
+class _Signals(ExitStack):
+    """Handles the signals that would end this process, so that none can cut the cleanup short.
+
+    Attributes:
+        received: The signals so far.
+        action: What to do with the next signal, besides recording it.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.received: list[int] = []
+        self.action: Callable[[int], None] | None = None
+        for name in filter(lambda each: hasattr(signal, each), _SIGNALS):
+            number = getattr(signal, name)
+            if name != "SIGHUP" or signal.getsignal(number) != signal.SIG_IGN:  # under nohup
+                self.callback(signal.signal, number, signal.signal(number, self._handle))
+
+    @contextmanager
+    def interrupting(self) -> Iterator[None]:
+        """Raise KeyboardInterrupt for the first signal in this block."""
+
+        def interrupt(_: int) -> None:
+            self.action = None
+            raise KeyboardInterrupt
+
+        self.action = interrupt
+        try:
+            yield
+        finally:
+            self.action = None
+
+    def _handle(self, number: int, _: object) -> None:
+        self.received.append(number)
+        if self.action is not None:
+            self.action(number)
+
+
+def _start(options: argparse.Namespace, running: ExitStack) -> tuple[Deployment, ControlPort]:
+    with _naming_port("--port", options.port):
+        deployment = Deployment(
+            options.topology, options.world, port=options.port, **_lab_arguments(options)
+        )
+        running.enter_context(deployment)
+    with _naming_port("--control-port", options.control_port):
+        return deployment, running.enter_context(ControlPort(deployment, options.control_port))
+
+
+@contextmanager
+def _naming_port(option: str, port: int) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        if not port or error.errno not in {errno.EADDRINUSE, errno.EACCES}:
+            raise
+        raise OSError(f"can't listen on {option} {port}: {os.strerror(error.errno)}") from None
+
+
+def _variables(
+    deployment: Deployment, control: ControlPort, extra: list[tuple[str, str]]
+) -> dict[str, str]:
+    """Return the variables, also the empty ones, which a `.env` file would otherwise fill in."""
+    fields = deployment.addresses.as_text() | {"control": control.url}
+    standard = [(name, field) for field, name in VARIABLES.items()]
+    return {name: fields[field] for name, field in standard + extra}
+
+
+def _banner(
+    options: argparse.Namespace, variables: Mapping[str, str], control_port: int, *, is_alone: bool
+) -> str:
+    lines = [f"redislab: the topology {options.topology} is up in the world {options.world}"]
+    lines += [f"{name}={value}" for name, value in variables.items() if value]
+    if is_alone:
+        lines += [
+            f"\nIn another terminal, try `redis-cli -p {control_port} status`, and then a fault.",
+            "`redislab up --help` lists the faults, and Ctrl-C stops everything.",
+        ]
+    return "\n".join(lines)
+
+
+def _run(command: list[str], environment: Mapping[str, str], signals: _Signals) -> int:
+    """Run a command, forward signals to it, and return its exit code."""
+    # Only a process group lets a signal reach the command's own children. But at a terminal, the
+    # command has to stay in ours, or it could not read the keyboard.
+    has_own_group = os.name == "posix" and _foreground_group() is None
+    try:
+        child = subprocess.Popen(
+            [shutil.which(command[0]) or command[0], *command[1:]],  # finds npm.cmd on Windows
+            env=environment,
+            process_group=0 if has_own_group else None,
+        )
+    except OSError as error:
+        code = NOT_FOUND if isinstance(error, FileNotFoundError) else NOT_EXECUTABLE
+        return _fail(f"{command[0]}: {error.strerror}", code)
+
+    def send(number: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):
+            if has_own_group:
+                os.killpg(child.pid, number)
+            else:
+                child.send_signal(number)
+
+    def forward(number: int) -> None:
+        if not _came_from_keyboard(number):  # then the command has received it, too
+            send(number)
+
+    early, signals.action = list(signals.received), forward
+    for number in early:
+        send(number)
+    code = child.wait()
+    signals.action = None
+    return code if code >= 0 else SIGNALED - code
+
+
+def _came_from_keyboard(number: int) -> bool:
+    if os.name != "posix":
+        return number == signal.SIGINT
+    return number in {signal.SIGINT, signal.SIGQUIT} and _foreground_group() == os.getpgrp()
+
+
+def _foreground_group() -> int | None:
+    """Return the process group that gets the terminal's Ctrl-C, or None without a terminal."""
+    try:
+        with open(os.ctermid(), "rb", buffering=0) as terminal:  # noqa: PTH123
+            return os.tcgetpgrp(terminal.fileno())
+    except OSError:
+        return None
+
+
+def _fail(message: str, code: int) -> int:
+    sys.stderr.write(f"redislab up: {message}\n")
+    return code
+
+
+def _lab_arguments(options: argparse.Namespace) -> dict[str, Any]:
+    return {name: value for name in _LAB_OPTIONS if (value := getattr(options, name)) is not None}
+
+
+def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
+    """Return the options and the command, or exit with a message."""
+    end = argv.index("--") if "--" in argv else len(argv)
+    parser = _parser()
+    options, unknown = parser.parse_known_args(argv[:end])
+    if options.topology not in TOPOLOGIES:
+        parser.error(
+            f"no topology {options.topology!r}; available: {', '.join(TOPOLOGIES)}."
+            " A command goes after --"
+        )
+    if unknown:
+        parser.error(f"unrecognized arguments: {' '.join(unknown)}. A command goes after --")
+    if argv[end:] == ["--"]:
+        parser.error("expected a command after --")
+    if options.port and options.port == options.control_port:
+        parser.error("--port and --control-port must differ")
+    for name in _lab_arguments(options):
+        if options.topology not in (suitable := _topologies_with(name)):
+            parser.error(f"--{name} is only for these topologies: {', '.join(suitable)}")
+    return options, argv[end + 1 :]
+
+
+def _topologies_with(argument: str) -> list[str]:
+    return [
+        name
+        for name, each in TOPOLOGIES.items()
+        if argument in inspect.signature(each.lab_class).parameters
+    ]
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(
+        prog="redislab up",
+        usage="%(prog)s [TOPOLOGY] [options] [-- COMMAND ...]",
+        description=_DESCRIPTION.format(variables=fill(", ".join(VARIABLES.values()), 78)),
+        epilog=_EPILOG.format(commands="\n".join(f"  {line}" for line in help_lines())),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        allow_abbrev=False,
+    )
+    add = parser.add_argument
+    add(
+        "topology",
+        nargs="?",
+        default="sentinel",
+        metavar="TOPOLOGY",
+        help=f"{', '.join(TOPOLOGIES)} (default: %(default)s)",
+    )
+    add(
+        "--world",
+        choices=("live", "redis"),
+        default="live",
+        help="redislab's own servers, or the real programs (default: %(default)s)",
+    )
+    for option, what in (("--port", "the port of the URL"), ("--control-port", "the control port")):
+        add(option, type=_port, default=0, metavar="N", help=f"{what} (default: a free one)")
+    add("--replicas", type=int, metavar="N", help="the replicas of each master (default: 1)")
+    add("--sentinels", type=int, metavar="N", help="the Sentinels (default: 1, or 3 in a stack)")
+    add("--password", help="the password of the servers; the URL includes it")
+    add(
+        "--env",
+        type=_assignment,
+        action="append",
+        default=[],
+        metavar="NAME[=FIELD]",
+        help=f"also set this variable, to one of {', '.join(VARIABLES)} (default: url)",
+    )
+    return parser
+
+
+def _port(text: str) -> int:
+    if not (text.isdecimal() and int(text) <= _PORT_MAX):
+        raise argparse.ArgumentTypeError(f"a port is a number up to {_PORT_MAX}, not {text!r}")
+    return int(text)
+
+
+def _assignment(text: str) -> tuple[str, str]:
+    name, equals, field = text.partition("=")
+    if not re.fullmatch(r"[^\s\d][^\s]*", name):
+        raise argparse.ArgumentTypeError(f"{name!r} is not a name for an environment variable")
+    if equals and field not in VARIABLES:
+        raise argparse.ArgumentTypeError(f"no field {field!r}; available: {', '.join(VARIABLES)}")
+    return name, field or "url"
