@@ -14,7 +14,7 @@ class Facts:
     def __init__(self, view):
         self.view = view
         self.watch = getattr(view, "watch", view)
-        self.lab = getattr(self.watch, "lab", None)
+        self.lab = getattr(self.watch, "lab", None) or getattr(view, "source_lab", None)
 
     @property
     def is_current(self):

@@ -74,12 +74,12 @@ def with_facts(view, **facts):
 def spacetime_view(keep, seed):
     lab = keep(SingleLab(seed=seed))
     lab.client().ping()
-    return with_facts(spacetime(lab), lab=lab)
+    return with_facts(spacetime(lab), source_lab=lab)
 
 
 def states_view(keep, seed):
     lab = keep(ReplicationLab(seed=seed, replicas=1))
-    return with_facts(handshake(lab, lab.replicas[0]), lab=lab, is_in_sync=lab.snapshot().in_sync)
+    return with_facts(handshake(lab, lab.replicas[0]), source_lab=lab, is_in_sync=lab.snapshot().in_sync)
 
 
 def sequence_view(_keep, _seed):

@@ -44,9 +44,11 @@ def test_on_call_under_random_commands(captions, seed):
     random = Random(seed)
     with SingleLab(seed=seed) as lab:
         view = OnCallView(lab)
+        seen = set()
         for line in random.sample(OPERATOR_LINES, 7):
             view.watch.operate(line)
-            watch_for(random.choice([1, 2, 10] if seed else [1, 2]), view, captions)
+            seen.add(watch_for(random.choice([1, 2, 10] if seed else [1, 2]), view, captions))
+        assert len(seen) > 1
 
 
 @pytest.mark.exhaustive
@@ -75,9 +77,11 @@ def test_application_under_random_changes(captions, seed):
             lambda: watch.cli(lab.node.name, "CLIENT PAUSE 700"),
             lambda: lab.run(watch.app.database.restart(1)),
         ]
+        seen = set()
         for _ in range(12):
             random.choice(changes)()
-            watch_for(random.choice([1, 3]), view, captions)
+            seen.add(watch_for(random.choice([1, 3]), view, captions))
+        assert len(seen) > 1
 
 
 def test_cache_size_describes_the_trace_that_it_draws(captions):

@@ -433,3 +433,4 @@ def test_the_prompt_shows_its_latest_reply_after_a_resize(open_view):
         """(log => log.scrollTop + log.clientHeight + 1 >= log.lastChild.offsetTop
           + log.lastChild.offsetHeight)(document.querySelector('.rl-transcript'))"""
     )
+    assert page.run("return document.querySelector('.rl-transcript').scrollTop") > 0
