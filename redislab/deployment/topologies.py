@@ -174,7 +174,8 @@ class Sentinel(Replication):
     defaults: ClassVar[Mapping[str, Any]] = {
         "replicas": 1,
         "sentinels": 1,
-        "down_after_ms": 1000,
+        # Below a second, or Sentinel's first attempt to reconnect restarts the count.
+        "down_after_ms": 700,
         "failover_timeout_ms": 3000,
     }
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
     from redislab.labs.core.lab import Lab
 
+_DOWN_AFTER_MS = 1000  # of a test's own lab; released tests rely on its timing
 _TOO_LATE_MESSAGE = (
     "--redislab-env needs `-p redislab.testing`, on the command line or in addopts. A conftest.py"
     " loads the plugin too late: your application may already have read its usual address."
@@ -95,7 +96,9 @@ def lab_for(item: pytest.Item, seed: int) -> AbstractContextManager[Lab]:
         item.config.stash[_SHARED].is_used = True
         return nullcontext(deployment_of(item.config).lab)
     arguments = _arguments_of(item, seed)
-    settings = with_defaults(topology := arguments.pop("topology"), arguments)
+    if (topology := arguments.pop("topology")) == "sentinel":
+        arguments.setdefault("down_after_ms", _DOWN_AFTER_MS)
+    settings = with_defaults(topology, arguments)
     create: Any = TOPOLOGIES[topology].lab_class
     lab: Lab = create(options.world_of(item.config), **settings)
     item.config.stash[_OWN_LAB] = True
