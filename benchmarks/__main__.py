@@ -15,6 +15,7 @@ from benchmarks.caching import application_rows
 from benchmarks.cluster import cluster_rows
 from benchmarks.clusterlab import cluster_sim_rows, clusterlab_rows
 from benchmarks.eviction import eviction_rows
+from benchmarks.fixtures import fixture_rows
 from benchmarks.grading import grading_rows
 from benchmarks.lessons import lesson_rows
 from benchmarks.page import page_rows
@@ -44,6 +45,7 @@ BENCHMARKS = {
     "ring": ring_rows,
     "proxy": proxy_rows,
     "application": application_rows,
+    "fixtures": fixture_rows,
     "page": page_rows,
     "lessons": lesson_rows,
     "grading": grading_rows,

@@ -33,6 +33,7 @@ BLOCK_GROUPS = {
     "generator": ("generator",),
     "simulation": ("sim", "start", "sentinel-sim", "cluster-sim"),
     "application": ("application",),
+    "fixtures": ("fixtures",),
     "browser": ("page",),
     "build": ("build",),
 }

@@ -26,6 +26,8 @@ PACKAGES = (
     "redislab.caching",
     "redislab.caching.locks",
     "redislab.testing",
+    "redislab.deployment",
+    "redislab.races",
     "redislab.experiments",
     "redislab.ring",
     "redislab.benchmark",

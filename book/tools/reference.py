@@ -24,7 +24,10 @@ PAGES = {
     RESULTS_PAGE: ("Snapshots, Writers and Other Results", ()),
     "book/api-views": ("Views and Diagrams", ("redislab.views", "redislab.views.diagrams")),
     "book/api-caching": ("Caching Applications", ("redislab.caching", "redislab.caching.locks")),
-    "book/api-testing": ("Pytest Fixtures", ("redislab.testing",)),
+    "book/api-testing": (
+        "Testing Applications",
+        ("redislab.testing", "redislab.deployment", "redislab.races"),
+    ),
     "book/api-experiments": ("Experiments", ("redislab.experiments",)),
     "book/api-ring": ("Key Sharding", ("redislab.ring",)),
     "book/api-benchmark": ("Load Generator", ("redislab.benchmark",)),

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Generator, Iterable
 from contextlib import AbstractContextManager, ExitStack, suppress
 from itertools import product
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, cast
 
 import redis
 
@@ -42,8 +42,8 @@ class Fault(ExitStack):
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *exception: Any) -> None:
-        self.__exit__(*exception)
+    async def __aexit__(self, *exception: object) -> None:
+        self.__exit__(*cast("Any", exception))
 
 
 class Faults:
@@ -117,7 +117,7 @@ class Faults:
     def crash(self, node: NodeRef | None = None) -> Fault:
         """Kill a node, and restart it when the fault ends. Without persistence, it returns empty.
 
-        If it stays down for more than a second, Sentinel or the cluster replaces it.
+        If it stays down for about a second, Sentinel or the cluster replaces it.
         """
         name = self._node(node)
         self._lab.kill(name)
@@ -126,7 +126,7 @@ class Faults:
     def freeze(self, node: NodeRef | None = None) -> Fault:
         """Suspend a node. Its connections stay open, and it answers them when the fault ends.
 
-        If it stays frozen for more than a second, Sentinel or the cluster replaces it.
+        If it stays frozen for about a second, Sentinel or the cluster replaces it.
         """
         name = self._node(node)
         self._lab.pause(name)

@@ -18,7 +18,7 @@ Any other test runs in a simulation, with blocking redis-py code (`lab_client`) 
 | option | effect |
 | --- | --- |
 | `--redislab-env=NAME` | Put the URL into this environment variable before tests are imported. |
-| `--redislab-topology=NAME` | Use `cluster`, `single`, `replication`, `ring`, `stack` or `caches`. |
+| `--redislab-topology=NAME` | Use another kind of lab, such as `cluster`. |
 | `--redislab-seed=N` | Use this seed. The default is 0, so a test run is repeatable. |
 | `--redislab-seeds=COUNT` | Run each test with so many seeds, counting up from that one. |
 | `--redislab-world=WORLD` | Run every test in `live`, or on real Redis with `redis`. |
@@ -60,7 +60,7 @@ def redis_url(_redislab_deployment: Deployment) -> str:
 
 @pytest.fixture
 def redis_addresses(_redislab_deployment: Deployment, _redislab_clean_lab: None) -> Addresses:
-    """Return the addresses for a Sentinel client (`sentinels`, `service`) or a cluster's `nodes`."""
+    """Return the addresses for Sentinel (`sentinels`, `service`) or for a cluster (`nodes`)."""
     return _redislab_deployment.addresses
 
 
@@ -166,7 +166,7 @@ def freeze(redis_faults: Faults) -> Callable[..., Fault]:
 
 @pytest.fixture
 def lose_reply(redis_faults: Faults, _redislab_deployment: Deployment) -> Callable[..., Fault]:
-    """Return `lose_reply(command=None)`: the next write to the URL is applied, but gets no reply."""
+    """Return `lose_reply(command=None)`: the URL's next write is applied, but gets no reply."""
     return redis_faults.lose_reply
 
 

@@ -47,7 +47,7 @@ def world_of(config: pytest.Config) -> WorldName:
 
 
 def needs_sockets(item: pytest.Item) -> bool:
-    """Return whether a test runs on the session's deployment, because a simulation would fail it."""
+    """Return whether a test runs on the run's deployment, because a simulation won't do."""
     fixtures = getattr(item, "fixturenames", ())
     is_async = inspect.iscoroutinefunction(getattr(item, "obj", None))
     return bool(
@@ -104,7 +104,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--redislab-world",
         choices=("sim", "live", "redis"),
-        help="a simulation (default, for tests that need no address), redislab's servers on real ports, or real Redis",
+        help="a simulation (default, unless a test needs real sockets), redislab's servers on real"
+        " ports, or real Redis",
     )
 
 

@@ -79,7 +79,9 @@ def spacetime_view(keep, seed):
 
 def states_view(keep, seed):
     lab = keep(ReplicationLab(seed=seed, replicas=1))
-    return with_facts(handshake(lab, lab.replicas[0]), source_lab=lab, is_in_sync=lab.snapshot().in_sync)
+    return with_facts(
+        handshake(lab, lab.replicas[0]), source_lab=lab, is_in_sync=lab.snapshot().in_sync
+    )
 
 
 def sequence_view(_keep, _seed):

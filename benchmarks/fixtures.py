@@ -1,0 +1,79 @@
+"""Benchmark what the fixture `redis_url` adds to a test, by running pytest on a small project."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
+
+from benchmarks.rows import Plan, Row
+from redislab import server_here
+
+SETUP_SECONDS_MAX = 0.3
+FAILOVER_SECONDS_MAX = 3.0
+
+# A failover takes longer at some points of Sentinel's one-second cycles, so the tests wait first.
+TESTS = """
+import time
+
+import pytest
+import redis
+
+
+@pytest.mark.parametrize("wait", [n * 2 / {count} for n in range({count})])
+def test_failover(redis_url, failover, record_property, wait):
+    with redis.Redis.from_url(redis_url) as client:
+        client.set("key", "value")
+        time.sleep(wait)
+        began = time.perf_counter()
+        failover()
+        assert client.getset("key", "new") == b"value"
+        record_property("failover", time.perf_counter() - began)
+"""
+CONFTEST = """
+import json
+
+seconds = {"setup": [], "teardown": [], "failover": []}
+
+
+def pytest_runtest_logreport(report):
+    if report.when == "call":
+        seconds["failover"].append(dict(report.user_properties)["failover"])
+    else:
+        seconds[report.when].append(report.duration)
+
+
+def pytest_sessionfinish():
+    with open("seconds.json", "w") as file:
+        json.dump(seconds, file)
+"""
+
+
+def fixture_rows(plan: Plan) -> Iterator[Row]:
+    """Measure the slowest setup after a test with a failover, and the slowest failover."""
+    for world in ("live", "redis") if server_here() else ("live",):
+        seconds = run_tests(world, 2 * plan.rounds)
+        between = list(map(sum, zip(seconds["teardown"], seconds["setup"][1:], strict=False)))
+        detail = f"median {median(between):.2f} s; the first test {seconds['setup'][0]:.2f} s"
+        yield Row(f"a clean lab, {world}", max(between), SETUP_SECONDS_MAX, "at most", "s", detail)
+        failovers = seconds["failover"]
+        detail = f"median {median(failovers):.2f} s"
+        what = f"failover() and the next write, {world}"
+        yield Row(what, max(failovers), FAILOVER_SECONDS_MAX, "at most", "s", detail)
+
+
+def run_tests(world: str, count: int) -> dict[str, list[float]]:
+    """Run so many tests, and return the durations of their phases."""
+    with tempfile.TemporaryDirectory(prefix="redislab-fixtures-") as name:
+        folder = Path(name)
+        (folder / "test_it.py").write_text(TESTS.format(count=count), encoding="utf-8")
+        (folder / "conftest.py").write_text(CONFTEST, encoding="utf-8")
+        command = [sys.executable, "-m", "pytest", "-p", "redislab.testing"]
+        command.append(f"--redislab-world={world}")
+        subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
+        seconds: dict[str, list[float]] = json.loads((folder / "seconds.json").read_bytes())
+    return seconds

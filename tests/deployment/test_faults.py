@@ -1,0 +1,168 @@
+"""What an ordinary client sees of each fault at the URL, on our servers and on real Redis."""
+
+import time
+
+import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.deployment import Deployment
+from tests.waiting import until
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture(scope="module", params=["live", pytest.param("redis", marks=pytest.mark.redis)])
+def shared(request):
+    with Deployment(world=request.param) as deployment:
+        yield deployment
+
+
+@pytest.fixture
+def deployment(shared):
+    shared.reset("sentinel")
+    return shared
+
+
+@pytest.fixture
+def connect(deployment):
+    clients = []
+
+    def connect(retries=0, timeout=30):
+        options = {"retry": Retry(NoBackoff(), retries), "socket_timeout": timeout}
+        clients.append(redis.Redis.from_url(deployment.url, decode_responses=True, **options))
+        return clients[-1]
+
+    yield connect
+    for client in clients:
+        client.close()
+
+
+def test_the_url_follows_a_failover_and_healing_allows_another(deployment, connect):
+    client = connect(retries=1)
+    for count, master in enumerate(["redis-2", "redis-1"], 1):
+        assert client.incr("n") == count
+        deployment.faults.failover()
+        assert deployment.faults.masters() == [master]
+        with pytest.raises(RuntimeError, match="no replica is left"):
+            deployment.faults.failover()
+        deployment.faults.heal()
+    assert client.get("n") == "2"
+
+
+def test_a_switchover_leaves_old_connections_on_a_replica(deployment, connect):
+    old = connect()
+    old.set("a", "1")
+    deployment.faults.switchover()
+    with pytest.raises(redis.ReadOnlyError):
+        old.set("a", "2")
+    assert connect().getset("a", "3") == "1"
+    assert deployment.lab.master.name == "redis-2"
+
+
+def test_the_sentinels_still_work_after_a_switchover(deployment, connect):
+    deployment.faults.switchover()
+    connect().set("a", "1")
+    deployment.faults.failover()
+    assert connect().getset("a", "2") == "1"
+
+
+def test_a_split_brain_loses_the_writes_of_an_old_connection(deployment, connect):
+    old = connect()
+    old.set("a", "before")
+    with deployment.faults.partition("master"):
+        until(lambda: deployment.faults.masters() == ["redis-2"])
+        assert old.set("a", "lost")
+    deployment.faults.heal()
+    assert deployment.lab.cli("GET a", "redis-1") == '"before"'
+
+
+def test_overlapping_network_faults_end_one_by_one(deployment, connect):
+    faults, client = deployment.faults, connect(timeout=0.3)
+    first, slow, second = faults.partition(), faults.latency(0.1), faults.partition()
+    first.close()
+    with pytest.raises(redis.TimeoutError):
+        client.ping()
+    second.close()
+    patient = connect()
+    patient.ping()
+    began = time.monotonic()
+    patient.ping()
+    assert time.monotonic() - began >= 0.099
+    slow.close()
+    assert not any(seconds for *_, seconds in deployment.lab.delays)
+
+
+def test_a_frozen_server_applies_a_write_that_timed_out(deployment, connect):
+    deployment.reset("sentinel", down_after_ms=60_000)
+    client = connect()
+    client.ping()
+    connection = client.connection_pool.get_connection()
+    with deployment.faults.freeze():
+        connection.send_command("SET", "a", "1")
+        assert not connection.can_read(timeout=0.2)
+    assert connection.read_response() == "OK"
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda client: client.incr("n"),
+        lambda client: client.pipeline().get("n").incr("n").execute(),
+        lambda client: client.pipeline(transaction=False).get("n").incr("n").execute(),
+        lambda client: client.register_script("return redis.call('INCR', 'n') -- new")(),
+    ],
+    ids=["command", "transaction", "pipeline", "script"],
+)
+def test_a_retry_after_a_lost_reply_writes_twice(deployment, connect, write):
+    client = connect(retries=1)
+    with deployment.faults.lose_reply():
+        assert client.get("n") is None
+        write(client)
+    assert client.get("n") == "2"
+
+
+def test_a_lost_reply_waits_for_its_command_and_complains_if_none_comes(deployment, connect):
+    client = connect()
+    with (
+        pytest.raises(AssertionError, match="no del succeeded"),
+        deployment.faults.lose_reply("del"),
+    ):
+        client.set("a", "1")
+    with deployment.faults.lose_reply("del"), pytest.raises(redis.ConnectionError):
+        client.pipeline().delete("a").execute()
+    assert client.get("a") is None
+    with pytest.raises(ValueError, match="no command 'DELETE'"):
+        deployment.faults.lose_reply("DELETE")
+
+
+def test_a_full_memory_refuses_writes_and_evicts_nothing(deployment, connect):
+    client = connect()
+    client.config_set("maxmemory-policy", "allkeys-lru")
+    client.set("a", "1")
+    with deployment.faults.full_memory():
+        with deployment.faults.full_memory():
+            assert client.get("a") == "1"
+        with pytest.raises(redis.OutOfMemoryError):
+            client.set("b", "2")
+    assert client.getset("a", "2") == "1"
+    assert client.config_get("maxmemory-policy") == {"maxmemory-policy": "allkeys-lru"}
+
+
+def test_a_reset_clears_everything_but_the_addresses(deployment, connect):
+    addresses, client = deployment.addresses, connect(retries=1)
+    client.set("a", "1")
+    client.config_set("maxclients", "77")
+    sha = client.script_load("return 1")
+    deployment.faults.lose_reply()
+    deployment.faults.full_memory()
+    deployment.faults.freeze("redis-2")
+    deployment.faults.partition()
+    deployment.faults.crash()
+    deployment.reset()
+    assert deployment.addresses == addresses
+    assert client.getset("a", "2") is None
+    assert client.config_get("maxclients") != {"maxclients": "77"}
+    assert client.script_exists(sha) == [False]
+    assert deployment.lab.snapshot().settled
