@@ -11,7 +11,7 @@ import asyncio
 import socket
 import struct
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count
@@ -41,12 +41,16 @@ class Command:
         words: Its name and its arguments.
         is_last: Whether no other command followed in the same packet, as one does in a pipeline.
         reply: The server's reply, once it has arrived.
+        reply_bytes: That reply as it was sent, once every `before_reply` has returned.
+        is_held: Whether the client has to wait for `Connection.release`.
     """
 
     connection: Connection
     words: list[bytes]
     is_last: bool
     reply: Reply | None = None
+    reply_bytes: bytes = b""
+    is_held: bool = False
 
     @property
     def name(self) -> str:
@@ -60,6 +64,14 @@ class Interceptor:
     Later commands or replies of the same connection wait, too. A connection that subscribes or
     monitors is no longer intercepted.
     """
+
+    def holds(self, commands: Sequence[Command]) -> bool:
+        """Return True to keep commands that arrived together, without stalling their connection.
+
+        The interceptor must then pass each to `Connection.send`, in any order, and to
+        `Connection.release`. The client still gets its replies in the order of its commands.
+        """
+        return False
 
     async def before_send(self, command: Command) -> None:
         """Run before the server gets a command."""
@@ -157,7 +169,11 @@ class Connection:
         self._endpoint = endpoint
         self._reader, self._client = reader, writer
         self._server: asyncio.StreamWriter | None = None
-        self._unanswered: deque[Command] = deque()
+        self._unanswered: deque[Command] = deque()  # in the server's order
+        self._undelivered: deque[Command] = deque()  # in the client's order
+        self._output: list[bytes] = []
+        self._unsent = 0
+        self._all_sent = asyncio.Event()
         self._is_streaming = False
         self._ending = asyncio.Event()
 
@@ -169,6 +185,19 @@ class Connection:
                 sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
         self._client.transport.abort()
         self._ending.set()
+
+    def send(self, command: Command) -> None:
+        """Give the server a command that an interceptor holds. Call it on the endpoint's loop."""
+        self._write(command)
+        self._unsent -= 1
+        if not self._unsent:
+            self._all_sent.set()
+
+    def release(self, command: Command) -> None:
+        """Let the client have the reply to a held command. Call it on the endpoint's loop."""
+        command.is_held = False
+        self._collect_replies()
+        self._flush()
 
     async def run(self, resolve: Callable[[], Address | None]) -> None:
         """Forward in both directions, until the server is done or `close` is called."""
@@ -212,18 +241,34 @@ class Connection:
             commands = [Command(self, words, words is parsed[-1]) for words in parsed]
             self._is_streaming |= any(map(_starts_streaming, commands))
             complete = len(held) - (0 if self._is_streaming else parser.unfinished)
+            self._undelivered += commands
             if self._endpoint.interceptors and not self._is_streaming:
-                for command in commands:
-                    for interceptor in self._endpoint.interceptors:
-                        await interceptor.before_send(command)
-                    self._unanswered.append(command)
-                    server.write(resp.request(command.words))
+                await self._intercept(commands)
             else:
                 self._unanswered += commands
                 server.write(bytes(held[:complete]))
             del held[:complete]
             await server.drain()
+        if self._unsent:
+            await self._all_sent.wait()
         server.write_eof()
+
+    async def _intercept(self, commands: list[Command]) -> None:
+        if commands and any(each.holds(commands) for each in self._endpoint.interceptors):
+            self._unsent += len(commands)
+            self._all_sent.clear()
+            for command in commands:
+                command.is_held = True
+            return
+        for command in commands:
+            for interceptor in self._endpoint.interceptors:
+                await interceptor.before_send(command)
+            self._write(command)
+
+    def _write(self, command: Command) -> None:
+        if self._server is not None and not self._server.is_closing():
+            self._unanswered.append(command)
+            self._server.write(resp.request(command.words))
 
     async def _send_replies(self, server: asyncio.StreamReader) -> None:
         parser = ReplyParser()
@@ -235,18 +280,28 @@ class Connection:
             await self._client.drain()
 
     async def _deliver(self, replies: list[tuple[Reply, bytes]]) -> None:
-        ready: list[bytes] = []
         for reply, data in replies:
-            if reply.kind not in {PUSH, ATTRIBUTE} and self._unanswered:
-                command = self._unanswered.popleft()
-                command.reply = reply
-                for interceptor in self._endpoint.interceptors:
-                    self._client.write(b"".join(ready))
-                    ready = []
-                    await interceptor.before_reply(command)
-            ready.append(data)
-        if not self._client.is_closing():
-            self._client.write(b"".join(ready))
+            if reply.kind in {PUSH, ATTRIBUTE} or not self._unanswered:
+                self._output.append(data)
+                continue
+            command = self._unanswered.popleft()
+            command.reply = reply
+            for interceptor in self._endpoint.interceptors:
+                self._flush()
+                await interceptor.before_reply(command)
+            command.reply_bytes = data
+            self._collect_replies()
+        self._flush()
+
+    def _collect_replies(self) -> None:
+        waiting = self._undelivered
+        while waiting and waiting[0].reply_bytes and not waiting[0].is_held:
+            self._output.append(waiting.popleft().reply_bytes)
+
+    def _flush(self) -> None:
+        if self._output and not self._client.is_closing():
+            self._client.write(b"".join(self._output))
+        self._output.clear()
 
 
 def _starts_streaming(command: Command) -> bool:

@@ -19,6 +19,7 @@ pytest_plugins = [
     "redislab.testing.options",
     "redislab.testing.session",
     "redislab.testing.fixtures",
+    "redislab.testing.race_fixtures",
 ]
 
 __getattr__, __dir__ = lazy_exports(globals())

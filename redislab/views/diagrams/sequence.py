@@ -55,6 +55,48 @@ class SequenceView(View):
         return repr(self.interleaving)
 
 
+class OrderView(View):
+    """A sequence diagram of one order of concurrent requests, one row per frame.
+
+    Args:
+        lanes: The lanes from left to right.
+        rows: Each row's (source, target, text). A row without a target is a remark.
+        summary: The caption of the last frame.
+        has_failed: Whether that caption reports a failure.
+        text: What a terminal shows instead.
+    """
+
+    def __init__(
+        self,
+        lanes: Sequence[str],
+        rows: Sequence[tuple[str, str, str]],
+        summary: str,
+        *,
+        has_failed: bool,
+        text: str,
+    ) -> None:
+        self._text = text
+        meta: dict[str, Json] = {"pace": "steps", "speed": 0.5, "rows": len(rows)}
+        meta["open"] = len(rows) - 1
+        recorder = Recorder(
+            "sequence", "One order of the requests", now=lambda: 0.0, sample=dict, meta=meta
+        )
+        for count, (source, _, label) in enumerate(rows, 1):
+            is_last = count == len(rows)
+            state: dict[str, Json] = {
+                "lanes": [*lanes],
+                "rows": [[*row] for row in rows[:count]],
+                "caption": summary if is_last else f"{source}: {label}",
+                "verdict": "bad" if is_last and has_failed else "",
+            }
+            recorder.add(Frame(float(count - 1), state))
+        super().__init__(recorder)
+
+    def text(self) -> str:
+        """Return the order as a table, for a terminal."""
+        return self._text
+
+
 def lanes_of(calls: Sequence[Call]) -> list[Json]:
     """Return the diagram's lanes from left to right: readers, caches, the database, writers."""
     actors = list(dict.fromkeys(call.actor for call in calls))

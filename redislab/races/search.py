@@ -1,0 +1,290 @@
+"""Search the orders: run one, then queue every step that could have been taken differently."""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import inspect
+import reprlib
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import pairwise
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from redislab.races.actors import LETTERS, Actor, Caller, EventLoopError, names_of
+from redislab.races.commands import format_command
+from redislab.races.result import REDIS, Order, RaceResult, Row, name_of, plan_of
+from redislab.races.scheduler import Limits, Scheduler, Step, Taken
+
+if TYPE_CHECKING:
+    from redislab.deployment import Deployment
+
+# A search this small also runs the orders that are equivalent to others, so that its count is the
+# one that you get on paper.
+_SMALL_SEARCH_ORDERS = 300
+# The first request also imports modules and opens connections.
+_WARM_UP_FACTOR = 3
+_NO_COMMANDS_MESSAGE = (
+    "no actor sent a command to {}:{}, so there is nothing to interleave. Point the application at"
+    " that URL, for example with --redislab-env. Sentinel and Cluster clients bypass it"
+)
+_VARYING_REASON = (
+    "the same steps led to different commands. Reset all state in `setup`, and stop background"
+    " work that uses Redis"
+)
+
+
+def find_race(
+    deployment: Deployment,
+    *actors: Callable[[], object],
+    check: Callable[..., object],
+    setup: Callable[[], object] | None = None,
+    order: str | None = None,
+    **limits: Any,
+) -> RaceResult:
+    """Run the actors in every order of their Redis commands, and check the outcome of each.
+
+    Async callables all run on one background event loop. In async code, use `find_race_async`.
+
+    Args:
+        deployment: Its URL is where the actors send their commands.
+        actors: Two or three callables. Each runs in a thread, and an exception fails the order.
+        check: Runs after each order, which fails if it raises AssertionError or returns a false
+            value other than None. If it takes a parameter, it gets a list of the actors' results.
+        setup: Runs before each order, after Redis was emptied. It must reset all other state.
+        order: The name of the only order to run.
+        limits: Attributes of `Limits`, such as `max_seconds=60`.
+
+    Raises:
+        RuntimeError: No actor used the URL, or async code can't use its event loop.
+        TypeError: An argument isn't callable, or a limit is unknown.
+        ValueError: The number of actors, the order's name or a limit is invalid.
+    """
+    return _Search(deployment, actors, check, setup, Limits(**limits), None).run(order)
+
+
+async def find_race_async(
+    deployment: Deployment,
+    *actors: Callable[[], object],
+    check: Callable[..., object],
+    setup: Callable[[], object] | None = None,
+    order: str | None = None,
+    **limits: Any,
+) -> RaceResult:
+    """Do what `find_race` does, with async callables on the running loop, where their clients are.
+
+    To replay an order, call this again with `order=`.
+    """
+    loop = asyncio.get_running_loop()
+    search = _Search(deployment, actors, check, setup, Limits(**limits), loop)
+    try:
+        return await asyncio.to_thread(search.run, order)
+    except asyncio.CancelledError:
+        search.is_canceled = True
+        raise
+
+
+@dataclass(frozen=True, order=True)
+class _Branch:
+    """The first steps of an untried order. Most races need few switches, so those come first."""
+
+    is_redundant: bool = False
+    switches: int = 0
+    steps: tuple[Step, ...] = field(default=(), compare=False)
+
+
+@dataclass
+class _Search:
+    deployment: Deployment
+    functions: Sequence[Callable[[], object]]
+    check: Callable[..., object]
+    setup: Callable[[], object] | None
+    limits: Limits
+    loop: asyncio.AbstractEventLoop | None
+    is_canceled: bool = False
+
+    def __post_init__(self) -> None:
+        if not 2 <= len(self.functions) <= len(LETTERS):
+            raise ValueError(f"find_race needs two or three actors, not {len(self.functions)}")
+        for each in (*self.functions, self.check, *([] if self.setup is None else [self.setup])):
+            if not callable(each):
+                raise TypeError(f"{each!r} is not callable; pass `lambda: f(...)`, not `f(...)`")
+
+    def run(self, name: str | None) -> RaceResult:
+        plan = None if name is None else plan_of(name, len(self.functions))
+        caller, start = Caller(self.loop), monotonic()
+        with ExitStack() as stack:
+            actors = [
+                stack.enter_context(closing(Actor(label, function, caller)))
+                for label, function in zip(names_of(self.functions), self.functions, strict=True)
+            ]
+            run = partial(self._run_order, actors, caller)
+            reasons: list[str] = []
+            runs = self._explore(run, reasons) if plan is None else self._replay(run, plan, reasons)
+            orders, is_shared, has_commands = [], False, False
+            for order, scheduler in runs:
+                orders.append(order)
+                reasons += dict.fromkeys(scheduler.gaps if plan is None else ())
+                is_shared |= scheduler.shares_connection
+                has_commands |= any(each.commands for each in scheduler.trace)
+        failed = [each for each in orders if each.failure]
+        shown = min(failed, key=_length) if failed else orders[0]
+        if not has_commands:
+            message = _NO_COMMANDS_MESSAGE.format(*self.deployment.endpoint.address)
+            raise RuntimeError(f"{message}. {shown.failure}".rstrip()) from shown.error
+        notes = tuple(_notes(shown, is_shared=is_shared))
+        unique = tuple(dict.fromkeys(reasons))
+        seconds = monotonic() - start
+        return RaceResult(len(orders), len(failed), shown, unique, notes, seconds, self.run)
+
+    def _explore(self, run: _Runner, reasons: list[str]) -> Iterator[tuple[Order, Scheduler]]:
+        limits, queue, tried = self.limits, [_Branch()], 0
+        deadline = monotonic() + limits.max_seconds
+        while queue and not self.is_canceled:
+            branch = heapq.heappop(queue)
+            is_spent = tried >= limits.max_orders or (tried and monotonic() >= deadline)
+            if branch.is_redundant and (is_spent or tried >= _SMALL_SEARCH_ORDERS):
+                return
+            if is_spent:
+                limit = "max_orders" if tried >= limits.max_orders else "max_seconds"
+                reasons.append(f"it reached {limit}={getattr(limits, limit):g}")
+                return
+            order, scheduler = run([each.actor for each in branch.steps], not tried)
+            tried += 1
+            yield order, scheduler
+            if scheduler.unfinished:
+                reasons.append("it stopped at an actor that hung, which would disturb other orders")
+                return
+            if tuple(each.step for each in scheduler.trace[: len(branch.steps)]) != branch.steps:
+                reasons.append(_VARYING_REASON)
+                continue
+            for each in _branches(scheduler.trace, branch):
+                heapq.heappush(queue, each)
+
+    def _replay(
+        self, run: _Runner, plan: list[int], reasons: list[str]
+    ) -> Iterator[tuple[Order, Scheduler]]:
+        order, scheduler = run(plan, True)
+        if order.name != name_of(plan):
+            reasons.append(f"the actors no longer fit {name_of(plan)}, and ran as {order.name}")
+        yield order, scheduler
+
+    def _run_order(
+        self, actors: Sequence[Actor], caller: Caller, plan: Sequence[int], is_first: bool
+    ) -> tuple[Order, Scheduler]:
+        self.deployment.faults.cold_cache()
+        if self.setup is not None:
+            caller.call(self.setup)
+        stall_seconds = self.limits.stall_seconds * (_WARM_UP_FACTOR if is_first else 1)
+        scheduler = Scheduler(actors, replace(self.limits, stall_seconds=stall_seconds))
+        endpoint = self.deployment.endpoint
+        with endpoint.intercepting(scheduler):
+            endpoint.thread.call(scheduler.run(plan))
+        order = _order_of(scheduler, [each.name for each in actors], self.limits)
+        if isinstance(order.error, EventLoopError):
+            raise order.error
+        return order if order.failure else self._checked(order, caller), scheduler
+
+    def _checked(self, order: Order, caller: Caller) -> Order:
+        arguments = [list(order.results)] if _takes_argument(self.check) else []
+        try:
+            verdict = caller.call(self.check, *arguments)
+        except AssertionError as error:
+            failure = f"The check failed: {error}" if str(error) else "The check failed."
+            return replace(order, failure=failure, error=error)
+        except BaseException as error:
+            error.add_note(f"The check raised this after the order {order.name}:\n{_table(order)}")
+            raise
+        if verdict is None or verdict:
+            return order
+        return replace(order, failure=f"The check returned {verdict!r}.")
+
+
+_Runner = Callable[[Sequence[int], bool], tuple[Order, Scheduler]]
+
+
+def _branches(trace: Sequence[Taken], parent: _Branch) -> Iterator[_Branch]:
+    """Yield each way to leave a trace after the steps that its parent prescribed."""
+    steps = tuple(each.step for each in trace)
+    for at in range(len(parent.steps), len(trace)):
+        for option in trace[at].options:
+            if option != steps[at]:
+                path = (*steps[:at], option)
+                switches = sum(x.actor != y.actor for x, y in pairwise(path))
+                is_redundant = parent.is_redundant or (at > 0 and _commutes(trace[at - 1], option))
+                yield _Branch(is_redundant, switches, path)
+
+
+def _commutes(previous: Taken, step: Step) -> bool:
+    """Return whether the order with these two steps swapped has the same outcome, and is tried too.
+
+    A send changes only Redis, and an actor that runs can't see Redis until its own next send.
+    """
+    return previous.step.kind == "send" and step.kind != "send" and step in previous.options
+
+
+def _order_of(scheduler: Scheduler, names: Sequence[str], limits: Limits) -> Order:
+    """Describe a run, which has failed already if an actor hung or raised an exception."""
+    results: list[object] = [None] * len(names)
+    endings, failure, error = {}, "", None
+    for actor, outcome in scheduler.outcomes.items():
+        if actor in scheduler.unfinished:
+            failure = (
+                failure or f"{names[actor]} didn't finish within timeout={limits.timeout:g} s."
+            )
+        elif (raised := outcome.exception()) is None:
+            results[actor] = result = outcome.result()
+            endings[actor] = "returns" if result is None else f"returns {reprlib.repr(result)}"
+        else:
+            endings[actor] = f"raises {type(raised).__name__}"
+            if error is None:
+                failure, error = f"{names[actor]} raised {type(raised).__name__}: {raised}", raised
+    trace = scheduler.trace
+    rows: list[Row] = []
+    for at, taken in enumerate(trace):
+        name = names[taken.step.actor]
+        if taken.step.kind == "start":
+            rows.append((name, "", "starts"))
+        elif taken.step.kind == "send":
+            rows += [(name, REDIS, format_command(each)) for each in taken.commands]
+        elif trace[at - 1].step.actor != taken.step.actor and taken.commands:
+            rows.append((REDIS, name, f"the reply to {taken.commands[-1].name}"))
+        rows += [(names[each], "", endings[each]) for each in taken.finished if each in endings]
+    name = name_of(each.step.actor for each in trace)
+    overtakes = any(each.overtook for each in trace)
+    return Order(name, tuple(names), tuple(rows), tuple(results), failure, error, overtakes)
+
+
+def _length(order: Order) -> tuple[bool, int, int, int, str]:
+    steps = plan_of(order.name, len(order.actors))
+    return order.overtakes, len(steps), order.name.count("-"), len(order.rows), order.name
+
+
+def _notes(shown: Order, *, is_shared: bool) -> Iterator[str]:
+    if shown.failure and shown.name.count("-") < len(shown.actors):
+        yield "The actors don't overlap in this order, so check that `setup` resets all state."
+    if is_shared:
+        yield "The actors share a connection, so orders that would swap its replies were skipped."
+    if shown.failure and shown.overtakes:
+        yield (
+            "Here one command overtakes another on that connection. That takes a pause before the"
+            " slower one is sent, such as an await, or a second process. To rule it out, pass"
+            " overtaking=False."
+        )
+
+
+def _table(order: Order) -> str:
+    return repr(order).rpartition("\n")[0]
+
+
+def _takes_argument(function: Callable[..., object]) -> bool:
+    try:
+        inspect.signature(function).bind()
+    except TypeError:
+        return True
+    except ValueError:  # some built-in functions have no signature
+        pass
+    return False

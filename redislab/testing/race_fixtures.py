@@ -1,0 +1,73 @@
+"""The fixtures that try every order of two or three requests, with `redislab.races`.
+
+```python
+def test_no_visit_is_lost(redis_url, find_race):
+    client = redis.Redis.from_url(redis_url)
+
+    def visit():
+        client.incr("visits")
+
+    find_race(visit, visit, check=lambda: client.get("visits") == b"2")
+```
+
+PYTEST_DONT_REWRITE, as in the package.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+if TYPE_CHECKING:
+    from redislab.deployment import Deployment
+    from redislab.races import RaceResult
+
+
+class IncompleteSearchWarning(UserWarning):
+    """No order failed, but there are orders that weren't tried."""
+
+
+@pytest.fixture
+def find_race(redis_lab: object, _redislab_deployment: Deployment) -> Callable[..., RaceResult]:
+    """Return `find_race(*actors, check, setup=None, order=None, raises=True, **limits)`.
+
+    It fails the test with the shortest failing order, and warns if it passes without having tried
+    every order. With `raises=False` it only returns the result. Redis is emptied before each order,
+    so write your data in `setup`.
+    """
+    from redislab import races
+
+    def find(*actors: Callable[[], object], raises: bool = True, **options: Any) -> RaceResult:
+        __tracebackhide__ = True
+        result = races.find_race(_redislab_deployment, *actors, **options)
+        return _enforced(result) if raises else result
+
+    return find
+
+
+@pytest.fixture
+def find_race_async(
+    redis_lab: object, _redislab_deployment: Deployment
+) -> Callable[..., Awaitable[RaceResult]]:
+    """Return `find_race` for an async test: await it, and async actors run on the test's loop."""
+    from redislab import races
+
+    async def find(
+        *actors: Callable[[], object], raises: bool = True, **options: Any
+    ) -> RaceResult:
+        __tracebackhide__ = True
+        result = await races.find_race_async(_redislab_deployment, *actors, **options)
+        return _enforced(result) if raises else result
+
+    return find
+
+
+def _enforced(result: RaceResult) -> RaceResult:
+    __tracebackhide__ = True
+    result.raise_if_failed()
+    if not result.is_complete:
+        warnings.warn(repr(result), IncompleteSearchWarning, stacklevel=3)
+    return result
