@@ -1,0 +1,37 @@
+import pytest
+from django.test import Client
+from shop.models import Product
+
+# Each request runs in its own thread, which only sees what has been committed.
+pytestmark = pytest.mark.django_db(transaction=True)
+BUGGY = pytest.param("buggy", marks=pytest.mark.xfail(raises=AssertionError))
+
+
+def create_product():
+    Product.objects.all().delete()
+    Product.objects.create(pk=1).reviews.create(stars=5)
+
+
+@pytest.mark.parametrize("version", [BUGGY, "fixed"])
+def test_a_review_changes_the_rating_in_every_order(version, find_race):
+    url = f"/{version}/1/rating"
+
+    def reader():
+        Client().get(url)
+
+    def reviewer():
+        Client().post(url, {"stars": 1})
+
+    def check():
+        assert Client().get(url).text == "3.0", "the rating is stale"
+
+    find_race(reader, reviewer, setup=create_product, check=check)
+
+
+def test_the_fix_holds_when_a_failover_loses_writes(client, partition, failover):
+    create_product()
+    assert client.get("/fixed/1/rating").text == "5.0"
+    with partition("replicas"):
+        client.post("/fixed/1/rating", {"stars": 1})
+        failover()
+    assert client.get("/fixed/1/rating").text == "3.0"
