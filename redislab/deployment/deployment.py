@@ -91,6 +91,7 @@ class Deployment:
         self._ports: dict[str, dict[str, int]] = {}
         self._settings: dict[str, Any] = {}
         self._config: dict[str, Any] = {}
+        self._is_closed = False
         self._replacing = RLock()  # a new connection waits for the next lab
         self.endpoint = Endpoint(self._entry, port)
         try:
@@ -146,12 +147,17 @@ class Deployment:
 
     def close(self) -> None:
         """Stop the lab and release the URL's port. This method is idempotent."""
+        self._is_closed = True
+        self.lab.close()  # first, which ends any waiting of a `reset` in another thread
+        with self._replacing:
+            self.lab.close()
         self.endpoint.close()
-        self.lab.close()
 
     def _start(self, topology: str, settings: Mapping[str, Any]) -> None:
         create: Any = TOPOLOGIES[topology].lab_class
         with self._replacing, reusing_ports(self._ports.setdefault(topology, {})):
+            if self._is_closed:
+                raise RuntimeError("the deployment is closed")
             self.lab = create(self._world, **settings)
             self.topology, self._settings = topology, dict(settings)
             self.faults = Faults(self.lab, self.endpoint)
@@ -186,6 +192,7 @@ class Deployment:
                 for kind in ("normal", "pubsub"):
                     send(name, "CLIENT", "KILL", "TYPE", kind)
                 send(name, "SCRIPT", "FLUSH")
+                send(name, "CONFIG", "RESETSTAT")
             self.faults.cold_cache()
             for name in self.faults.masters() if self.lab.server.version >= (7, 0) else ():
                 send(name, "FUNCTION", "FLUSH")

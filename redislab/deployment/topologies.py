@@ -7,19 +7,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from itertools import count
 from typing import Any, ClassVar
 
 import redis
 
 from redislab.labs.caches import CacheLab
 from redislab.labs.cluster.lab import ClusterLab
+from redislab.labs.cluster.snapshot import overlay_ranges
 from redislab.labs.core.lab import Lab
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.single import SingleLab
 from redislab.labs.stack.lab import StackLab
-from redislab.worlds.base import NodeHandle
+from redislab.worlds.base import OBSERVER, NodeHandle
 
 Condition = Callable[[], bool]
 Wait = Callable[[Condition, str], None]
@@ -36,12 +38,14 @@ class Topology:
         name: What users call it.
         lab_class: Its kind of lab.
         defaults: The lab's arguments: few nodes, and timeouts that are short enough for real time.
+        is_replicated: Whether its masters can have replicas.
         lab: The lab.
     """
 
     name: ClassVar[str] = "caches"
     lab_class: ClassVar[type[Lab]] = CacheLab
     defaults: ClassVar[Mapping[str, Any]] = {"caches": 3}
+    is_replicated: ClassVar[bool] = False
 
     def __init__(self, lab: Any) -> None:
         self.lab = lab
@@ -57,6 +61,10 @@ class Topology:
     def replicas_of(self, master: str) -> list[str]:
         """Return the servers that could replace a master."""
         return []
+
+    def peers_of(self, master: str) -> list[str]:
+        """Return the nodes that a master could be cut off from. Caches never talk to each other."""
+        return [name for name in self.named("redis", "sentinel", "proxy") if name != master]
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until a replica has taken over from a dead master."""
@@ -89,6 +97,40 @@ class Topology:
         """Return whether a node is neither dead nor frozen."""
         return bool(self.lab.backend.state(node) == "running")
 
+    def _require_running(self, master: str) -> None:
+        if not self.is_running(master):
+            raise RuntimeError(f"the master {master} is dead or frozen, so it can't hand over")
+
+    def _follow(self, server: str, master: str, wait: Wait) -> None:
+        target = self.lab.find(master)
+        self.send(server, "REPLICAOF", target.host, target.port)
+        if not {(server, master), (master, server)} & set(self.lab.cuts):
+            wait(
+                lambda: self.info(server).get("master_link_status") == "up",
+                f"{server} did not sync with {master}",
+            )
+
+    def _restore_roles(self, server: str, master: str, wait: Wait) -> None:
+        """Make a server follow its master. A restart gives both the roles in their files."""
+        if self.info(master).get("role") == "slave":
+            self.send(master, "REPLICAOF", "NO", "ONE")
+        if server != master:
+            self._follow(server, master, wait)
+
+    def _wait_for_sentinels(self, wait: Wait) -> None:
+        """Wait until the Sentinels agree and see their masters, so that no failover is pending."""
+
+        def are_calm() -> bool:
+            views = [
+                {name: (each["port"], each["flags"]) for name, each in masters.items()}
+                for sentinel in filter(self.is_running, self.named("sentinel"))
+                for masters in [self.lab._observer(sentinel).sentinel_masters()]
+            ]
+            flags = {flag for view in views for _, flag in view.values()}
+            return flags <= {"master"} and all(view == views[0] for view in views)
+
+        wait(are_calm, "the Sentinels did not agree on a running master")
+
 
 class Single(Topology):
     """One server."""
@@ -102,12 +144,34 @@ class Ring(Topology):
     """Shards behind a proxy."""
 
     name = "ring"
-    lab_class = RingLab
+    lab_class: ClassVar[type[Lab]] = RingLab
     defaults: ClassVar[Mapping[str, Any]] = {}
 
     def entry(self) -> NodeHandle:
         """Return the first proxy."""
         return self.lab.find(self.named("proxy")[0])  # type: ignore[no-any-return]
+
+    def rejoin(self, server: str, wait: Wait) -> None:
+        """Wait until the proxies use the shard again, which they may have ejected."""
+        self._wait_for_proxies(server, server, wait)
+
+    def _wait_for_proxies(self, shard: str, server: str, wait: Wait) -> None:
+        """Wait until a read of one of a shard's keys reaches this server through each proxy."""
+        key = next(x for n in count() if self.lab.shard_of(x := f"redislab:probe:{n}") == shard)
+
+        def misses() -> int:
+            return int(self.info(server).get("keyspace_misses", 0))
+
+        def is_used_by(proxy: str) -> bool:
+            before = misses()
+            with self.lab.client(proxy, at=OBSERVER) as client, suppress(redis.ResponseError):
+                client.get(key)
+            return misses() > before
+
+        wait(
+            lambda: all(map(is_used_by, filter(self.is_running, self.named("proxy")))),
+            f"the proxies did not send the keys of {shard} to {server}",
+        )
 
 
 class Replication(Topology):
@@ -116,6 +180,7 @@ class Replication(Topology):
     name = "replication"
     lab_class: ClassVar[type[Lab]] = ReplicationLab
     defaults: ClassVar[Mapping[str, Any]] = {"replicas": 1}
+    is_replicated = True
 
     def __init__(self, lab: Any) -> None:
         super().__init__(lab)
@@ -138,6 +203,7 @@ class Replication(Topology):
 
     def switch(self, master: str, replica: str, wait: Wait) -> None:
         """Use `FAILOVER`, which pauses the writes until the replica has them all."""
+        self._require_running(master)
         target = self.lab.find(replica)
         timeout = ("TIMEOUT", _SWITCHOVER_TIMEOUT_MS)
         self.send(master, "FAILOVER", "TO", target.host, target.port, *timeout)
@@ -153,17 +219,7 @@ class Replication(Topology):
 
     def rejoin(self, server: str, wait: Wait) -> None:
         """Send `REPLICAOF`, and wait for the link."""
-        if server not in (masters := self.masters()):
-            self._follow(server, masters[0], wait)
-
-    def _follow(self, server: str, master: str, wait: Wait) -> None:
-        target = self.lab.find(master)
-        self.send(server, "REPLICAOF", target.host, target.port)
-        if not {(server, master), (master, server)} & set(self.lab.cuts):
-            wait(
-                lambda: self.info(server).get("master_link_status") == "up",
-                f"{server} did not sync with {master}",
-            )
+        self._restore_roles(server, self.masters()[0], wait)
 
 
 class Sentinel(Replication):
@@ -174,7 +230,8 @@ class Sentinel(Replication):
     defaults: ClassVar[Mapping[str, Any]] = {
         "replicas": 1,
         "sentinels": 1,
-        "down_after_ms": 1000,
+        # Below a second, or Sentinel's first attempt to reconnect restarts the count.
+        "down_after_ms": 700,
         "failover_timeout_ms": 3000,
     }
 
@@ -230,6 +287,7 @@ class Sentinel(Replication):
 
     def rejoin(self, server: str, wait: Wait) -> None:
         """Demote the server, which the Sentinels would take ten seconds for, and wait for them."""
+        self._wait_for_sentinels(wait)
         super().rejoin(server, wait)
         port = str(self.lab.find(server).port)
 
@@ -253,6 +311,7 @@ class Cluster(Topology):
     name = "cluster"
     lab_class = ClusterLab
     defaults: ClassVar[Mapping[str, Any]] = {"node_timeout_ms": 1000}
+    is_replicated = True
 
     def entry(self) -> NodeHandle:
         """Return a running node, from which a cluster client learns of the others."""
@@ -260,8 +319,15 @@ class Cluster(Topology):
         return self.lab.find(next(running, None))  # type: ignore[no-any-return]
 
     def masters(self) -> list[str]:
-        """Return the nodes that claim slots."""
-        return [each.name for each in self.lab.masters]
+        """Return the owners of the slots, in slot order. The newest claim that is known wins."""
+        claims = sorted(
+            (view.epoch, view.name, first, last)
+            for member in self.lab.topology().members
+            for view in member.sights.values()
+            for first, last in view.slots
+        )
+        owners = overlay_ranges([(first, last, name) for _, name, first, last in claims])
+        return list(dict.fromkeys(name for _, _, name in owners))
 
     def replicas_of(self, master: str) -> list[str]:
         """Return the nodes that say that they replicate a master."""
@@ -280,6 +346,7 @@ class Cluster(Topology):
 
     def switch(self, master: str, replica: str, wait: Wait) -> None:
         """Use `CLUSTER FAILOVER`, after which the old master redirects with `MOVED`."""
+        self._require_running(master)
         self.lab.failover(replica)
         wait(
             lambda: master in self.replicas_of(replica) and self.lab.snapshot().settled,
@@ -287,27 +354,42 @@ class Cluster(Topology):
         )
 
     def rejoin(self, server: str, wait: Wait) -> None:
-        """Wait until the nodes agree again."""
-        wait(lambda: self.lab.snapshot().settled, "the cluster did not recover")
+        """Wait until the nodes agree again, and none suspects another."""
+
+        def has_recovered() -> bool:
+            now = self.lab.snapshot()
+            views = [view for member in now.members for view in member.sights.values()]
+            is_trusted = all(x.linked and not (x.failed or x.suspected) for x in views)
+            return is_trusted and now.settled and all(each.ok for each in now.members)
+
+        wait(has_recovered, "the cluster did not recover")
 
     def _is_ok(self, node: str) -> bool:
         return "cluster_state:ok" in str(self.lab.cluster_command(node, "INFO"))
 
 
-class Stack(Topology):
+class Stack(Ring):
     """Proxies with a virtual IP, shards with replicas, and Sentinels."""
 
     name = "stack"
     lab_class = StackLab
     defaults: ClassVar[Mapping[str, Any]] = {"down_after_ms": 1000, "failover_timeout_ms": 3000}
+    is_replicated = True
+
+    def __init__(self, lab: Any) -> None:
+        super().__init__(lab)
+        self._masters = {shard: str(lab.members(shard)[0]) for shard in lab.shards}
 
     def entry(self) -> NodeHandle:
         """Return the virtual IP."""
         return self.lab.address  # type: ignore[no-any-return]
 
     def masters(self) -> list[str]:
-        """Return each shard's master, according to the Sentinels."""
-        return [self.lab.master(shard).name for shard in self.lab.shards]
+        """Return each shard's master, according to the Sentinels, or the last known."""
+        for shard in self._masters:
+            with suppress(LookupError):
+                self._masters[shard] = self.lab.master(shard).name
+        return list(self._masters.values())
 
     def replicas_of(self, master: str) -> list[str]:
         """Return the other servers of the master's shard."""
@@ -317,17 +399,23 @@ class Stack(Topology):
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until the proxies send the shard's keys elsewhere."""
-        shard, port = self._shard_of(master), self.lab.find(master).port
-
-        def is_replaced() -> bool:
-            proxies = filter(self.is_running, self.named("proxy"))
-            return all(self.lab.pool_of(each).servers[shard].port != port for each in proxies)
-
-        wait(is_replaced, f"no replica replaced {master}")
+        shard = self._shard_of(master)
+        wait(
+            lambda: master not in self.masters(),
+            f"the Sentinels did not replace {master}. A majority of them must be running, and able"
+            " to reach a replica",
+        )
+        self._wait_for_proxies(shard, self._masters[shard], wait)
 
     def rejoin(self, server: str, wait: Wait) -> None:
-        """Wait until the Sentinels have made it a replica."""
-        wait(lambda: self.lab.snapshot().settled, "the shards did not recover")
+        """Demote the server, which the Sentinels would take ten seconds for, and wait for all."""
+        shard = self._shard_of(server)
+        self._wait_for_sentinels(wait)
+        master = self.lab.master(shard).name
+        self._restore_roles(server, master, wait)
+        self._wait_for_proxies(shard, master, wait)
+        if server == self.named("redis")[-1]:  # the stack can't settle until all have rejoined
+            wait(lambda: self.lab.snapshot().settled, "the stack did not recover")
 
     def _shard_of(self, server: str) -> str:
         members = {str(x): shard for shard in self.lab.shards for x in self.lab.members(shard)}
