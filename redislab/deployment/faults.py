@@ -158,7 +158,7 @@ class Faults:
             masters = [self._master(node)]
             others = self._topology.replicas_of(masters[0])
             if side == "master":
-                others = [name for name in self._lab.nodes if name != masters[0]]
+                others = self._topology.peers_of(masters[0])
             if not others:
                 raise ValueError(f"{masters[0]} has no replica that it could be cut off from")
             links = list(product(masters, others))
@@ -301,13 +301,13 @@ class Faults:
         replicas = self._topology.replicas_of(master)
         if running := list(filter(self._topology.is_running, replicas)):
             return running
-        if "replicas" not in self._topology.lab._arguments:
+        if not self._topology.is_replicated:
             raise RuntimeError(
                 f"the topology {self._topology.name!r} has no replica to {purpose}; use a crash"
             )
         raise RuntimeError(
             f"no replica is left to {purpose}; each failover uses up one, so heal the lab, or ask"
-            " for more, as with `@pytest.mark.redislab(replicas=2)`"
+            " for more, as with `@pytest.mark.redislab(replicas=2)` or `redislab up --replicas 2`"
         )
 
     def _restart(self, name: str) -> None:
