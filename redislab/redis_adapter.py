@@ -5,6 +5,9 @@ random number generator, by copying redis-py's functions with globals such as `t
 copy affects only the client that uses it. Patching redis-py's modules instead would affect every
 client in the process, so two labs could not each have their own clock and generator.
 
+The differences between redis-py's releases are here too. A feature that can't work with an older
+release calls `require`.
+
 `tests/versions/contract.py` lists what this module relies on, and checks it against the oldest and
 the newest supported redis-py.
 """
@@ -13,24 +16,108 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Mapping
+from functools import cache
 from random import Random
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, NamedTuple
 
 import redis
 import redis.asyncio
+import redis.asyncio.retry
+import redis.backoff
+import redis.cluster
 from redis._parsers import _RESP2Parser, _RESP3Parser
 from redis.backoff import AbstractBackoff
-from redis.cluster import ClusterPipeline, ClusterPubSub, PipelineStrategy, RedisCluster
+from redis.cluster import ClusterPipeline, ClusterPubSub, RedisCluster
 from redis.connection import PythonRespSerializer
 from redis.retry import Retry
+
+# -- releases ------------------------------------------------------------------------------------
+
+VERSION = tuple(int(part) for part in re.findall(r"\d+", redis.__version__)[:3])
+"""The installed release."""
+ALL_FEATURES_VERSION = (7, 4, 1)
+"""The oldest release with which every feature works."""
+
+
+class RedisPyTooOldError(RuntimeError):
+    """A feature needs a newer redis-py than the installed one."""
+
+
+def require(feature: str) -> None:
+    """Raise RedisPyTooOldError if the installed release is older than `ALL_FEATURES_VERSION`."""
+    if VERSION < ALL_FEATURES_VERSION:
+        needed = ".".join(map(str, ALL_FEATURES_VERSION))
+        raise RedisPyTooOldError(
+            f"{feature} needs redis-py {needed} or newer, but {redis.__version__} is installed"
+        )
+
+
+def client_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a client's or a connection's options, as the installed release expects them.
+
+    `driver_info=None` turns off CLIENT SETINFO, on which a proxy closes the connection. Older
+    releases have other options for that, or take None for the default.
+    """
+    result, has_driver_info = dict(options), _driver_info() is not None
+    if not options.keys() & {"driver_info", "lib_name", "lib_version"}:
+        if has_driver_info:  # or each client would read the version from the package's files
+            result["driver_info"] = _driver_info()
+    elif options.get("driver_info", True) is None and VERSION < (7, 4, 1):
+        del result["driver_info"]
+        if has_driver_info:
+            result["driver_info"] = _driver_info(name="", lib_version="")
+        else:
+            result |= {"lib_name": None, "lib_version": None}
+    return result
+
+
+@cache
+def _driver_info(**fields: str) -> Any:
+    """Return a `DriverInfo`, or None if the installed release has no such class."""
+    try:
+        from redis.driver_info import DriverInfo
+    except ImportError:
+        return None
+    return DriverInfo(**fields)  # type: ignore[arg-type]
+
+
+def _connection_options(connection: object, options: dict[str, Any]) -> dict[str, Any]:
+    """Return the options with which an older release's connection retries like a current one."""
+    if VERSION >= ALL_FEATURES_VERSION:
+        return options
+    options = client_options(options)
+    if options.get("retry") is not None:
+        # redis-py 5 retries a command only for the errors that `retry_on_error` lists.
+        errors = [*policy_of(options["retry"]).errors, *(options.get("retry_on_error") or ())]
+        # A refused connection reaches the policy as an OSError. A connection that Sentinel manages
+        # has a loop of its own around that, which asks for the master's address each time.
+        if redis.ConnectionError in errors and not hasattr(connection, "connection_pool"):
+            errors.append(OSError)
+        options["retry_on_error"] = errors
+    return options
+
+
+def sentinel_master(client: Any, service: str) -> Any:
+    """Call `client.sentinel_master`, which raises TypeError in redis-py 6.4."""
+    return client.execute_command("SENTINEL MASTER", service)
+
+
+def sentinel_master_address(client: Any, service: str) -> Any:
+    """Call `client.sentinel_get_master_addr_by_name`, which has the same bug."""
+    return client.execute_command("SENTINEL GET-MASTER-ADDR-BY-NAME", service)
+
 
 # -- blocking connections ------------------------------------------------------------------------
 
 
 class Connection(redis.Connection):
     """A blocking connection whose subclasses can supply the socket."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**_connection_options(self, options))  # type: ignore[no-untyped-call]
 
     def open_socket(self) -> Any:
         """Return a new connected socket."""
@@ -44,10 +131,17 @@ class PythonConnection(Connection):
     """A connection that uses redis-py's Python parser and serializer, even if hiredis is there."""
 
     def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
-        # The default is RESP2 in redis-py 7, and RESP3 from 8 on.
+        # The default is RESP2 up to redis-py 7, and RESP3 from 8 on.
         protocol = options.get("protocol") or vars(redis.connection)["DEFAULT_RESP_VERSION"]
         parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
-        super().__init__(parser_class=parser, **options)  # type: ignore[no-untyped-call]
+        super().__init__(parser_class=parser, **options)
+
+    def set_parser(self, parser_class: Any) -> None:
+        """Use a parser. redis-py 5's cluster client sets its own, which may be based on hiredis."""
+        if VERSION < (6,) and not issubclass(parser_class, _RESP2Parser | _RESP3Parser):
+            errors = {"EXCEPTION_CLASSES": parser_class.EXCEPTION_CLASSES}
+            parser_class = type(parser_class.__name__, (_RESP2Parser,), errors)
+        super().set_parser(parser_class)  # type: ignore[no-untyped-call]
 
     def has_unread_bytes(self) -> bool:
         """Return whether the parser has received bytes that it has not parsed yet."""
@@ -55,6 +149,11 @@ class PythonConnection(Connection):
 
     def _construct_command_packer(self, packer: Any) -> Any:
         return packer or PythonRespSerializer(self._buffer_cutoff, self.encoder.encode)
+
+
+def get_connection(pool: Any) -> Any:
+    """Take a connection from a blocking pool."""
+    return pool.get_connection("PING") if VERSION < (5, 3) else pool.get_connection()
 
 
 def open_socket(connection: Any) -> Any:
@@ -85,6 +184,9 @@ def attach_parser(connection: Any) -> None:
 
 class AsyncConnection(redis.asyncio.Connection):
     """An asyncio connection whose subclasses can choose where and how it connects."""
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**_connection_options(self, options))
 
     def stream_arguments(self) -> dict[str, Any]:
         """Return the arguments for `asyncio.open_connection`."""
@@ -133,6 +235,10 @@ def close_threadsafe(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -
 # -- retries -------------------------------------------------------------------------------------
 
 
+RETRY_CLASSES = (Retry, redis.asyncio.retry.Retry)
+"""The blocking and the asyncio `Retry`, which have no common base in older releases."""
+
+
 class RetryPolicy(NamedTuple):
     """The arguments of a `Retry`, in the order of its constructor."""
 
@@ -143,7 +249,30 @@ class RetryPolicy(NamedTuple):
 
 def policy_of(retry: Retry) -> RetryPolicy:
     """Return the current settings of a `Retry`."""
-    return RetryPolicy(retry._backoff, retry.get_retries(), retry._supported_errors)
+    return RetryPolicy(retry._backoff, retry._retries, retry._supported_errors)
+
+
+def default_backoff() -> AbstractBackoff:
+    """Return an exponential backoff with jitter: redis-py's default, or the closest that it has."""
+    kind = getattr(redis.backoff, "ExponentialWithJitterBackoff", redis.backoff.FullJitterBackoff)
+    return kind()
+
+
+def cluster_retry_options(retry: Any) -> dict[str, Any]:
+    """Return the options that make a cluster client try other nodes as often as `retry` says."""
+    if VERSION >= (6,):
+        return {"retry": retry}
+    # redis-py 5 would give `retry` to the connections.
+    return {} if retry is None else {"cluster_error_retry_attempts": policy_of(retry).retries}
+
+
+def async_cluster_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return an asyncio cluster client's options, with the meaning of `retry` since redis-py 6."""
+    if VERSION >= (6,):
+        return dict(options)
+    others = {name: value for name, value in options.items() if name != "retry"}
+    retries = cluster_retry_options(options.get("retry"))
+    return {"connection_error_retry_attempts": 0, **retries, **others}
 
 
 # -- clocks and random sources -------------------------------------------------------------------
@@ -169,12 +298,15 @@ def cluster_class(clock: SimpleNamespace, random: Random, pubsub_class: type[Clu
 
     Its pipelines wait by the same clock, and its subscriptions are of `pubsub_class`.
     """
+    # In older releases, a pipeline has no strategy and waits in its own methods.
+    strategy = getattr(redis.cluster, "PipelineStrategy", None)
 
-    class Pipeline(ClusterPipeline):
-        __init__ = _with_globals(
-            ClusterPipeline.__init__,
-            PipelineStrategy=_subclass_with_globals(PipelineStrategy, time=clock),
-        )
+    class Pipeline(_subclass_with_globals(ClusterPipeline, time=clock)):  # type: ignore[misc]
+        if strategy is not None:
+            __init__ = _with_globals(
+                ClusterPipeline.__init__,
+                PipelineStrategy=_subclass_with_globals(strategy, time=clock),
+            )
         _execute_command = _with_globals(ClusterPipeline._execute_command, time=clock)
 
     class Cluster(_subclass_with_globals(RedisCluster, time=clock, random=random)):  # type: ignore[misc]

@@ -16,7 +16,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { python: "3.11", redis-py: oldest }
+          # The book needs every feature. tests/versions runs the older releases in each job.
+          - { python: "3.11", redis-py: all-features }
           - { python: "3.14", redis-py: newest }
     container: # see ci.yml
       image: python:${{ matrix.python }}-bookworm

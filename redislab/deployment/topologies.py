@@ -11,6 +11,7 @@ from typing import Any, ClassVar
 
 import redis
 
+from redislab import redis_adapter
 from redislab.labs.caches import CacheLab
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.core.lab import Lab
@@ -241,7 +242,7 @@ class Sentinel(Replication):
         wait(lambda: all(map(is_seen_by, sentinels)), f"the Sentinels did not find {server} again")
 
     def _state(self, sentinel: str) -> Mapping[str, Any]:
-        return self.lab._observer(sentinel).sentinel_master(self.lab.service)  # type: ignore[no-any-return]
+        return redis_adapter.sentinel_master(self.lab._observer(sentinel), self.lab.service)  # type: ignore[no-any-return]
 
     def _server_at(self, port: int) -> str:
         return {each.port: str(each.name) for each in self.lab.servers}[port]

@@ -23,6 +23,7 @@ from typing import Any, Literal, TypeVar
 
 import redis
 
+from redislab import redis_adapter
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim import Faults
@@ -137,7 +138,7 @@ def measure_failover(
             `down-after-milliseconds`, plus 30 seconds.
     """
     sentinel: Any = lab.sentinel_client(decode_responses=True)
-    settings = sentinel.sentinel_master(lab.service)
+    settings = redis_adapter.sentinel_master(sentinel, lab.service)
     down_after_ms = int(settings["down-after-milliseconds"])
     timeout_ms = int(settings["failover-timeout"])
     old, failed_at = lab.master.name, lab.now

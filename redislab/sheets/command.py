@@ -7,6 +7,7 @@ import os
 import sys
 from pathlib import Path
 
+from redislab import redis_adapter
 from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.command_grade import grade_class
 from redislab.sheets.command_make import answers, list_sheets, make
@@ -69,8 +70,9 @@ def main(argv: list[str]) -> int:
         parser.print_help()
         return 0
     try:
+        redis_adapter.require("an exercise sheet")
         code: int = options.action(options)
-    except (PrintingError, ValueError) as problem:
+    except (PrintingError, ValueError, redis_adapter.RedisPyTooOldError) as problem:
         sys.stderr.write(f"redislab sheets: {problem}\n")
         return 2
     except OSError as problem:

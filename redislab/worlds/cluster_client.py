@@ -62,16 +62,19 @@ def cluster_client(
 
     plain = {name: value for name, value in options.items() if name not in _MANAGED_OPTIONS}
     url = f"redis://{host}:{port}"
+    plain = redis_adapter.cluster_retry_options(retry) | plain
     if not issubclass(connection, SimConnection):
-        return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
+        return RedisCluster.from_url(url, connection_pool_class=Pool, **plain)
+    plain.pop("retry", None)
     client: Any = _sim_cluster_class(connection.sim_driver).from_url(
         url, connection_pool_class=Pool, **plain
     )
     redis_adapter.adapt_nodes_manager(
         client.nodes_manager, time_module(connection.sim_driver), connection.sim_driver.random
     )
-    backoff = SeededBackoff(connection.sim_driver.random)
-    client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
+    if redis_adapter.VERSION >= (6,):  # before, only the connections have a retry policy
+        backoff = SeededBackoff(connection.sim_driver.random)
+        client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
 
 
@@ -84,7 +87,7 @@ def async_cluster_client(
 ) -> Any:
     """Return an asyncio cluster client, patched because it takes no connection class argument."""
     random = Random(f"cluster client/{seed}")
-    client = redis.asyncio.RedisCluster(host, port, **options)
+    client = redis.asyncio.RedisCluster(host, port, **redis_adapter.async_cluster_options(options))
     redis_adapter.seed_async_cluster(client, random)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():

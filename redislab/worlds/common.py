@@ -9,15 +9,13 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cache
 from itertools import permutations, product
 from typing import Any, Generic, Protocol, TypeVar
 
 import redis
 import redis.asyncio
-from redis.driver_info import DriverInfo
-from redis.retry import AbstractRetry
 
+from redislab import redis_adapter
 from redislab.worlds.base import (
     BOTH,
     CLIENT,
@@ -311,10 +309,10 @@ def stock_client(
 ) -> redis.Redis:
     """Return a blocking redis-py client that uses the given connection class."""
     single = options.pop("single_connection_client", False)
-    client = redis.Redis(host=host, port=port, **_with_driver_info(options))
+    client = redis.Redis(host=host, port=port, **redis_adapter.client_options(options))
     client.connection_pool.connection_class = connection
     if single:
-        client.connection = client.connection_pool.get_connection()
+        client.connection = redis_adapter.get_connection(client.connection_pool)
     return client
 
 
@@ -322,30 +320,15 @@ def stock_async_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: dict[str, Any]
 ) -> redis.asyncio.Redis:
     """Return an asyncio redis-py client that uses the given connection class."""
-    client = redis.asyncio.Redis(host=host, port=port, **_with_driver_info(options))
+    client = redis.asyncio.Redis(host=host, port=port, **redis_adapter.client_options(options))
     client.connection_pool.connection_class = connection
     return client
-
-
-def _with_driver_info(options: dict[str, Any]) -> dict[str, Any]:
-    """Return client options with a cached `driver_info`, unless they already identify the library.
-
-    Otherwise each client would read the redis-py version from the package's files.
-    """
-    if options.keys() & {"driver_info", "lib_name", "lib_version"}:
-        return options
-    return {**options, "driver_info": _cached_driver_info()}
-
-
-@cache
-def _cached_driver_info() -> DriverInfo:
-    return DriverInfo()
 
 
 def _check_retry(options: Mapping[str, Any]) -> None:
     """Raise TypeError if the `retry` option is set but is not a redis-py `Retry`."""
     retry = options.get("retry")
-    if retry is not None and not isinstance(retry, AbstractRetry):
+    if retry is not None and not isinstance(retry, redis_adapter.RETRY_CLASSES):
         raise TypeError(
             f"retry must be a redis-py Retry, such as Retry(NoBackoff(), 3), not {retry!r}"
         )

@@ -118,8 +118,9 @@ def test_the_nightly_workflow_covers_the_supported_range():
     workflow = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text(encoding="utf-8"))
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     [newest] = re.findall(r"for newest in (\d+) ", makefile)
+    oldest = read_pyproject()["requires-python"].removeprefix(">=")
     assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["include"] == [
-        {"python": read_pyproject()["requires-python"].removeprefix(">="), "redis-py": "oldest"},
+        {"python": oldest, "redis-py": "all-features"},
         {"python": f"3.{newest}", "redis-py": "newest"},
     ]
 

@@ -21,13 +21,21 @@ from redis.retry import Retry
 
 # Whether this redis-py rate-limits refreshes of the cluster's slot map.
 LIMITS_REFRESHES = redis.VERSION >= (8, 2)
+# Whether its cluster pipelines leave their work to strategy classes.
+HAS_STRATEGIES = hasattr(cluster, "PipelineStrategy")
 
 
 def uses(owner, name):
     """Whether a function, or any method that a class defines, refers to a name."""
     members = vars(owner).values() if isinstance(owner, type) else [owner]
     functions = [inspect.unwrap(each) for each in members if isinstance(each, FunctionType)]
-    return any(name in each.__code__.co_names for each in functions)
+    return any(mentions(each.__code__, name) for each in functions)
+
+
+def mentions(code, name):
+    """Whether compiled code, or a lambda inside it, refers to a name."""
+    inner = [each for each in code.co_consts if inspect.iscode(each)]
+    return name in code.co_names or any(mentions(each, name) for each in inner)
 
 
 def inherits_use(owner, name):
@@ -103,6 +111,7 @@ PRIVATE_NAMES = {
     "_connections": lambda: redis.asyncio.cluster.ClusterNode("127.0.0.1", 1)._connections == [],
     "_initialize": lambda: async_cluster()._initialize is True,
     "_backoff": lambda: RETRY._backoff is BACKOFF,
+    "_retries": lambda: RETRY._retries == 3,
     "_supported_errors": lambda: RETRY._supported_errors == (KeyError,),
     "_execute_command": lambda: uses(cluster.ClusterPipeline._execute_command, "time"),
     "_last_refresh_at": lambda: uses(cluster.NodesManager, "_last_refresh_at") == LIMITS_REFRESHES,
@@ -114,20 +123,26 @@ GLOBALS = {
     "time": lambda: (
         uses(redis.Redis.transaction, "time")
         and uses(cluster.RedisCluster, "time")
-        and uses(cluster.PipelineStrategy, "time")
+        and (redis.VERSION < (7, 4, 1) or uses(cluster.PipelineStrategy, "time"))
         and uses(cluster.NodesManager, "time") == LIMITS_REFRESHES
         and uses(redis.asyncio.cluster.NodesManager, "time") == LIMITS_REFRESHES
     ),
     "random": lambda: all(
         uses(each, "random")
-        for each in (cluster.RedisCluster, cluster.LoadBalancer, redis.asyncio.RedisCluster)
+        for each in (
+            cluster.RedisCluster,
+            cluster.LoadBalancer if redis.VERSION >= (5, 3) else cluster.NodesManager,
+            redis.asyncio.RedisCluster,
+        )
     ),
     "mod_time": lambda: uses(redis.lock.Lock.acquire, "mod_time"),
     "uuid": lambda: all(
         uses(each.Lock.acquire, "uuid") for each in (redis.lock, redis.asyncio.lock)
     ),
     "asyncio": lambda: uses(redis.asyncio.lock.Lock.acquire, "asyncio"),
-    "PipelineStrategy": lambda: uses(cluster.ClusterPipeline.__init__, "PipelineStrategy"),
+    "PipelineStrategy": lambda: (
+        uses(cluster.ClusterPipeline.__init__, "PipelineStrategy") == HAS_STRATEGIES
+    ),
     "ClusterPipeline": lambda: uses(cluster.RedisCluster.pipeline, "ClusterPipeline"),
     "ClusterPubSub": lambda: uses(cluster.RedisCluster.pubsub, "ClusterPubSub"),
 }

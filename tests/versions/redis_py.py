@@ -1,4 +1,6 @@
-"""Install the oldest and the newest redis-py that pyproject.toml allows, each into its own folder.
+"""Install the redis-py releases that the tests need, each into its own folder.
+
+Those are both ends of the range in pyproject.toml, and the oldest one with all features.
 
 python -m tests.versions.redis_py
 """
@@ -12,10 +14,11 @@ from pathlib import Path
 
 from packaging.requirements import Requirement
 
+from redislab.redis_adapter import ALL_FEATURES_VERSION
 from tests.conventions.source_files import ROOT
 
 INSTALL_FOLDER = ROOT / "_build" / "redis-py"
-VERSION_RANGE_ENDS = ("oldest", "newest")
+VERSION_RANGE_ENDS = ("oldest", "all-features", "newest")
 
 
 class UnavailableError(Exception):
@@ -23,7 +26,10 @@ class UnavailableError(Exception):
 
 
 def requirement(end):
-    """Return the pip requirement for one end of the declared range: "oldest" or "newest"."""
+    """Return the requirement for one of `VERSION_RANGE_ENDS`, or for a release such as "6.4.0"."""
+    if end not in {"oldest", "newest"}:
+        release = ".".join(map(str, ALL_FEATURES_VERSION)) if end == "all-features" else end
+        return Requirement(f"redis=={release}")
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     [declared] = [
         each for each in map(Requirement, project["dependencies"]) if each.name == "redis"
@@ -43,7 +49,7 @@ def install(end):
         target = Path(scratch, "packages")
         pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
         done = subprocess.run(
-            [*pip, "--no-deps", "--only-binary", ":all:", "--target", target, spec],
+            [*pip, "--only-binary", ":all:", "--target", target, spec],
             capture_output=True,
             text=True,
             check=False,

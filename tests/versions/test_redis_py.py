@@ -1,13 +1,16 @@
-"""The package works with the oldest and the newest redis-py that it allows, without a warning."""
+"""The package works with each redis-py that it allows, without a warning, or says what it needs."""
 
 import os
 import re
+import shutil
 import subprocess
 import sys
+from functools import cache
 
 import pytest
 
 from tests.conventions.source_files import ROOT
+from tests.tiers import sweep
 from tests.versions import redis_py
 
 README = (ROOT / "README.md").read_text(encoding="utf-8")
@@ -44,6 +47,28 @@ with SingleLab(world="sim") as lab:
     lab.after(3, lab.restart)
     assert lab.run(client.ping())
 """,
+    "retries of a command and of a refused connection": """
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+from redislab import SingleLab
+
+with SingleLab(world="sim") as lab:
+    client = lab.client(retry=Retry(ConstantBackoff(1), 10), socket_timeout=0.25)
+    for begin, end in ((lab.kill, lab.restart), (lab.pause, lab.resume)):
+        began = lab.now
+        begin()
+        lab.after(2.5, end)
+        assert client.ping()
+        assert 2.5 <= lab.now - began < 4
+""",
+    "a client of a proxy": """
+from redislab import RingLab, StackLab
+
+for make in (RingLab, StackLab):
+    with make() as lab:
+        assert lab.client(single_connection_client=True).set("a", 1)
+        assert lab.run(lab.async_client().get("a")) == b"1"
+""",
     "an asyncio cluster client that its lab closes": """
 import gc
 
@@ -53,6 +78,25 @@ with ClusterLab(world="live", replicas=0) as lab:
     assert lab.run(lab.async_client().set("b", 1))
 del lab
 gc.collect()
+""",
+    "a cluster that is down is waited for in virtual time": """
+import time
+
+import redis
+from redislab import ClusterLab
+
+with ClusterLab(node_timeout_ms=1000, replicas=0) as lab:
+    client, time.sleep = lab.client(), None
+    lab.kill(lab.owner("b"))
+    lab.run_for(5)
+    for call in (lambda: client.get("c"), lambda: client.pipeline().get("c").execute()):
+        began = lab.now
+        try:
+            call()
+        except redis.exceptions.ClusterDownError:
+            assert lab.now - began >= 0.25
+        else:
+            raise AssertionError("the cluster answered")
 """,
     "cluster clients across a failover": """
 import asyncio
@@ -75,17 +119,34 @@ with ClusterLab(node_timeout_ms=1000) as lab:
     lab.run_for(1)
     lab.kill(lab.owner("b"))
     assert lab.run(other.exists("c")) == 0
-    assert blocking.pipeline(transaction=True).incr("b").execute() == [2]
+    if redis.VERSION >= (7, 4, 1):
+        assert blocking.pipeline(transaction=True).incr("b").execute() == [2]
+    else:  # these have no cluster transactions, or fail to retry them
+        lab.run_for(5)
+        assert blocking.incr("b") == 2
     assert lab.run(incr(other)) == 3
 """,
 }
 
 
-@pytest.fixture(scope="module", params=redis_py.VERSION_RANGE_ENDS)
+# Between the ends: what arq and Celery install, and one that ignores `driver_info=None`.
+OTHER_RELEASES = ("5.3.1", "6.4.0", "7.4.0")
+WITHOUT_HIREDIS = "import sys; sys.modules['hiredis'] = None\n"
+
+
+@pytest.fixture(
+    scope="module",
+    params=sweep([*redis_py.VERSION_RANGE_ENDS, *OTHER_RELEASES], always=["oldest", "newest"]),
+)
 def python(request):
-    """Return a function that runs code with the oldest or newest redis-py and `-W error`."""
+    return python_with(request.param)
+
+
+@cache
+def python_with(release):
+    """Return a function that runs code with a release of redis-py and `-W error`."""
     try:
-        folder = redis_py.install(request.param)
+        folder = redis_py.install(release)
     except redis_py.UnavailableError as problem:
         pytest.skip(str(problem))
     variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(ROOT)])}
@@ -119,3 +180,53 @@ def test_clients_behave_the_same(python, name):
 def test_the_contract_of_the_adapter_holds(python):
     done = python("import runpy; runpy.run_module('tests.versions.contract', run_name='__main__')")
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def run_user_project(python, folder, *arguments, prelude=""):
+    """Run `user_project.py` as a project of its own, and return pytest's output."""
+    (folder / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
+    shutil.copy(ROOT / "tests/versions/user_project.py", folder / "test_app.py")
+    words = ["-q", "-p", "redislab.testing", "--disable-plugin-autoload", "-W", "default"]
+    done = python(f"{prelude}import pytest; pytest.main({[*words, *arguments, str(folder)]!r})")
+    return done.stdout + done.stderr
+
+
+@pytest.mark.integration
+def test_a_users_project_passes_with_the_oldest_release(tmp_path):
+    output = run_user_project(python_with("oldest"), tmp_path, "-k", "not each_topology")
+    assert re.search(r"(?m)^4 passed, 7 deselected", output), output
+
+
+@pytest.mark.exhaustive
+@pytest.mark.integration
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(
+    ("world", "prelude"),
+    [
+        pytest.param("live", WITHOUT_HIREDIS, id="live-without-hiredis"),
+        pytest.param("redis", "", id="redis", marks=[pytest.mark.redis, pytest.mark.nutcracker]),
+    ],
+)
+def test_a_users_project_passes_in_every_topology(python, tmp_path, world, prelude):
+    output = run_user_project(python, tmp_path, f"--redislab-world={world}", prelude=prelude)
+    assert re.search(r"(?m)^11 passed", output), output
+
+
+@pytest.mark.integration
+def test_a_feature_that_needs_a_newer_release_says_so():
+    done = python_with("oldest")("""
+import redislab
+from redislab.cli import main
+from redislab.sheets import Sheet
+
+for use in (lambda: redislab.attach("no address"), lambda: Sheet("3")):
+    try:
+        use()
+    except RuntimeError as error:
+        print(error)
+raise SystemExit(main(["sheets", "list"]))
+""")
+    [oldest] = redis_py.requirement("oldest").specifier
+    needs = f"needs redis-py 7.4.1 or newer, but {oldest.version} is installed"
+    assert done.stdout.splitlines() == [f"attach() {needs}", f"an exercise sheet {needs}"]
+    assert (done.returncode, done.stderr) == (2, f"redislab sheets: an exercise sheet {needs}\n")

@@ -13,6 +13,7 @@ import redis.asyncio
 import redis.asyncio.sentinel
 import redis.sentinel
 
+from redislab import redis_adapter
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.lost_writes import MasterTerm
@@ -406,7 +407,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
         # Pipeline three queries, assuming the master address that this Sentinel last reported.
         before = self._reported_masters.get(known.name, ("127.0.0.1", "0"))
         with client.pipeline(transaction=False) as pipe:
-            pipe.sentinel_master(self.service)
+            redis_adapter.sentinel_master(pipe, self.service)
             pipe.execute_command(*_vote_query(before, own_id))
             pipe.info("sentinel")
             master, vote, info = pipe.execute()

@@ -18,6 +18,7 @@ from weakref import ref
 
 import redis
 
+from redislab import redis_adapter
 from redislab.labs.core.arguments import (
     DistributionName,
     HashName,
@@ -454,7 +455,7 @@ class StackLab(ProxyLab):
         """
         shard, client = arguments[1], self._observer(sentinel)
         try:
-            address: Any = client.sentinel_get_master_addr_by_name(shard)
+            address: Any = redis_adapter.sentinel_master_address(client, shard)
         except redis.RedisError:
             return _EXIT_RETRY
         node = next(each for each in self._members[shard] if (each.host, each.port) == address)

@@ -22,6 +22,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.redis_adapter import client_options
 from redislab.worlds import proxies
 from redislab.worlds.base import (
     LogLine,
@@ -245,7 +246,7 @@ class ProcessNode(RealNode):
         # Authenticate, because a client without the password gets the same error during loading.
         options: dict[str, Any] = {"password": self.spec.config.get("requirepass") or None}
         if proxies.is_proxy(self.spec):
-            options = proxies.CLIENT_OPTIONS
+            options = client_options(proxies.CLIENT_OPTIONS)
         retry = Retry(NoBackoff(), 0)
         with redis.Redis(host=host, port=port, socket_timeout=1, retry=retry, **options) as probe:
             while time.monotonic() < deadline:

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 import redis
 import redis.asyncio
-from redis.backoff import ExponentialWithJitterBackoff
 from redis.retry import Retry
 
+from redislab.redis_adapter import default_backoff
 from redislab.worlds import progress
 from redislab.worlds.base import (
     CLIENT,
@@ -439,7 +439,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     def connection_class(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
         """Return the blocking connection class for a host, and add defaults to `options`."""
-        options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
+        options.setdefault("retry", Retry(default_backoff(), CLIENT_RETRIES))
         find = self._route_lookup_for(at)
 
         def dial(host: str, port: int) -> Route | None:
@@ -452,7 +452,7 @@ class RealWorld(CommonWorld[RealNode]):
         self, at: str, options: dict[str, Any]
     ) -> type[redis.asyncio.Connection]:
         """Return the asyncio connection class for a host, and add defaults to `options`."""
-        set_async_retry(options, ExponentialWithJitterBackoff())
+        set_async_retry(options, default_backoff())
         return routed(RoutedAsyncConnection, self._route_lookup_for(at))
 
     def _route_lookup_for(self, at: str) -> RouteLookup:

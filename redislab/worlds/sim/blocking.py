@@ -68,15 +68,16 @@ def _waiting_methods() -> list[tuple[type, str, Callable[..., Any]]]:
         (redis.lock.Lock, "acquire", _acquire),
         (redis.asyncio.lock.Lock, "acquire", _acquire_async),
         (redis.Redis, "transaction", _call_with_virtual_time),
-        (redis.asyncio.RedisCluster, "transaction", _transaction_async),
         (redis.client.PubSub, "get_message", _get_message),
         (redis.client.PubSub, "run_in_thread", _refuse_thread),
         (redis.BlockingConnectionPool, "get_connection", _get_connection),
     ]
+    if hasattr(redis.asyncio.RedisCluster, "transaction"):  # since redis-py 6.2
+        methods.append((redis.asyncio.RedisCluster, "transaction", _transaction_async))
     try:
         from redis import keyspace_notifications as blocking
         from redis.asyncio import keyspace_notifications as awaiting
-    except ImportError:  # redis-py 7
+    except ImportError:  # before redis-py 8
         return methods
     return [
         *methods,
