@@ -299,14 +299,15 @@ def cluster_class(clock: SimpleNamespace, random: Random, pubsub_class: type[Clu
     Its pipelines wait by the same clock, and its subscriptions are of `pubsub_class`.
     """
     # In older releases, a pipeline has no strategy and waits in its own methods.
-    strategy = getattr(redis.cluster, "PipelineStrategy", None)
+    stock = getattr(redis.cluster, "PipelineStrategy", None)
+    timed = stock and _subclass_with_globals(stock, time=clock)
 
     class Pipeline(_subclass_with_globals(ClusterPipeline, time=clock)):  # type: ignore[misc]
-        if strategy is not None:
-            __init__ = _with_globals(
-                ClusterPipeline.__init__,
-                PipelineStrategy=_subclass_with_globals(strategy, time=clock),
-            )
+        def __init__(self, *args: Any, **options: Any) -> None:
+            super().__init__(*args, **options)
+            if stock is not None and type(self._execution_strategy) is stock:
+                self._execution_strategy.__class__ = timed
+
         _execute_command = _with_globals(ClusterPipeline._execute_command, time=clock)
 
     class Cluster(_subclass_with_globals(RedisCluster, time=clock, random=random)):  # type: ignore[misc]

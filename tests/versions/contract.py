@@ -114,6 +114,9 @@ PRIVATE_NAMES = {
     "_retries": lambda: RETRY._retries == 3,
     "_supported_errors": lambda: RETRY._supported_errors == (KeyError,),
     "_execute_command": lambda: uses(cluster.ClusterPipeline._execute_command, "time"),
+    "_execution_strategy": lambda: (
+        uses(cluster.ClusterPipeline, "_execution_strategy") == HAS_STRATEGIES
+    ),
     "_last_refresh_at": lambda: uses(cluster.NodesManager, "_last_refresh_at") == LIMITS_REFRESHES,
     "_refresh_due_at": lambda: uses(cluster.NodesManager, "_refresh_due_at") == LIMITS_REFRESHES,
 }
@@ -140,9 +143,6 @@ GLOBALS = {
         uses(each.Lock.acquire, "uuid") for each in (redis.lock, redis.asyncio.lock)
     ),
     "asyncio": lambda: uses(redis.asyncio.lock.Lock.acquire, "asyncio"),
-    "PipelineStrategy": lambda: (
-        uses(cluster.ClusterPipeline.__init__, "PipelineStrategy") == HAS_STRATEGIES
-    ),
     "ClusterPipeline": lambda: uses(cluster.RedisCluster.pipeline, "ClusterPipeline"),
     "ClusterPubSub": lambda: uses(cluster.RedisCluster.pubsub, "ClusterPubSub"),
 }

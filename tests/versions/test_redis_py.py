@@ -89,14 +89,13 @@ with ClusterLab(node_timeout_ms=1000, replicas=0) as lab:
     client, time.sleep = lab.client(), None
     lab.kill(lab.owner("b"))
     lab.run_for(5)
+    began, refusals = lab.now, 0
     for call in (lambda: client.get("c"), lambda: client.pipeline().get("c").execute()):
-        began = lab.now
         try:
             call()
         except redis.exceptions.ClusterDownError:
-            assert lab.now - began >= 0.25
-        else:
-            raise AssertionError("the cluster answered")
+            refusals += 1
+    assert refusals == 2 and lab.now - began >= 1
 """,
     "cluster clients across a failover": """
 import asyncio
