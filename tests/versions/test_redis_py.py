@@ -128,8 +128,8 @@ with ClusterLab(node_timeout_ms=1000) as lab:
 }
 
 
-# Between the ends: what arq and Celery install, and one that ignores `driver_info=None`.
-OTHER_RELEASES = ("5.3.1", "6.4.0", "7.4.0")
+# The newest that arq and Celery allow.
+OTHER_RELEASES = ("5.3.1", "6.4.0")
 WITHOUT_HIREDIS = "import sys; sys.modules['hiredis'] = None\n"
 
 
@@ -178,6 +178,13 @@ def test_clients_behave_the_same(python, name):
 @pytest.mark.integration
 def test_the_contract_of_the_adapter_holds(python):
     done = python("import runpy; runpy.run_module('tests.versions.contract', run_name='__main__')")
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.integration
+def test_a_proxy_works_with_a_release_that_takes_no_driver_info_for_the_default():
+    done = python_with("7.4.0")(PROGRAMS["a client of a proxy"])
     assert (done.returncode, done.stderr) == (0, "")
 
 
