@@ -120,7 +120,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
     """Set the variables of `--redislab-env` before any conftest.py or Django's settings load."""
     settings = early_config.known_args_namespace
     if settings.redislab_env:
-        from redislab.worlds.programs import ProgramMissingError
+        from redislab.worlds.base import ProgramMissingError
 
         try:
             fields = deployment_of(early_config, settings).addresses.as_text()

@@ -145,7 +145,10 @@ def free_port(*, with_bus: bool = False) -> int:
     Raises:
         OSError: If no port is left.
     """
-    return _server_port_allocator.allocate(with_bus=with_bus)
+    reserved = (_known_ports.get() or {}).values()
+    while (port := _server_port_allocator.allocate(with_bus=with_bus)) in reserved:
+        pass  # its node is about to start
+    return port
 
 
 def node_port(name: str, *, with_bus: bool = False, is_retry: bool = False) -> int:

@@ -135,3 +135,14 @@ def test_released_block_can_be_claimed_again():
             probe.bind((LOCALHOST, block[0] - 1))
     with socket.socket() as probe:
         probe.bind((LOCALHOST, block[0] - 1))
+
+
+def test_a_reused_port_is_never_given_to_another_node():
+    known = {}
+    with ports.reusing_ports(known):
+        first = ports.node_port("redis-1")
+        others = {
+            ports.free_port() for _ in range(2 * ports.SERVER_PORT_BLOCKS * ports.PORTS_PER_BLOCK)
+        }
+        assert first not in others
+        assert ports.node_port("redis-1") == first != ports.node_port("redis-1", is_retry=True)
