@@ -77,6 +77,8 @@ def main(argv: list[str]) -> int:
                 output = sys.stderr if command else sys.stdout
                 output.write(f"{banner}\n")
                 output.flush()
+                if deployment.warning:
+                    sys.stderr.write(f"redislab up: {deployment.warning}\n")
                 while not command:
                     time.sleep(1)
         except KeyboardInterrupt:

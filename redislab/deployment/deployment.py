@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from importlib.util import find_spec
 from threading import RLock
 from typing import Any, Self
 from urllib.parse import quote
@@ -124,6 +125,13 @@ class Deployment:
         service = getattr(self.lab, "service", "")
         host, port = self.endpoint.address
         return Addresses(self.url, host, port, of("sentinel"), service, of("redis", "cache"))
+
+    @property
+    def warning(self) -> str:
+        """What to tell a user whose library might swallow the servers' errors; usually ""."""
+        if self._world == "live" and find_spec("lupa") is None:
+            return "Lua scripts will fail, and so will most locks and Celery: pip install lupa"
+        return ""
 
     def reset(self, topology: str | None = None, **arguments: Any) -> None:
         """Close all connections, and continue with an empty, healthy lab at the same addresses.

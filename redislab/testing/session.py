@@ -140,6 +140,18 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item,
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the deployment's warning to a failure, which it may explain."""
+    report = yield
+    shared = item.config.stash.get(_SHARED, None)
+    if report.failed and shared is not None and shared.deployment.warning:
+        report.sections.append(("redislab", shared.deployment.warning))
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     """End a test's faults before its fixtures clean up, which might otherwise hang."""
     try:

@@ -166,3 +166,10 @@ def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):
     result = project.runpytest(*PLUGIN)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["E*Name redis_url among its arguments*'live'"])
+
+
+@pytest.mark.integration
+def test_a_failure_says_that_lua_is_missing(project):
+    project.makeconftest("import sys; sys.modules['lupa'] = None")
+    project.makepyfile("def test_it(redis_url): assert False")
+    project.runpytest_subprocess(*PLUGIN).stdout.fnmatch_lines(["Lua scripts will fail*lupa"])
