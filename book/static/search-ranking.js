@@ -26,6 +26,7 @@
     "07-caching/eviction": ["eviction", "maxmemory", "lru", "lfu", "miss ratio"],
     "07-caching/on-call": ["metastable failure", "load shedding", "cold cache", "goodput"],
     "07-caching/test-your-code": ["pytest", "fakeredis", "fixture", "fixtures"],
+    "07-caching/sold-twice": ["transaction", "rollback", "optimistic locking", "rate limiter", "flash sale", "idempotency key"],
   };
   const TIER = 1000; // more than any score of Sphinx's own
 

@@ -8,6 +8,7 @@ __all__ = [
     "cluster_commands",
     "durability",
     "external_writer",
+    "flash_sale",
     "gossip",
     "manual_failover",
     "memory_release",

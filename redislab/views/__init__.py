@@ -50,6 +50,7 @@ if TYPE_CHECKING:
     from redislab.views.lessons.choosing import ChoosingView
     from redislab.views.lessons.durability import DurabilityView
     from redislab.views.lessons.eviction import EvictionView
+    from redislab.views.lessons.flash_sale import SaleView
     from redislab.views.lessons.gossip import GossipView
     from redislab.views.lessons.hash_ring import RingView
     from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
@@ -93,6 +94,7 @@ __all__ = [
     "Recording",
     "ReplicationWatch",
     "RingView",
+    "SaleView",
     "SentinelView",
     "SentinelWatch",
     "ServerView",
@@ -151,6 +153,7 @@ _MODULE_BY_EXPORT = {
     "Recording": "core.recording",
     "ReplicationWatch": "topologies.replication",
     "RingView": "lessons.hash_ring",
+    "SaleView": "lessons.flash_sale",
     "SentinelView": "topologies.sentinel",
     "SentinelWatch": "topologies.sentinel",
     "ServerView": "topologies.server",

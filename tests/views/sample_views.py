@@ -9,6 +9,7 @@ from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.attached import views as attached
 from redislab.caching import Database, Workload, find_stale_read
 from redislab.experiments.durability import persistence_modes
+from redislab.experiments.flash_sale import explore, sale
 from redislab.sheets.drill import Drill
 from redislab.views.caching.locks import LockView
 from redislab.views.caching.view import ApplicationView
@@ -21,6 +22,7 @@ from redislab.views.lessons.choosing import ChoosingView
 from redislab.views.lessons.durability import DurabilityView
 from redislab.views.lessons.eviction import EvictionView
 from redislab.views.lessons.failover_demo import FailoverView
+from redislab.views.lessons.flash_sale import SaleView
 from redislab.views.lessons.gossip import GossipView
 from redislab.views.lessons.hash_ring import RingView
 from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
@@ -93,6 +95,13 @@ def sequence_view(_keep, _seed):
     return find_stale_read(get, update, shrink=False).draw()
 
 
+def sale_view(_keep, _seed):
+    async def buy(cache, _order):
+        return await cache.decr("stock")
+
+    return SaleView(explore(buy, sale()).failure, "A sale")
+
+
 def attached_to(keep, lab, node):
     """Attach to servers that this test has started on the loopback interface."""
     keep(lab)
@@ -135,6 +144,7 @@ VIEW_FACTORIES = {
     RingView: lambda _, seed: RingView("ABC"[: 1 + seed % 3], sample=100),
     GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
     LockView: lock_view,
+    SaleView: sale_view,
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
     CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),
     ChoosingView: lambda *_: ChoosingView(),

@@ -18,6 +18,7 @@ FIGURES = {
     views.ChoosingView: "It computes plans from requirements, and starts nothing.",
     views.Prediction: "It is a quiz question.",
     views.SpaceTimeView: "It charts the messages of a run that is over.",
+    views.SaleView: "It draws the steps of requests that have ended.",
     SequenceView: "It draws the steps of requests that have ended.",
     views.CacheSizeView: "It computes hit rates from a trace, and starts nothing.",
     views.StatesView: "It draws a state machine.",

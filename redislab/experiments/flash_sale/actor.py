@@ -1,0 +1,188 @@
+"""Run a request on a redis-py client whose connections stop before each command.
+
+A step is one command, or everything from MULTI to EXEC, because Redis runs none of a transaction
+before its EXEC. A pipeline without a transaction has a step for each command. The faults happen in
+the connection, below redis-py's retries, so that its own error handling runs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import io
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from typing import Any
+
+import redis
+
+from redislab.experiments.flash_sale.runs import SERVER, Run, Step
+
+Function = Callable[..., Awaitable[Any]]
+Command = list[bytes]
+
+# These don't touch the data, so their order makes no difference.
+_HOUSEKEEPING = frozenset({b"AUTH", b"CLIENT", b"HELLO", b"PING", b"SCRIPT", b"SELECT", b"UNWATCH"})
+_REPLY_LENGTH_MAX = 40
+
+
+class _Crash(BaseException):
+    """Ends a request. Its `finally` blocks run, but they can't send anything."""
+
+
+class Actor:
+    """One application process, which sends a command only when `advance` lets it.
+
+    Args:
+        name: Its name in a run's steps.
+        client: An asyncio client that has not connected yet. The actor takes it over.
+    """
+
+    def __init__(self, name: str, client: Any) -> None:
+        self.name = name
+        self._client = client
+        self._run = Run()
+        self._task: asyncio.Task[None] | None = None
+        self._turn: asyncio.Future[str] | None = None
+        self._stopped = asyncio.Event()
+        self._sending = asyncio.Lock()
+        self._has_crashed = False
+        self._kept_fault: str | None = None
+        make_connection = client.connection_pool.make_connection
+        client.connection_pool.make_connection = lambda: self._intercept(make_connection())
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the request has another command to send."""
+        return self._turn is not None
+
+    async def start(self, run: Run, function: Function, arguments: tuple[Any, ...]) -> None:
+        """Run a new request up to its first command, and record its steps in `run`."""
+        self._run, self._has_crashed, self._kept_fault = run, False, None
+        self._task = asyncio.create_task(self._request(function, arguments))
+        await self._until_stopped()
+
+    async def advance(self, fault: str = "") -> None:
+        """Take one step, with the fault "crash", "lost reply" or none, and run up to the next."""
+        turn, self._turn = self._turn, None
+        if turn is not None:
+            turn.set_result(fault)
+            await self._until_stopped()
+
+    async def stop(self) -> None:
+        """End the request wherever it is, and close its connections."""
+        self._has_crashed, self._turn = True, None
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.gather(self._task, return_exceptions=True)
+        await self._client.connection_pool.disconnect()
+
+    async def _until_stopped(self) -> None:
+        self._stopped.clear()
+        await self._stopped.wait()
+        if self._task is not None and self._task.done():
+            self._task.result()  # raises the function's own errors
+
+    async def _request(self, function: Function, arguments: tuple[Any, ...]) -> None:
+        try:
+            result = await function(self._client, *arguments)
+            if inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("the function returned a coroutine: is an `await` missing?")
+            if not self._has_crashed:
+                self._run.answers[self.name] = bool(result)
+                self._record("", f"returns {result!r}")
+        except _Crash:
+            await self._client.connection_pool.disconnect()
+        except (redis.ConnectionError, redis.TimeoutError) as error:
+            self._record("", f"raises {type(error).__name__}")
+        finally:
+            self._stopped.set()
+
+    def _intercept(self, connection: Any) -> Any:
+        """Make a connection read each step's replies at once, and keep them for redis-py."""
+        send, read = connection.send_packed_command, connection.read_response
+        unread: deque[Any] = deque()
+
+        async def exchange(commands: list[Command]) -> list[Any]:
+            await send(connection.pack_commands(commands), check_health=False)
+            replies = []
+            for _ in commands:
+                try:
+                    replies.append(await read())
+                except redis.ResponseError as error:
+                    replies.append(error)
+            return replies
+
+        async def send_steps(packed: Iterable[bytes], *_: Any, **__: Any) -> None:
+            replies = []
+            for commands in _steps_in(b"".join(packed)):
+                if commands[0][0].upper() in _HOUSEKEEPING:
+                    replies += await exchange(commands)
+                    continue
+                async with self._sending:
+                    fault = await self._wait_for_turn()
+                    replies += await exchange(commands)
+                    self._finish_step(commands, replies[-1], fault)
+            unread.extend(replies)
+
+        async def next_reply(*_: Any, **__: Any) -> Any:
+            if isinstance(reply := unread.popleft(), redis.ResponseError):
+                raise reply
+            return reply
+
+        connection.send_packed_command, connection.read_response = send_steps, next_reply
+        return connection
+
+    async def _wait_for_turn(self) -> str:
+        if self._has_crashed:
+            raise _Crash
+        fault, self._kept_fault = self._kept_fault, None
+        if fault is None:
+            self._turn = asyncio.get_running_loop().create_future()
+            self._stopped.set()
+            fault = await self._turn
+        if fault == "crash":
+            self._has_crashed = True
+            self._record("", "crashes")
+            raise _Crash
+        return fault
+
+    def _finish_step(self, commands: list[Command], reply: Any, fault: str) -> None:
+        if isinstance(reply, redis.exceptions.NoScriptError):
+            # Only the first run has to load a script, and all runs must have the same steps.
+            self._kept_fault = fault
+            return
+        sent = ", ".join(map(_command_text, commands))
+        self._record(SERVER, f"{sent} -> {_reply_text(reply):.{_REPLY_LENGTH_MAX}}")
+        if fault:
+            self._record("", "the reply is lost")
+            raise redis.ConnectionError("Connection closed by server.")
+
+    def _record(self, target: str, text: str) -> None:
+        self._run.steps.append(Step(self.name, target, text))
+
+
+def _steps_in(packed: bytes) -> Iterator[list[Command]]:
+    """Split what redis-py sends at once into steps."""
+    stream = io.BytesIO(packed)
+    step: list[Command] = []
+    while header := stream.readline():
+        words = range(int(header[1:]))
+        step.append([stream.read(int(stream.readline()[1:]) + 2)[:-2] for _ in words])
+        if step[0][0].upper() != b"MULTI" or step[-1][0].upper() == b"EXEC":
+            yield step
+            step = []
+    if step:
+        yield step
+
+
+def _command_text(command: Command) -> str:
+    words = [each.decode(errors="replace") for each in command]
+    return f"{words[0]} <script>" if words[0].upper().startswith("EVAL") else " ".join(words)
+
+
+def _reply_text(reply: Any) -> str:
+    if isinstance(reply, list):
+        return f"[{', '.join(map(_reply_text, reply))}]"
+    return "nil" if reply is None else str(reply)

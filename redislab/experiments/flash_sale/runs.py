@@ -1,0 +1,112 @@
+"""What a search is asked to run, and what it finds."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+SERVER = "Redis"
+_LINES_MAX = 20
+
+
+@dataclass(frozen=True)
+class Scenario:
+    """A few concurrent requests, and the rule that they must keep.
+
+    Attributes:
+        requests: For each actor's name, the arguments that the function gets after the client.
+        setup: The commands that create the data, such as "SET stock 1".
+        judge: Returns what is wrong with a finished run, or "".
+        shown_key: A string key whose value is recorded after each step, for a diagram.
+        first: An actor that finishes, without a fault, before the others begin.
+    """
+
+    requests: Mapping[str, tuple[Any, ...]]
+    setup: tuple[str, ...]
+    judge: Callable[[Run], str]
+    shown_key: str = ""
+    first: str = ""
+
+
+@dataclass(frozen=True)
+class Step:
+    """One line of a run.
+
+    Attributes:
+        actor: Who acted.
+        target: `SERVER` for a command, and "" for a remark.
+        text: The command and its reply, or the remark.
+        shown: The scenario's shown key and its value after this step, or "".
+    """
+
+    actor: str
+    target: str
+    text: str
+    shown: str = ""
+
+
+@dataclass(repr=False)
+class Run:
+    """One interleaving and its outcome. It prints as a table.
+
+    Attributes:
+        steps: What happened, in order.
+        answers: Whether each actor's function returned a true value. An actor that crashed, or
+            that ended with a connection error or a timeout, has no entry.
+        data: The strings and lists in Redis at the end.
+        ttls: The TTL of every key at the end, in seconds; -1 if it has none.
+        problem: What went wrong, or "".
+    """
+
+    steps: list[Step] = field(default_factory=list)
+    answers: dict[str, bool] = field(default_factory=dict)
+    data: dict[str, Any] = field(default_factory=dict)
+    ttls: dict[str, int] = field(default_factory=dict)
+    problem: str = ""
+
+    @property
+    def verdict(self) -> str:
+        """The problem, or a sentence that says that there is none."""
+        return self.problem or "Nothing went wrong."
+
+    @property
+    def story(self) -> str:
+        """The problem and the steps in one paragraph, for an exercise's feedback."""
+        steps = "; ".join(f"{each.actor}: {each.text}" for each in self.steps[:_LINES_MAX])
+        return f"{self.verdict} The run: {steps}"
+
+    def __repr__(self) -> str:
+        width = max((len(each.actor) for each in self.steps), default=0)
+        lines = [f"  {each.actor:<{width}}  {each.text}" for each in self.steps[:_LINES_MAX]]
+        more = ["  ..."] if len(self.steps) > _LINES_MAX else []
+        return "\n".join([*lines, *more, self.verdict])
+
+
+@dataclass(frozen=True, repr=False)
+class Search:
+    """The runs of a search. It prints a count, and the shortest run that went wrong.
+
+    Attributes:
+        runs: All the runs that were tried.
+        is_complete: Whether there are no others.
+    """
+
+    runs: tuple[Run, ...]
+    is_complete: bool
+
+    @property
+    def failure(self) -> Run | None:
+        """The shortest run that went wrong, if any did."""
+        failures = (each for each in self.runs if each.problem)
+        return min(failures, key=lambda run: len(run.steps), default=None)
+
+    @property
+    def summary(self) -> str:
+        """One sentence that says how many runs went wrong."""
+        count = sum(bool(each.problem) for each in self.runs)
+        total = f"{len(self.runs)} possible" if self.is_complete else f"the first {len(self.runs)}"
+        return f"{count or 'None'} of {total} run{'s' * (len(self.runs) != 1)} went wrong."
+
+    def __repr__(self) -> str:
+        return f"{self.summary} The shortest:\n{self.failure}" if self.failure else self.summary
