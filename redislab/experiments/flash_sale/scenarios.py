@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import partial
+from typing import Any
 
 from redislab.experiments.flash_sale.actor import Function
 from redislab.experiments.flash_sale.runs import SERVER, Run, Scenario, Step
@@ -76,7 +77,7 @@ def _rejoin(lab: ReplicationLab, old: str, new: str) -> None:
     lab.heal()
     lab.restart(old)
     lab.follow(old, new)
-    client = lab.client(new)
+    client: Any = lab.client(new)
 
     def has_acknowledged(_: object) -> bool:
         pipeline = client.pipeline(transaction=False).set("probe", 1).delete("probe").wait(1, 100)

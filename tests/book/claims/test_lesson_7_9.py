@@ -115,13 +115,22 @@ def test_retried_limiter_counts_twice():
     assert [run.data["rate:alice"] for run in runs] == ["1", "2"]
 
 
-def test_only_expire_without_nx_restarts_the_minute(lab):
+def test_limiter_keeps_the_minute_that_expire_would_restart(lab):
     client = lab.client()
     client.set("rate:alice", 5, ex=30)
     assert not lab.run(lesson()["allow_with_multi"](lab.async_client(), "alice"))
     assert client.ttl("rate:alice") <= 30
     client.expire("rate:alice", 60)
     assert client.ttl("rate:alice") > 30
+
+
+def test_counter_does_not_expire_in_the_middle_of_a_transaction(lab):
+    outlast_the_ttl = (
+        "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end "
+        "local start = now() while now() < start + 0.03 do end"
+    )
+    pipeline = lab.client().pipeline().set("rate", 5, px=10).eval(outlast_the_ttl, 0)
+    assert pipeline.incr("rate").execute()[-1] == 6
 
 
 def test_after_an_error_a_transaction_continues_and_a_script_stops(lab):
