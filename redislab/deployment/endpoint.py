@@ -155,6 +155,7 @@ class Connection:
     Attributes:
         number: Its position among the endpoint's connections, from 1.
         closed: Set once both sockets are closed.
+        has_hung_up: Whether the client has closed its side.
     """
 
     def __init__(
@@ -166,6 +167,7 @@ class Connection:
     ) -> None:
         self.number = number
         self.closed = asyncio.Event()
+        self.has_hung_up = False
         self._endpoint = endpoint
         self._reader, self._client = reader, writer
         self._server: asyncio.StreamWriter | None = None
@@ -249,6 +251,7 @@ class Connection:
                 server.write(bytes(held[:complete]))
             del held[:complete]
             await server.drain()
+        self.has_hung_up = True
         if self._unsent:
             await self._all_sent.wait()
         server.write_eof()

@@ -18,6 +18,8 @@ _BLOCKING = frozenset(
     | {"XREAD", "XREADGROUP"}
 )
 _SCRIPTS = frozenset({"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO"})
+# Clients split a pipeline into writes of a few kilobytes; redis-py does so at 6000 bytes.
+_LARGE_PIPELINE_BYTES = 2000
 _WORD_BYTES = 40
 _REPLY_ITEMS = 6
 
@@ -34,6 +36,14 @@ def may_block(command: Command) -> bool:
     return command.name in _BLOCKING
 
 
+def may_continue(commands: Sequence[Command]) -> bool:
+    """Return whether commands look like the first part of a pipeline: large, or an open `MULTI`."""
+    names = [each.name for each in commands]
+    size = sum(len(word) for each in commands for word in each.words)
+    is_open = names.count("MULTI") > names.count("EXEC")
+    return len(commands) > 1 and (is_open or size > _LARGE_PIPELINE_BYTES)
+
+
 def lacks_script(command: Command) -> bool:
     """Return whether the reply is `NOSCRIPT`, after which a client loads the script and retries."""
     reply = command.reply
@@ -48,14 +58,19 @@ def shape_of(commands: Sequence[Command]) -> Shape:
 def is_polling(commands: Sequence[Command], history: Sequence[Sequence[Command]]) -> bool:
     """Return whether an actor only asks again, given the commands of its earlier round trips.
 
-    That is so if it repeats its last round trip after getting nothing, or if the same commands on
-    the same keys got the same replies the last two times.
+    That is so if it retries a `SET NX` that failed, or if the same commands on the same keys got
+    the same replies the last two times. A second `GET` may just be a double check.
     """
-    repeats_last = history and [x.words for x in history[-1]] == [x.words for x in commands]
-    if repeats_last and all(each.reply and each.reply.is_null for each in history[-1]):
-        return True
     replies = [[x.reply for x in past] for past in history if _targets(past) == _targets(commands)]
+    if replies and shape_of(commands) == ("SET",) and all(x and x.is_null for x in replies[-1]):
+        return True
     return len(replies) > 1 and replies[-1] == replies[-2]
+
+
+def may_end_poll(commands: Sequence[Command], poll: Sequence[Command]) -> bool:
+    """Return whether commands name a key that is being polled, and aren't such a poll."""
+    keys = {target[-1] for target in _targets(poll)}
+    return _targets(commands) != _targets(poll) and any(keys & {*x.words} for x in commands)
 
 
 def format_command(command: Command) -> str:

@@ -118,7 +118,7 @@ class RaceResult:
             lines += [repr(self.shown), f'To replay it, pass order="{self.shown.name}".']
         lines += self.notes
         if self.is_complete:
-            return "\n".join([*lines, "Nothing was left untried."])
+            return "\n".join([*lines, "The search is complete."])
         reasons = (f"- {reason}" for reason in self.incomplete_reasons)
         return "\n".join([*lines, "The search is incomplete:", *reasons])
 

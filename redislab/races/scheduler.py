@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import takewhile
 from time import monotonic
 from typing import Literal
 
@@ -19,7 +20,7 @@ from redislab.deployment.endpoint import Command, Connection, Interceptor
 from redislab.races import commands as kinds
 from redislab.races.actors import Actor
 
-# How long an actor that waits for another gets to wake up after each step.
+# How long to wait for what is likely but not certain: an actor waking up, or more of a pipeline.
 _WAKE_SECONDS = 0.05
 # No event announces that a connection has closed.
 _RECHECK_SECONDS = 0.05
@@ -88,6 +89,7 @@ class _RoundTrip:
 
     commands: list[Command] = field(default_factory=list)
     is_sent: bool = False
+    arrival: float = field(default_factory=monotonic)
 
     @property
     def visible(self) -> list[Command]:
@@ -100,6 +102,11 @@ class _RoundTrip:
     @property
     def is_answered(self) -> bool:
         return all(each.reply or each.connection.closed.is_set() for each in self.commands)
+
+    @property
+    def has_timed_out(self) -> bool:
+        is_old = monotonic() - self.arrival > _WAKE_SECONDS
+        return is_old and any(each.has_hung_up for each in self.connections)
 
     def send(self) -> None:
         if not self.is_sent:
@@ -125,6 +132,7 @@ class Scheduler(Interceptor):
         unfinished: The actors that were still running at the timeout.
         gaps: Why other orders may exist that `trace` doesn't offer.
         shares_connection: Whether two actors waited on the same connection.
+        has_timed_out: Whether a client gave up on a command, because it was held for too long.
     """
 
     def __init__(self, actors: Sequence[Actor], limits: Limits) -> None:
@@ -133,6 +141,7 @@ class Scheduler(Interceptor):
         self.unfinished: list[int] = []
         self.gaps: list[str] = []
         self.shares_connection = False
+        self.has_timed_out = False
         self._actors, self._limits = actors, limits
         self._held: dict[int, _RoundTrip] = {}  # by actor, in the order of arrival
         self._done: set[int] = set()
@@ -212,22 +221,25 @@ class Scheduler(Interceptor):
         return self._without_polling(steps)
 
     def _without_polling(self, steps: list[Step]) -> list[Step]:
-        """Let an actor poll only when nobody else can move, or there would be no end of orders."""
+        """Postpone polls until their key is used or nobody else can move, so that orders end."""
         polls = [each for each in steps if each.kind == "send" and self._is_polling(each.actor)]
         if not polls or len(steps) == 1:
             return steps
         for each in polls:
             name = self._actors[each.actor].name
             self.gaps.append(
-                f"{name} polls with {' '.join(each.shape)}, so it had to wait its turn"
+                f"{name} polls with {' '.join(each.shape)}, and some of its polls were postponed"
             )
         last_turns = {each.step.actor: at for at, each in enumerate(self.trace)}
         others = [each for each in steps if each not in polls]
         return others or [min(polls, key=lambda each: last_turns[each.actor])]
 
     def _is_polling(self, actor: int) -> bool:
-        sends = [x for x in self.trace if (x.step.actor, x.step.kind) == (actor, "send")]
-        return kinds.is_polling(self._held[actor].visible, [each.commands for each in sends])
+        poll, sends = self._held[actor].visible, [x for x in self.trace if x.step.kind == "send"]
+        own = [each.commands for each in sends if each.step.actor == actor]
+        since = takewhile(lambda each: each.step.actor != actor, reversed(sends))
+        has_news = any(kinds.may_end_poll(each.commands, poll) for each in since)
+        return kinds.is_polling(poll, own) and not has_news
 
     def _choose(self, options: list[Step], wanted: int | None) -> Step:
         last = self.trace[-1].step.actor if self.trace else None
@@ -273,6 +285,9 @@ class Scheduler(Interceptor):
         if actor in self._held:
             await self._settle(self._held[actor])
         self._resumed = None
+        if any(each.has_timed_out for each in self._held.values()):
+            self.has_timed_out = True
+            self.gaps.append("a client timed out while its command was held; raise its timeout")
         if actor in self._running():
             self.gaps.append(
                 f"{self._actors[actor].name} was silent for stall_seconds, perhaps waiting for a"
@@ -301,7 +316,8 @@ class Scheduler(Interceptor):
         size = 0
         while size < len(trip.commands) and monotonic() < self._deadline:
             size = len(trip.commands)
-            await asyncio.sleep(self._limits.settle_seconds)
+            least = _WAKE_SECONDS if kinds.may_continue(trip.commands) else 0.0
+            await asyncio.sleep(max(self._limits.settle_seconds, least))
 
     async def _finish(self) -> None:
         """Let the actors run freely until the timeout, and disconnect those that are stuck."""

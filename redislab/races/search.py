@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import heapq
 import inspect
-import reprlib
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field, replace
@@ -27,13 +26,15 @@ if TYPE_CHECKING:
 _SMALL_SEARCH_ORDERS = 300
 # The first request also imports modules and opens connections.
 _WARM_UP_FACTOR = 3
+_LEAST_STALL_SECONDS = 0.05
+_RESULT_CHARACTERS = 60
 _NO_COMMANDS_MESSAGE = (
     "no actor sent a command to {}:{}, so there is nothing to interleave. Point the application at"
     " that URL, for example with --redislab-env. Sentinel and Cluster clients bypass it"
 )
 _VARYING_REASON = (
-    "the same steps led to different commands. Reset all state in `setup`, and stop background"
-    " work that uses Redis"
+    "the same steps led to different commands. Reset all state in `setup`, stop background work"
+    " that uses Redis, and raise settle_seconds if an actor sends commands without awaiting each"
 )
 
 
@@ -124,18 +125,18 @@ class _Search:
             run = partial(self._run_order, actors, caller)
             reasons: list[str] = []
             runs = self._explore(run, reasons) if plan is None else self._replay(run, plan, reasons)
-            orders, is_shared, has_commands = [], False, False
+            orders, is_shared, senders = [], False, set[int]()
             for order, scheduler in runs:
                 orders.append(order)
                 reasons += dict.fromkeys(scheduler.gaps if plan is None else ())
                 is_shared |= scheduler.shares_connection
-                has_commands |= any(each.commands for each in scheduler.trace)
+                senders |= {each.step.actor for each in scheduler.trace if each.commands}
         failed = [each for each in orders if each.failure]
         shown = min(failed, key=_length) if failed else orders[0]
-        if not has_commands:
+        if not senders:
             message = _NO_COMMANDS_MESSAGE.format(*self.deployment.endpoint.address)
             raise RuntimeError(f"{message}. {shown.failure}".rstrip()) from shown.error
-        notes = tuple(_notes(shown, is_shared=is_shared))
+        notes = tuple(_notes(shown, senders, is_shared=is_shared))
         unique = tuple(dict.fromkeys(reasons))
         seconds = monotonic() - start
         return RaceResult(len(orders), len(failed), shown, unique, notes, seconds, self.run)
@@ -183,6 +184,11 @@ class _Search:
         endpoint = self.deployment.endpoint
         with endpoint.intercepting(scheduler):
             endpoint.thread.call(scheduler.run(plan))
+        if scheduler.has_timed_out and stall_seconds > _LEAST_STALL_SECONDS:
+            # Our wait for a stalled actor outlasted another's socket timeout, which is no race.
+            self.limits = replace(self.limits, stall_seconds=self.limits.stall_seconds / 4)
+            if not scheduler.unfinished:
+                return self._run_order(actors, caller, plan, False)
         order = _order_of(scheduler, [each.name for each in actors], self.limits)
         if isinstance(order.error, EventLoopError):
             raise order.error
@@ -237,7 +243,7 @@ def _order_of(scheduler: Scheduler, names: Sequence[str], limits: Limits) -> Ord
             )
         elif (raised := outcome.exception()) is None:
             results[actor] = result = outcome.result()
-            endings[actor] = "returns" if result is None else f"returns {reprlib.repr(result)}"
+            endings[actor] = "returns" if result is None else f"returns {_brief(result)}"
         else:
             endings[actor] = f"raises {type(raised).__name__}"
             if error is None:
@@ -263,9 +269,12 @@ def _length(order: Order) -> tuple[bool, int, int, int, str]:
     return order.overtakes, len(steps), order.name.count("-"), len(order.rows), order.name
 
 
-def _notes(shown: Order, *, is_shared: bool) -> Iterator[str]:
+def _notes(shown: Order, senders: set[int], *, is_shared: bool) -> Iterator[str]:
+    for actor, name in enumerate(shown.actors):
+        if actor not in senders:
+            yield f"{name} sent no command to the URL."
     if shown.failure and shown.name.count("-") < len(shown.actors):
-        yield "The actors don't overlap in this order, so check that `setup` resets all state."
+        yield "The actors don't overlap here. If that should pass, does `setup` reset all state?"
     if is_shared:
         yield "The actors share a connection, so orders that would swap its replies were skipped."
     if shown.failure and shown.overtakes:
@@ -274,6 +283,11 @@ def _notes(shown: Order, *, is_shared: bool) -> Iterator[str]:
             " slower one is sent, such as an await, or a second process. To rule it out, pass"
             " overtaking=False."
         )
+
+
+def _brief(result: object) -> str:
+    text = " ".join(repr(result).split())
+    return text if len(text) <= _RESULT_CHARACTERS else f"{text[:_RESULT_CHARACTERS]}..."
 
 
 def _table(order: Order) -> str:
