@@ -62,6 +62,7 @@ class RaceResult:
         incomplete_reasons: Why there may be orders that weren't tried.
         notes: What else you need to know to read the result.
         seconds: How long the search took.
+        is_replay: Whether only one named order was asked for.
     """
 
     orders_tried: int
@@ -70,6 +71,7 @@ class RaceResult:
     incomplete_reasons: tuple[str, ...]
     notes: tuple[str, ...]
     seconds: float
+    is_replay: bool
     _replay: Callable[[str], RaceResult] = field(compare=False)
 
     @property
@@ -118,7 +120,8 @@ class RaceResult:
             lines += [repr(self.shown), f'To replay it, pass order="{self.shown.name}".']
         lines += self.notes
         if self.is_complete:
-            return "\n".join([*lines, "The search is complete."])
+            end = "Only this order was replayed." if self.is_replay else "The search is complete."
+            return "\n".join([*lines, end])
         reasons = (f"- {reason}" for reason in self.incomplete_reasons)
         return "\n".join([*lines, "The search is incomplete:", *reasons])
 

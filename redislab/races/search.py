@@ -138,8 +138,10 @@ class _Search:
             raise RuntimeError(f"{message}. {shown.failure}".rstrip()) from shown.error
         notes = tuple(_notes(shown, senders, is_shared=is_shared))
         unique = tuple(dict.fromkeys(reasons))
-        seconds = monotonic() - start
-        return RaceResult(len(orders), len(failed), shown, unique, notes, seconds, self.run)
+        seconds, is_replay = monotonic() - start, plan is not None
+        return RaceResult(
+            len(orders), len(failed), shown, unique, notes, seconds, is_replay, self.run
+        )
 
     def _explore(self, run: _Runner, reasons: list[str]) -> Iterator[tuple[Order, Scheduler]]:
         limits, queue, tried = self.limits, [_Branch()], 0

@@ -59,7 +59,7 @@ def test_cache_aside_is_stale_in_3_of_56_orders(search, client):
     with pytest.raises(AssertionError, match="SET price 10"):
         result.raise_if_failed()
     assert result.replay().shortest.rows == result.shortest.rows
-    assert result.replay("a5-b3").passed
+    assert repr(result.replay("a5-b3")) == "0 of 1 order failed.\nOnly this order was replayed."
     last = result.draw().recording.frames[-1].state
     assert last["lanes"] == ["reader (a)", "Redis", "writer (b)"]
     assert ["writer (b)", "Redis", "DEL price -> 0"] in last["rows"]
@@ -126,8 +126,11 @@ def test_a_pipeline_in_many_packets_is_one_round_trip(search, client):
     assert (result.passed, result.orders_tried, result.is_complete) == (True, 20, True)
 
 
-@pytest.mark.parametrize("watches", sweep([True, False], always=[]))
-def test_only_watch_keeps_the_last_item_from_being_sold_twice(search, client, watches):
+@pytest.mark.parametrize(
+    ("watches", "order"),
+    sweep([(True, "a5-b7-a8"), (True, None), (False, None)], always=[(True, "a5-b7-a8")]),
+)
+def test_only_watch_keeps_the_last_item_from_being_sold_twice(search, client, watches, order):
     def sell(pipeline):
         has_stock = int((pipeline if watches else client).get("stock")) > 0
         pipeline.multi()
@@ -138,7 +141,9 @@ def test_only_watch_keeps_the_last_item_from_being_sold_twice(search, client, wa
     def buy():
         return client.transaction(sell, *["stock"][:watches], value_from_callable=True)
 
-    result = search(buy, buy, setup=lambda: client.set("stock", 1), check=lambda x: sum(x) == 1)
+    result = search(
+        buy, buy, setup=lambda: client.set("stock", 1), check=lambda x: sum(x) == 1, order=order
+    )
     assert (result.passed, result.is_complete) == (watches, True)
 
 
