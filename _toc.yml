@@ -43,6 +43,7 @@ parts:
       - file: notebooks/07-caching/locks
       - file: notebooks/07-caching/on-call
       - file: notebooks/07-caching/test-your-code
+      - file: notebooks/07-caching/failed-delete
   - caption: Run it yourself
     chapters:
       - file: book/how-to-run

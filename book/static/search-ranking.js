@@ -26,6 +26,7 @@
     "07-caching/eviction": ["eviction", "maxmemory", "lru", "lfu", "miss ratio"],
     "07-caching/on-call": ["metastable failure", "load shedding", "cold cache", "goodput"],
     "07-caching/test-your-code": ["pytest", "fakeredis", "fixture", "fixtures"],
+    "07-caching/failed-delete": ["outbox", "change data capture", "cdc", "dual write", "read-through", "write-through", "write-behind"],
   };
   const TIER = 1000; // more than any score of Sphinx's own
 

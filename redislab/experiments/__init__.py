@@ -8,6 +8,7 @@ __all__ = [
     "cluster_commands",
     "durability",
     "external_writer",
+    "failed_delete",
     "gossip",
     "manual_failover",
     "memory_release",

@@ -1,0 +1,141 @@
+"""The faults of a trial, and the search for the point at which each one does the most harm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from redislab.caching.guard import check_coroutine_function
+from redislab.experiments.failed_delete.run import OUTCOMES, Design, Run, Trial
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.replication.lab import ReplicationLab
+from redislab.labs.scenarios.validation import require
+
+_OTHER_VALUE = "$15"
+_SHORT_OUTAGE_SECONDS, _LONG_OUTAGE_SECONDS = 1.0, 3.0
+_STEPS_MAX = 16  # of one call, at which a fault is tried
+
+
+def run_trial(
+    design: Design,
+    fault: str,
+    world: WorldName = "sim",
+    *,
+    seed: int = 0,
+    updates: Sequence[tuple[str, str]] = (("tea", "$12"),),
+) -> Trial:
+    """Try a fault at each point where it can strike, and return the worst case.
+
+    All rows start as "$10", and are cached. The client has a timeout of 0.25 s and doesn't retry.
+
+    Args:
+        design: The code to try.
+        fault: One of `FAULTS`.
+        world: Where the cache runs.
+        seed: The lab's seed.
+        updates: The keys and values to write, one after the other. The fault strikes the last
+            update or the worker, which finds the earlier ones as a backlog.
+
+    Raises:
+        ValueError: There is no such fault, or no update.
+        TypeError: A function is not `async`, or has the wrong parameters.
+        ApplicationError: A function never returns, or raises anything but a connection error.
+    """
+    require(fault in FAULTS, f"no fault {fault!r}; available: {', '.join(FAULTS)}")
+    require(len(updates) > 0, "a trial needs at least one update")
+    check_coroutine_function(design.get, "get", ("cache", "db", "key"))
+    check_coroutine_function(design.update, "update", ("cache", "db", "key", "value"))
+    if design.worker is not None:
+        check_coroutine_function(design.worker, "worker", ("cache", "db"))
+    trials: list[Trial] = []
+    for scenario in _SCENARIOS[fault]:
+        for point in range(1, _STEPS_MAX):
+            with ReplicationLab(world, seed=seed, replicas=int(fault == "failover")) as lab:
+                run = Run(lab, design, updates)
+                trials.append(run.play(scenario, point))
+            if not run.may_have_later_point:
+                break
+    worst = max(trials, key=lambda trial: OUTCOMES.index(trial.outcome))
+    # Of harmless cases, the one with the most calls shows what the recovery costs.
+    return max(trials, key=lambda trial: len(trial.calls)) if worst.outcome == "ok" else worst
+
+
+# A scenario gets the index of the step before which a process stalls or crashes. It is repeated
+# with the next index for as long as a process reaches that step.
+_Scenario = Callable[[Run, int], None]
+
+
+def _no_fault(run: Run, _point: int) -> None:
+    run.update(run.key, run.value)
+
+
+def _outage(seconds: float) -> _Scenario:
+    def scenario(run: Run, _point: int) -> None:
+        run.cut_off(seconds)
+        run.update(run.key, run.value)
+
+    return scenario
+
+
+def _writer_crash(run: Run, point: int) -> None:
+    run.update(run.key, run.value, stall_before=point, remark="crashes")
+
+
+def _worker_crash(run: Run, point: int) -> None:
+    run.update(run.key, run.value)
+    run.work(stall_before=point, remark="crashes")
+
+
+def _slow_writer(run: Run, point: int) -> None:
+    writer = run.update(run.key, run.value, stall_before=point)
+    run.update(run.key, _OTHER_VALUE, "other writer")
+    run.work()
+    run.resume(writer)
+
+
+def _slow_worker(run: Run, point: int) -> None:
+    run.update(run.key, run.value)
+    if worker := run.work(stall_before=point):
+        run.read(run.key)
+        run.update(run.key, _OTHER_VALUE, "other writer")
+        run.resume(worker)
+
+
+def _manual_edit(run: Run, _point: int) -> None:
+    run.edit_by_hand()
+
+
+def _slow_reader(run: Run, point: int) -> None:
+    run.lab.client(run.master).delete(run.key)  # it has expired
+    reader = run.read(run.key, stall_before=point)
+    run.update(run.key, run.value)
+    run.catch_up()
+    run.resume(reader)
+
+
+def _failover_at_once(run: Run, _point: int) -> None:
+    run.stop_replication()
+    run.update(run.key, run.value)
+    run.fail_over()
+
+
+def _failover_after_worker(run: Run, _point: int) -> None:
+    run.stop_replication()
+    run.update(run.key, run.value)
+    run.work()
+    run.fail_over()
+
+
+_SCENARIOS: dict[str, tuple[_Scenario, ...]] = {
+    "none": (_no_fault,),
+    "short outage": (_outage(_SHORT_OUTAGE_SECONDS),),
+    "long outage": (_outage(_LONG_OUTAGE_SECONDS),),
+    "writer crash": (_writer_crash,),
+    "worker crash": (_worker_crash,),
+    "two writers": (_slow_writer, _slow_worker),
+    "manual edit": (_manual_edit,),
+    "slow reader": (_slow_reader,),
+    "failover": (_failover_at_once, _failover_after_worker),
+}
+
+FAULTS = tuple(_SCENARIOS)
+"""The names of the faults. A short outage lasts one second, and a long one three."""

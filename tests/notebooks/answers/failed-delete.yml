@@ -1,0 +1,5 @@
+retry_guess: only the short outage
+relay_guess: the key is deleted twice
+second_guess: neither
+behind_guess: the update is lost, without an error
+undo_guess: 40
