@@ -43,9 +43,12 @@ parts:
       - file: notebooks/07-caching/locks
       - file: notebooks/07-caching/on-call
       - file: notebooks/07-caching/test-your-code
+      - file: notebooks/07-caching/failed-delete
+      - file: notebooks/07-caching/sold-twice
   - caption: Run it yourself
     chapters:
       - file: book/how-to-run
+      - file: book/test-your-application
       - file: book/your-own-code
       - file: book/deploy-the-stack
       - file: book/runbooks

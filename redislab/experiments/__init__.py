@@ -8,6 +8,8 @@ __all__ = [
     "cluster_commands",
     "durability",
     "external_writer",
+    "failed_delete",
+    "flash_sale",
     "gossip",
     "manual_failover",
     "memory_release",

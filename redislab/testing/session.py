@@ -120,7 +120,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
     """Set the variables of `--redislab-env` before any conftest.py or Django's settings load."""
     settings = early_config.known_args_namespace
     if settings.redislab_env:
-        from redislab.worlds.programs import ProgramMissingError
+        from redislab.worlds.base import ProgramMissingError
 
         try:
             fields = deployment_of(early_config, settings).addresses.as_text()
@@ -137,6 +137,18 @@ def pytest_configure(config: pytest.Config) -> None:
     """Refuse `--redislab-env` if it came too late, or the tests might write to a real server."""
     if config.getoption("redislab_env") and _SHARED not in config.stash:
         raise pytest.UsageError(_TOO_LATE_MESSAGE)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item,
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the deployment's warning to a failure, which it may explain."""
+    report = yield
+    shared = item.config.stash.get(_SHARED, None)
+    if report.failed and shared is not None and shared.deployment.warning:
+        report.sections.append(("redislab", shared.deployment.warning))
+    return report
 
 
 @pytest.hookimpl(wrapper=True)
