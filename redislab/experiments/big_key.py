@@ -74,7 +74,7 @@ class ServerPair:
         self._labs: list[SingleLab] = []
         try:
             for _ in range(2):
-                self._labs.append(SingleLab(world, **options))
+                self._labs.append(SingleLab(world, relayed=False, **options))
         except BaseException:
             self.close()
             raise

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Unpack
 
-from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives
+from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives, relay_mode
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.scenarios.kinds import NODES_MAX
@@ -48,15 +48,15 @@ class CacheLab(NetworkLab):
             `requirepass` in `config`.
         config: redis.conf directives for every server.
         seed: The seed for all random choices.
+        relayed: In "live" and "redis", let network faults reach clients that are not the lab's,
+            through a relay. The lab's own clients and benchmarks bypass it until a fault. Pass
+            False to measure with another program. `bind` or `tls-port` in `config` turns it off.
         options: Options for the world; see `WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or the number is out of range.
         ProgramMissingError: No real server is installed. The message names the package.
     """
-
-    # The servers never connect to each other, so there are no links to inject faults into.
-    _relayed = False
 
     def __init__(
         self,
@@ -66,10 +66,12 @@ class CacheLab(NetworkLab):
         password: str | None = None,
         config: Mapping[str, Any] | None = None,
         seed: int = 0,
+        relayed: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         require_int(caches, "caches", 1, NODES_MAX)
         directives = config_directives(config, password)
+        self._relayed = relay_mode(directives, relayed=relayed)
         self._client_password = password or None
         required = directives.get("requirepass") or None
         super().__init__(world, seed, password=required, **options)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
-from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives
+from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives, relay_mode
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.snapshot import Snapshot
 from redislab.labs.replication.writer import MasterWriter
@@ -43,6 +43,9 @@ class SingleLab(WriterLab[MasterWriter]):
             `requirepass` in `config`.
         config: redis.conf directives by name, such as {"maxmemory": "10mb"}.
         port: The port that the server listens on. None picks a free one, or 6379 in "sim".
+        relayed: In "live" and "redis", let network faults reach clients that are not the lab's,
+            through a relay. The lab's own clients and benchmarks bypass it until a fault. Pass
+            False to measure with another program. `bind` or `tls-port` in `config` turns it off.
         ready: Accepted as in every lab. It has no effect, because there is nothing to wait for.
         options: Options for the world; see `WorldOptions`. With `own_process=True`, "live" runs the
             server in a separate process, so that it does not share an interpreter with the
@@ -55,7 +58,6 @@ class SingleLab(WriterLab[MasterWriter]):
     """
 
     _kind = SINGLE
-    _relayed = False
 
     def __init__(
         self,
@@ -65,11 +67,14 @@ class SingleLab(WriterLab[MasterWriter]):
         password: str | None = None,
         config: Mapping[str, Any] | None = None,
         port: int | None = None,
+        relayed: bool = True,
         ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
         arguments = {**locals(), **options}
+        del arguments["relayed"]  # it has no effect on a scenario
         directives = config_directives(config, password)
+        self._relayed = relay_mode(directives, relayed=relayed)
         self._client_password = password or None
         if port is not None:
             directives["port"] = str(port)

@@ -38,6 +38,8 @@ CLIENT_RETRIES = 1
 # The offset of a node's cluster bus port from its client port.
 BUS_PORT_OFFSET = 10_000
 
+# Which connections go through a relay in real time: all, none, or those from outside the lab.
+Relayed = bool | Literal["outside"]
 State = Literal["running", "paused", "killed", "crashed", "stopped"]
 
 # The default direction of `cut`. The others are "a->b" and "b->a", also with the host names.
@@ -49,6 +51,10 @@ MAX_CLOCK_JUMP_AHEAD = 10_000_000_000
 MAX_CLOCK_JUMP_BACK = 1_700_000_000
 # The cluster bus carries seconds since 1970 in 32 bits, which end in 2106.
 MAX_CLUSTER_JUMP_AHEAD = 2_500_000_000
+
+
+class NeedsLiveError(RuntimeError):
+    """Code in a simulation needs real time or real sockets, which the world "live" has."""
 
 
 class WorldError(Exception):

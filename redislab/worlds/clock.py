@@ -44,6 +44,11 @@ Holder: TypeAlias = (
 )
 """An object in which a reference can be replaced. For a function, that is a default argument."""
 
+if (
+    getattr(time.time, "__module__", "") == "freezegun.api"
+):  # its fakes would pass for the originals
+    raise RuntimeError(f"a lab's clock can't load while time is frozen: import {__name__} earlier")
+
 # Packages that keep the real clock in every thread.
 _REAL_TIME_PACKAGES = frozenset(
     {
@@ -58,6 +63,9 @@ _REAL_TIME_PACKAGES = frozenset(
     }
 )
 _UNPATCHED_PACKAGES = _REAL_TIME_PACKAGES | sys.stdlib_module_names
+# freezegun caches where a module keeps its clocks until the module's set of names changes. Without
+# this extra name, it would remember the stand-ins, and miss the originals in later tests.
+_PATCHED_MARK = "__redislab_clock__"
 
 
 class Clock(Protocol):
@@ -366,6 +374,8 @@ class _Patches:
         self._searched.clear()
         for holder in self._holders.values():
             _replace(holder, _ORIGINALS)
+            if type(holder) is dict:
+                holder.pop(_PATCHED_MARK, None)
         self._holders.clear()
         for name, names in self._modules():
             _replace_globals(names, _ORIGINALS)
@@ -433,8 +443,12 @@ def _stored_id(value: object) -> int:
 
 def _replace_globals(names: dict[str, Any], replacements: Mapping[int, Any]) -> None:
     """Like `_replace`, but quick for the many modules that have nothing to replace."""
+    if replacements is _ORIGINALS:
+        names.pop(_PATCHED_MARK, None)
     if not replacements.keys().isdisjoint(_ids(names)):
         _replace(names, replacements)
+        if replacements is not _ORIGINALS and "freezegun" in sys.modules:
+            names[_PATCHED_MARK] = True
 
 
 def _replace(holder: Holder, replacements: Mapping[int, Any]) -> None:

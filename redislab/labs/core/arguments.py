@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
 from redislab.labs.core.limits import check_config
 from redislab.worlds import WORLDS, options_of
+from redislab.worlds.base import Relayed
 from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
@@ -130,6 +131,11 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
         known = [*lab_options, *world_options]
         hint = did_you_mean(option, known) or f"; it takes {', '.join(known)}"
         raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
+
+
+def relay_mode(directives: Mapping[str, object], *, relayed: bool) -> Relayed:
+    """Return how to relay independent servers. One that is told where to listen is left there."""
+    return "outside" if relayed and directives.keys().isdisjoint({"bind", "tls-port"}) else False
 
 
 def warn(message: str, level: int = 3) -> None:

@@ -8,6 +8,7 @@ affect.
 
 from __future__ import annotations
 
+import sys
 import weakref
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -44,6 +45,7 @@ from redislab.worlds.base import (
     Journal,
     NodeHandle,
     NodeSpec,
+    Relayed,
     World,
     WorldRecord,
     check_seconds,
@@ -54,6 +56,7 @@ if TYPE_CHECKING:
     from redislab.benchmark import Result
     from redislab.worlds.programs import Server
     from redislab.worlds.sim.disk import SimDisk
+    from redislab.worlds.sim.world import SimWorld
 
 T = TypeVar("T")
 NodeRef = NodeHandle | str
@@ -78,7 +81,7 @@ class Lab(TimedLab):
         seed: The seed for all random choices.
     """
 
-    _relayed: bool = True  # whether faults can be injected between nodes
+    _relayed: Relayed = True  # which connections go through a relay; see `worlds.real.routes`
     _info_sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
     # What `client` logs in with. A password that is set only in `config` is left to the caller.
     _client_password: str | None = None
@@ -115,6 +118,10 @@ class Lab(TimedLab):
 
     def __exit__(self, *exception: object) -> None:
         self.close()
+        if self.world == "sim":
+            refusals = cast("SimWorld", self.__world).loop.refusals
+            failure = cast("BaseException | None", exception[1]) if exception else None
+            refusals.raise_swallowed(sys._getframe(1).f_code, failure)
 
     @any_thread()
     def close(self) -> None:
@@ -530,6 +537,7 @@ class Lab(TimedLab):
 
     def _observer(self, name: str) -> redis.Redis:
         """Return the cached client on the observer host, which injected faults do not affect."""
+        self._world.check_idle()  # an open connection would block the loop until its timeout
         client = self._observers.get(name)
         if client is None:
             client = self._observers[name] = self._world.client(

@@ -16,7 +16,7 @@ from redislab.compat import HidesOldNames
 from redislab.labs.core.arguments import check_moment
 from redislab.labs.core.limits import check_duration
 from redislab.worlds import progress
-from redislab.worlds.base import World, WorldRecord, check_seconds
+from redislab.worlds.base import NeedsLiveError, World, WorldRecord, check_seconds
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.world import SimWorld
@@ -126,9 +126,10 @@ class TimedLab(metaclass=HidesOldNames):
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
         """Schedule a function call after a delay: `lab.after(5, lab.pause, "redis-1")`.
 
-        The function can do anything that a cell can, and may block. In "sim", it is called while
-        the lab runs, for example during `run_for`. Elsewhere it runs in a thread. If it raises an
-        exception, the traceback is printed.
+        In "live" and "redis", the function runs in a thread. In "sim", it is called while the lab
+        runs, for example during `run_for`, which can't return before the function has. So it may
+        block, but if that holds up another such function, the run ends with a RuntimeError. If the
+        function raises any other exception, the traceback is printed.
 
         Raises:
             TypeError: The action is not callable, such as the result of `lab.pause("redis-1")`.
@@ -143,6 +144,8 @@ class TimedLab(metaclass=HidesOldNames):
         def run_action() -> None:
             try:
                 context.run(action, *args)
+            except NeedsLiveError:
+                raise
             except Exception:
                 if not self.closed:  # errors are expected once the lab is closed
                     traceback.print_exc()
@@ -164,7 +167,8 @@ class TimedLab(metaclass=HidesOldNames):
         has imported by name, but not one stored earlier in a local variable, an attribute or a
         default argument (`sched.scheduler()` is covered). `datetime` is covered in your own
         modules, but not in installed packages. Other threads keep the real clock, and get a
-        RuntimeError if they use the lab. In "live" and "redis" the lab's clock is the real one, so
+        RuntimeError if they use the lab, which the end of the block raises again if other code has
+        caught it. In "live" and "redis" the lab's clock is the real one, so
         the block changes nothing.
         """
         world = self._world
@@ -173,7 +177,8 @@ class TimedLab(metaclass=HidesOldNames):
         from redislab.worlds.sim.clock import ClientClock
 
         clock = ClientClock(cast("SimWorld", world), self.run_for)
-        return clock.installed(sys._getframe(1).f_globals)
+        caller = sys._getframe(1)
+        return clock.installed(caller.f_globals, caller.f_code)
 
     @property
     @abstractmethod

@@ -28,6 +28,7 @@ from redislab.worlds.nodes import (
 from redislab.worlds.real.loop_thread import Owner
 from redislab.worlds.real.node import RealNode
 from redislab.worlds.real.world import RealWorld
+from redislab.worlds.time_travel import true_time
 
 if TYPE_CHECKING:
     from redislab.ring.proxy import ProxyConfig
@@ -158,7 +159,7 @@ class InProcessNode(RealNode):
         return Environment(
             name=name,
             random=Random(f"{name}/{self.runs}/{world.seed}"),
-            unix_time=time.time,
+            unix_time=true_time,
             clock=time.perf_counter,
             log=log,
             process_id=os.getpid(),

@@ -22,6 +22,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab import redis_adapter
 from redislab.worlds import proxies
 from redislab.worlds.base import (
     LogLine,
@@ -30,6 +31,7 @@ from redislab.worlds.base import (
     State,
     WorldError,
 )
+from redislab.worlds.common import stock_client
 from redislab.worlds.nodes import Directives, config_name
 from redislab.worlds.programs import Server
 from redislab.worlds.real.logs import parse_log_time
@@ -247,7 +249,9 @@ class ProcessNode(RealNode):
         if proxies.is_proxy(self.spec):
             options = proxies.CLIENT_OPTIONS
         retry = Retry(NoBackoff(), 0)
-        with redis.Redis(host=host, port=port, socket_timeout=1, retry=retry, **options) as probe:
+        # A simulated node may have the same address, which a stock connection would be refused.
+        options = {"socket_timeout": 1, "retry": retry, **options}
+        with stock_client(redis_adapter.Connection, host, port, options) as probe:
             while time.monotonic() < deadline:
                 if process.poll() is not None:
                     break

@@ -24,9 +24,11 @@ another port and announces the public one (`replica-announce-port`, `cluster-ann
 relay identifies redislab's connections by source port, and asks the system about all others
 (`socket_owner.py`).
 
-A single-node lab has none of this overhead: its node listens on its public address and connections
-are direct, so measurements without faults do not include a relay. The first fault between a client
-and the node starts a relay; their existing connections are broken once, and reconnect through it.
+Labs of independent nodes are used for measurements, which must not include a relay. So with
+`relayed="outside"`, only other programs and clients go through it from the start, and the lab's own
+clients connect to the private address. The first fault between a client and the node breaks their
+existing connections once, and they reconnect through the relay. `relayed=False` goes further: the
+node itself listens on its public address, and that fault starts a relay for the lab's clients only.
 """
 
 from __future__ import annotations
@@ -43,7 +45,15 @@ from random import Random
 from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
-from redislab.worlds.base import BUS_PORT_OFFSET, CLIENT, OBSERVER, Address, NodeHandle, WorldError
+from redislab.worlds.base import (
+    BUS_PORT_OFFSET,
+    CLIENT,
+    OBSERVER,
+    Address,
+    NodeHandle,
+    Relayed,
+    WorldError,
+)
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.real.ports import LOCALHOST, free_port, source_port
 from redislab.worlds.real.relay import Link, Relay, RelayPath
@@ -64,6 +74,7 @@ class NodeSite:
         relays: The relays that listen on its behalf.
         is_up: Whether it is believed to be listening.
         direct_connections: The connections that bypass the relays, by source host.
+        is_direct: Whether the lab's own clients still bypass the relays.
     """
 
     public_address: Address
@@ -72,6 +83,7 @@ class NodeSite:
     relays: list[Relay] = field(default_factory=list)
     is_up: bool = False
     direct_connections: dict[str, WeakSet[Any]] = field(default_factory=dict)
+    is_direct: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +116,7 @@ class Routes:
         random: Random,
         background: Callable[[], LoopThread],
         *,
-        relayed: bool = False,
+        relayed: Relayed = False,
         own_addresses: bool | None = None,
     ) -> None:
         self.relayed = relayed
@@ -145,14 +157,17 @@ class Routes:
         Raises:
             OSError: If the address is in use.
         """
-        site = NodeSite(public_address, public_address)
+        site = NodeSite(
+            public_address, public_address, is_direct=self.relayed in {False, "outside"}
+        )
         self._sites[name] = site
         if not self.relayed:
             return site
         offsets = (0, BUS_PORT_OFFSET) if with_bus else (0,)
         if self.has_own_addresses:
             site.private_address = (self._address_of(name), public_address[1])
-            site.directives["bind-source-addr"] = site.private_address[0]
+            if self.relayed != "outside":  # or a protected server outside the lab would refuse it
+                site.directives["bind-source-addr"] = site.private_address[0]
             if with_bus:
                 site.directives["cluster-announce-ip"] = public_address[0]
         else:
@@ -316,7 +331,7 @@ class Routes:
         site = self._sites[name]
         if source in {OBSERVER, name}:
             return Route((site.private_address[0], site.private_address[1] + offset), None, _ignore)
-        if not site.relays:
+        if site.is_direct:
             return Route(
                 (site.private_address[0], site.private_address[1] + offset),
                 None,
@@ -357,10 +372,8 @@ class Routes:
 
     def _divert(self, source: str, target: str) -> None:
         """Route a directly connected node's connections through a relay."""
-        if self.relayed:
-            return
         nodes = [name for name in (source, target) if name in self._sites]
-        if len(nodes) == 2:
+        if len(nodes) == 2 and not self.relayed:
             raise WorldError(
                 "this world was created for one node, so it cannot relay between nodes."
                 " Create it with relayed=True"
@@ -370,6 +383,7 @@ class Routes:
             if not site.relays:
                 site.relays.append(self._make_relay(name, site.private_address, (LOCALHOST, 0)))
                 self._background().call(site.relays[0].listen())
+            site.is_direct = False
             for connection in site.direct_connections.pop(target if name == source else source, ()):
                 _shutdown(connection)
 

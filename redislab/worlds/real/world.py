@@ -32,6 +32,7 @@ from redislab.worlds.base import (
     LogLine,
     NodeHandle,
     NodeSpec,
+    Relayed,
     State,
     WorldError,
     check_seconds,
@@ -76,6 +77,8 @@ T = TypeVar("T")
 PORT_TRIES = 5
 # The directory of the scripts that a lab provides.
 SCRIPTS_DIRECTORY = "programs"
+# Even the coarse clock of Windows advances within this time.
+_CLOCK_TICK_SECONDS = 0.02
 
 
 class RealWorld(CommonWorld[RealNode]):
@@ -84,7 +87,7 @@ class RealWorld(CommonWorld[RealNode]):
     Args:
         seed: The seed for redislab's random numbers; timing is not deterministic.
         relayed: Whether to route all traffic between nodes through relays (`routes.py`), so that
-            faults can be injected. For a single node it only adds overhead.
+            faults can be injected. With "outside", the lab's own clients bypass them until a fault.
         own_addresses: For tests: whether each host has its own loopback address. None enables that
             if the machine supports it.
 
@@ -96,7 +99,7 @@ class RealWorld(CommonWorld[RealNode]):
     name: str
 
     def __init__(
-        self, *, seed: int = 0, relayed: bool = False, own_addresses: bool | None = None
+        self, *, seed: int = 0, relayed: Relayed = False, own_addresses: bool | None = None
     ) -> None:
         self._began = time.monotonic()
         self.began_at = time.time()
@@ -310,7 +313,15 @@ class RealWorld(CommonWorld[RealNode]):
 
     def run_for(self, seconds: float) -> None:
         """Sleep for `seconds`; raise RuntimeError as soon as the world is closed."""
-        if progress.wait(self._closed, check_seconds(seconds)):
+        self.check_idle()
+        began = self.now
+        is_measurable = check_seconds(seconds) >= _CLOCK_TICK_SECONDS
+        if is_measurable and not self._closed.wait(_CLOCK_TICK_SECONDS) and self.now == began:
+            raise RuntimeError(
+                "time.monotonic stands still, so the lab can't keep time. With freezegun, use"
+                " freeze_time(..., ignore=['redislab'], real_asyncio=True)"
+            )
+        if progress.wait(self._closed, max(0.0, began + seconds - self.now)):
             raise RuntimeError("the lab is closed")
 
     def run_until(self, moment: float) -> None:

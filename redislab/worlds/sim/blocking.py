@@ -1,8 +1,8 @@
 """Move redis-py's own waits to virtual time: locks, transactions, subscriptions and pools.
 
 Users create these objects directly from redis-py's classes, as in `Lock(client, name)`, so a lab
-cannot substitute subclasses. Instead the few methods that wait are wrapped for as long as an open
-simulation has clients. A wrapper finds the simulation through the object's connection class, and
+cannot substitute subclasses. Instead the few methods that wait are wrapped for as long as a
+simulation is open. A wrapper finds the simulation through the object's connection class, and
 calls the original method if there is none, so clients of real servers behave as before.
 """
 
@@ -20,11 +20,13 @@ from weakref import WeakSet
 
 import redis
 import redis.asyncio.lock
+import redis.asyncio.sentinel
 import redis.client
 import redis.lock
 
 from redislab import redis_adapter
 from redislab.worlds import progress
+from redislab.worlds.sim import own_connections
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.threads import THREADS_ADVICE
 from redislab.worlds.sim.waits import user_code_can_run
@@ -50,15 +52,25 @@ def install(user: object = _lock) -> None:
             if (method := getattr(owner, name)) not in _wrappers:
                 _wrappers.add(wrapper := _wrap(method, simulated))
                 setattr(owner, name, wrapper)
+        for owner, name in own_connections.METHODS:
+            if (method := getattr(owner, name)) not in _wrappers:
+                _wrappers.add(wrapper := own_connections.guarded(method, _current_users))
+                setattr(owner, name, wrapper)
 
 
 def uninstall(user: object) -> None:
     """Restore the methods unless another user needs them, or other code has replaced them."""
     with _lock:
         _users.discard(user)
-        for owner, name, _ in () if _users else _waiting_methods():
+        methods = [*(each[:2] for each in _waiting_methods()), *own_connections.METHODS]
+        for owner, name in () if _users else methods:
             if (method := getattr(owner, name)) in _wrappers:
                 setattr(owner, name, method.__wrapped__)
+
+
+def _current_users() -> list[object]:
+    with _lock:
+        return list(_users)
 
 
 @cache
@@ -72,6 +84,7 @@ def _waiting_methods() -> list[tuple[type, str, Callable[..., Any]]]:
         (redis.client.PubSub, "get_message", _get_message),
         (redis.client.PubSub, "run_in_thread", _refuse_thread),
         (redis.BlockingConnectionPool, "get_connection", _get_connection),
+        (redis.asyncio.sentinel.SentinelConnectionPool, "get_master_address", _call_on_own_loop),
     ]
     try:
         from redis import keyspace_notifications as blocking
@@ -154,6 +167,12 @@ async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwa
             return await attempt(*args, **kwargs)
         except _WatchDelayError as delay:
             await asyncio.sleep(delay.args[0])
+
+
+def _call_on_own_loop(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    """Check the event loop first, or the cause would end up deep in a MasterNotFoundError."""
+    driver.check_loop()
+    return original(*args, **kwargs)
 
 
 def _refuse_thread(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> None:

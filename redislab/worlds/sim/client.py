@@ -35,6 +35,7 @@ from redislab.worlds.sim import blocking
 from redislab.worlds.sim.errors import os_error
 from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.loop import SimLoop
+from redislab.worlds.sim.nesting import Wait
 
 T = TypeVar("T")
 
@@ -52,11 +53,12 @@ _LONG_WAIT_SECONDS = 60.0
 _ENDLESS_SECONDS = 365 * 24 * 3600.0
 _OUTSIDE_LOOP_MESSAGE = (
     "in a simulation, an asyncio client can connect only inside lab.run; run your coroutine with"
-    " `lab.run(main())` instead of `asyncio.run` or a top-level `await`"
+    " `lab.run(main())` instead of `asyncio.run` or a top-level `await`, or use world='live'"
 )
 _OTHER_THREAD_MESSAGE = (
     "in a simulation, an asyncio client can connect only inside lab.run; RedisCluster starts a"
-    " transaction in a separate thread unless you call `await client.initialize()` first"
+    " transaction in a separate thread unless you call `await client.initialize()` first, or use"
+    " world='live'"
 )
 
 
@@ -81,7 +83,9 @@ class Driver:
         """Return a context in which code belongs to the host."""
         return self._process().context.copy()
 
-    def wait(self, ready: Callable[[], bool], seconds: float | None) -> None:
+    def wait(
+        self, ready: Callable[[], bool], seconds: float | None, *, is_sleep: bool = False
+    ) -> None:
         """Run until `ready()` is true or `seconds` of virtual time pass; None means no timeout.
 
         Code that makes `ready()` true must call `wake`. Raises RuntimeError in a forked child.
@@ -90,16 +94,18 @@ class Driver:
         self.loop.one_thread.note_use()
         with self.loop.one_thread:
             if seconds is not None and seconds <= _LONG_WAIT_SECONDS:
-                self._run_until(ready, seconds)
+                self._run_until(ready, seconds, is_sleep=is_sleep)
                 return
             with progress.timed("a client is waiting", self.loop.time, seconds):
-                self._run_until(ready, seconds)
+                self._run_until(ready, seconds, is_sleep=is_sleep)
 
     def sleep(self, seconds: float, ready: Callable[[], bool] = lambda: False) -> None:
         """Sleep, or return early once `ready()`. Even 0 advances time, so polling loops end."""
-        self.wait(ready, seconds or POLL_SECONDS)
+        self.wait(ready, seconds or POLL_SECONDS, is_sleep=True)
 
-    def _run_until(self, ready: Callable[[], bool], seconds: float | None) -> None:
+    def _run_until(
+        self, ready: Callable[[], bool], seconds: float | None, *, is_sleep: bool
+    ) -> None:
         """Run the loop until `ready()` is true or `seconds` of virtual time have passed."""
         loop = self.loop
         horizon = loop._horizon
@@ -108,15 +114,27 @@ class Driver:
             loop._horizon = loop.now + loop.max_wait_s
         else:
             timer = loop.kernel_timer(loop.now + seconds, self._on_timeout, None)
+        wait = Wait(
+            lambda: ready() or (timer is not None and timer.when() <= loop.now),
+            is_sleep=is_sleep,
+        )
         self._waiting += 1
         try:
-            while not ready() and not (timer is not None and timer.when() <= loop.now):
-                loop.run_forever()
+            while not wait.is_over():
+                loop.run_forever(wait)
         finally:
             self._waiting -= 1
             loop._horizon = horizon
             if timer is not None:
                 timer.cancel()
+
+    def check_loop(self) -> None:
+        """Raise NeedsLiveError unless the running event loop is a simulation."""
+        if not isinstance(asyncio.get_running_loop(), SimLoop):
+            # If the simulation is running, the caller did use `lab.run`, and this is a thread.
+            is_thread = self.loop.is_running()
+            message = _OTHER_THREAD_MESSAGE if is_thread else _OUTSIDE_LOOP_MESSAGE
+            raise self.loop.one_thread.refusal(message)
 
     def wake(self) -> None:
         """Stop the loop so that a waiting call rechecks its condition.
@@ -389,10 +407,7 @@ class _ConfinedConnection(redis_adapter.AsyncConnection):
     sim_driver: Driver
 
     async def open_stream(self) -> None:
-        if not isinstance(asyncio.get_running_loop(), SimLoop):
-            # If the simulation is running, the caller did use `lab.run`, and this is a thread.
-            is_thread = self.sim_driver.loop.is_running()
-            raise RuntimeError(_OTHER_THREAD_MESSAGE if is_thread else _OUTSIDE_LOOP_MESSAGE)  # noqa: TRY004 - this is not an argument type error
+        self.sim_driver.check_loop()
         await super().open_stream()
 
 

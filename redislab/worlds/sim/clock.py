@@ -5,12 +5,14 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from types import CodeType
 from typing import Any
 
 from redislab.worlds.base import CLIENT
 from redislab.worlds.clock import use_clock
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.world import EPOCH, SimWorld
+from redislab.worlds.time_travel import traveled_time
 
 # Code that spins on the clock, such as `while time.time() < end: pass`, must see it advance. So
 # BUSY_WAIT_READS reads at one instant take BUSY_WAIT_SECONDS.
@@ -36,14 +38,22 @@ class ClientClock:
         self._reads = 0
 
     @contextmanager
-    def installed(self, namespace: dict[str, Any]) -> Iterator[None]:
+    def installed(
+        self, namespace: dict[str, Any], caller: CodeType | None = None
+    ) -> Iterator[None]:
         """Run this thread on the clock, and refuse other threads, whose time would differ."""
-        with self._loop.one_thread.reserved(), use_clock(self, namespace):
+        loop = self._loop
+        with (
+            loop.refusals.raised_at_end(caller),
+            loop.one_thread.reserved(),
+            use_clock(self, namespace),
+        ):
             yield
 
     def time(self) -> float:
-        """Return the seconds since the epoch, as the servers count them."""
-        return EPOCH + self.monotonic()
+        """Return the seconds since the epoch, as the servers count them unless a test travels."""
+        traveled = traveled_time()
+        return EPOCH + self.monotonic() if traveled is None else traveled
 
     def monotonic(self) -> float:
         """Return the seconds since the lab began."""

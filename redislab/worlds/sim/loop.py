@@ -38,7 +38,9 @@ from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.interrupt import InterruptBetweenEvents
 from redislab.worlds.sim.journal import Journal
+from redislab.worlds.sim.nesting import Nesting, Wait
 from redislab.worlds.sim.network import Network
+from redislab.worlds.sim.refusals import Refusals
 from redislab.worlds.sim.threads import THREADS_ADVICE, SingleThreadGuard
 from redislab.worlds.sim.waits import deadlock_report
 
@@ -112,8 +114,11 @@ class SimLoop(asyncio.BaseEventLoop):
         self._until_tick = TICK_TIMERS
         self._in_executor = False
         self._run_contexts: list[Callable[[], contextlib.AbstractContextManager[object]]] = []
+        self.refusals = Refusals()
         # Held by the thread that runs the simulation or sends into it.
-        self.one_thread = SingleThreadGuard()
+        self.one_thread = SingleThreadGuard(self, self.refusals)
+        self._nesting = Nesting(self.refusals, self.one_thread)
+        self.addresses: set[tuple[str, int]] = set()  # those that a lab hands out
         # The tasks that wait for a redis-py lock that won't expire, and the source of lock tokens.
         self.stuck_on_locks: set[asyncio.Task[Any] | None] = set()
         self.tokens = Random(f"lock tokens/{seed}")
@@ -155,8 +160,14 @@ class SimLoop(asyncio.BaseEventLoop):
         self._ready.append(handle)
         return handle
 
-    # The simulation has no other threads, and Pyodide has none at all.
-    call_soon_threadsafe = call_soon  # type: ignore[assignment]
+    def call_soon_threadsafe(  # type: ignore[override]
+        self, callback: Callable[..., object], *args: Any, context: Context | None = None
+    ) -> asyncio.Handle:
+        """Like `call_soon`, but a call from another thread ends the run with an error."""
+        # The garbage collector closes asynchronous generators with `create_task`, in any thread.
+        if callback != self.create_task and self.one_thread.note_handover():
+            self.stop()
+        return self.call_soon(callback, *args, context=context)
 
     def call_later(  # type: ignore[override]
         self,
@@ -214,7 +225,7 @@ class SimLoop(asyncio.BaseEventLoop):
         """Raise RuntimeError if this loop is running, since it cannot be waited for from inside."""
         self.one_thread.check()
         if self._in_executor:
-            raise RuntimeError(
+            raise self.one_thread.refusal(
                 "the world 'sim' has no threads: functions passed to `to_thread` or"
                 " `run_in_executor` run on its event loop, where a client cannot block."
                 f" Await an asyncio client instead. {THREADS_ADVICE}"
@@ -228,8 +239,8 @@ class SimLoop(asyncio.BaseEventLoop):
 
     # -- running -------------------------------------------------------------------------------
 
-    def run_forever(self) -> None:
-        """Run until `stop` is called, or until a `schedule_between_runs` action has run.
+    def run_forever(self, wait: Wait | None = None) -> None:
+        """Run for `wait` until `stop` is called, or until a `schedule_between_runs` action has run.
 
         Raises:
             DeadlockError: If nothing is left to run.
@@ -244,8 +255,12 @@ class SimLoop(asyncio.BaseEventLoop):
                     self._run_in_contexts()
                 else:  # each client command is a run, so an empty ExitStack would be noticeable
                     self._run_in_place()
+        self.one_thread.after_run(self._now)
+        if self._nesting.suspended:
+            self._nesting.check(wait, self._now)
         while self._pending_actions:
-            self._pending_actions.popleft()()
+            with self._nesting.suspending(wait, self._now):
+                self._pending_actions.popleft()()
 
     @contextlib.contextmanager
     def around_each_run(
@@ -273,7 +288,7 @@ class SimLoop(asyncio.BaseEventLoop):
         self._horizon, horizon = self._now + self.max_wait_s, self._horizon
         try:
             while not task.done():
-                self.run_forever()
+                self.run_forever(Wait(task.done))
         except BaseException:
             if is_new and task.done() and not task.cancelled():
                 task.exception()
@@ -295,7 +310,7 @@ class SimLoop(asyncio.BaseEventLoop):
         self._horizon, horizon = float("inf"), self._horizon
         try:
             while not done:
-                self.run_forever()
+                self.run_forever(Wait(lambda: done, is_sleep=True))
         finally:
             self._horizon = horizon
             timer.cancel()

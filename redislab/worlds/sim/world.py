@@ -141,6 +141,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._client_random = Random(f"clients/{seed}")
         self.network.process(CLIENT)
         self.network.process(OBSERVER)
+        blocking.install(self.loop)
 
     @property
     def now(self) -> float:
@@ -167,6 +168,7 @@ class SimWorld(CommonWorld[_SimNode]):
         handle = NodeHandle(name, self.network.host(name).ip, port)
         node = self._nodes[name] = _SimNode(spec, handle, self._new_disk(spec, name))
         self.network.assign_address((handle.host, port), name)
+        self.loop.addresses.add((handle.host, port))
         if is_proxy(spec):
             self.network.assign_address((handle.host, stats_port(port)), name)
         if has_bus(spec):
@@ -289,6 +291,7 @@ class SimWorld(CommonWorld[_SimNode]):
     def _create_floating_address(self, name: str, handles: Sequence[NodeHandle]) -> FloatingAddress:
         port = FLOATING_PORT + len(self._floating)
         floating = FloatingAddress(NodeHandle(name, LOCALHOST, port))
+        self.loop.addresses.add((LOCALHOST, port))
         backends = {each.name: (each.host, each.port) for each in handles}
         self.network.add_floating(floating, backends)
         return floating

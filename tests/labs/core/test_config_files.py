@@ -25,7 +25,7 @@ def test_real_server_restart_waits_until_a_leftover_child_releases_the_port():
     with SingleLab("redis") as lab, socket.socket() as child:
         lab.kill(lab.node)
         child.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        child.bind(("127.0.0.1", lab.node.port))
+        child.bind(lab.backend.direct(lab.node.name))
         child.listen()
         release_timer = threading.Timer(0.3, child.close)
         release_timer.start()
