@@ -32,12 +32,14 @@ This module has no assertions for pytest to rewrite (`PYTEST_DONT_REWRITE`).
 
 from __future__ import annotations
 
+import inspect
 import random
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, cast
 
 import pytest
 
+import redislab.worlds.clock  # noqa: F401 - it must load before a test starts freezegun
 from redislab.testing import options, session
 
 if TYPE_CHECKING:
@@ -180,6 +182,18 @@ def full_memory(redis_faults: Faults) -> Callable[[], Fault]:
 def cold_cache(redis_faults: Faults) -> Callable[[], Fault]:
     """Return `cold_cache()`, which deletes every key, as a restart without persistence would."""
     return redis_faults.cold_cache
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
+    """Fail a test whose code needs the world "live", even if a fallback has caught the error."""
+    __tracebackhide__ = True
+    lab: Any = getattr(item, "funcargs", {}).get("redis_lab")
+    if getattr(lab, "world", None) != "sim":
+        return (yield)
+    test = getattr(inspect.unwrap(getattr(item, "function", print)), "__code__", None)
+    with lab._world_record.loop.refusals.raised_at_end(test):
+        return (yield)
 
 
 @pytest.fixture(scope="session")
