@@ -120,8 +120,7 @@ class Driver:
         )
         self._waiting += 1
         try:
-            while not wait.is_over():
-                loop.run_forever(wait)
+            loop.run_during(wait)
         finally:
             self._waiting -= 1
             loop._horizon = horizon

@@ -118,6 +118,7 @@ class SimLoop(asyncio.BaseEventLoop):
         # Held by the thread that runs the simulation or sends into it.
         self.one_thread = SingleThreadGuard(self, self.refusals)
         self._nesting = Nesting(self.refusals, self.one_thread)
+        self._wait: Wait | None = None  # what the next run is for
         self.addresses: set[tuple[str, int]] = set()  # those that a lab hands out
         # The tasks that wait for a redis-py lock that won't expire, and the source of lock tokens.
         self.stuck_on_locks: set[asyncio.Task[Any] | None] = set()
@@ -239,14 +240,21 @@ class SimLoop(asyncio.BaseEventLoop):
 
     # -- running -------------------------------------------------------------------------------
 
-    def run_forever(self, wait: Wait | None = None) -> None:
-        """Run for `wait` until `stop` is called, or until a `schedule_between_runs` action has run.
+    def run_during(self, wait: Wait) -> None:
+        """Run until a wait is over."""
+        while not wait.is_over():
+            self._wait = wait
+            self.run_forever()
+
+    def run_forever(self) -> None:
+        """Run until `stop` is called, or until a `schedule_between_runs` action has run.
 
         Raises:
             DeadlockError: If nothing is left to run.
             KeyboardInterrupt: On Ctrl-C, after the current event.
             RuntimeError: If this loop is already running.
         """
+        wait, self._wait = self._wait, None
         self._check_closed()
         self.check_idle()
         if not self._pending_actions:  # otherwise an interrupt has left an action pending
@@ -287,8 +295,7 @@ class SimLoop(asyncio.BaseEventLoop):
         task.add_done_callback(self._stop_on_done)
         self._horizon, horizon = self._now + self.max_wait_s, self._horizon
         try:
-            while not task.done():
-                self.run_forever(Wait(task.done))
+            self.run_during(Wait(task.done))
         except BaseException:
             if is_new and task.done() and not task.cancelled():
                 task.exception()
@@ -309,8 +316,7 @@ class SimLoop(asyncio.BaseEventLoop):
         # An enclosing wait may have an earlier deadline, which must not apply here.
         self._horizon, horizon = float("inf"), self._horizon
         try:
-            while not done:
-                self.run_forever(Wait(lambda: done, is_sleep=True))
+            self.run_during(Wait(lambda: done, is_sleep=True))
         finally:
             self._horizon = horizon
             timer.cancel()
