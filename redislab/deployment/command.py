@@ -19,6 +19,7 @@ from typing import Any
 
 from redislab.deployment.control import ControlPort, help_lines
 from redislab.deployment.deployment import Deployment
+from redislab.deployment.scripting import missing_lua
 from redislab.deployment.topologies import TOPOLOGIES
 from redislab.worlds.base import WorldError
 
@@ -77,8 +78,8 @@ def main(argv: list[str]) -> int:
                 output = sys.stderr if command else sys.stdout
                 output.write(f"{banner}\n")
                 output.flush()
-                if deployment.warning:
-                    sys.stderr.write(f"redislab up: {deployment.warning}\n")
+                if warning := missing_lua(options.world):
+                    sys.stderr.write(f"redislab up: {warning}\n")
                 while not command:
                     time.sleep(1)
         except KeyboardInterrupt:

@@ -293,7 +293,7 @@ class Session(asyncio.Protocol):
         """Send out-of-band data; while commands are running, queue it among their replies."""
         if self.out is not None:
             self.out.append(data)
-        elif data:
+        elif data and not self.transport.is_closing():  # asyncio would log a warning
             self.write(data)
 
     def write(self, payload: bytes) -> None:

@@ -139,16 +139,12 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(_TOO_LATE_MESSAGE)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item,
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the deployment's warning to a failure, which it may explain."""
-    report = yield
-    shared = item.config.stash.get(_SHARED, None)
-    if report.failed and shared is not None and shared.deployment.warning:
-        report.sections.append(("redislab", shared.deployment.warning))
-    return report
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    """Warn before the tests, because a worker that dies of this can make one hang."""
+    from redislab.deployment.scripting import missing_lua
+
+    warning = missing_lua(options.world_of(config))
+    return [f"redislab: {warning}"] if warning else []
 
 
 @pytest.hookimpl(wrapper=True)

@@ -41,7 +41,8 @@ EXPECTED_OUTPUT = {
 
 @pytest.mark.integration
 def test_the_examples_of_the_readme_run():
-    blocks = python_blocks("README.md")
+    # `test_reference.py` runs the one that is a test.
+    blocks = [each for each in python_blocks("README.md") if "def test_" not in each]
     assert blocks
     for block in blocks:
         done = subprocess.run(

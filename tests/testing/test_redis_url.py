@@ -8,6 +8,10 @@ from redislab.testing.options import ADDRESS_FIELDS, TOPOLOGY_NAMES
 
 PLUGIN = ("-p", "redislab.testing")
 
+ASYNC_MARKS = {
+    "anyio": '[pytest.mark.anyio, pytest.mark.parametrize("anyio_backend", ["asyncio"])]',
+    "asyncio": "pytest.mark.asyncio",
+}
 APPLICATION = """
 import os
 
@@ -101,14 +105,15 @@ def test_a_cluster_client_gets_a_repaired_cluster_in_each_test(project):
 
 
 @pytest.mark.integration
-def test_faults_work_in_an_async_test(project):
-    project.makepyfile("""
+@pytest.mark.parametrize("plugin", ASYNC_MARKS)
+def test_faults_work_in_an_async_test(project, plugin):
+    project.makepyfile(f"""
         import asyncio
 
         import pytest
         import redis.asyncio
 
-        pytestmark = [pytest.mark.anyio, pytest.mark.parametrize("anyio_backend", ["asyncio"])]
+        pytestmark = {ASYNC_MARKS[plugin]}
 
         async def test_with_the_url(redis_url, switchover, full_memory):
             async with redis.asyncio.from_url(redis_url) as client:
@@ -127,7 +132,7 @@ def test_faults_work_in_an_async_test(project):
             assert await client.get("a") is None
             await client.aclose()
     """)
-    project.runpytest_subprocess(*PLUGIN, "-p", "anyio").assert_outcomes(passed=2)
+    project.runpytest_subprocess(*PLUGIN, "-p", plugin).assert_outcomes(passed=2)
 
 
 def test_an_environment_variable_that_would_come_too_late_is_refused(project):
@@ -169,7 +174,7 @@ def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):
 
 
 @pytest.mark.integration
-def test_a_failure_says_that_lua_is_missing(project):
+def test_the_header_says_that_lua_is_missing(project):
     project.makeconftest("import sys; sys.modules['lupa'] = None")
-    project.makepyfile("def test_it(redis_url): assert False")
-    project.runpytest_subprocess(*PLUGIN).stdout.fnmatch_lines(["Lua scripts will fail*lupa"])
+    project.makepyfile("def test_it(redis_url): pass")
+    project.runpytest_subprocess(*PLUGIN).stdout.fnmatch_lines(["redislab: Lua scripts *lupa"])

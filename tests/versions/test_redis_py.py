@@ -165,7 +165,7 @@ def test_every_example_of_the_readme_runs(python):
     for example in README_EXAMPLES:
         done = python(example)
         assert (done.returncode, done.stderr) == (0, ""), example
-        assert done.stdout
+        assert done.stdout or "def test_" in example
 
 
 @pytest.mark.integration

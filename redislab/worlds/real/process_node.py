@@ -22,7 +22,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.redis_adapter import client_options
+from redislab import redis_adapter
 from redislab.worlds import proxies
 from redislab.worlds.base import (
     LogLine,
@@ -31,6 +31,7 @@ from redislab.worlds.base import (
     State,
     WorldError,
 )
+from redislab.worlds.common import stock_client
 from redislab.worlds.nodes import Directives, config_name
 from redislab.worlds.programs import Server
 from redislab.worlds.real.logs import parse_log_time
@@ -246,9 +247,11 @@ class ProcessNode(RealNode):
         # Authenticate, because a client without the password gets the same error during loading.
         options: dict[str, Any] = {"password": self.spec.config.get("requirepass") or None}
         if proxies.is_proxy(self.spec):
-            options = client_options(proxies.CLIENT_OPTIONS)
+            options = redis_adapter.client_options(proxies.CLIENT_OPTIONS)
         retry = Retry(NoBackoff(), 0)
-        with redis.Redis(host=host, port=port, socket_timeout=1, retry=retry, **options) as probe:
+        # A simulated node may have the same address, which a stock connection would be refused.
+        options = {"socket_timeout": 1, "retry": retry, **options}
+        with stock_client(redis_adapter.Connection, host, port, options) as probe:
             while time.monotonic() < deadline:
                 if process.poll() is not None:
                     break
