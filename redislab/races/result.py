@@ -106,6 +106,7 @@ class RaceResult:
         order = self.shown
         lanes = [order.actors[0], REDIS, *order.actors[1:]]
         summary = order.failure.partition("\n")[0] or "The check passed."
+        summary = f"Order {order.name}: {summary}"
         return OrderView(lanes, order.rows, summary, has_failed=not self.passed, text=repr(self))
 
     def __bool__(self) -> bool:

@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
 
-from redislab import redis_adapter
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, FormError, Text
 from redislab.sheets.messages import describe_error
@@ -92,6 +91,8 @@ class Sheet:
     def __init__(
         self, name: str, *, student: str = SAMPLE, seed: str = SAMPLE, edition: int | None = None
     ) -> None:
+        from redislab import redis_adapter  # here, because importing redis-py takes a while
+
         redis_adapter.require("an exercise sheet")  # its answers depend on how clients retry
         self.entry = find_sheet(name)
         self.student = student

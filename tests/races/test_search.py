@@ -63,7 +63,8 @@ def test_cache_aside_is_stale_in_3_of_56_orders(search, client):
     last = result.draw().recording.frames[-1].state
     assert last["lanes"] == ["reader (a)", "Redis", "writer (b)"]
     assert ["writer (b)", "Redis", "DEL price -> 0"] in last["rows"]
-    assert (last["caption"], last["verdict"]) == ("The check returned False.", "bad")
+    assert last["caption"] == "Order a3-b3-a2: The check returned False."
+    assert last["verdict"] == "bad"
 
 
 @pytest.mark.redis

@@ -177,4 +177,4 @@ def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):
 def test_the_header_says_that_lua_is_missing(project):
     project.makeconftest("import sys; sys.modules['lupa'] = None")
     project.makepyfile("def test_it(redis_url): pass")
-    project.runpytest_subprocess(*PLUGIN).stdout.fnmatch_lines(["redislab: Lua scripts *lupa"])
+    assert "redislab: Lua scripts will fail" in project.runpytest_subprocess(*PLUGIN).stdout.str()

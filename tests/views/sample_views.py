@@ -13,7 +13,7 @@ from redislab.experiments.flash_sale import explore, sale
 from redislab.sheets.drill import Drill
 from redislab.views.caching.locks import LockView
 from redislab.views.caching.view import ApplicationView
-from redislab.views.diagrams.sequence import SequenceView
+from redislab.views.diagrams.sequence import OrderView, SequenceView
 from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
 from redislab.views.diagrams.state_machines import StatesView, handshake
 from redislab.views.lessons.benchmark import BenchmarkDashboard
@@ -154,6 +154,9 @@ VIEW_FACTORIES = {
     DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
     SpaceTimeView: spacetime_view,
     SequenceView: sequence_view,
+    OrderView: lambda *_: OrderView(
+        ["visit", "Redis"], [("visit", "Redis", "PING")], "It passed.", has_failed=False, text=""
+    ),
     StepperView: lambda _, seed: StepperView(STRATEGY_NAMES[-seed % 6], seed=seed),
     StatesView: states_view,
     attached.AttachedServerView: lambda keep, _: attached_to(

@@ -7,7 +7,7 @@ import pytest
 from redislab import ReplicationLab, SingleLab, views
 from redislab.experiments.durability import persistence_modes
 from redislab.views.core.recording import Recording
-from redislab.views.diagrams.sequence import SequenceView
+from redislab.views.diagrams.sequence import OrderView, SequenceView
 from redislab.views.resume import resume_recording
 from tests.views.sample_views import VIEW_FACTORIES
 from tests.views.test_random_controls import name_of, view_classes
@@ -19,6 +19,7 @@ FIGURES = {
     views.Prediction: "It is a quiz question.",
     views.SpaceTimeView: "It charts the messages of a run that is over.",
     views.SaleView: "It draws the steps of requests that have ended.",
+    OrderView: "It draws the steps of requests that have ended.",
     SequenceView: "It draws the steps of requests that have ended.",
     views.CacheSizeView: "It computes hit rates from a trace, and starts nothing.",
     views.StatesView: "It draws a state machine.",
