@@ -9,7 +9,7 @@ import re
 import socket
 import socketserver
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
 from threading import Lock, Thread
@@ -38,6 +38,7 @@ _INFO = b"# Server\r\nredis_version:%b\r\nredis_mode:standalone\r\nredislab_vers
 _INFO += b"\r\n# Persistence\r\nloading:0\r\n\r\n# Replication\r\nrole:master\r\n"
 # A browser lets any web page send an HTTP request here, whose body would be read as commands.
 _HTTP_WORDS = frozenset({"POST", "HOST:"})
+_READ_ONLY = frozenset({"STATUS", "HELP"})
 _NO_PASSWORD = "the control port has no password"  # noqa: S105
 _SHUTDOWN_POLL_SECONDS = 0.05
 
@@ -64,7 +65,8 @@ class Controller:
         required = sum(not each.startswith("[") for each in command.arguments)
         if not required <= len(arguments) <= len(command.arguments):
             raise ValueError(f"wrong number of arguments; usage: {command.usage}")
-        with self._lock:
+        # A failover can take a while, and a person may want to watch it.
+        with nullcontext() if name.upper() in _READ_ONLY else self._lock:
             return command.run(self, *arguments)
 
     def _failover(self, *words: str) -> None:

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable
 from contextlib import AbstractContextManager, ExitStack, suppress
+from functools import partial
 from itertools import product
 from typing import TYPE_CHECKING, Any, Self, cast
 
@@ -26,6 +27,7 @@ _TIMEOUT_SECONDS = {"sim": 120.0, "live": 60.0, "redis": 60.0}
 _POLL_SECONDS = {"sim": 0.1, "live": 0.02, "redis": 0.02}
 # A replica that is further behind than this was held back by the test.
 _CATCH_UP_SECONDS = 2.0
+_FULL_MEMORY = {"maxmemory-policy": "noeviction", "maxmemory": "1"}
 
 
 class Fault(ExitStack):
@@ -68,7 +70,7 @@ class Faults:
         self._cuts: Counter[tuple[str, str]] = Counter()
         self._latencies: list[float] = []
         self._frozen: Counter[str] = Counter()
-        self._filled: Counter[str] = Counter()
+        self._memory_faults = 0
         self._memory_settings: dict[str, dict[str, str]] = {}
 
     def masters(self) -> list[str]:
@@ -85,12 +87,14 @@ class Faults:
             wait: False returns at once, so that your code runs during the outage.
 
         Raises:
-            RuntimeError: No replica is running.
+            RuntimeError: No replica is running, or in real time too few Sentinels are.
             TimeoutError: No replica was promoted within a minute, or two in "sim".
         """
         master = self._master(node)
         self._running_replicas(master, "promote")
         if self._lab.world != "sim":
+            if wait:
+                self._require_sentinels()
             self._let_replicas_catch_up(master)
         self._lab.kill(master)
         if wait or self._topology.name == "replication":  # there, nobody else would do it
@@ -104,12 +108,15 @@ class Faults:
         cluster. New connections to the URL reach the new master.
 
         Raises:
-            RuntimeError: No replica is running.
+            RuntimeError: No replica is running and connected.
             TimeoutError: The replica did not catch up.
             ValueError: The topology has no switchover.
         """
         master = self._master(node)
-        replica = self._running_replicas(master, "switch to")[0]
+        replicas = self._running_replicas(master, "switch to")
+        replica = next((name for name in replicas if not self._is_cut(master, name)), None)
+        if replica is None:
+            raise RuntimeError(f"{master} is cut off from its replicas, so it can't hand over")
         self._let_replicas_catch_up(master)
         self._topology.switch(master, replica, self._wait)
         return Fault()
@@ -218,29 +225,25 @@ class Faults:
             if kind is None and not loss.has_happened and fault in self._active:
                 raise AssertionError(
                     f"no reply was lost, because no {command or 'write'} succeeded on a connection"
-                    " to the URL"
+                    f" to the URL. The commands were: {', '.join(loss.seen) or 'none'}"
                 )
 
         fault.push(require_loss)
         return fault
 
     def full_memory(self) -> Fault:
-        """Put the masters at their memory limit, without eviction, so that writes get `OOM`."""
-        masters = self._running_masters()
-        for name in masters:
-            if not self._filled[name]:
-                self._memory_settings[name] = self._config(name, "maxmemory", "maxmemory-policy")
-            # The policy comes first, or the limit would evict every key.
-            self._configure(name, {"maxmemory-policy": "noeviction", "maxmemory": "1"})
-        self._filled.update(masters)
+        """Put the servers at their memory limit, without eviction, so that writes get `OOM`.
 
-        def end() -> None:
-            self._filled.subtract(masters)
-            for name in masters:
-                if not self._filled[name]:
-                    self._restore_memory(name)
+        A replica ignores its limit until it is promoted, so the fault outlasts a failover.
+        """
 
-        return self._begin(end)
+        def count(change: int) -> None:
+            self._memory_faults += change
+            for name in self._topology.named("redis", "cache"):
+                self._apply_memory_limit(name)
+
+        count(+1)
+        return self._begin(lambda: count(-1))
 
     def cold_cache(self) -> Fault:
         """Delete every key, as a restart without persistence would, even during a partition."""
@@ -310,9 +313,24 @@ class Faults:
             " for more, as with `@pytest.mark.redislab(replicas=2)` or `redislab up --replicas 2`"
         )
 
+    def _require_sentinels(self) -> None:
+        sentinels = self._topology.named("sentinel")
+        running = sum(map(self._topology.is_running, sentinels))
+        if sentinels and running <= len(sentinels) // 2:
+            raise RuntimeError(
+                f"a failover needs a majority of the Sentinels, but {running} of {len(sentinels)}"
+                " are running. To kill the master anyway, use a crash"
+            )
+
+    def _is_cut(self, a: str, b: str) -> bool:
+        return bool({(a, b), (b, a)} & set(getattr(self._lab, "cuts", ())))
+
     def _restart(self, name: str) -> None:
         if self._lab.backend.state(name) not in {"running", "paused"}:
             self._lab.restart(name)
+            # It has forgotten the limit, or a failover has written the limit into its file.
+            if self._memory_faults or name in self._memory_settings:
+                self._apply_memory_limit(name)
 
     def _heal_links(self, links: Iterable[tuple[str, str]]) -> None:
         for link in links:
@@ -326,22 +344,23 @@ class Faults:
         for name in self._lab.nodes:
             self._lab.delay(CLIENT, name, math.fsum(self._latencies) / 2)
 
-    def _config(self, node: str, *names: str) -> dict[str, str]:
-        client: Any = self._lab._observer(node)
-        return {name: client.config_get(name)[name] for name in names}
-
-    def _configure(self, node: str, settings: dict[str, str]) -> None:
-        for setting in settings.items():
-            self._topology.send(node, "CONFIG", "SET", *setting)
-
-    def _restore_memory(self, name: str) -> None:
-        """Undo `full_memory`. A dead node forgets it, and a frozen one wakes up for a moment."""
+    def _apply_memory_limit(self, name: str) -> None:
+        """Set or lift the limit of `full_memory`. A frozen server wakes up for a moment."""
         state = self._lab.backend.state(name)
-        if state in {"running", "paused"}:
-            self._lab.resume(name)
-            self._configure(name, self._memory_settings[name])
-            if state == "paused":
-                self._lab.pause(name)
+        if state not in {"running", "paused"} or name not in self._topology.named("redis", "cache"):
+            return
+        self._lab.resume(name)
+        send = partial(self._topology.send, name)
+        if name not in self._memory_settings:
+            # The limit comes first on the way back, or the policy would evict every key.
+            self._memory_settings[name] = {
+                each: send("CONFIG GET", each)[each] for each in reversed(_FULL_MEMORY)
+            }
+        settings = _FULL_MEMORY if self._memory_faults else self._memory_settings[name]
+        for setting in settings.items():
+            send("CONFIG SET", *setting)
+        if state == "paused":
+            self._lab.pause(name)
 
     def _command_flags(self) -> dict[str, Any]:
         servers = filter(self._topology.is_running, self._topology.named("redis", "cache"))
@@ -360,7 +379,7 @@ class Faults:
         replicas = [
             name
             for name in self._topology.replicas_of(master)
-            if self._topology.is_running(name) and not self._cuts[master, name]
+            if self._topology.is_running(name) and not self._is_cut(master, name)
         ]
         self._poll(
             lambda: all(offset(each) >= target for each in replicas), _CATCH_UP_SECONDS, 0.02

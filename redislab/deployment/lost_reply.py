@@ -15,10 +15,12 @@ class LostReply(Interceptor):
 
     Attributes:
         has_happened: Whether a reply was lost.
+        seen: The names of the commands that it has seen.
     """
 
     def __init__(self, names: Collection[str], *, any_write: bool) -> None:
         self.has_happened = False
+        self.seen: dict[str, None] = {}
         self._names = {*names, *_INDIRECT_WRITES} if any_write else {*names}
         self._in_transaction: set[int] = set()
 
@@ -27,6 +29,7 @@ class LostReply(Interceptor):
         reply, connection = command.reply, command.connection
         if reply is None or self.has_happened:
             return
+        self.seen[command.name] = None
         is_chosen = command.name in self._names
         if (reply.kind, reply.text) == ("+", b"QUEUED"):
             if is_chosen:

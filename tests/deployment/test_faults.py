@@ -126,7 +126,7 @@ def test_a_retry_after_a_lost_reply_writes_twice(deployment, connect, write):
 def test_a_lost_reply_waits_for_its_command_and_complains_if_none_comes(deployment, connect):
     client = connect()
     with (
-        pytest.raises(AssertionError, match="no del succeeded"),
+        pytest.raises(AssertionError, match="no del succeeded.*SET"),
         deployment.faults.lose_reply("del"),
     ):
         client.set("a", "1")
@@ -148,6 +148,29 @@ def test_a_full_memory_refuses_writes_and_evicts_nothing(deployment, connect):
             client.set("b", "2")
     assert client.getset("a", "2") == "1"
     assert client.config_get("maxmemory-policy") == {"maxmemory-policy": "allkeys-lru"}
+
+
+def test_a_full_memory_outlasts_a_failover_and_is_gone_after_a_restart(deployment, connect):
+    faults = deployment.faults
+    connect().set("a", "1")
+    with faults.full_memory():
+        faults.failover()
+        with pytest.raises(redis.OutOfMemoryError):
+            connect().set("a", "2")
+        assert connect().get("a") == "1"
+        faults.crash()  # Sentinel has made it rewrite its configuration file
+    faults.heal()
+    for name in ("redis-1", "redis-2"):
+        assert deployment.lab.client(name).info()["maxmemory"] == 0
+
+
+def test_a_fault_that_cannot_finish_is_refused_and_changes_nothing(deployment, connect):
+    faults = deployment.faults
+    with faults.partition("replicas"), pytest.raises(RuntimeError, match="cut off"):
+        faults.switchover()
+    with faults.crash("sentinel-1"), pytest.raises(RuntimeError, match="0 of 1 are running"):
+        faults.failover()
+    assert connect().set("a", "1")
 
 
 def test_a_reset_clears_everything_but_the_addresses(deployment, connect):

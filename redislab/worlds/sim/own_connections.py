@@ -7,9 +7,12 @@ That address exists only in the simulation. On the machine, it may belong to the
 from __future__ import annotations
 
 import asyncio
+import socket
 from collections.abc import Callable, Iterable
-from functools import wraps
+from contextlib import suppress
+from functools import lru_cache, wraps
 from inspect import iscoroutinefunction
+from ipaddress import ip_address
 from typing import Any
 
 import redis.asyncio.connection
@@ -61,11 +64,14 @@ def _is_simulated(connection: Any) -> bool:
 def _check_address(connection: Any, simulations: Iterable[object]) -> None:
     """Raise NeedsLiveError if a simulated node has the connection's address."""
     host, port = getattr(connection, "host", None), getattr(connection, "port", None)
-    is_local = str(host or "localhost").lower() == "localhost"
-    address = (LOCALHOST if is_local else host, int(port or 0))
-    owners = [
-        each for each in simulations if isinstance(each, SimLoop) and address in each.addresses
-    ]
+    name, number = str(host or "localhost"), int(port or 0)
+
+    def has_address(loop: SimLoop) -> bool:
+        if (name, number) in loop.addresses:
+            return True
+        return (LOCALHOST, number) in loop.addresses and _is_this_machine(name)
+
+    owners = [each for each in simulations if isinstance(each, SimLoop) and has_address(each)]
     if owners:
         error = NeedsLiveError(
             f"{host}:{port} is a simulated node, which only the lab's clients can reach. For a"
@@ -75,3 +81,15 @@ def _check_address(connection: Any, simulations: Iterable[object]) -> None:
         for loop in owners:
             loop.refusals.add(error)
         raise error
+
+
+@lru_cache(maxsize=64)
+def _is_this_machine(host: str) -> bool:
+    """Return whether a host is another way to write the loopback address, such as 0.0.0.0."""
+    if host.lower() == "localhost":  # a browser can't look it up
+        return True
+    with suppress(OSError, ValueError):
+        found = [ip_address(each[4][0]) for each in socket.getaddrinfo(host, None)]
+        plain = [getattr(each, "ipv4_mapped", None) or each for each in found]
+        return any(each.is_loopback or each.is_unspecified for each in plain)
+    return False

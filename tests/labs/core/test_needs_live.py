@@ -78,6 +78,12 @@ def test_no_client_of_the_application_reaches_a_real_server_at_a_simulated_addre
         assert earlier.get("real") == b"1"
 
 
+@pytest.mark.parametrize("host", ["0.0.0.0", "127.1", "::1", "::ffff:127.0.0.1", "LOCALHOST"])
+def test_other_spellings_of_the_loopback_address_are_refused(decoy, host):
+    with closing(SingleLab(port=decoy.node.port)), pytest.raises(RuntimeError, match=OWN_CLIENT):
+        redis.Redis(host, decoy.node.port).delete("real")
+
+
 def test_real_servers_stay_usable_beside_a_simulation(decoy):
     port = decoy.node.port
     with SingleLab(), redis.Redis(port=port) as client:
