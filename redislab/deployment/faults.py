@@ -81,6 +81,7 @@ class Faults:
         """Kill a master, and wait for its successor. The old master stays down until `heal`.
 
         In real time, earlier writes first reach the replicas, unless a partition is in the way.
+        In a `Deployment` with one Sentinel, waiting skips the Sentinel's timeout.
 
         Args:
             node: The master.
@@ -97,6 +98,8 @@ class Faults:
                 self._require_sentinels()
             self._let_replicas_catch_up(master)
         self._lab.kill(master)
+        if wait and self._endpoint is not None:
+            self._topology.hurry()
         if wait or self._topology.name == "replication":  # there, nobody else would do it
             self._topology.replace(master, self._wait)
         return Fault()
@@ -124,7 +127,7 @@ class Faults:
     def crash(self, node: NodeRef | None = None) -> Fault:
         """Kill a node, and restart it when the fault ends. Without persistence, it returns empty.
 
-        If it stays down for about a second, Sentinel or the cluster replaces it.
+        If it stays down for a second or two, Sentinel or the cluster replaces it.
         """
         name = self._node(node)
         self._lab.kill(name)
@@ -133,7 +136,7 @@ class Faults:
     def freeze(self, node: NodeRef | None = None) -> Fault:
         """Suspend a node. Its connections stay open, and it answers them when the fault ends.
 
-        If it stays frozen for about a second, Sentinel or the cluster replaces it.
+        If it stays frozen for a second or two, Sentinel or the cluster replaces it.
         """
         name = self._node(node)
         self._lab.pause(name)

@@ -28,6 +28,9 @@ Condition = Callable[[], bool]
 Wait = Callable[[Condition, str], None]
 """Runs the lab until a condition holds. The text says what didn't happen, for a TimeoutError."""
 
+# After a failover, Sentinel can take a second to connect to the new master. With a shorter timeout
+# than that, it would replace that master too.
+_DOWN_AFTER_MS = 1500
 _SWITCHOVER_TIMEOUT_MS = 10_000
 _SENTINEL_SETTINGS = ("down-after-milliseconds", "failover-timeout", "parallel-syncs")
 
@@ -66,6 +69,9 @@ class Topology:
     def peers_of(self, master: str) -> list[str]:
         """Return the nodes that a master could be cut off from. Caches never talk to each other."""
         return [name for name in self.named("redis", "sentinel", "proxy") if name != master]
+
+    def hurry(self) -> None:
+        """Begin to replace a dead master now, where that is safe, instead of after a timeout."""
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until a replica has taken over from a dead master."""
@@ -231,8 +237,7 @@ class Sentinel(Replication):
     defaults: ClassVar[Mapping[str, Any]] = {
         "replicas": 1,
         "sentinels": 1,
-        # Below a second, or Sentinel's first attempt to reconnect restarts the count.
-        "down_after_ms": 700,
+        "down_after_ms": _DOWN_AFTER_MS,
         "failover_timeout_ms": 3000,
     }
 
@@ -245,6 +250,12 @@ class Sentinel(Replication):
                 if (epoch := int(state["config-epoch"])) > newest:
                     self._master, newest = self._server_at(int(state["port"])), epoch
         return [self._master]
+
+    def hurry(self) -> None:
+        """Force the failover if there is one Sentinel. Others could start a second one."""
+        if len(sentinels := self.named("sentinel")) == 1:
+            with suppress(redis.ResponseError):  # it has begun, or will once a replica is fit
+                self.send(sentinels[0], "SENTINEL", "FAILOVER", self.lab.service)
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until all Sentinels report another master."""
@@ -374,7 +385,10 @@ class Stack(Ring):
 
     name = "stack"
     lab_class = StackLab
-    defaults: ClassVar[Mapping[str, Any]] = {"down_after_ms": 1000, "failover_timeout_ms": 3000}
+    defaults: ClassVar[Mapping[str, Any]] = {
+        "down_after_ms": _DOWN_AFTER_MS,
+        "failover_timeout_ms": 3000,
+    }
     is_replicated = True
 
     def __init__(self, lab: Any) -> None:

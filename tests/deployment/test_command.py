@@ -30,6 +30,8 @@ TIMEOUT = 30 * TIMEOUT_SCALE
 @contextmanager
 def up(*arguments, **options):
     options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **options}
+    if hasattr(signal, "SIGHUP"):  # under nohup, the program would inherit that it is ignored
+        options.setdefault("preexec_fn", lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
     with subprocess.Popen(
         [*UP, *arguments], text=True, start_new_session=True, **options
     ) as process:

@@ -143,12 +143,12 @@ def test_reset_forgets_a_reply_that_was_never_lost(deployment, control):
 
 
 def test_a_client_can_connect_while_a_fault_is_waiting(deployment, port, control, data):
-    control("PARTITION", "replicas")
+    deployment.lab.delay(*deployment.lab.nodes, 30)
     data.incr("key")
     with ThreadPoolExecutor() as pool, connect(port.url) as other:
         switching = pool.submit(control, "SWITCHOVER")
         until(lambda: data.info()["master_failover_state"] == "waiting-for-sync")
-        assert other.ping()
+        assert other.execute_command("STATUS")
         assert not switching.done()
         deployment.close()
         with pytest.raises(redis.ResponseError):

@@ -51,6 +51,21 @@ def test_the_url_follows_a_failover_and_healing_allows_another(deployment, conne
     assert client.get("n") == "2"
 
 
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("wait", [True, False])
+@pytest.mark.parametrize("tenths", range(0, 10, 2))
+def test_one_crash_causes_one_failover(deployment, connect, tenths, wait):
+    deployment.reset("sentinel", replicas=2)
+    connect().set("a", "1")
+    deployment.lab.run_for(tenths / 10)  # each phase of Sentinel's timers
+    deployment.faults.failover(wait=wait)
+    until(lambda: deployment.faults.masters() != ["redis-1"])
+    deployment.faults.heal()
+    deployment.lab.run_for(2)
+    assert [each.kind for each in deployment.lab.log_events()].count("+try-failover") == 1
+    assert connect().get("a") == "1"
+
+
 def test_a_switchover_leaves_old_connections_on_a_replica(deployment, connect):
     old = connect()
     old.set("a", "1")
