@@ -6,6 +6,7 @@ from math import comb
 import pytest
 import redis
 
+from redislab.experiments import flash_sale
 from redislab.experiments.flash_sale import Scenario, explore, run_failover, sale, search
 from redislab.views import SaleView
 
@@ -39,6 +40,30 @@ def test_every_interleaving_of_two_pipelines_is_tried_once():
 def test_nothing_gets_into_a_transaction():
     result = explore(pushes(2, transaction=True), recording("a", "b"), fault="crash")
     assert logs(result) == ["aabb", "bbaa"]
+
+
+def test_transaction_prints_a_line_for_each_command():
+    (run,) = explore(pushes(2, transaction=True), recording("a")).runs
+    assert str(run).splitlines()[:5] == [
+        "  a  MULTI",
+        "     RPUSH log a",
+        "     RPUSH log a",
+        "     EXEC -> [1, 2]",
+        "  a  returns None",
+    ]
+
+
+def test_run_has_the_strings_lists_and_hashes():
+    async def store(cache, name):
+        await cache.pipeline().set("s", name).rpush("l", name).hset("h", "f", name).execute()
+
+    (run,) = explore(store, recording("a")).runs
+    assert run.data == {"s": "a", "l": ["a"], "h": {"f": "a"}}
+
+
+def test_type_of_a_step_is_public_so_that_the_reference_can_link_to_it():
+    (run,) = explore(pushes(1, transaction=True), recording("a")).runs
+    assert type(run.steps[0]).__name__ in flash_sale.__all__
 
 
 def test_crash_comes_between_each_two_commands_and_allows_no_cleanup():

@@ -5,8 +5,8 @@
 - `scenarios.py` has the flash sale, the rate limiter and the failover.
 """
 
-from redislab.experiments.flash_sale.runs import Run, Scenario, Search
+from redislab.experiments.flash_sale.runs import Run, Scenario, Search, Step
 from redislab.experiments.flash_sale.scenarios import limiter, run_failover, sale
 from redislab.experiments.flash_sale.search import explore
 
-__all__ = ["Run", "Scenario", "Search", "explore", "limiter", "run_failover", "sale"]
+__all__ = ["Run", "Scenario", "Search", "Step", "explore", "limiter", "run_failover", "sale"]

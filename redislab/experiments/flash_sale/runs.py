@@ -35,7 +35,7 @@ class Step:
 
     Attributes:
         actor: Who acted.
-        target: `SERVER` for a command, and "" for a remark.
+        target: "Redis" for a command, and "" for a remark.
         text: The command and its reply, or the remark.
         shown: The scenario's shown key and its value after this step, or "".
     """
@@ -54,7 +54,7 @@ class Run:
         steps: What happened, in order.
         answers: Whether each actor's function returned a true value. An actor that crashed, or
             that ended with a connection error or a timeout, has no entry.
-        data: The strings and lists in Redis at the end.
+        data: The strings, lists and hashes in Redis at the end.
         ttls: The TTL of every key at the end, in seconds; -1 if it has none.
         problem: What went wrong, or "".
     """
@@ -78,7 +78,11 @@ class Run:
 
     def __repr__(self) -> str:
         width = max((len(each.actor) for each in self.steps), default=0)
-        lines = [f"  {each.actor:<{width}}  {each.text}" for each in self.steps[:_LINES_MAX]]
+        lines = [
+            f"  {'' if number else step.actor:<{width}}  {line}"
+            for step in self.steps[:_LINES_MAX]
+            for number, line in enumerate(_lines_of(step))
+        ]
         more = ["  ..."] if len(self.steps) > _LINES_MAX else []
         return "\n".join([*lines, *more, self.verdict])
 
@@ -110,3 +114,12 @@ class Search:
 
     def __repr__(self) -> str:
         return f"{self.summary} The shortest:\n{self.failure}" if self.failure else self.summary
+
+
+def _lines_of(step: Step) -> list[str]:
+    """Give each command of a transaction a line, so that EXEC's reply fits on a phone."""
+    if not step.text.startswith("MULTI, "):
+        return [step.text]
+    sent, arrow, reply = step.text.partition(" -> ")
+    *queued, last = sent.split(", ")
+    return [*queued, f"{last}{arrow}{reply}"]

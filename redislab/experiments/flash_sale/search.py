@@ -152,8 +152,8 @@ class Stage:
         keys = sorted(await self._admin.keys())
         pipeline = self._admin.pipeline(transaction=False)
         for key in keys:
-            pipeline.ttl(key).get(key).lrange(key, 0, -1)
+            pipeline.ttl(key).get(key).lrange(key, 0, -1).hgetall(key)
         replies = await pipeline.execute(raise_on_error=False)
-        run.ttls = dict(zip(keys, replies[::3], strict=True))
-        values = zip(keys * 2, replies[1::3] + replies[2::3], strict=True)
-        run.data = {key: value for key, value in values if isinstance(value, str | list)}
+        run.ttls = dict(zip(keys, replies[::4], strict=True))
+        values = zip(keys * 3, replies[1::4] + replies[2::4] + replies[3::4], strict=True)
+        run.data = {key: value for key, value in values if isinstance(value, str | list | dict)}

@@ -9,6 +9,8 @@ from dataclasses import replace
 import nbformat
 import pytest
 import redis
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
 
 from redislab import ReplicationLab, SingleLab
 from redislab.caching.invalidation import get_with_lease
@@ -59,12 +61,40 @@ def outcome(design, fault):
     return run_trial(design, fault).outcome
 
 
+def test_opening_lab_begins_at_the_stale_reads():
+    names = {}
+    exec(CELLS[1].source + "\n" + CELLS[2].source, names)
+    with names["stage"]:
+        recording = names["board"].recording
+        assert "stale values" in recording.frames[recording.meta["open"]].state["caption"]
+
+
 def test_table_has_every_design_and_every_fault(lesson):
     designs = [name for name, value in lesson.items() if isinstance(value, Design)]
     assert set(TABLE) == {(name, fault) for name in designs for fault in FAULTS if fault != "none"}
     assert set(TABLE) - set(TRIALS) == {
         (name, "worker crash") for name in designs if lesson[name].worker is None
     }
+
+
+def test_table_has_the_bad_outcomes_in_bold():
+    [text] = [cell.source for cell in CELLS if "| design |" in cell.source]
+    bad = [entry for entry in TABLE.values() if entry not in {"ok", NO_WORKER}]
+    assert re.findall(r"\| \*\*(\w+)\*\*", text) == bad
+
+
+@pytest.mark.redis
+def test_write_behind_update_that_times_out_on_a_frozen_server_is_applied(lesson):
+    with SingleLab("redis") as lab:
+        cache = lab.async_client(socket_timeout=1, retry=Retry(NoBackoff(), 0))
+        lab.run(cache.set("tea", "$10"))
+        lab.pause(lab.node)
+        with pytest.raises(redis.TimeoutError):
+            lab.run(lesson["write_to_cache"](cache, None, "tea", "$12"))
+        lab.resume(lab.node)
+        client = lab.client(decode_responses=True)
+        lab.wait_until(lambda _: client.exists("pending"), 30)
+        assert (client.get("tea"), client.lrange("pending", 0, -1)) == ("$12", ["tea=$12"])
 
 
 @pytest.mark.integration

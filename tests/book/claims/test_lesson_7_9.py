@@ -101,12 +101,25 @@ def test_retry_tells_the_buyer_of_the_last_item_that_it_is_sold_out():
     assert (run.answers, run.data["orders"]) == ({"alice": False}, ["alice"])
 
 
-def test_decr_alone_sells_the_last_item_once():
+def test_decr_alone_sells_the_last_item_once_and_leaves_a_negative_stock():
     async def buy(cache, _order):
         return await cache.decr("stock") >= 0
 
     runs = explore(buy, sale(), "redis").runs
     assert [sum(run.answers.values()) for run in runs] == [1, 1]
+    assert [run.data["stock"] for run in runs] == ["-1", "-1"]
+
+
+@pytest.mark.parametrize(
+    "data", [{"stock": "1.0"}, {"stock": "1e3"}, {"stock": "many"}, {"stock": 1, "orders": "x"}]
+)
+def test_buy_once_writes_nothing_when_a_command_fails(lab, data):
+    client = lab.client()
+    client.mset(data)
+    before = {key: client.dump(key) for key in client.scan_iter()}
+    with pytest.raises(redis.ResponseError):
+        lab.run(lesson()["buy_once"](lab.async_client(), "alice"))
+    assert {key: client.dump(key) for key in client.scan_iter()} == before
 
 
 def test_retried_limiter_counts_twice():
@@ -156,10 +169,11 @@ def test_wait_prevents_the_second_yes_only_if_the_confirming_replica_is_promoted
     assert run_failover(buy, "redis", replicas=2).answers == {"alice": True, "bob": True}
 
 
-def test_wait_that_times_out_leaves_the_order_in_place(lab):
+def test_wait_that_times_out_leaves_the_order_in_place_and_the_item_sold_out(lab):
     lab.client().set("stock", 1)
     with pytest.raises(redis.TimeoutError, match="may or may not"):
         lab.run(lesson()["buy_and_wait"](lab.async_client(), "alice"))
+    assert lab.run(lesson()["buy_and_wait"](lab.async_client(), "bob")) is False
     assert lab.client().lrange("orders", 0, -1) == [b"alice"]
 
 

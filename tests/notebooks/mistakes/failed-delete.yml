@@ -53,6 +53,13 @@
     says: only the keys
     exhaustive: true
   - code: |
+      async def only_if_deleted(cache, db):
+          rows = await db.outbox()
+          if rows and await cache.delete(*[row.key for row in rows]):
+              await db.remove_from_outbox(*[row.id for row in rows])
+      check_relay(only_if_deleted)
+    says: stayed in the outbox
+  - code: |
       async def unlink(cache, db):
           rows = await db.outbox()
           if not rows:
@@ -99,6 +106,25 @@
           end""", 2, change.key, "position", change.position, change.value)
       check_apply(one_position_for_all)
     says: another row
+  - code: |
+      async def value_afterward(cache, change):
+          if await cache.eval("""
+          if tonumber(redis.call('HGET', KEYS[1], 'position') or 0) < tonumber(ARGV[1]) then
+              redis.call('HSET', KEYS[1], 'position', ARGV[1])
+              return 1
+          end""", 1, change.key, change.position):
+              await cache.hset(change.key, "value", change.value)
+      check_apply(value_afterward)
+    says: both the position and the value
+  - code: |
+      async def with_lock(cache, change):
+          async with cache.lock(f"lock:{change.key}", timeout=10):
+              if int(await cache.hget(change.key, "position") or 0) < change.position:
+                  await cache.hset(
+                      change.key, mapping={"value": change.value, "position": change.position})
+      check_apply(with_lock)
+    right: true
+    exhaustive: true
   - code: |
       async def with_watch(cache, change):
           async def attempt(pipe):
@@ -150,6 +176,13 @@
       check_flush(move_and_forget)
     says: worker crash
     exhaustive: true
+  - code: |
+      async def remove_equal_entries(cache, db):
+          while entry := await cache.lindex("pending", 0):
+              await db.write(*entry.split("=", 1))
+              await cache.lrem("pending", 0, entry)
+      check_flush(remove_equal_entries)
+    says: tea = $11 was acknowledged, but the database has $12
   - code: |
       async def trim(cache, db):
           if entries := await cache.lrange("pending", 0, -1):

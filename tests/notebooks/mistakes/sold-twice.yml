@@ -94,6 +94,13 @@
     exhaustive: true
   - code: |
       async def cancel(cache, order):
+          await cache.eval("if redis.call('SET', KEYS[3], 1, 'NX') then "
+                           "redis.call('LREM', KEYS[2], 1, ARGV[1]) redis.call('INCR', KEYS[1]) end",
+                           3, "stock", "orders", f"cancelled:{order}", order)
+      check_cancel(cancel)
+    says: never placed
+  - code: |
+      async def cancel(cache, order):
           async def give_back(pipe):
               if order in await pipe.lrange("orders", 0, -1):
                   pipe.multi()
