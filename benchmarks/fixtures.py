@@ -73,6 +73,7 @@ def run_tests(world: str, count: int) -> dict[str, list[float]]:
         (folder / "test_it.py").write_text(TESTS.format(count=count), encoding="utf-8")
         (folder / "conftest.py").write_text(CONFTEST, encoding="utf-8")
         command = [sys.executable, "-m", "pytest", "-p", "redislab.testing"]
+        command.append("--disable-plugin-autoload")
         command.append(f"--redislab-world={world}")
         subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
         seconds: dict[str, list[float]] = json.loads((folder / "seconds.json").read_bytes())

@@ -27,6 +27,7 @@ _TIMEOUT_SECONDS = {"sim": 120.0, "live": 60.0, "redis": 60.0}
 _POLL_SECONDS = {"sim": 0.1, "live": 0.02, "redis": 0.02}
 # A replica that is further behind than this was held back by the test.
 _CATCH_UP_SECONDS = 2.0
+_HURRY_SECONDS = 1.0  # less than Sentinel's timeout, after which it acts by itself
 _FULL_MEMORY = {"maxmemory-policy": "noeviction", "maxmemory": "1"}
 
 
@@ -99,7 +100,7 @@ class Faults:
             self._let_replicas_catch_up(master)
         self._lab.kill(master)
         if wait and self._endpoint is not None:
-            self._topology.hurry()
+            self._poll(self._topology.hurry, _HURRY_SECONDS, 0.02)
         if wait or self._topology.name == "replication":  # there, nobody else would do it
             self._topology.replace(master, self._wait)
         return Fault()

@@ -70,8 +70,9 @@ class Topology:
         """Return the nodes that a master could be cut off from. Caches never talk to each other."""
         return [name for name in self.named("redis", "sentinel", "proxy") if name != master]
 
-    def hurry(self) -> None:
-        """Begin to replace a dead master now, where that is safe, instead of after a timeout."""
+    def hurry(self) -> bool:
+        """Replace a dead master without a timeout, where that is safe. False means try again."""
+        return True
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until a replica has taken over from a dead master."""
@@ -251,11 +252,14 @@ class Sentinel(Replication):
                     self._master, newest = self._server_at(int(state["port"])), epoch
         return [self._master]
 
-    def hurry(self) -> None:
+    def hurry(self) -> bool:
         """Force the failover if there is one Sentinel. Others could start a second one."""
         if len(sentinels := self.named("sentinel")) == 1:
-            with suppress(redis.ResponseError):  # it has begun, or will once a replica is fit
+            try:
                 self.send(sentinels[0], "SENTINEL", "FAILOVER", self.lab.service)
+            except redis.ResponseError as refusal:
+                return "NOGOODSLAVE" not in str(refusal)  # a new Sentinel has yet to query it
+        return True
 
     def replace(self, master: str, wait: Wait) -> None:
         """Wait until all Sentinels report another master."""

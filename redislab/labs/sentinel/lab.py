@@ -48,6 +48,7 @@ if TYPE_CHECKING:
 # How long the nodes of a new lab may take to discover each other.
 _READY_TIMEOUT_SECONDS = 60.0
 _READY_POLL_SECONDS = 0.25
+_REAL_POLL_SECONDS = 0.05
 # Without a timeout, a client would wait on a hung master and never query the Sentinels again.
 CLIENT_TIMEOUT_SECONDS = 1.0
 SENTINEL_TIMEOUT_SECONDS = 0.5
@@ -197,7 +198,7 @@ class SentinelLab(FailoverLab[SentinelWriter]):
                 self.wait_until(
                     lambda now: now.settled,
                     timeout=_READY_TIMEOUT_SECONDS,
-                    every=_READY_POLL_SECONDS,
+                    every=_READY_POLL_SECONDS if self.world == "sim" else _REAL_POLL_SECONDS,
                 )
 
     # -- nodes and roles -------------------------------------------------------------------------
