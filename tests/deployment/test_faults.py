@@ -141,7 +141,7 @@ def test_a_retry_after_a_lost_reply_writes_twice(deployment, connect, write):
 def test_a_lost_reply_waits_for_its_command_and_complains_if_none_comes(deployment, connect):
     client = connect()
     with (
-        pytest.raises(AssertionError, match="no del succeeded.*SET"),
+        pytest.raises(AssertionError, match=r"no del succeeded.*SET"),
         deployment.faults.lose_reply("del"),
     ):
         client.set("a", "1")
