@@ -1,5 +1,7 @@
 """Unmodified redis-py `Lock` and pottery `Redlock` behave as lesson 7.5 says, over real sockets."""
 
+import threading
+
 import pytest
 from pottery import Redlock, ReleaseUnlockedLock
 from redis.backoff import NoBackoff
@@ -7,6 +9,7 @@ from redis.exceptions import LockNotOwnedError
 from redis.retry import Retry
 
 from redislab import CacheLab, SentinelLab, SingleLab
+from tests.waiting import until
 
 pytestmark = pytest.mark.parametrize(
     "world", ["live", pytest.param("redis", marks=pytest.mark.redis)]
@@ -79,7 +82,10 @@ def test_redlock_expires_under_a_paused_holder(world):
 def test_redlock_has_two_holders_after_a_server_restarts_empty(world):
     with CacheLab(world, caches=3) as lab:
         lab.kill("cache-3")
+        earlier = set(threading.enumerate())
         assert redlock(lab).acquire(blocking=False)
+        # It returns with a majority, and its request to cache-3 must not outlast the outage.
+        until(lambda: earlier.issuperset(threading.enumerate()))
         lab.restart("cache-3")
         assert not redlock(lab).acquire(blocking=False)
         lab.restart("cache-2", wipe=True)
