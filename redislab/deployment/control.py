@@ -115,7 +115,7 @@ class Controller:
         if missed:
             raise RuntimeError(f"healed, but {'; '.join(dict.fromkeys(missed))}")
 
-    def _reset(self) -> None:
+    def _start_over(self) -> None:
         self._losses.clear()
         self._deployment.reset()
 
@@ -165,7 +165,7 @@ COMMANDS = {
         ("FULL-MEMORY", "refuse writes with OOM", Controller._full_memory),
         ("COLD-CACHE", "delete every key", Controller._cold_cache),
         ("HEAL", "end every fault, and restart the dead nodes", Controller._heal),
-        ("RESET", "start over, empty, at the same addresses", Controller._reset),
+        ("RESET", "start over, empty, at the same addresses", Controller._start_over),
         ("STATUS", "list the nodes, and mark the masters", Controller._status),
         ("HELP", "list these commands", Controller._help),
     )
