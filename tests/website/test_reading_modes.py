@@ -123,6 +123,11 @@ def resize(reader, size):
     reader.browser.execute_async_script(
         "requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(arguments[0])))"
     )
+    # On a phone, the sidebars slide out of the window, and cover the page until they have left.
+    reader.wait(
+        "return [...document.querySelectorAll('.bd-sidebar-primary, .bd-sidebar-secondary')]"
+        ".every((sidebar) => sidebar.getAnimations().length === 0)"
+    )
 
 
 def check_fit(reader, has_player):
