@@ -58,6 +58,7 @@ def failures_without_a_bug(lab, seed):
     return run_schedule(generate_schedule(seed, SCHEDULE_SECONDS, lab)).failures
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: f"{bug.plant.__name__}-{bug.lab}")
 def test_generated_schedule_catches_the_bug(bug):

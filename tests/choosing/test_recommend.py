@@ -80,6 +80,7 @@ def test_durable_disk_saves_the_aof_of_a_single_server():
     assert "appendfsync always" in recommend(strict, writes="10k")["single"].ruled_out
 
 
+@pytest.mark.integration
 def test_every_mode_is_charged_for_the_same_failures(choices):
     for plan in (plan for choice in choices for plan in choice.plans):
         names, outages, losses = zip(*plan.failures, strict=True)

@@ -24,6 +24,7 @@ def test_no_two_students_have_the_same_numbers(name):
         assert not any(same), question.name
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_the_solutions_get_full_points(name, edition, student):

@@ -73,6 +73,7 @@ def test_every_strategy_of_the_lesson_is_judged(lesson):
     assert shown == {name for case in BROKEN + CORRECT for name in case[:2]}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("get", "update", "expect", "options"), BROKEN, ids=str)
 def test_search_catches_broken_strategy(lesson, get, update, expect, options):
     result = find_stale_read(lesson[get], lesson[update], expect=expect, shrink=False, **options)

@@ -81,6 +81,7 @@ def test_every_strategy_in_the_lesson_has_a_verdict():
     assert strategies - helpers == {strategy for _, strategy, _, _ in VERDICTS.values()}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", VERDICTS)
 def test_broken_strategy_is_caught_and_correct_one_passes(case):
     assert_verdict(case, seed=0)
