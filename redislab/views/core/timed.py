@@ -40,6 +40,11 @@ class TimedView(View, ABC):
     def is_over(self) -> bool:
         """Whether the view or its subject was closed, so that time cannot advance."""
 
+    @property
+    def _has_outcome(self) -> bool:
+        """Whether the view's game, if it is one, has ended. Time can still advance after that."""
+        return False
+
     @abstractmethod
     def pass_time(self, seconds: float) -> None:
         """Advance time by one playback step."""
@@ -115,17 +120,22 @@ class TimedView(View, ABC):
         )
 
     def take_step(self, turn: object) -> None:
-        """Run a requested step; duplicate requests from other front ends are ignored."""
+        """Run a requested step, and pause if it ends a game.
+
+        Duplicate requests from other front ends are ignored.
+        """
         if self._turn is None or turn != self._turn:
             return
         if self.is_over:
             self.hold()
             return
         speed = float(self.panel["speed"].value) if "speed" in self.panel else 1.0
+        had_outcome = self._has_outcome
         # A successful step keeps the last button's error.
-        if not self.run_action(
+        has_run = self.run_action(
             PLAY_BUTTON_LABEL, lambda: self.pass_time(speed * TICK_SECONDS), clears=False
-        ):
+        )
+        if not has_run or (self._has_outcome and not had_outcome):
             self.hold()
             return
         self._turns += 1

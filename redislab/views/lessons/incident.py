@@ -220,17 +220,14 @@ class IncidentView(LabView):
         ]
         return [*rows, [*self.run_buttons(), *self.time_controls()]] if self._steps_time else rows
 
-    def take_step(self, turn: object) -> None:
-        """Run a playback step, and pause when that ends the game."""
-        was_on = self.game.debrief is None
-        super().take_step(turn)
-        if was_on and self.game.debrief is not None:
-            self.hold()
-
     def close(self) -> None:
         """Stop recording, and close the game unless you passed it in. The recording stays."""
         super().close()
         self.watch.close()
+
+    @property
+    def _has_outcome(self) -> bool:
+        return self.game.debrief is not None
 
     @property
     def _actions(self) -> tuple[str, ...]:

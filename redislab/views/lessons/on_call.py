@@ -234,17 +234,14 @@ class OnCallView(ScriptedLabView):
         ]
         return [game, [*self.run_buttons(), *self.time_controls()]] if self._steps_time else [game]
 
-    def take_step(self, turn: object) -> None:
-        """Run a playback step, and pause when that ends the game."""
-        was_over = bool(self.watch.outcome)
-        super().take_step(turn)
-        if self.watch.outcome and not was_over:
-            self.hold()
-
     def close(self) -> None:
         """Stop recording; the recording stays displayed."""
         super().close()
         self.watch.close()
+
+    @property
+    def _has_outcome(self) -> bool:
+        return bool(self.watch.outcome)
 
     @property
     def _actions(self) -> tuple[str, ...]:

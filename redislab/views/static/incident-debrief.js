@@ -22,17 +22,8 @@
 const PAGE_PATH = /^[a-z0-9-]+(\/[a-z0-9-]+)*$/;
 const LEAD_SECONDS = 1; // a replay begins so long before its moment
 
-/**
- * Return seconds as "m:ss", like `clock_text` in incidents/debrief.py.
- * @param {number} seconds
- */
-function clockText(seconds) {
-  const whole = Math.abs(Math.round(seconds));
-  return `${seconds < 0 && whole ? "−" : ""}${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, "0")}`;
-}
-
 /** @param {any} kit */
-export default function create({ html }) {
+export default function create({ html, format }) {
   /** @type {(text: string) => (string | HTMLElement)[]} Text, with what stands between backticks as code. */
   const prose = (text) => String(text).split(/`([^`]+)`/).map((part, at) => (at % 2 ? html("code", {}, part) : part));
 
@@ -70,7 +61,7 @@ export default function create({ html }) {
   const evidenceItem = ({ command, lines, meaning, seen_at: seenAt }, origin) => [
     html("p", {}, prose(meaning), " ", seenAt === null
       ? null // another command may have shown the same
-      : html("b", { "data-tone": "teal" }, `You looked here at ${clockText(seenAt - origin)}.`)),
+      : html("b", { "data-tone": "teal" }, `You looked here at ${format.clock(seenAt - origin)}.`)),
     html("div", { class: "rl-incident-quote" }, html("b", {}, command), lines.map((line) => html("div", {}, line))),
   ];
 
@@ -109,7 +100,7 @@ export default function create({ html }) {
       moments = debrief.timeline.map(({ time, kind, text }) => ({
         time,
         button: html("button", { type: "button", "data-kind": kind, onclick: () => replayFrom(time) },
-          html("span", {}, clockText(time - origin)), html("span", {}, kind === "command" ? text : prose(text))),
+          html("span", {}, format.clock(time - origin)), html("span", {}, kind === "command" ? text : prose(text))),
       }));
       return [
         /** @type {HTMLElement} */ (headline),
@@ -152,5 +143,5 @@ export default function create({ html }) {
     };
   }
 
-  return { incidentDebrief, clockText, prose };
+  return { incidentDebrief, prose };
 }

@@ -28,14 +28,9 @@ function alertTone({ phase, has_symptoms: hasSymptoms, is_firing: isFiring }) {
   return isFiring ? "amber" : "teal";
 }
 
-/** @type {(element: HTMLElement, text: string) => void} Leaves a selection alone if nothing changes. */
-function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
-}
-
 /** @param {any} kit */
 export default function create(kit) {
-  const { html, format, clockText, prose } = kit;
+  const { html, format, setText, prose } = kit;
   const rate = (/** @type {number} */ value) => `${value > 0 && value < 1 ? "<1" : format.exact(value)}/s`;
   /** @type {import("./application-charts.js").Gauge[]} */
   const gauges = [
@@ -79,7 +74,7 @@ export default function create(kit) {
         const names = lines.map(({ name }) => name);
         if (names.join() !== drawnNames) {
           drawnNames = names.join();
-          rows = names.map(() => ({ status: cell(), figures: COLUMNS.map(() => cell()) }));
+          rows = names.map(() => ({ status: cell(), figures: COLUMNS.map((column) => html("span", { role: "cell", "data-column": column })) }));
           body.replaceChildren(...names.map((name, at) => html(
             "div", { role: "row" }, html("span", { role: "rowheader" }, name), rows[at].status, rows[at].figures,
             perform ? cell(opener("log", name), opener("conf", name)) : null,
@@ -163,7 +158,7 @@ export default function create(kit) {
           hadSymptoms = state.has_symptoms;
           setAlert(alertText(state));
           banner.dataset.tone = alertTone(state);
-          setText(clock, clockText(state.left));
+          setText(clock, format.clock(state.left));
           clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
           const { parts, height, description } = kit.dashboard(frames, index, [meta.origin], width, { ownGauges: gauges, height: CHART_HEIGHT });
           canvas.draw(width, height, description, parts);

@@ -1,7 +1,7 @@
 // The on-call game: an alert, a clock and a dashboard. Once the recording has a debrief, the picture
 // of kind-application.js takes their place, so that a replay shows what the dashboard could not.
 
-export const uses = ["kind-application.js", "application-charts.js", "run-chart.js", "network-nodes.js", "on-call.css"];
+export const uses = ["kind-application.js", "application-charts.js", "run-chart.js", "on-call.css"];
 
 /**
  * `debrief` in views/lessons/on_call_debrief.py.
@@ -25,9 +25,6 @@ const SOURCES = {
   facebook: "https://engineering.fb.com/2010/09/23/uncategorized/more-details-on-today-s-outage/",
 };
 
-/** @param {number} seconds */
-const clockText = (seconds) => `${Math.floor(seconds / 60)}:${String(Math.floor(seconds % 60)).padStart(2, "0")}`;
-
 /** @param {import("./kind-application.js").ApplicationKit & {mount: (stage: HTMLElement, first: Recording, context: Context) => any}} kit */
 export default function create(kit) {
   const { html, format, setText } = kit;
@@ -49,7 +46,7 @@ export default function create(kit) {
     const idle = outcome === "recovered" ? "You changed nothing at the ops prompt." : "You changed nothing at the ops prompt, and this failure doesn't end by itself.";
     const row = (/** @type {Debrief["steps"][0]} */ { time, clock, command, effect, note, is_cure: isCure }) => html(
       "li", {},
-      html("button", { type: "button", title: "Replay from here", onclick: () => replayFrom(time - 1) }, `${clockText(clock)} `, html("b", {}, command)),
+      html("button", { type: "button", title: "Replay from here", onclick: () => replayFrom(time - 1) }, `${format.clock(Math.floor(clock))} `, html("b", {}, command)),
       html("span", {}, html("span", { class: "rl-quiet" }, `Served: ${effect}. `), isCure ? html("b", {}, credit) : null, note),
     );
     return [
@@ -112,7 +109,7 @@ export default function create(kit) {
           const { state } = frame;
           if (!canvas.isOutdated(state, frames.at(-1), width)) return;
           setText(alert, state.alert);
-          setText(clock, clockText(Math.ceil(state.left)));
+          setText(clock, format.clock(Math.ceil(state.left)));
           banner.dataset.tone = state.is_firing ? "red" : "teal";
           clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
           const { parts, height, description } = kit.dashboard(frames, index, meta.marks ?? [], width, { moreGauges, height: width < 640 ? undefined : CHART_HEIGHT });

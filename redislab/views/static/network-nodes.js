@@ -79,11 +79,6 @@ function routeBetween(from, to, bend = 0, lane = 0) {
   });
 }
 
-/** @type {(element: Element, text: string) => void} */
-function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
-}
-
 /** Return a function that reports whether its argument differs from the last one, to save redrawing. */
 function changeDetector() {
   let before = "";
@@ -95,7 +90,7 @@ function changeDetector() {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, fit }) {
+export default function create({ svg, setText, fit }) {
   /**
    * Return a group that acts as a button if there is something to do with it.
    *
@@ -213,5 +208,5 @@ export default function create({ svg, fit }) {
     };
   }
 
-  return { nodeElement, linkElement, routeBetween, setText };
+  return { nodeElement, linkElement, routeBetween };
 }

@@ -37,10 +37,12 @@ export const uses = ["network-layout.js", "network-nodes.js", "network-messages.
  * @property {(value: number) => string} count three significant digits: "16.4 k"
  * @property {(value: number) => string} bytes
  * @property {(value: number) => string} seconds
+ * @property {(seconds: number) => string} clock minutes and seconds: "2:05"
  *
  * @typedef {object} Kit the helpers of redislab-view.js
  * @property {(tag: string, attributes: object, ...children: any[]) => SVGElement} svg
  * @property {(tag: string, attributes: object, ...children: any[]) => HTMLElement} html
+ * @property {(element: Element, text: string) => void} setText
  * @property {(text: string, room: number, letterWidth: number) => string} fit
  * @property {(top: number, many: number, base?: number) => number[]} ticks
  * @property {Format} format
@@ -371,5 +373,5 @@ export default function create(kit) {
     };
   }
 
-  return { networkPicture, isCut: kit.isCut, setText };
+  return { networkPicture, isCut: kit.isCut };
 }

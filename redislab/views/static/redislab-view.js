@@ -62,6 +62,11 @@ const svg = (tag, attributes, ...children) =>
 const html = (tag, attributes, ...children) =>
   fill(document.createElement(tag), attributes, children);
 
+// Leaves a selection alone if nothing changes.
+function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
 // Three significant digits and a unit: what a reader can take in at a glance.
 function significant(value) {
   if (value === 0) return "0";
@@ -93,6 +98,10 @@ const format = {
     value !== 0 && Math.abs(value) < 0.0009995 ? `${significant(value * 1e6)} µs`
       : value !== 0 && Math.abs(value) < 0.9995 ? `${significant(value * 1e3)} ms`
         : `${value < 100 ? Number(value.toFixed(2)) : Math.round(value)} s`,
+  clock(seconds) { // like `clock_text` in incidents/debrief.py
+    const whole = Math.abs(Math.round(seconds));
+    return `${seconds < 0 && whole ? "−" : ""}${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, "0")}`;
+  },
 };
 
 // Round numbers for an axis from zero to `top`: at most `many` steps of 1, 2 or 5 times 10^n, or,
@@ -116,7 +125,7 @@ function fit(text, room, letter = 5.9) {
   return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
 }
 
-const kit = { svg, html, format, ticks, path, fit };
+const kit = { svg, html, setText, format, ticks, path, fit };
 
 // Nothing moves until the reader presses play, except a recording with `meta.plays`: that plays once
 // by itself (`playOnce`). What glides between two frames is CSS, which leaves it to readers who have
