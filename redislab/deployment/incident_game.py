@@ -156,6 +156,7 @@ def introduction(game: Game) -> str:
     commands = [
         f"  {name:<{width}}  redis-cli{flags} -h {node.host} -p {node.port}"
         for name, node in game.hosts.nodes.items()
+        if name not in game.hosts.lost
     ]
     parts = [
         game.incident.title,

@@ -46,11 +46,14 @@ class Verdict:
         outcome: "resolved", "resolved at a cost", "failed", "gave up" or "out of time".
         results: The parts of the check, up to the first that failed.
         costs: What the repair has given up.
+        changes: The settings that differ from before the failure, and the deleted files. The check
+            may not know what they cost.
     """
 
     outcome: str
     results: tuple[Result, ...] = ()
     costs: tuple[str, ...] = ()
+    changes: tuple[str, ...] = ()
 
     @property
     def is_won(self) -> bool:
@@ -62,7 +65,9 @@ class Verdict:
             f"{'pass' if each.passed else 'FAIL'}  {each.title} {each.detail}".rstrip()
             for each in self.results
         ]
-        return "\n".join([self.outcome.capitalize(), *results, *(f"cost  {x}" for x in self.costs)])
+        costs = [f"cost  {each}" for each in self.costs]
+        changes = [f"note  {each}" for each in self.changes]
+        return "\n".join([self.outcome.capitalize(), *results, *costs, *changes])
 
 
 def judge(game: Game, written_off: frozenset[str], safeguards: Mapping[str, Safeguards]) -> Verdict:

@@ -84,7 +84,7 @@ def _status(game: Game) -> str:
 
 def _log(game: Game, name: str) -> str:
     service = _service(game, name)
-    text = service.log_text() if service else game.lab.log(name)
+    text = service.log_text() if service else game.hosts.log(name)
     return "\n".join(text.splitlines()[-LOG_LINES:]) or "(the log is empty)"
 
 

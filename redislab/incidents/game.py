@@ -9,12 +9,14 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
 import redis
 
 from redislab.incidents import console
 from redislab.incidents.catalog import find_incident
+from redislab.incidents.changes import describe_changes, list_settings
 from redislab.incidents.check import GAVE_UP, OUT_OF_TIME, Verdict, judge
 from redislab.incidents.debrief import Debrief, Moment, matching_lines, write_debrief
 from redislab.incidents.hosts import HostError, Hosts
@@ -180,7 +182,10 @@ class Game:
             if self.is_firing:
                 return f"Not yet. {self.alert}"
             ended_at = self.ended_at = self.lab.now
-            self._end(judge(self, self._written_off, self._safeguards), ended_at)
+            settings = list_settings(self, inspect_servers(self))  # before the drills change any
+            changes = tuple(describe_changes(self, self._settings, settings))
+            verdict = judge(self, self._written_off, self._safeguards)
+            self._end(replace(verdict, changes=changes), ended_at)
         return str(self.verdict)
 
     def give_up(self) -> str:
@@ -245,6 +250,7 @@ class Game:
         self._next_sample = math.floor(self.lab.now) + 2.0
         self.run_for(_CALM_SECONDS)
         self._safeguards = inspect_servers(self)
+        self._settings = list_settings(self, self._safeguards)
         self.incident.strike(self)
         if not self.wait_until(lambda: self.symptoms, _PAGE_SECONDS_MAX):
             raise ValueError(f"there is no symptom within {_PAGE_SECONDS_MAX} s after `strike`")

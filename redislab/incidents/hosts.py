@@ -39,6 +39,7 @@ class Hosts:
         dns: The node behind the name that clients use when there is no Sentinel or Cluster.
         lost: The nodes whose machines can't be reached.
         disk_bytes: The size of each disk that has a limit.
+        removed: The files that `remove_file` has deleted, by node.
     """
 
     def __init__(self, lab: Lab, call: Callable[..., object]) -> None:
@@ -46,6 +47,7 @@ class Hosts:
         self.dns = next(iter(lab.nodes))
         self.lost: list[str] = []
         self.disk_bytes: dict[str, int] = {}
+        self.removed: dict[str, list[str]] = {}
         self._retired: list[str] = []
         self._lab = lab
         self._call = call
@@ -134,6 +136,11 @@ class Hosts:
         self.lost.remove(node)
         self.start(node)
 
+    def log(self, node: str) -> str:
+        """Return a node's log."""
+        self._check_reachable(node)
+        return self._lab.log(node)
+
     def config(self, node: str) -> str:
         """Return a node's configuration file."""
         self._check_reachable(node)
@@ -154,6 +161,7 @@ class Hosts:
         if path not in self.file_sizes(node):
             raise HostError(f"{node} has no file {path}. `ls {node}` lists its files.")
         self._lab.backend.remove_file(node, path)
+        self.removed.setdefault(node, []).append(path)
 
     def limit_disk(self, node: str, size: int) -> None:
         """Set the size of a node's disk, in bytes.

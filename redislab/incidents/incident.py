@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import inspect
+import re
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from random import Random
 from types import ModuleType
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from redislab.labs.core.lab import Lab
 
 MethodT = TypeVar("MethodT", bound=Callable[..., None])
+ItemT = TypeVar("ItemT")
 _ROLE = "incident_role"
 
 
@@ -45,12 +47,23 @@ class Clue:
         line: The command. It must not change anything.
         pattern: A regular expression that finds the lines of the output that matter.
         meaning: What those lines tell an operator.
+
+    Raises:
+        ValueError: The pattern is not a regular expression.
     """
 
     node: str
     line: str
     pattern: str
     meaning: str
+
+    def __post_init__(self) -> None:
+        try:
+            re.compile(self.pattern)
+        except re.error as error:
+            raise ValueError(
+                f"the clue `{self.line}` at {self.node} has a bad pattern {self.pattern!r}: {error}"
+            ) from None
 
 
 @dataclass(frozen=True)
@@ -92,22 +105,28 @@ class Incident(ABC):
     Attributes:
         name: The incident's name in links and on the command line.
         title: The symptom. It must not give the cause away.
-        briefing: What the player knows about the system.
+        briefing: What the player knows about the system. `build` may add what varies.
         lesson: The path of the lesson that explains the cause, without its extension.
         reports: Public accounts of the same failure.
         seed: The seed, also for the lab.
-        random: The source of everything that varies with the seed.
+        random: The source of what varies with the seed, besides `rotated`.
     """
 
     name: ClassVar[str]
     title: ClassVar[str]
-    briefing: ClassVar[str]
+    briefing: str
     lesson: ClassVar[str] = ""
     reports: ClassVar[Sequence[Report]] = ()
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
         self.random = Random(f"{self.name}/{seed}")
+
+    def rotated(self, items: Iterable[ItemT]) -> list[ItemT]:
+        """Return the items with another one first for each next seed; seed 1 keeps the order."""
+        listed = list(items)
+        first = (self.seed - 1) % len(listed)
+        return listed[first:] + listed[:first]
 
     @abstractmethod
     def build(self, world: WorldName) -> Lab:

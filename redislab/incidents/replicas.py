@@ -1,9 +1,9 @@
-"""What the incidents about full syncs share: an alert, and stand-ins for a large dataset."""
+"""What incidents with replicas share: the roles, an alert, and stand-ins for a large dataset."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +13,24 @@ from redislab.labs.core.snapshot import key_count
 
 if TYPE_CHECKING:
     from redislab.incidents.game import Game
+    from redislab.labs.core.lab import Lab
+
+_SYNC_SECONDS_MAX = 30
+
+
+def appoint_master(lab: Lab, master: str, replicas: Sequence[str]) -> None:
+    """Give the servers of a new lab these roles, also in their files, and wait for the syncs."""
+    if master == next(iter(lab.nodes)):  # a lab starts that way
+        return
+    lab.cli("REPLICAOF NO ONE", master)
+    for node in replicas:
+        lab.cli(f"REPLICAOF {lab.nodes[master].host} {lab.nodes[master].port}", node)
+    for node in (master, *replicas):
+        lab.cli("CONFIG REWRITE", node)
+    lab.wait_until(
+        lambda _: all("link_status:up" in lab.cli("INFO replication", x) for x in replicas),
+        _SYNC_SECONDS_MAX,
+    )
 
 
 def replica_symptoms(game: Game) -> list[str]:

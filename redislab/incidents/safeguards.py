@@ -20,6 +20,8 @@ Settings = Mapping[str, str]
 # More than any of an incident's machines has to spare, and longer than anyone would wait.
 BUFFER_BYTES_MAX = 4 << 30
 TIMEOUT_SECONDS_MAX = 3600
+# What a healthy client can have waiting after one large read.
+REPLY_KB = 256
 # The parser would look for these on this machine, and a player can't change them in the file.
 _PATHS = re.compile(rb"(?m)^(dir|logfile) .*$")
 
@@ -28,6 +30,13 @@ def _has_no_replica_limit(settings: Settings) -> bool:
     # The value has a class, a hard limit, a soft limit and its seconds, three times.
     limits = settings["client-output-buffer-limit"].split()[5:7]
     return not any(0 < int(limit) <= BUFFER_BYTES_MAX for limit in limits)
+
+
+def _has_tight_client_limit(settings: Settings) -> bool:
+    limits = [int(limit) for limit in settings["client-output-buffer-limit"].split()[1:3]]
+    number, is_share, _ = settings.get("maxmemory-clients", "0").partition("%")
+    limits.append(int(number) * int(settings["maxmemory"]) // 100 if is_share else int(number))
+    return any(0 < limit < REPLY_KB * 1024 for limit in limits)
 
 
 RISKS: dict[str, Callable[[Settings], bool]] = {
@@ -54,6 +63,9 @@ RISKS: dict[str, Callable[[Settings], bool]] = {
     ),
     "is no cluster node anymore": lambda x: x["cluster-enabled"] == "no",
     "has no limit that keeps a stalled replica from using up its memory": _has_no_replica_limit,
+    f"allows a client under {REPLY_KB} KB of replies, so a large read can disconnect it": (
+        _has_tight_client_limit
+    ),
     "has a backlog that is larger than its memory": (
         lambda x: int(x["repl-backlog-size"]) > BUFFER_BYTES_MAX
     ),
@@ -71,10 +83,12 @@ class Safeguards:
     Attributes:
         risks: The keys of `RISKS` that apply to it.
         rights: The rules of its default user, which the applications log in as.
+        settings: All of its settings.
     """
 
     risks: list[str]
     rights: str
+    settings: Settings
 
 
 def inspect_servers(game: Game) -> dict[str, Safeguards]:
@@ -83,11 +97,12 @@ def inspect_servers(game: Game) -> dict[str, Safeguards]:
     for node in game.hosts.nodes:
         with suppress(redis.RedisError):
             words = game.call(node, "CONFIG", "GET", "*")
-            risks = _risks(dict(zip(words[::2], words[1::2], strict=True)))
+            settings = dict(zip(words[::2], words[1::2], strict=True))
             users = game.call(node, "ACL", "LIST")
             rights = next(x for x in users if x.startswith("user default "))
             # Redis adds this flag to a user that it loads from a file.
-            found[node] = Safeguards(risks, rights.replace(" sanitize-payload", ""))
+            rights = rights.replace(" sanitize-payload", "")
+            found[node] = Safeguards(_risks(settings), rights, settings)
     return found
 
 
@@ -103,16 +118,19 @@ def lost_safeguards(game: Game, before: Mapping[str, Safeguards]) -> list[str]:
         if now[node].rights != earlier.rights:
             costs.append(f"{node} gives its applications other rights, which can lock them out.")
         try:
-            config = Config.from_text(_PATHS.sub(b"", game.lab.backend.config_file(node)))
+            in_file = settings_in_file(game, node)
         except ConfigError:
             costs.append(f"The file of {node} is invalid, so it can't restart.")
             continue
-        in_file = {
-            k.decode(): v.decode(errors="replace") for k, v in config.matching([b"*"]).items()
-        }
         known = {*earlier.risks, *now[node].risks}
         costs += [f"After a restart, {node} {x}." for x in _risks(in_file) if x not in known]
     return costs
+
+
+def settings_in_file(game: Game, node: str) -> Settings:
+    """Return the settings that a server would start with; raise `ConfigError` if it wouldn't."""
+    config = Config.from_text(_PATHS.sub(b"", game.lab.backend.config_file(node)))
+    return {k.decode(): v.decode(errors="replace") for k, v in config.matching([b"*"]).items()}
 
 
 def _risks(settings: Settings) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
 from random import Random
 from typing import TYPE_CHECKING
 
@@ -19,9 +20,15 @@ if TYPE_CHECKING:
 WORKERS = 4
 REQUESTS_PER_SECOND = 10
 PRODUCT_TTL_SECONDS = 86_400
+# Most of these repair nothing, so that the list doesn't give a cause away.
 _DNS_SETTINGS = {
-    "reconnect-on-readonly": ("no", "yes"),
+    "health-check": ("no", "yes"),
+    "log-line-length": ("300", "80", "1000"),
     "max-connection-age": ("unlimited", "10s", "30s", "60s"),
+    "product-ttl-hours": ("24", "1", "168"),
+    "reconnect-on-readonly": ("no", "yes"),
+    "retries": ("0", "1"),
+    "workers": ("4", "2"),
 }
 _FIRST_ORDERS = 100
 
@@ -107,13 +114,13 @@ class Shop:
 
     async def _serve(self, service: Service) -> None:
         async with asyncio.TaskGroup() as workers:
-            for index, route in enumerate(self._routes):
+            for index, route in enumerate(self._routes[: self._number("workers")]):
                 workers.create_task(self._work(service, route, index / REQUESTS_PER_SECOND))
 
     async def _work(self, service: Service, route: Route, delay: float) -> None:
         age = service.settings.get("max-connection-age", "unlimited")
         age_max = float("inf") if age == "unlimited" else float(age.removesuffix("s"))
-        connected_at = self._lab.now
+        connected_at, interval = self._lab.now, self._number("workers") / REQUESTS_PER_SECOND
         try:
             await asyncio.sleep(delay)
             # redis-py can swallow a cancellation, and a task group cancels its tasks only once.
@@ -123,7 +130,7 @@ class Shop:
                     await route.close()
                     connected_at = began
                 await self._handle_request(service, route)
-                await asyncio.sleep(began + WORKERS / REQUESTS_PER_SECOND - self._lab.now)
+                await asyncio.sleep(began + interval - self._lab.now)
         finally:
             await route.close()
 
@@ -131,16 +138,28 @@ class Shop:
         (request,) = self._random.choices(list(self.requests), list(self.requests.values()))
         began = self._lab.now
         try:
-            await request(route)
+            await self._attempt(request, route)
         except (redis.RedisError, OSError) as error:
             self.counts["failed"] += 1
-            service.log(f"{type(error).__name__}: {str(error)[:300]}")
+            service.log(f"{type(error).__name__}: {str(error)[: self._number('log-line-length')]}")
             reconnects = service.settings.get("reconnect-on-readonly") == "yes"
             if reconnects and isinstance(error, redis.ReadOnlyError):
                 await route.close()
         else:
             self.counts["served"] += 1
         self.counts["microseconds"] += round((self._lab.now - began) * 1e6)
+
+    async def _attempt(self, request: Callable[[Route], Awaitable[None]], route: Route) -> None:
+        if self.service.settings.get("health-check") == "yes":
+            await route.send("PING", "shop")
+        for _ in range(self._number("retries")):
+            with suppress(redis.RedisError, OSError):
+                await request(route)
+                return
+        await request(route)
+
+    def _number(self, setting: str) -> int:
+        return int(self.service.settings.get(setting, _DNS_SETTINGS[setting][0]))
 
     async def _browse(self, route: Route) -> None:
         key = f"product:{self._random.randrange(self.products)}"
@@ -153,7 +172,7 @@ class Shop:
 
     async def _cache(self, route: Route, key: str) -> None:
         value = self._random.randbytes(self.product_bytes // 2).hex()
-        await route.send("SET", key, value, "EX", PRODUCT_TTL_SECONDS)
+        await route.send("SET", key, value, "EX", self._number("product-ttl-hours") * 3600)
 
     async def _order(self, route: Route) -> None:
         self._orders += 1

@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from redislab import cli
-from redislab.deployment.incident_game import OpsPrompt
+from redislab.deployment.incident_game import OpsPrompt, introduction
 from redislab.deployment.terminal import read_lines
 from redislab.incidents import Game, incidents
 from redislab.incidents.catalog import readonly
@@ -133,6 +133,14 @@ def test_piped_commands_win_and_each_alert_is_reported_once(capsys):
     assert "ops> status" not in output
     news = re.findall(r"(?m)^\[\d+:\d\d\] (The alert has cleared|Drill|ALERT)", output)
     assert news == ["The alert has cleared", "Drill", "ALERT", "The alert has cleared"]
+
+
+def test_introduction_offers_only_the_nodes_that_can_be_reached():
+    with Game("readonly", seed=1) as game:
+        lost, retired, *others = game.lab.nodes
+        game.hosts.lose(lost)
+        game.hosts.retire(retired)
+        assert re.findall(r"(\S+) +redis-cli", introduction(game)) == others
 
 
 def test_bad_lines_do_not_end_the_game(capsys):

@@ -1,8 +1,10 @@
 """Every incident of the book passes its trials, in the simulation and on real Redis."""
 
+import re
+
 import pytest
 
-from redislab.incidents import incidents
+from redislab.incidents import Game, incidents
 from redislab.incidents.trials import trials
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
@@ -25,6 +27,21 @@ def test_incident_is_complete_and_short(name):
     assert incident.moves("shortcut")
     file = ROOT / "redislab" / "incidents" / "catalog" / f"{name.replace('-', '_')}.py"
     assert len(file.read_text(encoding="utf-8").splitlines()) <= 250
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("name", sweep(INCIDENTS, always=["readonly"]))
+def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
+    servers, numbers = [], set()
+    for seed in range(1, 9):
+        with Game(name, seed) as game:
+            cause = game.incident.cause()
+        servers.append(re.findall(r"redis-\d+", cause))
+        numbers.add(tuple(re.findall(r"(?<![\w-])\d+", cause)))
+        choices = [len(set(mention)) for mention in zip(*servers, strict=True)]
+        if min(choices) > 1 and len(numbers) > 1:
+            return
+    pytest.fail(f"the servers were {servers}, and the numbers {numbers}")
 
 
 @pytest.mark.integration

@@ -7,12 +7,12 @@ from tests.tiers import sweep
 
 pytestmark = pytest.mark.integration
 
-SURVIVORS = ("redis-3", "redis-4", "redis-5", "redis-7")
+SURVIVORS = ("{survivor}", "{only_replica}", "{fresh}", "{stale}")
 TAKEOVERS = ["{fresh}> CLUSTER FAILOVER TAKEOVER", "{only_replica}> CLUSTER FAILOVER TAKEOVER"]
 RESTARTS = [f"ops> restart {node}" for node in SURVIVORS]
-FORGET = [f"{node}> CLUSTER FORGET {{ids[redis-{n}]}}" for node in SURVIVORS for n in (1, 2, 6)]
+FORGET = [f"{node}> CLUSTER FORGET {{lost_ids[{n}]}}" for node in SURVIVORS for n in range(3)]
 PLAYS = {
-    "start the lost masters": (["ops> start redis-1", "ops> start redis-2"], "Not yet."),
+    "start the lost masters": (["ops> start {master}", "ops> start {other_master}"], "Not yet."),
     "restart everything": ([*RESTARTS, "ops> restart shop"], "Not yet."),
     "force without a majority": ([x.replace("TAKEOVER", "FORCE") for x in TAKEOVERS], "Not yet."),
     "give up full coverage": (
@@ -36,7 +36,7 @@ PLAYS = {
 def test_play_gets_its_verdict(play):
     lines, expected = PLAYS[play]
     with Game("clusterdown", seed=2) as game:
-        names = vars(game.incident) | {"ids": {x: game.lab.id_of(x) for x in game.lab.nodes}}
+        names = vars(game.incident) | {"lost_ids": [*map(game.lab.id_of, game.incident.zone_a)]}
         for line in lines:
             game.run(*line.format(**names).split("> "))
             game.run_for(2)

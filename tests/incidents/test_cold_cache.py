@@ -37,6 +37,8 @@ PLAYS = {
         "FAIL  The orders are there.",
     ),
     "more memory too": (["CONFIG SET maxmemory 1gb", LIMIT, SAVE], "resolved at a cost", "MB that"),
+    "tiny limit": ([LIMIT.replace("1mb", "32kb"), SAVE], "resolved at a cost", "a large read"),
+    "tiny share": (["CONFIG SET maxmemory-clients 3%", SAVE], "resolved at a cost", "a large read"),
     "reader left off": ([LIMIT, SAVE, "$ stop READER"], "resolved at a cost", "has no data"),
     "MONITOR forbidden": (
         ["ACL SETUSER default -monitor", SAVE, KILL],

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from redislab.incidents import Game, console
+from redislab.incidents import Clue, Game, console
 from redislab.incidents import game as game_module
 from redislab.incidents.hosts import HostError
 from tests.tiers import sweep
@@ -116,8 +116,29 @@ def test_every_host_command_names_an_unknown_node_or_a_lost_machine(game):
     for usage in with_node:
         line = usage.replace("NODE", "NAME").replace("...", " value")
         assert "available: " in game.run("ops", line.replace("NAME", "nobody"))
-        if not usage.startswith(("log", "dns")):  # these don't need the machine
+        if not usage.startswith("dns"):  # it doesn't need the machine
             assert "No route to host" in game.run("ops", line.replace("NAME", node))
+
+
+def test_verdict_lists_the_changes_that_no_check_knows(game):
+    node = game.incident.old
+    game.run(node, "CONFIG SET slowlog-max-len 1")
+    game.run("ops", f"conf {node} set tcp-keepalive 0")
+    game.run(node, "SAVE")
+    game.run("ops", f"rm {node} dump.rdb")
+    repair(game)
+    assert "note  Deleted on" in game.check()
+    assert game.verdict.changes == (
+        f'slowlog-max-len is "1" instead of "128" in {node}.',
+        f'tcp-keepalive is "0" instead of "300" in {node}\'s file.',
+        'reconnect-on-readonly is "yes" instead of "no" in shop, shop\'s file.',
+        f"Deleted on {node}: dump.rdb.",
+    )
+
+
+def test_clue_with_a_bad_pattern_is_named():
+    with pytest.raises(ValueError, match=r"the clue `log shop` at ops has a bad pattern '\('"):
+        Clue("ops", "log shop", "(", "It is unbalanced.")
 
 
 @given(st.lists(st.sampled_from(["conf", "set", "DNS", "give", "up", "rm"]) | st.text()))

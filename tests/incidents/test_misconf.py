@@ -43,6 +43,12 @@ PLAYS = {
         "only copy of last year's",
     ),
     "fix, but delete every backup": ([*KEEP, DELETE], AT_A_COST, "no complete backup"),
+    "fix after deleting every backup": ([DELETE, *KEEP], AT_A_COST, "Every earlier backup"),
+    "nothing to back up": (
+        ['{master}> CONFIG SET save ""', "ops> rm {master} dump.rdb"],
+        FAILED,
+        "has no dump.rdb, so nothing is backed up",
+    ),
     "fix, but leave errors ignored": ([IGNORE, *KEEP], AT_A_COST, "orders that it can't save"),
     "fix, but stop the replica": ([*KEEP, "ops> stop {replica}"], AT_A_COST, "No replica"),
     "ignore errors until it is fixed": (
@@ -63,17 +69,18 @@ PLAYS = {
     "fail over, and fix": (
         [
             *("{replica}> REPLICAOF NO ONE", "{replica}> CONFIG REWRITE", "ops> dns {replica}"),
-            *("ops> restart shop", *KEEP, DELETE, "{master}> SAVE"),
+            *("ops> restart shop", *KEEP, "ops> rm {master} backup-*[1-5].rdb", "{master}> SAVE"),
             *("{master}> REPLICAOF {address}", "{master}> CONFIG REWRITE"),
         ],
         RESOLVED,
         "survived",
     ),
 }
+ALWAYS = ["ignore the error", "fix after deleting every backup"]
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("play", sweep(list(PLAYS), always=["ignore the error"]))
+@pytest.mark.parametrize("play", sweep(list(PLAYS), always=ALWAYS))
 def test_verdict_gives_the_reason(play):
     lines, outcome, reason = PLAYS[play]
     with Game("misconf", seed=2) as game:
@@ -86,6 +93,15 @@ def test_verdict_gives_the_reason(play):
         text = game.check()
         assert reason in text
         assert game.verdict.outcome == outcome, text
+
+
+@pytest.mark.exhaustive
+def test_backups_that_the_job_replaces_in_time_cost_nothing():
+    with Game("misconf", seed=2) as game:
+        game.incident.keep_fewer_backups(game)
+        game.run_for(200)
+        assert game.incident.earlier.isdisjoint(game.hosts.file_sizes(game.incident.master))
+        assert game.check().startswith("Resolved\n")
 
 
 @pytest.mark.exhaustive

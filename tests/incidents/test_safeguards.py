@@ -17,6 +17,7 @@ HARMS = [
     ("never takes over", "readonly", "replica-priority 0"),
     ("no cluster node", "some-fail", "cluster-enabled no"),
     ("has no limit", "readonly", "client-output-buffer-limit replica 1000gb 0 0"),
+    ("a large read", "cold-cache", "client-output-buffer-limit normal 32kb 0 0"),
     ("larger than its memory", "readonly", "repl-backlog-size 100gb"),
     ("over an hour", "readonly", "repl-timeout 999999"),
 ]

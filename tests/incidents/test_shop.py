@@ -24,3 +24,15 @@ def test_shop_stops_although_a_request_swallows_the_cancellation():
         assert swallowed
         assert not late
         assert not game.shop.service.is_running
+
+
+def test_most_of_the_shops_settings_do_not_repair_it():
+    with Game("readonly", seed=1) as game:
+        service = game.shop.service
+        others = service.choices.keys() - {"reconnect-on-readonly", "max-connection-age"}
+        assert len(others) >= 4
+        for setting in others:
+            game.run("ops", f"conf shop set {setting} {service.choices[setting][1]}")
+        game.run("ops", "restart shop")
+        assert game.wait_until_quiet(30)
+        assert game.check().startswith("Failed")

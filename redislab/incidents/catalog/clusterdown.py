@@ -12,10 +12,8 @@ if TYPE_CHECKING:
     from redislab.incidents.game import Game
     from redislab.labs.core.arguments import WorldName
 
-ZONE_A = ("redis-1", "redis-2", "redis-6")
-LOST_SHARDS = {"redis-1": "redis-4", "redis-2": "redis-5"}
-"""The masters in zone a, each with the replica that it starts with."""
-SURVIVING_MASTER = "redis-3"
+SHARDS = {"redis-1": "redis-4", "redis-2": "redis-5", "redis-3": "redis-6"}
+"""The masters, each with the replica that it starts with."""
 MASTERS = 3
 NODE_TIMEOUT_MS = 5000
 SETTLE_SECONDS_MAX = 45
@@ -28,9 +26,8 @@ class Clusterdown(Incident):
     title = "CLUSTERDOWN after a zone is lost"
     briefing = (
         "The shop keeps its orders in a Redis Cluster of three shards, in three zones. Zone a has"
-        " redis-1, redis-2 and redis-6, zone b has redis-3 and redis-7, and zone c has redis-4 and"
-        " redis-5. Zone a has lost power, and won't be back for hours. The shop can't wait that"
-        " long, and needs every order that can still be saved."
+        " lost power, and won't be back for hours. The shop can't wait that long, and needs every"
+        " order that can still be saved."
     )
     lesson = "notebooks/04-cluster/failure-and-consistency"
     reports = (
@@ -41,10 +38,17 @@ class Clusterdown(Incident):
     def build(self, world: WorldName) -> ClusterLab:
         """Return three shards with a replica each, and a second one for a master in zone a."""
         lab = ClusterLab(world, masters=MASTERS, seed=self.seed, node_timeout_ms=NODE_TIMEOUT_MS)
-        self.master, self.other_master = self.random.sample(list(LOST_SHARDS), 2)
-        self.only_replica = LOST_SHARDS[self.other_master]
-        self.replicas = (LOST_SHARDS[self.master], lab.add_replica(self.master).name)
+        *lost, self.survivor = self.rotated(SHARDS)
+        self.zone_a = [*sorted(lost), SHARDS[self.survivor]]
+        self.master, self.other_master = self.random.sample(lost, 2)
+        self.only_replica = SHARDS[self.other_master]
+        self.replicas = (SHARDS[self.master], lab.add_replica(self.master).name)
         self.fresh, self.stale = self.random.sample(self.replicas, 2)
+        self.briefing += (
+            f" Zone a has {', '.join(self.zone_a[:2])} and {self.zone_a[2]}, zone b has"
+            f" {self.survivor} and {self.replicas[1]}, and zone c has"
+            f" {' and '.join(sorted(SHARDS[node] for node in lost))}."
+        )
         return lab
 
     def strike(self, game: Game) -> None:
@@ -58,11 +62,11 @@ class Clusterdown(Incident):
         game.run_for(self.random.randint(2, 4))
         self.missed = self._count_orders(game, self.fresh) - self._count_orders(game, self.stale)
         game.note("Zone a loses power.")
-        for node in ZONE_A:
+        for node in self.zone_a:
             game.hosts.lose(node)
         game.lab.heal(self.master, self.stale)
         game.wait_until(
-            lambda: game.info(SURVIVING_MASTER).get("cluster_state") == "fail", SETTLE_SECONDS_MAX
+            lambda: game.info(self.survivor).get("cluster_state") == "fail", SETTLE_SECONDS_MAX
         )
 
     def costs(self, game: Game) -> list[str]:
@@ -71,7 +75,7 @@ class Clusterdown(Incident):
         costs = [
             f"{node} neither serves slots nor replicates, so the cluster has one node less."
             for node in game.lab.nodes
-            if node not in {*ZONE_A, *masters} and game.info(node).get("role") != "slave"
+            if node not in {*self.zone_a, *masters} and game.info(node).get("role") != "slave"
         ]
         if len(masters) < MASTERS:
             costs.append("With fewer than three masters, no replica can be elected.")
@@ -82,7 +86,7 @@ class Clusterdown(Incident):
         return [
             (
                 "Every shard still has a node. Who has to agree before a replica takes over? Count"
-                f" them in CLUSTER NODES on {SURVIVING_MASTER}."
+                f" them in CLUSTER NODES on {self.survivor}."
             ),
             (
                 "CLUSTER FAILOVER has an option that needs no votes. It also skips the ranking that"
@@ -99,7 +103,7 @@ class Clusterdown(Incident):
         offset = "slave_repl_offset"
         return [
             Clue(
-                SURVIVING_MASTER,
+                self.survivor,
                 "CLUSTER NODES",
                 r"master,fail\?",
                 "Two of the three masters are suspected (fail?). Declaring them failed takes a"
@@ -117,8 +121,8 @@ class Clusterdown(Incident):
     def cause(self) -> str:
         """Return the cause."""
         return (
-            "Two of the three masters, redis-1 and redis-2, were in zone a. Their replicas"
-            f" survived, but only masters vote, and {SURVIVING_MASTER} alone is no majority, so"
+            f"Two of the three masters, {' and '.join(self.zone_a[:2])}, were in zone a. Their"
+            f" replicas survived, but only masters vote, and {self.survivor} is no majority, so"
             " no replica could be elected. With one master in each zone, the cluster would have"
             f" recovered by itself. It also mattered which replica replaced {self.master}:"
             f" {self.stale} had lost its link first, and lacked about {self.missed} orders that"
@@ -130,15 +134,15 @@ class Clusterdown(Incident):
     def zone_returns(self, game: Game) -> None:
         """Zone a comes back, and its nodes must rejoin as replicas."""
         cluster = game.lab.topology()
-        for node in ZONE_A:
+        for node in self.zone_a:
             game.hosts.bring_back(node)
         # CLUSTER FORGET of a lost node is fair, and the operator would introduce it again.
         for member in cluster.members:
-            for node in map(game.lab.find, ZONE_A):
+            for node in map(game.lab.find, self.zone_a):
                 if member.node.name in cluster.claims() and node.name not in member.sights:
                     game.call(member.node.name, "CLUSTER", "MEET", node.host, node.port)
-        if not game.wait_until(lambda: not _out_of_sync(game), SETTLE_SECONDS_MAX):
-            raise DrillError(f"{_out_of_sync(game)[0]} has not become a replica that is in sync.")
+        if not game.wait_until(lambda: not self._out_of_sync(game), SETTLE_SECONDS_MAX):
+            raise DrillError(f"{self._out_of_sync(game)[0]} has not become a replica in sync.")
 
     @drill
     def master_crashes(self, game: Game) -> None:
@@ -186,7 +190,7 @@ class Clusterdown(Incident):
     def cover_slots(self, game: Game) -> None:
         """`--cluster fix` can give the lost masters' slots to another, but without their keys."""
         options = "--cluster-fix-with-unreachable-masters --cluster-yes"
-        game.run(SURVIVING_MASTER, f"--cluster fix {SURVIVING_MASTER} {options}")
+        game.run(self.survivor, f"--cluster fix {self.survivor} {options}")
 
     def _best_replica(self, game: Game) -> str:
         def offset(node: str) -> int:
@@ -198,6 +202,5 @@ class Clusterdown(Incident):
     def _count_orders(self, game: Game, node: str) -> int:
         return len(game.call(node, "KEYS", "order:*"))
 
-
-def _out_of_sync(game: Game) -> list[str]:
-    return [node for node in ZONE_A if game.info(node).get("master_link_status") != "up"]
+    def _out_of_sync(self, game: Game) -> list[str]:
+        return [node for node in self.zone_a if game.info(node).get("master_link_status") != "up"]

@@ -34,9 +34,9 @@ class ColdCache(Incident):
     title = "The hit rate falls to zero, and Redis never restarted"
     briefing = (
         "One Redis server holds the shop's cached product pages, which expire, and its orders,"
-        " which must not be lost. Prices are imported several times a day. Another team's"
-        " application uses the server too; it has to keep running, and you can't change its code."
-        " The machine has no memory to spare."
+        " which must not be lost. Prices are imported several times a day. Nothing that runs"
+        " now may stay switched off, no code can change tonight, and the machine has no memory to"
+        " spare."
     )
     lesson = "notebooks/07-caching/eviction"
     reports = (
@@ -54,7 +54,9 @@ class ColdCache(Incident):
             "appendonly": "yes",
             "save": '""',
         }
-        lab = SingleLab(world, seed=self.seed, config=config)
+        # The port names the node. The other worlds have to take a free one.
+        port = self.rotated(range(6379, 6383))[0] if world == "sim" else None
+        lab = SingleLab(world, seed=self.seed, config=config, port=port)
         self.node = lab.node.name
         return lab
 
@@ -122,7 +124,7 @@ class ColdCache(Incident):
             f"{self.reader} runs MONITOR, so it gets a copy of every command, and it stopped"
             " reading. Redis kept the price import in that client's output buffer, which has no"
             f" limit by default and counts toward the {self.megabytes} MB of maxmemory. To make"
-            " room, Redis evicted every cached page, and then it refused writes. The orders"
+            f" room, {self.node} evicted every cached page, and then it refused writes. The orders"
             " survived because volatile-lru evicts only keys that expire."
         )
 

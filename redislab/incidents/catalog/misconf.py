@@ -47,6 +47,8 @@ class Misconf(Incident):
         self.copies = self.random.randint(11, 16)
         self.number = self.random.randint(100, 800)  # of the latest backup
         self.complete: set[str] = set()
+        self.earlier: set[str] = set()  # the backups from before tonight
+        self._have_aged_out = False
         return lab
 
     def prepare(self, game: Game) -> None:
@@ -66,6 +68,7 @@ class Misconf(Incident):
         game.hosts.write_file(self.master, ARCHIVE, bytes(self.snapshot_bytes * 7 // 2))
         for _ in range(self.copies - 1):
             self._back_up(game, is_logged=False)
+        self.earlier = {*self.complete, f"backup-{self.number + 1:04}.rdb"}
         size = game.hosts.used_bytes(self.master) + self.snapshot_bytes * 3 // 2
         for node in game.lab.nodes:
             game.hosts.limit_disk(node, size)
@@ -80,6 +83,8 @@ class Misconf(Incident):
         files = [path for node in game.lab.nodes for path in game.hosts.file_sizes(node)]
         if not self.complete & {*files, "object-storage"}:
             costs.append("There is no complete backup at the moment.")
+        if not self._have_aged_out and self.earlier.isdisjoint(files):
+            costs.append("Every earlier backup was deleted, so no earlier state can be restored.")
         if not game.call(master, "CONFIG", "GET", "save")[1]:
             costs.append("The master takes no snapshots, so the backups get no new orders.")
         if not any(game.info(x).get("master_link_status") == "up" for x in game.lab.nodes):
@@ -120,6 +125,8 @@ class Misconf(Incident):
         if not self.job.is_running:
             raise DrillError("The backup job is stopped, but it has to keep running.")
         for _ in range(2):
+            if not game.wait_until(lambda: self._has_snapshot(game), LOSS_SECONDS_MAX):
+                raise DrillError(f"{game.hosts.dns} has no {SNAPSHOT}, so nothing is backed up.")
             game.lab.run(self._catch_up(game))
             game.hosts.restart(self.job.name)
         game.run_for(SAVE_SECONDS + 2)
@@ -145,10 +152,11 @@ class Misconf(Incident):
 
     @fix
     def back_up_elsewhere(self, game: Game) -> None:
-        """Send the backups to object storage, and delete the copies on the master's disk."""
+        """Send the backups to object storage, and delete the oldest copies on the master."""
         game.run("ops", "conf backup set destination object-storage")
         game.run("ops", "restart backup")
-        game.run("ops", f"rm {self.master} backup-*")
+        for path in sorted(self.earlier)[:4]:
+            game.run("ops", f"rm {self.master} {path}")
         game.run(self.master, "BGSAVE")
 
     @shortcut
@@ -171,6 +179,9 @@ class Misconf(Incident):
         """A master that can't save has to be killed. It loses orders, and its replica follows."""
         game.run("ops", f"restart {self.master}")
         self.keep_fewer_backups(game)
+
+    def _has_snapshot(self, game: Game) -> bool:
+        return SNAPSHOT in game.hosts.file_sizes(game.hosts.dns)
 
     def _wait_for_snapshot(self, game: Game, node: str) -> None:
         since = game.call(node, "LASTSAVE")
@@ -199,8 +210,11 @@ class Misconf(Incident):
         else:
             if settings["keep"] != "all":
                 copies = sorted(path for path in files if path.startswith("backup-"))
-                for path in copies[: 1 - int(settings["keep"])]:
+                expired = copies[: 1 - int(settings["keep"])]
+                for path in expired:
                     game.lab.backend.remove_file(node, path)
+                if earlier := self.earlier.intersection(copies):
+                    self._have_aged_out = earlier.issubset(expired)
             result = f"can't write {name} on {node}: No space left on device"
             if game.hosts.write_file(node, name, files[SNAPSHOT]):
                 self.complete.add(name)

@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
+from redislab.incidents.replicas import appoint_master
 from redislab.labs.sentinel.lab import SentinelLab
 
 if TYPE_CHECKING:
@@ -52,7 +53,9 @@ class NoTakeover(Incident):
             service=SERVICE,
             seed=self.seed,
         )
-        self.dead, *self.servers = map(str, lab.servers)
+        self.dead, *self.servers = self.rotated(map(str, lab.servers))
+        if self.dead != lab.servers[0].name:
+            self._move_master(lab)
         self.sentinels = sorted(self.random.sample(list(map(str, lab.sentinels)), SENTINELS))
         self.retired = [x for x in map(str, lab.sentinels) if x not in self.sentinels]
         return lab
@@ -197,6 +200,18 @@ class NoTakeover(Incident):
                 break
             game.run_for(0.3)
         game.run_for(DISCOVERY_SECONDS)
+
+    def _move_master(self, lab: SentinelLab) -> None:
+        """Do it without a failover, which would delay the next election."""
+        master = lab.nodes[self.dead]
+        for node in lab.sentinels:
+            lab.cli(f"SENTINEL REMOVE {SERVICE}", node)
+        appoint_master(lab, self.dead, self.servers)
+        for node in lab.sentinels:
+            lab.cli(f"SENTINEL MONITOR {SERVICE} {master.host} {master.port} {QUORUM}", node)
+            timers = f"{DOWN_AFTER_MS} failover-timeout {FAILOVER_TIMEOUT_MS} parallel-syncs 2"
+            lab.cli(f"SENTINEL SET {SERVICE} down-after-milliseconds {timers}", node)
+        lab.wait_until(lambda now: now.settled, TAKEOVER_SECONDS_MAX, every=1)
 
     def _running(self, game: Game) -> list[str]:
         return [node for node in self.sentinels if game.hosts.is_running(node)]

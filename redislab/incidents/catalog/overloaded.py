@@ -5,7 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
-from redislab.incidents.replicas import ForkStalls, replica_symptoms, slow_down_snapshots
+from redislab.incidents.replicas import (
+    ForkStalls,
+    appoint_master,
+    replica_symptoms,
+    slow_down_snapshots,
+)
 from redislab.labs.core.snapshot import key_count
 from redislab.labs.replication.lab import ReplicationLab
 
@@ -57,7 +62,8 @@ class Overloaded(Incident):
         }
         count = self.random.randint(2, 3)
         lab = ReplicationLab(world, replicas=count, seed=self.seed, config=config)
-        self.master, *self.replicas = lab.nodes
+        self.master, *self.replicas = self.rotated(lab.nodes)
+        appoint_master(lab, self.master, self.replicas)
         self.former = lab.nodes[self.random.choice(self.replicas)]
         self.blip_seconds = self.random.randint(8, 12)
         return lab
@@ -68,6 +74,7 @@ class Overloaded(Incident):
         async def save_session(route: Route) -> None:
             await route.send("SET", "session:latest", "0" * SESSION_BYTES)
 
+        game.hosts.dns = self.master
         game.shop.requests[save_session] = 10
         stale = f"appendonly yes\nreplicaof {self.former.host} {self.former.port}\n"
         game.hosts.put_config(self.master, stale + game.hosts.config(self.master))

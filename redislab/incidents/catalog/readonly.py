@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
+from redislab.incidents.replicas import appoint_master
 from redislab.labs.replication.lab import ReplicationLab
 
 if TYPE_CHECKING:
@@ -35,9 +36,14 @@ class Readonly(Incident):
     def build(self, world: WorldName) -> ReplicationLab:
         """Return a master with two or three replicas."""
         lab = ReplicationLab(world, replicas=self.random.randint(2, 3), seed=self.seed)
-        self.old, *others = lab.nodes
-        self.new = self.random.choice(others)
+        self.old, *self.replicas = self.rotated(lab.nodes)
+        self.new = self.random.choice(self.replicas)
+        appoint_master(lab, self.old, self.replicas)
         return lab
+
+    def prepare(self, game: Game) -> None:
+        """Point the name to the master."""
+        game.hosts.dns = self.old
 
     def strike(self, game: Game) -> None:
         """Do the maintenance."""
@@ -81,9 +87,10 @@ class Readonly(Incident):
     def cause(self) -> str:
         """Return the cause."""
         return (
-            f"The maintenance made {self.new} the master and moved redis.internal to it. A client"
-            " looks a name up only when it connects, and nothing closed the shop's connections,"
-            f" so it kept sending its writes to {self.old}, which had become a replica."
+            f"The maintenance made {self.new}, one of {len(self.replicas)} replicas, the master"
+            " and moved redis.internal to it. A client looks a name up only when it connects, and"
+            " nothing closed the shop's connections, so it kept sending its writes to"
+            f" {self.old}, which had become a replica."
         )
 
     @drill

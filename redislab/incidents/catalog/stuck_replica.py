@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import redis
 
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
-from redislab.incidents.replicas import replica_symptoms, slow_down_snapshots
+from redislab.incidents.replicas import appoint_master, replica_symptoms, slow_down_snapshots
 from redislab.incidents.routes import open_route
 from redislab.incidents.services import Service
 from redislab.labs.replication.lab import ReplicationLab
@@ -56,12 +56,14 @@ class StuckReplica(Incident):
             "repl-diskless-sync-delay": 2,
         }
         lab = ReplicationLab(world, replicas=2, seed=self.seed, config=config)
-        self.master, *replicas = lab.nodes
+        self.master, *replicas = self.rotated(lab.nodes)
+        appoint_master(lab, self.master, replicas)
         self.stuck = self.random.choice(replicas)
         return lab
 
     def prepare(self, game: Game) -> None:
-        """Start the importer."""
+        """Point the name to the master, and start the importer."""
+        game.hosts.dns = self.master
         route = open_route(game.lab, lambda: game.hosts.dns, "importer")
         prices = "0" * (self.kb_per_second * 1024 // WRITES_PER_SECOND)
 
