@@ -7,6 +7,7 @@ METRICS = {
     "rdb_last_bgsave_status": "redis_rdb_last_bgsave_status",
     "aof_last_write_status": "redis_aof_last_write_status",
     "master_link_status": "redis_master_link_up",
+    "connected_slaves": "redis_connected_slaves",
     "sync_full": "redis_replica_resyncs_full",
     "mem_clients_normal": "redis_mem_clients_normal",
     "used_memory": "redis_memory_used_bytes",
@@ -31,7 +32,8 @@ def metrics_of(info: Mapping[str, Any] | None) -> Iterator[tuple[str, dict[str, 
         elif field.startswith("errorstat_"):
             yield "redis_errors_total", {"err": field.removeprefix("errorstat_")}, value["count"]
         elif field == "maxmemory_policy":
-            yield "redis_instance_info", {field: value}, 1  # the real one has more labels
+            labels = {field: value, "role": info["role"]}  # the real one has more
+            yield "redis_instance_info", labels, 1
         elif field == "maxclients" and info["redis_mode"] != "sentinel":
             yield "redis_config_maxclients", {}, value  # the exporter asks CONFIG GET
         elif field.startswith("master") and field.removeprefix("master").isdigit():

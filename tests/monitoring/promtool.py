@@ -16,9 +16,9 @@ Series = Mapping[str, Sequence[float | None]]
 
 
 def rules() -> dict[str, dict]:
-    """Return the rules by the names of their alerts."""
+    """Return the alert rules by name, without the recording rules."""
     (group,) = yaml.safe_load(RULES.read_text(encoding="utf-8"))["groups"]
-    return {rule["alert"]: rule for rule in group["rules"]}
+    return {rule["alert"]: rule for rule in group["rules"] if "alert" in rule}
 
 
 def first_alerts(series: Series, step: int, states: str = "firing") -> dict[str, int]:

@@ -27,6 +27,15 @@ STATES = [
     ({"redis_connected_clients": 81, "redis_config_maxclients": 100}, ["RedisConnectionsHigh"]),
     ({"redis_connected_clients": 79, "redis_config_maxclients": 100}, []),
 ]
+# A server's role at each scrape: "m" for a master, "s" for a replica, and "-" without an answer.
+ROLES = [
+    ("mmmm" + "-" * 8, ["RedisDown"]),
+    ("ssss" + "-" * 60, ["RedisReplicaDown"]),
+    ("s---" * 6, ["RedisReplicaDown"]),
+    ("sssm" + "-" * 8, ["RedisDown"]),
+    ("mmms" + "-" * 8, ["RedisReplicaDown"]),
+    ("-" * 8, ["RedisDown"]),
+]
 
 
 def needs_promtool(test):
@@ -75,6 +84,38 @@ def test_steady_state_fires_its_alerts(state, alerts):
         metric, *labels = key.split(",")
         series[f"{metric}{{{','.join([TARGET, *labels])}}}"] = [value] * 20
     assert list(first_alerts(series, SCRAPE_SECONDS)) == alerts
+
+
+@needs_promtool
+@pytest.mark.parametrize(("roles", "alerts"), ROLES)
+def test_a_server_that_is_down_pages_unless_its_last_role_was_replica(roles, alerts):
+    series = {f"redis_up{{{TARGET}}}": [int(each != "-") for each in roles]}
+    for role in ("master", "slave"):
+        values = [1 if each == role[0] else None for each in roles]
+        series[f'redis_instance_info{{{TARGET},role="{role}"}}'] = values
+    assert list(first_alerts(series, SCRAPE_SECONDS)) == alerts
+    for alert in alerts:
+        assert (rules()[alert]["labels"]["severity"] == "page") == (alert == "RedisDown")
+
+
+@needs_promtool
+@pytest.mark.parametrize(
+    ("role", "own", "former_master", "fires"),
+    [
+        pytest.param("master", 1, None, True, id="lost its replica"),
+        pytest.param("master", 0, 1, True, id="promoted, and alone"),
+        pytest.param("master", 0, None, False, id="never had a replica"),
+        pytest.param("slave", 1, None, False, id="became a replica"),
+    ],
+)
+def test_only_a_master_in_a_replicated_deployment_needs_replicas(role, own, former_master, fires):
+    series = {
+        f'redis_instance_info{{{TARGET},role="{role}"}}': [1] * 12,
+        f"redis_connected_slaves{{{TARGET}}}": [own] + [0] * 11,
+        'redis_connected_slaves{job="redis",instance="b"}': [former_master, None],
+        'redis_connected_slaves{job="redis-other",instance="c"}': [1] * 12,
+    }
+    assert ("RedisMasterWithoutReplicas" in first_alerts(series, SCRAPE_SECONDS)) == fires
 
 
 @needs_promtool

@@ -17,13 +17,35 @@ groups:
         annotations:
           summary: "Prometheus can't scrape {{ $labels.instance }}, so its other alerts are blind."
 
+      # A server that is down reports no role, so this series keeps itself alive until it is back.
+      # If Prometheus never saw the role, the server counts as a master, and pages.
+      - record: redis:was_replica
+        expr: max by (job, instance) (redis_instance_info{role="slave"}) or (redis:was_replica and on (job, instance) redis_up == 0)
+
       # An average, because a server that answers now and then would reset a plain `redis_up == 0`.
       - alert: RedisDown
-        expr: avg_over_time(redis_up[2m]) < 0.6
+        expr: avg_over_time(redis_up[2m]) < 0.6 unless on (job, instance) redis:was_replica
         for: 30s
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} is down, or often too slow to answer."
+
+      # Make this a page if your clients read from replicas and can't fall back to another server.
+      - alert: RedisReplicaDown
+        expr: avg_over_time(redis_up[2m]) < 0.6 and on (job, instance) redis:was_replica
+        for: 30s
+        labels: {severity: ticket}
+        annotations:
+          summary: "The replica {{ $labels.instance }} is down, or often too slow to answer."
+
+      # The last part keeps a deployment without replicas quiet, so the alert also ends after a day
+      # without any. If every master of yours must have a replica, remove that part.
+      - alert: RedisMasterWithoutReplicas
+        expr: redis_connected_slaves == 0 and on (job, instance) redis_instance_info{role="master"} and on (job) max_over_time(redis_connected_slaves[1d]) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has no replica left, so nothing can take over from it."
 
       # `for` is longer than the window, so one short burst of errors doesn't page.
       - alert: RedisRejectsCommands
