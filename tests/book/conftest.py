@@ -28,6 +28,12 @@ INSECURE_HOST = "book.test"
 
 _HOST_RULES = ", ".join(f"MAP {host} 127.0.0.1" for host in (SECURE_HOST, INSECURE_HOST))
 _AS_ROOT = hasattr(os, "geteuid") and os.geteuid() == 0
+_DISABLED_FEATURES = (
+    "BackForwardCache",  # or labs on earlier pages stay in memory
+    # Even without a window, the address bar loads its own pages, for over a second of CPU time.
+    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "InitialWebUI", "WebUIReloadButton"),
+    "PreloadTopChromeWebUI",
+)
 CHROMIUM_FLAGS = (
     "--headless",
     "--disable-gpu",
@@ -38,7 +44,7 @@ CHROMIUM_FLAGS = (
     "--disable-component-update",
     "--disable-sync",
     "--disable-smooth-scrolling",  # every frame is rendered on the CPU here
-    "--disable-features=BackForwardCache",  # or labs on earlier pages stay in memory
+    f"--disable-features={','.join(_DISABLED_FEATURES)}",
     f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )

@@ -5,18 +5,8 @@ import shutil
 import pytest
 
 from redislab.worlds.real.ports import free_port
+from tests.book.conftest import CHROMIUM_FLAGS
 from tests.views.captions import CaptionReader
-
-CHROMIUM_FLAGS = [
-    "--headless",
-    "--no-sandbox",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-sync",
-]
 
 
 @pytest.fixture(scope="module")
