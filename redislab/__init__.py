@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from redislab.attached.labs import attach
     from redislab.cluster.slots import key_slot
+    from redislab.i18n import set_language
     from redislab.labs.caches import CacheLab
     from redislab.labs.cluster.lab import ClusterLab
     from redislab.labs.proxy.ring_lab import RingLab
@@ -55,6 +56,7 @@ __all__ = [
     "load_ipython_extension",
     "mixed_load",
     "server_here",
+    "set_language",
 ]
 
 _MODULE_BY_EXPORT = {
@@ -72,6 +74,7 @@ _MODULE_BY_EXPORT = {
     "key_slot": "cluster.slots",
     "mixed_load": "labs.replication.router",
     "server_here": "worlds.programs",
+    "set_language": "i18n",
 }
 
 

@@ -17,7 +17,10 @@ import zlib
 from functools import cache
 from importlib.resources import files
 
+from redislab.i18n.messages import ENGLISH, current_language, read_catalog
+
 CORE_SCRIPT = "redislab-view.js"
+I18N_SCRIPT = "i18n.js"
 STYLESHEET = "redislab-view.css"
 PLAYER_BAR_SCRIPT = "player-bar.js"
 SCENARIO_TOOLS_SCRIPT = "scenario-tools.js"
@@ -32,8 +35,16 @@ def asset(name: str) -> str:
     return files("redislab.views").joinpath("static", name).read_text(encoding="utf-8")
 
 
+def core_script() -> str:
+    """Return the core module for a notebook, where it cannot import the translation functions."""
+    return asset(I18N_SCRIPT) + asset(CORE_SCRIPT)
+
+
 def modules(kind: str) -> dict[str, str]:
-    """Return the files that draw this kind of recording and those that they use, keyed by name."""
+    """Return the files that draw this kind of recording and those that they use, keyed by name.
+
+    In a language other than English, the scripts' translations are among them.
+    """
     texts: dict[str, str] = {}
     pending = [f"kind-{kind}.js", SHELL_SCRIPT]
     while pending:
@@ -42,15 +53,22 @@ def modules(kind: str) -> dict[str, str]:
             texts[name] = asset(name)
             if uses := _USES.search(texts[name]):
                 pending += json.loads(uses[1])
+    if (language := current_language()) != ENGLISH:
+        catalog = read_catalog(language, "javascript").to_plain()
+        texts["messages.json"] = json.dumps(catalog, ensure_ascii=False)
     return texts
 
 
-@cache
 def packed_assets(kind: str) -> str:
     """Return all assets for one kind of view, packed for a page without static files.
 
     The result is base64 of deflated JSON {file name: text}, and is deterministic.
     """
-    texts = {CORE_SCRIPT: asset(CORE_SCRIPT), STYLESHEET: asset(STYLESHEET), **modules(kind)}
+    return _packed_assets(kind, current_language())
+
+
+@cache
+def _packed_assets(kind: str, _language: str) -> str:
+    texts = {CORE_SCRIPT: core_script(), STYLESHEET: asset(STYLESHEET), **modules(kind)}
     plain = json.dumps(texts, sort_keys=True)
     return base64.b64encode(zlib.compress(plain.encode(), 9)).decode()

@@ -15,7 +15,7 @@ import anywidget
 import ipywidgets
 import traitlets
 
-from redislab.views.core.assets import CORE_SCRIPT, STYLESHEET, asset, modules
+from redislab.views.core.assets import STYLESHEET, asset, core_script, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.controls import Control, Panel
 
@@ -28,7 +28,7 @@ Command = dict[str, Any]
 class ReplayWidget(anywidget.AnyWidget):
     """The widget that draws a view's recording and receives its updates."""
 
-    _esm = asset(CORE_SCRIPT)
+    _esm = core_script()
     _css = asset(STYLESHEET)
     recording = traitlets.Unicode().tag(sync=True)
     modules = traitlets.Dict().tag(sync=True)

@@ -39,7 +39,9 @@ export const uses = ["network-layout.js", "network-nodes.js", "network-messages.
  * @property {(value: number) => string} seconds
  * @property {(seconds: number) => string} clock minutes and seconds: "2:05"
  *
- * @typedef {object} Kit the helpers of redislab-view.js
+ * @typedef {Drawing & Translator} Kit the helpers of redislab-view.js
+ *
+ * @typedef {object} Drawing
  * @property {(tag: string, attributes: object, ...children: any[]) => SVGElement} svg
  * @property {(tag: string, attributes: object, ...children: any[]) => HTMLElement} html
  * @property {(element: Element, text: string) => void} setText

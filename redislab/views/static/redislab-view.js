@@ -36,6 +36,12 @@
 // one line, `export const uses = ["network.js", "network.css"];`. The core loads those stylesheets,
 // and adds what those modules create to the module's `kit`.
 
+// In a notebook, the text of i18n.js precedes this file's.
+if (!globalThis.redislabTranslator) await import(new URL("i18n.js", import.meta.url).href);
+
+let messages; // a notebook's catalog; a page of the website has a global one
+const i18n = globalThis.redislabTranslator(() => messages ?? globalThis.redislabMessages);
+
 const SVG = "http://www.w3.org/2000/svg";
 const TICK_MS = 100; // TICK_SECONDS in timed.py
 const CLICK_MS_MAX = 5000; // in case the release is never reported
@@ -122,10 +128,13 @@ const path = (points) =>
 // As much of a text as there is room for, in px, with letters of this width.
 function fit(text, room, letter = 5.9) {
   const letters = Math.max(Math.floor(room / letter), 3);
-  return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
+  if (i18n.columns(text) <= letters) return text;
+  let kept = text.slice(0, letters - 1);
+  while (i18n.columns(kept) >= letters) kept = kept.slice(0, -1);
+  return `${kept}…`;
 }
 
-const kit = { svg, html, setText, format, ticks, path, fit };
+const kit = { svg, html, setText, format, ticks, path, fit, ...i18n };
 
 // Nothing moves until the reader presses play, except a recording with `meta.plays`: that plays once
 // by itself (`playOnce`). What glides between two frames is CSS, which leaves it to readers who have
@@ -139,6 +148,7 @@ const loaded = new Map(); // name -> promise of a module
 /** Serve these files from memory: what stands in a notebook brings them along as text. */
 export function use(files) {
   for (const [name, text] of Object.entries(files)) packed.set(name, text);
+  if (files["messages.json"]) messages = JSON.parse(files["messages.json"]);
 }
 
 function importText(text) {
