@@ -192,7 +192,7 @@ def _trial(
     results = yield from requirements(shop)
     problems = " ".join(each.problem for each in results if each.problem)
     if not problems:
-        return Verdict(1.0, f"Right. {success}")
+        return Verdict.right(success)
     met = [each for each in results if not each.problem]
     return Verdict(len(met) / len(results) if any(each.is_new for each in met) else 0.0, problems)
 

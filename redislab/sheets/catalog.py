@@ -11,6 +11,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from importlib import import_module
 
+from redislab.i18n import (
+    tr,
+    trc,
+)
 from redislab.sheets.questions import Question
 
 
@@ -34,8 +38,34 @@ class CatalogEntry:
 
     @property
     def label(self) -> str:
-        """The display name, such as "Sheet 3"."""
+        """The name in a gradebook, such as "Sheet 3". It is always in English."""
         return f"Sheet {self.name}" if self.name.isdecimal() else "Final sheet"
+
+    @property
+    def translated_label(self) -> str:
+        """The label in the current language."""
+        return (
+            tr("Sheet {number}", number=self.name) if self.name.isdecimal() else tr("Final sheet")
+        )
+
+    @property
+    def translated_title(self) -> str:
+        """The topic in the current language."""
+        return {
+            "Measure": trc("sheet title", "Measure"),
+            "Replicate": trc("sheet title", "Replicate"),
+            "Sentinel": trc("sheet title", "Sentinel"),
+            "Cluster": trc("sheet title", "Cluster"),
+            "Shard": trc("sheet title", "Shard"),
+            "Choose": trc("sheet title", "Choose"),
+            "Cache": trc("sheet title", "Cache"),
+            "All chapters": trc("sheet title", "All chapters"),
+        }.get(self.title, self.title)
+
+    @property
+    def heading(self) -> str:
+        """The label and the topic in the current language, such as "Sheet 3: Sentinel"."""
+        return tr("{sheet}: {topic}", sheet=self.translated_label, topic=self.translated_title)
 
     @property
     def edition(self) -> int:

@@ -85,7 +85,7 @@ def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
         return Verdict(0.0, plan.ruled_out)
     if plan["cost"] > min(plans[mode]["cost"] for mode in plans.fits):
         return Verdict(0.5, "That fits, but another mode that fits costs less.")
-    return Verdict(1.0, f"Right. It fits, for {plan['cost']:,.0f} a month.")
+    return Verdict.right(f"It fits, for {plan['cost']:,.0f} a month.")
 
 
 cheapest_mode_question = Question(
@@ -261,7 +261,7 @@ def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
         return Verdict(0.0, "That is too little: keys, saves, and the system need memory, too.")
     if answer > 4 and fits(numbers, answer * 0.85):
         return Verdict(0.5, "That fits, but a smaller one does, too.")
-    return Verdict(1.0, "Right. It fits, and a much smaller one does not.")
+    return Verdict.right("It fits, and a much smaller one does not.")
 
 
 smallest_server_question = Question(

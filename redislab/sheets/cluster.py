@@ -106,9 +106,7 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
             slots.add(int(client.execute_command("CLUSTER", "KEYSLOT", own[0])))
     if len(slots) < numbers["customers"] / 2:
         return Verdict(0.5, "It works, but all customers are on one server.")
-    return Verdict(
-        1.0, f"Right. The keys of {numbers['customers']} customers have {len(slots)} slots."
-    )
+    return Verdict.right(f"The keys of {numbers['customers']} customers have {len(slots)} slots.")
 
 
 hash_tags_question = Question(
@@ -299,7 +297,7 @@ def _judge_moved_redirect(numbers: Numbers, program: Callable[..., object]) -> V
         return Verdict(0.0, f"Only {stored} of {len(keys)} keys were stored.")
     if sent > 2 * len(keys):
         return Verdict(0.5, f"All keys were stored, but it took {sent} requests for {len(keys)}.")
-    return Verdict(1.0, f"Right. It took {sent} requests for {len(keys)} keys.")
+    return Verdict.right(f"It took {sent} requests for {len(keys)} keys.")
 
 
 moved_redirect_question = Question(
@@ -371,7 +369,7 @@ def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
         return Verdict(0.5, f"The dead server was detected after {took:.1f} s.")
     if maxmemory is None or not 0.97 < int(maxmemory[1]) / 1024 / numbers["kilobytes"] < 1.03:
         return Verdict(0.75, f"Its maxmemory is {maxmemory[1] if maxmemory else 0} bytes.")
-    return Verdict(1.0, f"Right. The dead server was detected after {took:.1f} s.")
+    return Verdict.right(f"The dead server was detected after {took:.1f} s.")
 
 
 partial_coverage_question = Question(

@@ -8,6 +8,10 @@ import sys
 from pathlib import Path
 
 from redislab import redis_adapter
+from redislab.i18n import (
+    ENGLISH,
+    languages,
+)
 from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.command_grade import grade_class
 from redislab.sheets.command_make import answers, list_sheets, make
@@ -30,6 +34,7 @@ examples:
   redislab sheets list
   redislab sheets make 3 --student 4711             make one sheet in this folder
   redislab sheets make 3 --students class.csv --out sheets/
+  redislab sheets make 3 --student 4711 --language zh    the same sheet in Chinese
   redislab sheets answers 3 --student 4711          show that student's answers
   redislab sheets grade download.zip --students class.csv --out grades.csv --gradebook import.csv
 
@@ -119,6 +124,7 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     _add_column_arguments(parser)
     _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
+    _add_language_argument(parser)
     add("--out", type=Path, default=Path(), metavar="DIR", help="the output folder (default: .)")
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
     add("--force", action="store_true", help="overwrite notebooks even if they have answers")
@@ -185,6 +191,7 @@ def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
     add("--student", metavar="ID", required=True, help="the student whose numbers to use")
     _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
+    _add_language_argument(parser)
     add(
         "--out",
         type=Path,
@@ -201,6 +208,15 @@ def _add_column_arguments(parser: argparse.ArgumentParser) -> None:
             metavar="COLUMN",
             help=f"the heading or number of the column with the {content} (default: detected)",
         )
+
+
+def _add_language_argument(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--language",
+        default=ENGLISH,
+        metavar="CODE",
+        help=f"the sheet's language: {', '.join(languages())} (default: %(default)s)",
+    )
 
 
 def _add_key_argument(parser: argparse.ArgumentParser) -> None:

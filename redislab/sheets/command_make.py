@@ -7,6 +7,12 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
+from redislab.i18n import (
+    ENGLISH,
+    tr,
+    use_language,
+)
+from redislab.i18n.messages import language_code
 from redislab.sheets import notebooks, printing
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.classlist import Roster, Student, read_roster
@@ -44,6 +50,7 @@ def make(options: argparse.Namespace) -> int:
     """Write a notebook for each student. Return 1 if an edited notebook was not overwritten."""
     chosen = find_sheet(options.sheet)
     chosen.questions(options.edition)
+    _check_language(chosen, options)
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
     key = _load_course_key(options, may_create=True)
@@ -51,7 +58,7 @@ def make(options: argparse.Namespace) -> int:
     progress = Progress("made", len(students))
     written, not_replaced = [], []
     for student in students:
-        sheet = _student_sheet(chosen, key, student.id, options.edition)
+        sheet = _student_sheet(chosen, key, student.id, options)
         notebook = notebooks.for_student(chosen, sheet)
         path = options.out / f"sheet-{chosen.name}-{safe_filename(student.id)}.ipynb"
         if options.force or _can_replace(path, notebook, notebooks.for_student):
@@ -78,9 +85,10 @@ def make(options: argparse.Namespace) -> int:
 def answers(options: argparse.Namespace) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
     chosen = find_sheet(options.sheet)
+    _check_language(chosen, options)
     student = _student_id(options)
     key = _load_course_key(options, may_create=normalize_id(student) == SAMPLE)
-    sheet = _student_sheet(chosen, key, student, options.edition)
+    sheet = _student_sheet(chosen, key, student, options)
     if options.out is None:
         _print_answers(sheet)
         return 0
@@ -99,6 +107,15 @@ def answers(options: argparse.Namespace) -> int:
     return 0
 
 
+def _check_language(chosen: CatalogEntry, options: argparse.Namespace) -> None:
+    """Raise ValueError unless the sheet exists in the requested language."""
+    if language_code(options.language) != ENGLISH and options.edition not in {None, chosen.edition}:
+        raise ValueError(
+            f"only edition {chosen.edition} of sheet {chosen.name} is translated: leave out"
+            " --edition or --language"
+        )
+
+
 def _student_id(options: argparse.Namespace) -> str:
     student: str = options.student.strip()
     if not student:
@@ -113,17 +130,23 @@ def _load_course_key(options: argparse.Namespace, *, may_create: bool) -> str:
     return key
 
 
-def _student_sheet(chosen: CatalogEntry, key: str, student: str, edition: int | None) -> Sheet:
+def _student_sheet(
+    chosen: CatalogEntry, key: str, student: str, options: argparse.Namespace
+) -> Sheet:
     seed = seed_of(key, chosen.name, student)
-    return Sheet(chosen.name, student=student, seed=seed, edition=edition)
+    return Sheet(
+        chosen.name, student=student, seed=seed, edition=options.edition, language=options.language
+    )
 
 
 def _print_answers(sheet: Sheet) -> None:
-    titles = notebooks.headings(sheet.entry, sheet.edition)
+    titles = notebooks.headings(sheet.entry, sheet.edition, language=sheet.language)
     for name, question in sheet.questions.items():
         solved = sheet.solved(name)
-        print_line(f"{titles.get(name, name)} ({question.points} points)")
-        for line in question.form.show(solved.answer).strip().splitlines():
+        with use_language(sheet.language):
+            title = titles.get(name, name)
+            print_line(tr("{question} ({points} points)", question=title, points=question.points))
+        for line in sheet.show(name, solved.answer).strip().splitlines():
             print_line(f"   {line}")
         print_line(f"   {solved.why}")
         print_line()
@@ -138,7 +161,7 @@ def _write_page(path: Path, page: str, pdf: bool) -> None:
 def _can_replace(
     path: Path, new: notebooks.Notebook, render: Callable[[CatalogEntry, Sheet], notebooks.Notebook]
 ) -> bool:
-    """Return whether the file is missing, or has only text that `render` can produce again."""
+    """Return whether the file is missing, or has only the text that it was made with."""
     if not path.exists() or not path.stat().st_size:
         return True
     try:
@@ -146,7 +169,13 @@ def _can_replace(
         if _cell_texts(old) == _cell_texts(new):
             return True
         about = old["metadata"]["redislab"]
-        sheet = Sheet(about["sheet"], **{k: about[k] for k in ("student", "seed", "edition")})
+        # A student's blank sheet may be from before its translation was revised.
+        if render is notebooks.for_student and about.get("fingerprints") == notebooks.fingerprints(
+            old
+        ):
+            return True
+        identity = {key: about[key] for key in ("student", "seed", "edition")}
+        sheet = Sheet(about["sheet"], **identity, language=about.get("language", ENGLISH))
         return _cell_texts(old) == _cell_texts(render(sheet.entry, sheet))
     except (ValueError, LookupError, TypeError, AttributeError):
         return False

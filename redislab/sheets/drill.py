@@ -181,7 +181,7 @@ def _replay_steps(
         return Verdict(0.5, f"{summary} That took too long.")
     if any(masters.get(name) != run.heir for name in offsets if name != run.heir):
         return Verdict(0.75, f"{summary} Not every replica follows the new master.")
-    return Verdict(1.0, f"Right. {summary}")
+    return Verdict.right(summary)
 
 
 failover_drill_question = Question(

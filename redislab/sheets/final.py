@@ -239,7 +239,7 @@ def _judge_idempotent_retry(numbers: Numbers, program: Callable[..., object]) ->
         )
     if len(recorded) > len(expected):
         return Verdict(0.0, f"{len(recorded) - len(expected)} payments were recorded twice.")
-    return Verdict(1.0, "Right. Every payment was recorded exactly once.")
+    return Verdict.right("Every payment was recorded exactly once.")
 
 
 def members_of(client: redis.Redis, key: str) -> list[str]:
@@ -316,7 +316,7 @@ def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
                     0.5 if surviving else 0.25,
                     f"A power failure lost {written - surviving} of {written} orders.",
                 )
-    return Verdict(1.0, f"Right. All {written} orders survived three power failures.")
+    return Verdict.right(f"All {written} orders survived three power failures.")
 
 
 durable_config_question = Question(

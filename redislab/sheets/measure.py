@@ -36,7 +36,7 @@ def _judge_resp_request(numbers: Numbers, answer: bytes) -> Verdict:
         reply = lab.exchange(answer, wait_s=0.2)
         stored = lab.client().get(numbers["key"])
         if stored == numbers["city"].encode():
-            return Verdict(1.0, f"Right. The server replied {reply!r}, and the key is there.")
+            return Verdict.right(f"The server replied {reply!r}, and the key is there.")
     if reply.startswith(b"-"):
         return Verdict(0.0, f"The server replied: {reply[1:200].decode(errors='replace').strip()}")
     if b"\r\n" not in answer and b"\n" in answer:
@@ -312,7 +312,7 @@ def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
         return Verdict(0.5, f"It used no more than {used / 2**20:.1f} MB.")
     if not hot_page_exists:
         return Verdict(0.5, "It dropped a page that was read all the time.")
-    return Verdict(1.0, f"Right. The lab wrote {pages} pages, and {key_count} were left.")
+    return Verdict.right(f"The lab wrote {pages} pages, and {key_count} were left.")
 
 
 cache_config_question = Question(

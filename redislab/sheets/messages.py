@@ -7,13 +7,22 @@ from collections.abc import Callable
 from numbers import Integral, Real
 from typing import Any, BinaryIO
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+    trc,
+)
+
 LINE_MAX = 8_000_000
 """The maximum length of a message line, in bytes."""
 
-ENDLESS_LOOP_MESSAGE = "it seems to be in an endless loop, and was stopped"
-"""The start of every message about an exceeded running-time limit."""
+ENDLESS_LOOP_MESSAGE = tr_noop("it seems to be in an endless loop, and was stopped")
+"""The start of every English message about an exceeded running-time limit."""
 
 Message = dict[str, Any]
+
+PERIODS = ".\u3002"
+"""The characters that end a sentence, for `str.rstrip`."""
 
 
 class ChannelError(Exception):
@@ -106,3 +115,22 @@ def describe_error(failure: BaseException) -> str:
     if isinstance(failure, LimitExceededError | GraderError):
         return text
     return f"{type(failure).__name__}: {text}".removesuffix(": ")
+
+
+def describe_cpu_limit(seconds: float) -> str:
+    """Say that code was stopped for computing too long, in either process."""
+    return tr(
+        "it seems to be in an endless loop, and was stopped after more than {seconds:g} seconds"
+        " of computing",
+        seconds=seconds,
+    )
+
+
+def describe_function_failure(failure: BaseException) -> str:
+    """Return the sentence that tells a student how their function failed."""
+    return tr("Your function failed: {problem}.", problem=str(failure).rstrip(PERIODS))
+
+
+def as_sentence(clause: str) -> str:
+    """End a clause with the period of the current language."""
+    return trc("end of a sentence", "{clause}.", clause=clause)

@@ -10,7 +10,8 @@ to the question of the next answer cell. Solutions and hidden tests are enclosed
 markers, so nbgrader can use the source too.
 
 A cell tagged `screen-only` is left out of the printed sheet, and one tagged `paper-only` is left
-out of the notebook. The sources of earlier editions are in the folders `edition-N`.
+out of the notebook. The sources of earlier editions are in the folders `edition-N`. The newest
+editions have translations (`translation.py`).
 """
 
 from __future__ import annotations
@@ -25,9 +26,19 @@ from typing import Any
 import yaml
 
 import redislab
+from redislab.i18n import (
+    ENGLISH,
+    join_sentences,
+    tr,
+    trc,
+    use_language,
+)
+from redislab.i18n.catalog import Catalog
+from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
+from redislab.sheets.translation import fingerprint, translate_source
 
 Notebook = dict[str, Any]
 Cell = dict[str, Any]
@@ -74,11 +85,27 @@ def _read(path: Path) -> str:
     return path.read_text(encoding="utf-8")
 
 
-def source(entry: CatalogEntry, edition: int | None = None) -> Notebook:
-    """Load the source notebook of a sheet's edition, by default the newest."""
-    directory = folder() if edition in {None, entry.edition} else folder() / f"edition-{edition}"
-    notebook: Notebook = json.loads(_read(directory / f"{entry.file}.ipynb"))
+def source(entry: CatalogEntry, edition: int | None = None, *, language: str = ENGLISH) -> Notebook:
+    """Load the source notebook of a sheet's edition, by default the newest.
+
+    Earlier editions are in English, whatever the language.
+
+    Raises:
+        ValueError: There is no translation into this language.
+    """
+    code, is_newest = language_code(language), edition in {None, entry.edition}
+    path = (folder() if is_newest else folder() / f"edition-{edition}") / f"{entry.file}.ipynb"
+    text = _read_translated(path, code) if is_newest and code != ENGLISH else _read(path)
+    notebook: Notebook = json.loads(text)
     return notebook
+
+
+@cache
+def _read_translated(path: Path, language: str) -> str:
+    """Return the text of a source notebook in another language."""
+    file = path.parent / "locale" / language / f"{path.stem}.po"
+    catalog = Catalog.parse(_read(file)) if file.is_file() else Catalog()
+    return dumps(translate_source(json.loads(_read(path)), catalog, language))
 
 
 def has_tag(cell: Cell, tag: str) -> bool:
@@ -103,11 +130,13 @@ def question_of(cell: Cell) -> str:
     return str(nbgrader["grade_id"]) if nbgrader.get("solution") else ""
 
 
-def headings(entry: CatalogEntry, edition: int | None = None) -> dict[str, str]:
+def headings(
+    entry: CatalogEntry, edition: int | None = None, *, language: str = ENGLISH
+) -> dict[str, str]:
     """Return the heading of each question in a sheet's notebook, by question name."""
     found: dict[str, str] = {}
     last = ""
-    for cell in source(entry, edition)["cells"]:
+    for cell in source(entry, edition, language=language)["cells"]:
         if cell["cell_type"] == "markdown":
             match = re.search(r"^## (.+)$", text_of(cell), re.MULTILINE)
             last = match[1] if match else last
@@ -141,9 +170,20 @@ def for_student(entry: CatalogEntry, sheet: Sheet, template: Notebook | None = N
     Args:
         entry: The sheet's entry in the catalog.
         sheet: The sheet with the student's numbers.
-        template: The source notebook, which is not modified. None loads it from `folder()`.
+        template: The source notebook in the sheet's language, which is not modified. None loads it
+            from `folder()`.
     """
-    return _without_solutions(_personalize(entry, sheet, template=template))
+    notebook = _without_solutions(_personalize(entry, sheet, template=template))
+    if sheet.language != ENGLISH:
+        notebook["metadata"]["redislab"]["fingerprints"] = fingerprints(notebook)
+    return notebook
+
+
+def fingerprints(notebook: Notebook) -> str:
+    """Return a checksum of each cell that isn't blank, separated by spaces."""
+    return " ".join(
+        fingerprint(text) for cell in notebook["cells"] if (text := text_of(cell).strip())
+    )
 
 
 def for_paper(entry: CatalogEntry, sheet: Sheet) -> Notebook:
@@ -192,24 +232,36 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
 def instructor_notes(sheet: Sheet, name: str) -> str:
     """Return the solution, explanation and common mistakes of a question, in Markdown."""
     question, solved = sheet.question(name), sheet.solved(name)
-    answer = question.form.show(solved.answer)
-    shown = f"\n\n```text\n{answer.strip()}\n```\n" if "\n" in answer else f" {answer}"
-    lines = [f"> **Solution** ({question.points} points, {question.minutes} minutes):{shown}"]
-    if question.trial is not None:
-        lines.append("The lab tries each answer, so others can be right, too.")
-    lines.append(f"**A good answer says:** {solved.why}")
-    if solved.mistakes:
-        lines.append("**Common wrong answers:**")
-        lines.append(
-            "\n".join(
-                f"- {question.form.show(each.answer)} {each.words}" for each in solved.mistakes
-            )
+    with use_language(sheet.language):
+        label = tr(
+            "**Solution** ({points} points, {minutes} minutes):",
+            points=question.points,
+            minutes=question.minutes,
         )
+        answer = question.form.show(solved.answer)
+        if "\n" in answer:
+            lines = [f"> {label}\n\n```text\n{answer.strip()}\n```\n"]
+        else:
+            lines = [f"> {join_sentences([label, answer])}"]
+        if question.trial is not None:
+            lines.append(tr("The lab tries each answer, so others can be right, too."))
+        lines.append(tr("**A good answer says:** {explanation}", explanation=solved.why))
+        if solved.mistakes:
+            mistakes = (
+                trc(
+                    "wrong answer",
+                    "- {answer} {feedback}",
+                    answer=question.form.show(each.answer),
+                    feedback=each.words,
+                )
+                for each in solved.mistakes
+            )
+            lines += [tr("**Common wrong answers:**"), "\n".join(mistakes)]
     return "\n\n".join(lines)
 
 
 def examples() -> str:
-    """Return a list of all sheets with one worked example each, in Markdown, for the website."""
+    """Return all sheets with one worked example each, as Markdown in the current language."""
     from redislab.sheets.catalog import SHEETS
 
     return "\n\n".join(_example(each) for each in SHEETS.values())
@@ -222,18 +274,26 @@ def _example(entry: CatalogEntry) -> str:
     sheet = Sheet(entry.name)
     points, minutes = (sum(getattr(each, of) for each in questions) for of in ("points", "minutes"))
     prompt, code = "", ""
-    for cell in source(entry)["cells"]:
+    for cell in source(entry, language=sheet.language)["cells"]:
         if has_tag(cell, "paper-only") or has_tag(cell, "screen-only"):
             continue
         if question_of(cell) == first:
             code = _NBGRADER_MARKERS.sub("", text_of(cell)).partition("\n")[2]
             break
         prompt = text_of(cell)
-    text = re.sub(r"<!--(?:=\w+|/)-->", "", prompt.partition("minutes*")[2].partition("\n")[2])
-    title = headings(entry)[first].partition(" ")[2]
+    _heading, _points, body = prompt.split("\n\n", 2)
+    text = re.sub(r"<!--(?:=\w+|/)-->", "", body)
+    title = headings(entry, language=sheet.language)[first].partition(" ")[2]
+    # The website derives a translated heading's address from the English in the comment.
+    anchor = "" if sheet.language == ENGLISH else f"<!-- {entry.label}: {entry.title} -->"
+    size = tr(
+        "{questions} questions, {points} points, about {minutes} minutes. For example:",
+        questions=len(questions),
+        points=points,
+        minutes=minutes,
+    )
     return (
-        f"## {entry.label}: {entry.title}\n\n"
-        f"{len(questions)} questions, {points} points, about {minutes} minutes. For example:\n\n"
+        f"## {entry.heading}{anchor}\n\n{size}\n\n"
         f":::{{admonition}} {title}\n{_collapse_blank_lines(text)}\n\n"
         f"```python\n{code.strip()}\n```\n\n{sheet.solved(first).why}\n:::"
     )
@@ -248,7 +308,7 @@ def _personalize(
     entry: CatalogEntry, sheet: Sheet, omit: str = "paper-only", template: Notebook | None = None
 ) -> Notebook:
     """Return the source with one student's numbers, ID and seed, and without its comments."""
-    original = source(entry, sheet.edition) if template is None else dict(template)
+    original = dict(template or source(entry, sheet.edition, language=sheet.language))
     original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
     notebook = fill_in_values(original, sheet)
     for cell in notebook["cells"]:
@@ -269,6 +329,8 @@ def _personalize(
         "seed": sheet.seed,
         "version": redislab.__version__,
     }
+    if sheet.language != ENGLISH:
+        notebook["metadata"]["redislab"]["language"] = sheet.language
     return notebook
 
 

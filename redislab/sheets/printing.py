@@ -9,6 +9,10 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from redislab.i18n import (
+    trc,
+    use_language,
+)
 from redislab.sheets import notebooks
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.forms import Program, Text
@@ -59,13 +63,15 @@ def page(entry: CatalogEntry, sheet: Sheet, notebook: Notebook) -> str:
     if is_for_students and any(has_tag(cell, "paper-only") for cell in cells):
         notebook = for_paper(entry, sheet)
     student = html.escape(sheet.student)
-    parts = [
-        '<!doctype html><html lang="en"><meta charset="utf-8">',
-        f"<title>{entry.label}, {student}</title><style>{_STYLE}</style>",
-        f'<p class="who"><span>{entry.label}: {entry.title}</span><span>{student}</span></p>',
-    ]
-    if is_for_students:
-        parts.append('<p class="name">Name:<span></span></p>')
+    with use_language(sheet.language):
+        parts = [
+            f'<!doctype html><html lang="{sheet.language}"><meta charset="utf-8">',
+            f"<title>{entry.translated_label}, {student}</title><style>{_STYLE}</style>",
+            f'<p class="who"><span>{entry.heading}</span><span>{student}</span></p>',
+        ]
+        if is_for_students:
+            label = trc("printed sheet", "Name:")
+            parts.append(f'<p class="name">{label}<span></span></p>')
     for cell in notebook["cells"]:
         text = text_of(cell)
         if cell["cell_type"] == "markdown" and not has_tag(cell, "screen-only"):

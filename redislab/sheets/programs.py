@@ -82,7 +82,7 @@ def _survivor_verdict(
     if paid == count:
         if failure:
             return Verdict(0.75, f"All {count} orders were stored. {failure}")
-        return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
+        return Verdict.right(f"The master died, and the new one has all {count} orders.")
     if None not in values:
         return Verdict(0.25, 'Every order has a key, but its value must be "paid".')
     outcome = f"The new master has {paid} of {count} orders. {failure}".strip()

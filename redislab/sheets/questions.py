@@ -7,7 +7,8 @@ A question is plain data and up to four plain functions:
 - `trial` runs and judges an answer that has many correct forms, such as a configuration file;
 - `stage` creates the interactive view of a hands-on question.
 
-The wording of a question is in the sheet's notebook, where an instructor can change it.
+The wording of a question is in the sheet's notebook, where an instructor can change it. Feedback of
+the newest edition goes through `tr`; `numbers` must not depend on the language.
 
 **A question never changes once it has been handed out**, because sheets with its numbers may still
 need grading. An improved question goes into a new edition of its sheet (`catalog.py`). Only two
@@ -22,6 +23,12 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from redislab.i18n import (
+    join_list,
+    join_sentences,
+    tr,
+    trc,
+)
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.seeds import Draw
 from redislab.sheets.typed_text import full_width_character, unusual_character
@@ -73,11 +80,18 @@ class Verdict:
         share: The fraction of the points earned, from 0 to 1.
         words: The feedback text.
         is_understood: Whether all of the answer could be read. If not, the score is provisional.
+        reason: For a right answer, the feedback without its opening "Right."
     """
 
     share: float
     words: str
     is_understood: bool = True
+    reason: str = field(default="", compare=False)
+
+    @classmethod
+    def right(cls, reason: str) -> Verdict:
+        """Return the verdict for an answer that earns all points."""
+        return cls(1.0, join_sentences([trc("verdict", "Right."), reason]), reason=reason)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,6 +110,7 @@ class Question:
         stage: Creates an interactive view, for a hands-on question.
         learning: Whether `check` reveals if an answer is correct, beyond checking its format.
         names: Lists the names that the answer can be, in lowercase, if its form is `Name`.
+        phrases: Returns the numbers that contain words, in the current language, for the text.
     """
 
     name: str
@@ -108,6 +123,7 @@ class Question:
     stage: Callable[[Numbers], Any] | None = None
     learning: bool = False
     names: Callable[[Numbers], Collection[str]] | None = None
+    phrases: Callable[[Numbers], Mapping[str, str]] | None = None
 
     def judge(self, numbers: Numbers, solved: Callable[[], Solution], answer: Any) -> Verdict:
         """Judge an answer.
@@ -118,21 +134,23 @@ class Question:
             answer: The answer as the student gave it, or None if unanswered.
         """
         if answer is None:
-            return Verdict(0.0, "Not answered.")
+            return Verdict(0.0, tr("Not answered."))
         try:
             read = self.read(numbers, answer)
         except FormError as problem:
-            return Verdict(0.0, f"The answer has the wrong form: {problem}.", is_understood=False)
+            words = tr("The answer has the wrong form: {problem}.", problem=problem)
+            return Verdict(0.0, words, is_understood=False)
         if self.trial is None:
             return compare(self.form, read, solved())
         verdict = self.trial(numbers, read)
         if isinstance(self.form, Text) and verdict.share < 1 and (odd := unusual_character(read)):
-            words = f"{verdict.words} Note that {odd}."
+            words = join_sentences([verdict.words, tr("Note that {oddity}.", oddity=odd)])
             return replace(verdict, words=words, is_understood=False)
         is_wrong_data = isinstance(self.form, Data) and verdict.share < 1
         if is_wrong_data and (odd := full_width_character(read.decode("utf-8", "replace"))):
             # The server's error would quote only the first byte of that character.
-            return replace(verdict, words=f"The answer has {odd}.", is_understood=False)
+            words = tr("The answer has {character}.", character=odd)
+            return replace(verdict, words=words, is_understood=False)
         return verdict
 
     def read(self, numbers: Numbers, answer: Any) -> Any:
@@ -143,23 +161,26 @@ class Question:
         """
         read = self.form.read(answer)
         if self.names is not None and read not in (names := self.names(numbers)):
-            raise FormError(f"expected one of {', '.join(names)}, not {read[:40]!r}")
+            listed = join_list(names, conjunction=False)
+            raise FormError(
+                tr("expected one of {names}, not {answer!r}", names=listed, answer=read[:40])
+            )
         return read
 
 
 def compare(form: Form, answer: Any, solved: Solution) -> Verdict:
     """Compare an answer with the solution and with the common mistakes."""
     if any(matches(form, answer, right) for right in (solved.answer, *solved.also)):
-        return Verdict(1.0, f"Right. {solved.why}")
+        return Verdict.right(solved.why)
     for mistake in solved.mistakes:
         if matches(form, answer, mistake.answer):
             return Verdict(0.0, mistake.words)
-    if isinstance(form, Number) and form.unit in {"s", "ms"}:
-        factor, other = (1000, "milliseconds") if form.unit == "s" else (0.001, "seconds")
-        if matches(form, answer / factor, solved.answer):
-            unit_name = "seconds" if form.unit == "s" else "milliseconds"
-            return Verdict(0.0, f"That is right in {other}. The question asks for {unit_name}.")
-    return Verdict(0.0, "That is not the right answer.")
+    unit = form.unit if isinstance(form, Number) else ""
+    if unit == "s" and matches(form, answer / 1000, solved.answer):
+        return Verdict(0.0, tr("That is right in milliseconds. The question asks for seconds."))
+    if unit == "ms" and matches(form, answer / 0.001, solved.answer):
+        return Verdict(0.0, tr("That is right in seconds. The question asks for milliseconds."))
+    return Verdict(0.0, tr("That is not the right answer."))
 
 
 def matches(form: Form, answer: Any, truth: Any) -> bool:

@@ -118,7 +118,7 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
         found = outage(lab, numbers["seconds"], numbers["rate"], value_bytes=8000)
     if found.verdict == "partial":
-        return Verdict(1.0, f"Right. The replica got a partial copy of {found.sent:,} bytes.")
+        return Verdict.right(f"The replica got a partial copy of {found.sent:,} bytes.")
     return Verdict(0.0, f"The replica had missed {found.missed:,} bytes, and got a full copy.")
 
 
@@ -305,7 +305,7 @@ def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
         restored = len(list(client.scan_iter("invoice:*", count=1000)))
     expected = numbers["invoices"]
     if restored == expected:
-        return Verdict(1.0, f"Right. A server that loaded these bytes had all {expected} invoices.")
+        return Verdict.right(f"A server that loaded these bytes had all {expected} invoices.")
     if restored == 0:
         is_flushed = b"flushall\r\n" in files[_AOF_PATH][: int(answer)].lower()
         cause = "FLUSHALL is in them" if is_flushed else "they end before the first one"
@@ -368,7 +368,7 @@ def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) ->
                 )
             if lab.now - start > 1.0:
                 return Verdict(0.5, f"The customer waited for {lab.now - start:.1f} s.")
-    return Verdict(1.0, "Right. Every customer saw what they had put in.")
+    return Verdict.right("Every customer saw what they had put in.")
 
 
 read_your_writes_question = Question(

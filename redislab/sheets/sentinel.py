@@ -301,9 +301,7 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
             "No write was lost in the short outage. But when the master was dead, nobody could "
             f"write for more than {allowed:g} s.",
         )
-    return Verdict(
-        1.0, f"Right. Clients wrote again {ack_times[0] - killed:.1f} s after the death."
-    )
+    return Verdict.right(f"Clients wrote again {ack_times[0] - killed:.1f} s after the death.")
 
 
 down_after_question = Question(
@@ -400,7 +398,7 @@ def _judge_client_with_one_replica(numbers: Numbers, program: Callable[..., obje
         stored = lab.client("redis-2", at=OBSERVER).exists(*keys)
     if stored < count:
         return Verdict(0.25, f"The new master has {stored} of {count} orders.")
-    return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
+    return Verdict.right(f"The master died, and the new one has all {count} orders.")
 
 
 failover_client_question = Question(
@@ -492,7 +490,7 @@ def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
         return Verdict(0.5, f"The master was replaced after {took:.1f} s: too early.")
     if took > down_after + 3:
         return Verdict(0.5, f"The master was replaced after {took:.1f} s: too late.")
-    return Verdict(1.0, f"Right. The lab ran it: a dead master was replaced after {took:.1f} s.")
+    return Verdict.right(f"The lab ran it: a dead master was replaced after {took:.1f} s.")
 
 
 sentinel_conf_question = Question(

@@ -326,7 +326,7 @@ def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
         took = (lab.now - start) * 1000
     if took > timeout + 30:
         return Verdict(0.75, f"A server hung, and a client waited for {took:.0f} ms.")
-    return Verdict(1.0, "Right. One server hung, and another one took its keys.")
+    return Verdict.right("One server hung, and another one took its keys.")
 
 
 pool_config_question = Question(

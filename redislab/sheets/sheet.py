@@ -13,11 +13,21 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
 
+from redislab.i18n import (
+    ENGLISH,
+    current_language,
+    join_list,
+    join_sentences,
+    tr,
+    trc,
+    use_language,
+)
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, FormError, Text
-from redislab.sheets.messages import describe_error
+from redislab.sheets.messages import as_sentence, describe_error
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
+from redislab.sheets.translation import available_language
 from redislab.sheets.typed_text import unusual_character
 
 IS_GRADING = False
@@ -48,21 +58,34 @@ class Note:
         question: The name of the question.
         state: "not answered", "wrong form", "noted" (it can be graded), "right", or "wrong".
         words: The feedback text.
+        language: The language in which it is shown. `state` is the same in all.
     """
 
     question: str
     state: str
     words: str
+    language: str = ENGLISH
 
     def __str__(self) -> str:
-        return f"{self.question}: {self.state}. {self.words}".strip()
+        with use_language(self.language):
+            state = {
+                "not answered": trc("check", "not answered"),
+                "wrong form": trc("check", "wrong form"),
+                "noted": trc("check", "noted"),
+                "right": trc("check", "right"),
+                "wrong": trc("check", "wrong"),
+            }.get(self.state, self.state)
+            outcome = trc("check", "{question}: {state}.", question=self.question, state=state)
+            return join_sentences([outcome, self.words]).strip()
 
     __repr__ = __str__
 
     def _repr_html_(self) -> str:
         color = {"right": "#2e7d32", "noted": "#1d63b3"}.get(self.state, "#c98a1b")
         style = f"border-left: 4px solid {color}; padding: 0.2rem 0.7rem"
-        return f'<p style="{style}">{html.escape(str(self))}</p>'
+        # The website's sheet page reads the attribute.
+        state = html.escape(self.state)
+        return f'<p data-sheet-state="{state}" style="{style}">{html.escape(str(self))}</p>'
 
 
 class Sheet:
@@ -76,12 +99,15 @@ class Sheet:
         student: The student's ID.
         seed: The seed of the numbers. `redislab sheets make` writes it into the notebook.
         edition: The edition of the questions. None means the newest.
+        language: The language of the feedback, such as "zh". None means the current language.
+            Earlier editions are in English, and so is a language that has no translation.
 
     Attributes:
         entry: The sheet's entry in the catalog.
         student: The student's ID.
         seed: The seed of the student's numbers.
         edition: The number of the edition in use.
+        language: The code of the language in use. Numbers and points don't depend on it.
         questions: That edition's questions by name, in order.
 
     Raises:
@@ -89,7 +115,13 @@ class Sheet:
     """
 
     def __init__(
-        self, name: str, *, student: str = SAMPLE, seed: str = SAMPLE, edition: int | None = None
+        self,
+        name: str,
+        *,
+        student: str = SAMPLE,
+        seed: str = SAMPLE,
+        edition: int | None = None,
+        language: str | None = None,
     ) -> None:
         from redislab import redis_adapter  # here, because importing redis-py takes a while
 
@@ -98,16 +130,23 @@ class Sheet:
         self.student = student
         self.seed = seed
         self.edition = self.entry.edition if edition is None else edition
+        is_newest = self.edition == self.entry.edition
+        self.language = available_language(language or current_language()) if is_newest else ENGLISH
         self.questions = {each.name: each for each in self.entry.questions(edition)}
         self._numbers: dict[str, dict[str, Any]] = {}
         self._solved: dict[str, Solution] = {}
 
     def __repr__(self) -> str:
         points = sum(each.points for each in self.questions.values())
-        return (
-            f"<Sheet {self.entry.name}, {self.entry.title}, of {self.student}:"
-            f" {len(self.questions)} questions, {points} points>"
-        )
+        with use_language(self.language):
+            return tr(
+                "<Sheet {name}, {topic}, of {student}: {questions} questions, {points} points>",
+                name=self.entry.name,
+                topic=self.entry.translated_title,
+                student=self.student,
+                questions=len(self.questions),
+                points=points,
+            )
 
     def question(self, name: str) -> Question:
         """Return a question by name.
@@ -130,7 +169,7 @@ class Sheet:
     def solved(self, name: str) -> Solution:
         """Return the solution of a question, running its simulation on first use."""
         if name not in self._solved:
-            with _without_stderr():
+            with _without_stderr(), use_language(self.language):
                 self._solved[name] = self.question(name).solve(self.numbers(name))
         return self._solved[name]
 
@@ -148,35 +187,52 @@ class Sheet:
         make = self.question(name).stage
         if make is None:
             raise ValueError(f"the question {name!r} has no interactive lab")
-        return make(self.numbers(name))
+        with use_language(self.language):
+            return make(self.numbers(name))
 
     def text(self, question: str, name: str) -> str:
         """Format the value of a named placeholder in a question's text."""
         definition = self.question(question)
         if name in {"points", "minutes"}:
             return str(getattr(definition, name))
-        if name == "choices" and isinstance(definition.form, Choice):
-            return definition.form.listed
-        numbers = self.numbers(question)
-        value = numbers[name] if name in numbers else self.solved(question).shown[name]
+        with use_language(self.language):
+            if name == "choices" and isinstance(definition.form, Choice):
+                return definition.form.listed
+            numbers = self.numbers(question)
+            if definition.phrases is not None:
+                numbers = {**numbers, **definition.phrases(numbers)}
+            value = numbers[name] if name in numbers else self.solved(question).shown[name]
+            if isinstance(value, list | tuple):
+                return join_list(map(str, value), conjunction=False)
         if isinstance(value, int) and value >= 10_000 and not name.endswith(("_ms", "port")):
             return f"{value:,}"  # settings keep their config syntax
-        return ", ".join(map(str, value)) if isinstance(value, list | tuple) else str(value)
+        return str(value)
+
+    def show(self, name: str, answer: Any) -> str:
+        """Format an answer to a question, such as its solution, in the sheet's language."""
+        with use_language(self.language):
+            return self.question(name).form.show(answer)
 
     def judge(self, name: str, answer: Any) -> Verdict:
         """Return the score and feedback for an answer."""
         question = self.question(name)
-        with _without_stderr():
+        with _without_stderr(), use_language(self.language):
             return question.judge(self.numbers(name), lambda: self.solved(name), answer)
 
     def audit(self, name: str, answer: Any) -> str:
         """Describe what a stricter test finds in an answer with full points, or return ""."""
+        with use_language(self.language):
+            problem = self._stricter_test(name, answer)
+            opening = tr("The answer keeps its points, but fails a stricter test.")
+            return problem and join_sentences([opening, problem])
+
+    def _stricter_test(self, name: str, answer: Any) -> str:
         question, problem = self.question(name), ""
         if isinstance(question.form, Text) and question.form.is_file:
             # The form tolerates spaces that the real programs take for part of a word.
             text = "\n".join(answer) if isinstance(answer, list | tuple) else str(answer)
             if odd := unusual_character(text):
-                problem = f"Its {odd}, which the real program may refuse."
+                problem = tr("Its {oddity}, which the real program may refuse.", oddity=odd)
         if not problem and question.trial is not None:
             from redislab.sheets.audits import AUDITS  # it imports the labs of all sheets
 
@@ -185,8 +241,8 @@ class Sheet:
                     with _without_stderr():
                         problem = audit(self.numbers(name), question.form.read(answer))
                 except Exception as failure:  # with nbgrader, an error would cost the points
-                    problem = f"It ended with {describe_error(failure)}"
-        return problem and f"The answer keeps its points, but fails a stricter test. {problem}"
+                    problem = tr("It ended with {error}", error=describe_error(failure))
+        return problem
 
     def _judge_in_cell(self, name: str, answer: Any) -> Verdict:
         """Judge an answer, and collect the lab now: a finalizer could warn at any later moment."""
@@ -199,18 +255,21 @@ class Sheet:
 
     def check(self, name: str, answer: Any) -> Note:
         """Check an answer's format and, if `Question.learning` is set, its correctness."""
+        with use_language(self.language):
+            return Note(name, *self._state_and_words(name, answer), self.language)
+
+    def _state_and_words(self, name: str, answer: Any) -> tuple[str, str]:
         question = self.question(name)
         if answer is None:
-            return Note(name, "not answered", f"The answer should be {question.form.expected}.")
+            return "not answered", tr("The answer should be {form}.", form=question.form.expected)
         try:
             question.read(self.numbers(name), answer)
         except FormError as problem:
-            return Note(name, "wrong form", f"{str(problem)[0].upper()}{str(problem)[1:]}.")
+            return "wrong form", as_sentence(f"{str(problem)[0].upper()}{str(problem)[1:]}")
         if not question.learning or IS_GRADING:
-            return Note(name, "noted", "The answer has the right form.")
+            return "noted", tr("The answer has the right form.")
         verdict = self._judge_in_cell(name, answer)
-        state = "right" if verdict.share == 1 else "wrong"
-        return Note(name, state, verdict.words.removeprefix("Right. "))
+        return "right" if verdict.share == 1 else "wrong", verdict.reason or verdict.words
 
     def grade(self, name: str, answer: Any) -> float:
         """Print the feedback for an answer and return its points, which nbgrader reads."""

@@ -133,7 +133,7 @@ def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
         return Verdict(0.0, "That fits, but it is over 30% more than necessary.")
     if first.fits(numbers, answer / 1.15):
         return Verdict(0.5, "That fits, but it is over 15% more than necessary.")
-    return Verdict(1.0, "Right. It fits, with at most 15% to spare.")
+    return Verdict.right("It fits, with at most 15% to spare.")
 
 
 smallest_server_question = replace(

@@ -122,7 +122,7 @@ def route_keys(
         return Verdict(0.5, f"All keys were stored. {failure}")
     if max(requests) > 2:
         return Verdict(0.5, f"All keys were stored, but one of them took {max(requests)} requests.")
-    return Verdict(1.0, f"Right. It took {sum(requests)} requests for {len(keys)} keys.")
+    return Verdict.right(f"It took {sum(requests)} requests for {len(keys)} keys.")
 
 
 moved_redirect_question = replace(first.moved_redirect_question, trial=route_keys)

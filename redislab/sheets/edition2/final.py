@@ -60,7 +60,7 @@ def _judge_idempotent_retry(numbers: Numbers, program: Callable[..., object]) ->
         return Verdict(0.5 if survived else 0.0, outcome)
     if len(recorded) > len(expected):
         return Verdict(0.5, 'All payments were recorded, but "paid" has other entries too.')
-    return Verdict(1.0, "Right. Every payment was recorded exactly once.")
+    return Verdict.right("Every payment was recorded exactly once.")
 
 
 def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) -> None:

@@ -57,7 +57,7 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
         found = outage(lab, seconds, rate, value_bytes=rate // 10, keys=10)
     if found.verdict == "partial":
-        return Verdict(1.0, f"Right. The replica got a partial resync of {found.sent:,} bytes.")
+        return Verdict.right(f"The replica got a partial resync of {found.sent:,} bytes.")
     return Verdict(0.0, f"The replica missed {found.missed:,} bytes, and needed a full resync.")
 
 
@@ -126,7 +126,7 @@ def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) ->
                 return Verdict(0.0, f"The basket had {count} items, but the page showed {shown}.")
     if slowest > 1.01:  # a sleep of one second, and the requests around it
         return Verdict(0.5, f"The page was complete, but the customer waited {slowest:.1f} s.")
-    return Verdict(1.0, "Right. Every page showed the whole basket.")
+    return Verdict.right("Every page showed the whole basket.")
 
 
 def _as_items(page: object) -> list[object]:

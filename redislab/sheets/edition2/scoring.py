@@ -47,7 +47,7 @@ def score(requirements: Sequence[Requirement], success: str) -> Verdict:
     """
     problems = " ".join(each.problem for each in requirements if not each.is_met)
     if not problems:
-        return Verdict(1.0, f"Right. {success}")
+        return Verdict.right(success)
     if not any(each.is_met and each.is_personal for each in requirements):
         return Verdict(0.0, f"{problems} A file needs one of your own values to earn points.")
     return Verdict(sum(each.is_met for each in requirements) / len(requirements), problems)

@@ -102,10 +102,10 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
         waits = [write.ended - killed for write in writer.acknowledged if write.ended]
         waits = [each for each in waits if each > 0.1]  # not the reply that was in flight
     if waits:
-        return Verdict(1.0, f"Right. Writes succeeded again {waits[0]:.1f} s after the death.")
+        return Verdict.right(f"Writes succeeded again {waits[0]:.1f} s after the death.")
     # A split vote takes longer than the text promises, and no setting could have prevented it.
     if 1000 * stall < answer <= 1000 * (allowed - _FAILOVER_SECONDS):
-        return Verdict(1.0, "Right. That is longer than the stall, and leaves time for a failover.")
+        return Verdict.right("That is longer than the stall, and leaves time for a failover.")
     return too_late
 
 
